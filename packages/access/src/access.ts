@@ -22,6 +22,13 @@ export interface Workload {
   readonly previousAllocId: string;
 }
 
+/** What is known of a caller besides its rules. */
+export interface Bearer {
+  readonly workload?: Workload;
+  /** Other regions do not know it: a local token, or the identity of a task. */
+  readonly isLocal?: boolean;
+}
+
 /**
  * What a caller may do. A rule for exactly the name counts alone; else, of the patterns that match, the one with the
  * most letters besides its stars, and of several such ones the last by the order of its letters. What policies
@@ -32,11 +39,13 @@ export class Access {
   readonly isManagement: boolean;
   /** Undefined for people and programs outside. */
   readonly workload: Workload | undefined;
+  readonly #isLocal: boolean;
   readonly #grants = new Map<Scope, Grants>();
 
-  constructor(isManagement: boolean, rules: readonly Rule[], workload?: Workload) {
+  constructor(isManagement: boolean, rules: readonly Rule[], { workload, isLocal = false }: Bearer = {}) {
     this.isManagement = isManagement;
     this.workload = workload;
+    this.#isLocal = isLocal;
     for (const rule of rules) this.#add(rule);
     for (const { globs } of this.#grants.values()) globs.sort(closestFirst);
   }
@@ -73,6 +82,11 @@ export class Access {
   /** Throws `permission-denied`, and says what is missing, unless one of the capabilities is there. */
   require(scope: Scope, name: string, ...anyOf: readonly string[]): undefined {
     if (!this.allows(scope, name, ...anyOf)) throw denied(`missing ${anyOf.join(" or ")} ${placeOf(scope, name)}`);
+  }
+
+  /** For what a server does in another region, or shows of one, on the caller's behalf. */
+  requireGlobal(): undefined {
+    if (this.#isLocal) throw denied("other regions take global tokens only");
   }
 
   #add({ scope, pattern, capabilities }: Rule): void {

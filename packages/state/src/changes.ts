@@ -1,4 +1,13 @@
-import type { Deployment, Evaluation, Job, Node, NodePool, ServiceRegistration } from "@steppe/proto";
+import type {
+  AclObjects,
+  Deployment,
+  Evaluation,
+  Job,
+  Node,
+  NodePool,
+  ServiceRegistration,
+  Variable,
+} from "@steppe/proto";
 import type { AllocationState } from "./tables/allocations.ts";
 
 export const TABLES = [
@@ -60,6 +69,10 @@ export class Changes {
   readonly removedEvaluations: Map<string, Evaluation> = new Map();
   /** Keys of `variableKey`. */
   readonly variables: Set<string> = new Set();
+  /** Those of `variables` that are gone, as they were. */
+  readonly removedVariables: Map<string, Variable> = new Map();
+  /** In the order of the commands; what is gone, as it was. */
+  readonly acl: { readonly objects: AclObjects; readonly isRemoved: boolean }[] = [];
   readonly namespaces: Set<string> = new Set();
   readonly nodePools: Set<string> = new Set();
   /** Those of `nodePools` that are gone, as they were. */

@@ -355,7 +355,9 @@ export class State {
 
   removeVariable(step: Step, variable: Variable): void {
     this.variables.remove(variable);
-    step.changes.variables.add(variableKey(variable.Namespace, variable.Path));
+    const key = variableKey(variable.Namespace, variable.Path);
+    step.changes.variables.add(key);
+    step.changes.removedVariables.set(key, variable);
     this.indexes.delete("variables", step.index);
     this.touch(step, "variables", variable.Path);
   }

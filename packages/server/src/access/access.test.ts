@@ -2,34 +2,17 @@
 import { toJson } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type HttpAnswer, type HttpRegion, openHttpRegion } from "../testing/http-region.ts";
+import { openGuardedRegion } from "../testing/guarded-region.ts";
 
-let region: HttpRegion;
-let management: string;
-
-beforeAll(async () => {
-  region = await openHttpRegion({ acl: true });
-  management = (await region.call("PUT", "/v1/acl/bootstrap")).json.SecretID;
-});
+const { region, management, as, put, tokenFor } = await openGuardedRegion();
 
 afterAll(() => region.close());
 
-type Method = Parameters<HttpRegion["call"]>[0];
+const jobOf = (ID: string, Namespace = "default") => JSON.parse(toJson("Job", mockJob({ ID, Name: ID, Namespace })));
 
-const as = (token: string, method: Method, url: string, body?: object): Promise<HttpAnswer> =>
-  region.call(method, url, body, { "X-Nomad-Token": token });
-
-/** A token of a policy with these rules. */
-async function tokenFor(name: string, Rules: string): Promise<string> {
-  expect(await as(management, "PUT", `/v1/acl/policy/${name}`, { Name: name, Rules })).toMatchObject({ status: 200 });
-  const made = await as(management, "PUT", "/v1/acl/token", { Type: "client", Policies: [name] });
-  return made.json.SecretID;
-}
-
-async function register(ID: string, Namespace: string): Promise<void> {
-  await as(management, "PUT", `/v1/namespace/${Namespace}`, { Name: Namespace });
-  const Job = JSON.parse(toJson("Job", mockJob({ ID, Name: ID, Namespace })));
-  expect(await as(management, "PUT", "/v1/jobs", { Job })).toMatchObject({ status: 200 });
+async function register(id: string, namespace: string): Promise<void> {
+  await put(`/v1/namespace/${namespace}`, { Name: namespace });
+  await put("/v1/jobs", { Job: jobOf(id, namespace) });
 }
 
 test("bootstrap: once, whatever token is shown", async () => {
@@ -133,6 +116,43 @@ test("a one-time token stands for its maker once", async () => {
   expect(exchanged.json.Token.SecretID).toBe(management);
   expect(await region.call("PUT", "/v1/acl/token/onetime/exchange", { OneTimeSecretID })).toMatchObject({
     status: 403,
+  });
+});
+
+test("the Idempotency-Key of somebody else does not bring that one's secret", async () => {
+  const ask = (token: string) => as(token, "PUT", "/v1/acl/token/onetime", undefined, { "Idempotency-Key": "login" });
+  const first = await ask(management);
+  expect((await ask(management)).json).toEqual(first.json);
+  expect(await ask(await tokenFor("nothing", ""))).toMatchObject({ status: 422 });
+});
+
+test("while registrations are paused, only a management token registers", async () => {
+  const token = await tokenFor("writer", 'namespace "default" { policy = "write" }');
+  await put("/v1/operator/scheduler/configuration", { RejectJobRegistration: true });
+  const statusFor = async (it: string) => (await as(it, "PUT", "/v1/jobs", { Job: jobOf("paused") })).status;
+  expect([await statusFor(token), await statusFor(management)]).toEqual([403, 200]);
+  await put("/v1/operator/scheduler/configuration", { RejectJobRegistration: false });
+});
+
+test("a local token registers no job in other regions", async () => {
+  const token = await tokenFor("writer", 'namespace "default" { policy = "write" }');
+  const Job = { ...jobOf("wide"), Multiregion: { Regions: [{ Name: "global" }, { Name: "eu" }] } };
+  expect(await as(token, "PUT", "/v1/jobs", { Job })).toMatchObject({
+    status: 403,
+    text: "other regions take global tokens only: Permission denied",
+  });
+});
+
+test("who may write a variable and not read it learns its items neither by a conflict nor by its lock", async () => {
+  await put("/v1/var/db", { Items: { password: "swordfish" } });
+  const token = await tokenFor("blind", 'namespace "default" { variables { path "db" { capabilities = ["write"] } } }');
+  const conflict = await as(token, "PUT", "/v1/var/db?cas=1", { Items: { a: "b" } });
+  const locked = await as(token, "PUT", "/v1/var/db?lock-acquire", { Lock: { TTL: "1m" } });
+  expect([conflict.status, locked.status]).toEqual([409, 200]);
+  expect(conflict.text + locked.text).not.toContain("swordfish");
+  expect((await as(management, "GET", "/v1/var/db")).json).toMatchObject({
+    Items: { password: "swordfish" },
+    Lock: { ID: locked.json.Lock.ID },
   });
 });
 

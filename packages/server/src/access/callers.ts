@@ -40,16 +40,14 @@ export class Callers {
     this.#identities = identities;
   }
 
-  /** Whether `check` is to be awaited before `of` is asked: an identity that is seen for the first time. */
-  isNew(secret: string): boolean {
-    return isIdentity(secret) && !this.#checked.has(secret);
-  }
-
-  /** Rejects with `permission-denied` for an identity that this region did not sign. */
-  async check(identity: string): Promise<void> {
-    const claims = await this.#identities?.check(identity);
-    if (this.#checked.size >= CHECKED_MAX) this.#checked.clear();
-    if (claims !== undefined) this.#checked.set(identity, claims);
+  /** As `of`, also for an identity that is seen for the first time: its signature has to be this region's. */
+  async identify(secret: string): Promise<Caller> {
+    if (isIdentity(secret) && !this.#checked.has(secret)) {
+      const claims = await this.#identities?.check(secret);
+      if (this.#checked.size >= CHECKED_MAX) this.#checked.clear();
+      if (claims !== undefined) this.#checked.set(secret, claims);
+    }
+    return this.of(secret);
   }
 
   /** Throws `permission-denied` for a secret that nobody has, or whose token has expired. */
@@ -81,7 +79,7 @@ export class Callers {
     const policies = all.filter((it) => isFor(it, workload)).map(({ Name }) => Name);
     const rules = [...ownRules(workload), ...policies.flatMap((name) => this.#rulesOf(name))];
     const previousAllocId = isNode ? allocation.PreviousAllocation : "";
-    const access = new Access(false, rules, { allocId: allocation.ID, previousAllocId });
+    const access = new Access(false, rules, { workload: { allocId: allocation.ID, previousAllocId }, isLocal: true });
     const caller = { token: undefined, policies, access };
     if (this.#known.size >= CHECKED_MAX) this.#known.clear();
     this.#known.set(secret, caller);
@@ -98,6 +96,7 @@ export class Callers {
     const access = new Access(
       token?.Type === "management",
       policies.flatMap((name) => this.#rulesOf(name)),
+      { isLocal: token?.Global === false },
     );
     const caller = { token, policies, access };
     this.#known.set(secret, caller);

@@ -1,9 +1,10 @@
 // What the leader does for access control: takes away tokens that have expired, and keeps what all regions share.
 import type { Propose } from "@steppe/control";
-import { type Clock, type Logger, MINUTE, type RegionServices } from "@steppe/model";
+import { type Clock, type Logger, MINUTE, pause, type RegionServices } from "@steppe/model";
 import { AclNames, AclObjects, type ChangeAcl, QueryOptions } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import type { AclConfig } from "../config/index.ts";
+import { haveSameHash, placeCommands } from "./shared-places.ts";
 
 export interface AclDutyNeeds {
   readonly config: AclConfig;
@@ -27,8 +28,9 @@ const TOKENS_MAX = 500;
 
 export async function runAclDuties(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
   const { config, region } = needs;
-  const isCopied = config.authoritativeRegion !== region;
-  await Promise.all([collectExpired(needs, signal), isCopied ? copyShared(needs, signal) : undefined]);
+  // Also before access control is turned on here: its first server must not start without any rule.
+  const isCopied = config.authoritativeRegion !== region && (config.enabled || config.replicationToken !== "");
+  await Promise.all([config.enabled && collectExpired(needs, signal), isCopied && copyShared(needs, signal)]);
 }
 
 async function collectExpired(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
@@ -56,8 +58,8 @@ async function collectExpired(needs: AclDutyNeeds, signal: AbortSignal): Promise
 }
 
 /**
- * Follows the region where policies, roles and global tokens are written. Where that one cannot be reached, this region
- * goes on with what it has.
+ * Follows the region where policies, roles, global tokens, namespaces and node pools are written. Where that one
+ * cannot be reached, this region goes on with what it has.
  */
 async function copyShared(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
   const { config, view, clock, propose, route, logger } = needs;
@@ -77,6 +79,11 @@ async function copyShared(needs: AclDutyNeeds, signal: AbortSignal): Promise<voi
         const value = { ...change, Bootstrap: false, ResetIndex: 0, Copied: true };
         const { Refusal } = await propose({ $case: "ChangeAcl", value }, { signal });
         if (Refusal !== undefined) throw new Error(Refusal.Message);
+      }
+      const regions = { own: needs.region, authoritative: config.authoritativeRegion };
+      for (const command of placeCommands(view, shared, regions)) {
+        const { Refusal } = await propose(command, { signal });
+        if (Refusal !== undefined) logger.info({ reason: Refusal.Message }, "what was deleted stays here while in use");
       }
       index = shared.Meta?.Index ?? 0;
       isTold = false;
@@ -103,13 +110,13 @@ function* changesTo(here: StateView["acl"], there: AclObjects): Generator<Change
     BindingRules: gone(here.bindingRules, there.BindingRules, (it) => it.ID),
   });
   const Put = AclObjects.create({
-    Policies: there.Policies.filter((it) => isNew(it, here.policies.get(it.Name))),
-    Roles: there.Roles.filter((it) => isNew(it, here.roles.get(it.ID))),
-    AuthMethods: there.AuthMethods.filter((it) => isNew(it, here.authMethods.get(it.Name))),
-    BindingRules: there.BindingRules.filter((it) => isNew(it, here.bindingRules.get(it.ID))),
+    Policies: there.Policies.filter((it) => !haveSameHash(it, here.policies.get(it.Name))),
+    Roles: there.Roles.filter((it) => !haveSameHash(it, here.roles.get(it.ID))),
+    AuthMethods: there.AuthMethods.filter((it) => !haveSameHash(it, here.authMethods.get(it.Name))),
+    BindingRules: there.BindingRules.filter((it) => !haveSameHash(it, here.bindingRules.get(it.ID))),
   });
   if ([...Object.values(Remove), ...Object.values(Put)].some((list) => list.length > 0)) yield { Remove, Put };
-  const tokens = there.Tokens.filter((it) => isNew(it, global.get(it.AccessorID)));
+  const tokens = there.Tokens.filter((it) => !haveSameHash(it, global.get(it.AccessorID)));
   for (let from = 0; from < tokens.length; from += TOKENS_MAX) {
     yield { Remove: undefined, Put: AclObjects.create({ Tokens: tokens.slice(from, from + TOKENS_MAX) }) };
   }
@@ -118,14 +125,4 @@ function* changesTo(here: StateView["acl"], there: AclObjects): Generator<Change
 function gone<T>(here: ReadonlyMap<string, T>, there: readonly T[], nameOf: (item: T) => string): string[] {
   const names = new Set(there.map(nameOf));
   return [...here.keys()].filter((name) => !names.has(name));
-}
-
-function isNew<T extends { readonly Hash: Uint8Array }>(there: T, here: T | undefined): boolean {
-  return here === undefined || !Buffer.from(there.Hash).equals(here.Hash);
-}
-
-/** False once the signal aborts. */
-async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<boolean> {
-  await clock.after(ms, signal).catch(() => undefined);
-  return !signal.aborted;
 }

@@ -1,14 +1,18 @@
 import type { Access } from "@steppe/access";
-import { type Call, own, type RegionServices } from "@steppe/model";
+import { type Call, type Clock, own, pause, type RegionServices, SteppeError } from "@steppe/model";
 import { QueryOptions, type WriteOptions } from "@steppe/proto";
 import { type AnyMethod, type AnyStream, mapRegionServices } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
 import type { Callers } from "./callers.ts";
 import { NEEDS, type Need } from "./needs.ts";
 
+/** How soon a stream that carries nothing notices that its token is gone. */
+const RECHECK_MS = 250;
+
 export interface GuardParts {
   readonly callers: Callers;
   readonly view: StateView;
+  readonly clock: Clock;
   /** Resolves when this replica holds what the log held. */
   catchUp(timeoutMs: number): Promise<void>;
 }
@@ -32,10 +36,7 @@ export function guarded(services: RegionServices, parts: GuardParts): RegionServ
     },
     (service, name) => {
       const [method, need] = [of<AnyStream>(service, name), methodOf<Need<object>>(NEEDS, service, name)];
-      return async function* (request, call) {
-        const { access } = await checked(parts, need, request, call);
-        yield* method(request, new CheckedCall(call, access));
-      };
+      return whileAllowed(method, need, parts);
     },
   );
 }
@@ -45,19 +46,65 @@ export function methodOf<Method>(table: object, service: keyof RegionServices, n
   return own(own(table as Record<string, Record<string, Method>>, service) ?? {}, name) as Method;
 }
 
-async function checked(
-  { callers, view, catchUp }: GuardParts,
-  need: Need<object>,
-  request: object,
-  call: Call,
-): Promise<{ readonly access: Access; readonly isUnknown: boolean }> {
-  const secret = tokenOf(request);
-  if (callers.isNew(secret)) await callers.check(secret);
-  const { access } = callers.of(secret);
-  if (need(access, request, view) !== "unknown") return { access, isUnknown: false };
-  // The thing may be newer than this replica.
-  await catchUp(call.timeoutMs);
+interface Admission {
+  readonly access: Access;
+  /** The thing whose namespace decides is not there. */
+  readonly isUnknown: boolean;
+}
+
+/** A token, a policy or the thing asked for may be newer than this replica: it catches up before it says no. */
+async function checked(parts: GuardParts, need: Need<object>, request: object, call: Call): Promise<Admission> {
+  try {
+    const admission = await admit(parts, need, request);
+    if (!admission.isUnknown) return admission;
+  } catch (error) {
+    if (!(error instanceof SteppeError)) throw error;
+  }
+  await parts.catchUp(call.timeoutMs).catch((error: unknown) => {
+    if ((request as { readonly Query?: QueryOptions }).Query?.AllowStale !== true) throw error;
+  });
+  return await admit(parts, need, request);
+}
+
+async function admit({ callers, view }: GuardParts, need: Need<object>, request: object): Promise<Admission> {
+  const { access } = await callers.identify(tokenOf(request));
   return { access, isUnknown: need(access, request, view) === "unknown" };
+}
+
+/** A stream ends with the refusal once its token is deleted, expires or loses the right; nothing passes after that. */
+function whileAllowed(method: AnyStream, need: Need<object>, parts: GuardParts): AnyStream {
+  return async function* (request, outer) {
+    const ended = new AbortController();
+    let { access } = await checked(parts, need, request, outer);
+    const call: Call = {
+      timeoutMs: outer.timeoutMs,
+      signal: AbortSignal.any([outer.signal, ended.signal]),
+      // What is left out of a stream goes by the rules of the moment.
+      get access() {
+        return parts.callers.of(tokenOf(request)).access;
+      },
+    };
+    const recheck = async () => {
+      const now = await parts.callers.identify(tokenOf(request));
+      if (now.access !== access) need(now.access, request, parts.view);
+      access = now.access;
+    };
+    const keepChecking = async () => {
+      while (await pause(parts.clock, RECHECK_MS, call.signal)) await recheck();
+    };
+    keepChecking().catch((refusal: unknown) => ended.abort(refusal));
+    try {
+      for await (const piece of method(request, call)) {
+        await recheck();
+        yield piece;
+      }
+      ended.signal.throwIfAborted();
+    } catch (error) {
+      throw ended.signal.reason ?? error;
+    } finally {
+      ended.abort();
+    }
+  };
 }
 
 function tokenOf(request: object): string {

@@ -1,7 +1,7 @@
 // What a caller needs for each method of a region's services. A method without a line here does not compile.
 import { type Access, denied, type Scope, variableName } from "@steppe/access";
-import { own, type RegionServices, SteppeError } from "@steppe/model";
-import type { EventStreamRequest, Job, SearchRequest, Variable } from "@steppe/proto";
+import { type CallerAccess, namesRegions, own, type RegionServices, SteppeError } from "@steppe/model";
+import type { Event, EventStreamRequest, Job, SearchRequest, Variable } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import { namespaceOf } from "../services/read.ts";
 
@@ -201,7 +201,9 @@ const stream: Need<EventStreamRequest> = (access, { Query, Topics }, view) => {
   const namespaces = asked === "*" ? [...view.namespaces.byName.keys()] : [asked];
   for (const { Name } of Topics) {
     const needed = own(TOPICS, Name);
-    if (needed === undefined) management(access, undefined, view);
+    if (Name === "Variable") {
+      if (!access.allowsSomewhere("variables")) throw denied("missing rights on any variable");
+    } else if (needed === undefined) management(access, undefined, view);
     else {
       const [scope, ...anyOf] = needed;
       for (const name of scope === "namespace" ? namespaces : [""]) access.require(scope, name, ...anyOf);
@@ -209,11 +211,23 @@ const stream: Need<EventStreamRequest> = (access, { Query, Topics }, view) => {
   }
 };
 
-/** Either the right on policies, or those on the jobs that have them. */
-function policies(capability: string): Need<InNamespace> {
+/** Of a stream that was let in: namespaces may have been made since, and variables go by their paths. */
+export function maySeeEvent(access: CallerAccess, { Topic, Namespace, Key }: Event): boolean {
+  if (Topic === "Variable") return access.allows("variables", variableName(Namespace, Key), "list");
+  return Namespace === "" || access.allows("namespace", Namespace, "read-job");
+}
+
+/** Either the right on scaling policies, or those on the jobs that have them. */
+export function maySeeScaling(access: CallerAccess, namespace: string, capability: string): boolean {
+  const has = (it: string) => access.allows("namespace", namespace, it);
+  return has(capability) || (has("list-jobs") && has("read-job"));
+}
+
+/** Of all namespaces, the service shows what the caller may see. */
+function ofScalingPolicies(capability: string): Need<InNamespace> {
   return (access, { Query }) => {
     const namespace = namespaceOf(Query);
-    if (namespace === "*" || ["list-jobs", "read-job"].every((it) => access.allows("namespace", namespace, it))) return;
+    if (namespace === "*" || maySeeScaling(access, namespace, capability)) return;
     return access.require("namespace", namespace, capability);
   };
 }
@@ -226,9 +240,14 @@ export const NEEDS: Needs = {
     versions: may("read-job"),
     allocations: may("read-job"),
     evaluations: may("read-job"),
-    register: ofJob("submit-job", "register-job"),
-    deregister: (access, request, view) =>
-      may("submit-job", "purge-job", ...(request.Purge ? [] : ["deregister-job"]))(access, request, view),
+    register: (access, request, view) => {
+      ofJob("submit-job", "register-job")(access, request, view);
+      if (request.Job !== undefined && namesRegions(request.Job)) access.requireGlobal();
+    },
+    deregister: (access, request, view) => {
+      may("submit-job", "purge-job", ...(request.Purge ? [] : ["deregister-job"]))(access, request, view);
+      if (request.Global && request.Regions.length > 0) access.requireGlobal();
+    },
     evaluate: may("submit-job", "evaluate-job"),
     periodicForce: may("dispatch-job", "submit-job", "force-periodic-job"),
     plan: ofJob("submit-job", "plan-job"),
@@ -237,7 +256,7 @@ export const NEEDS: Needs = {
     revert: may("submit-job", "revert-job"),
     stable: may("submit-job", "stable-job"),
     statuses: may("read-job"),
-    validate: ofJob("read-job"),
+    validate: (access, { Write, Job: job }) => requireIn(access, job?.Namespace || namespaceOf(Write), ["read-job"]),
     dispatch: may("dispatch-job"),
     scale: may("scale-job", "submit-job"),
     scaleStatus: may("read-job", "read-job-scaling"),
@@ -339,8 +358,8 @@ export const NEEDS: Needs = {
     transferLeadership: management,
   },
   scaling: {
-    list: policies("list-scaling-policies"),
-    get: policies("read-scaling-policy"),
+    list: ofScalingPolicies("list-scaling-policies"),
+    get: ofScalingPolicies("read-scaling-policy"),
   },
   services: {
     list: readServices,

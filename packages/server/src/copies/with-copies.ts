@@ -15,6 +15,8 @@ import type { Copies } from "./copies.ts";
 export interface CopyReaders {
   readonly region: string;
   readonly copies: Copies;
+  /** Those that this server has heard of. */
+  regions(): readonly string[];
   /** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
   accessOf(token: string): Promise<Access | undefined>;
 }
@@ -32,6 +34,8 @@ export function withCopies(router: Router, readers: CopyReaders): Router {
     route(region, forwarded = false) {
       const services = router.route(region, forwarded);
       if (forwarded || region === "" || region === readers.region) return services;
+      // Users may name any region.
+      if (!known.has(region) && !readers.regions().includes(region)) return services;
       const made = known.get(region) ?? copied(router, region, readers);
       known.set(region, made);
       return made;
@@ -47,6 +51,7 @@ function copied(router: Router, region: string, { copies, accessOf }: CopyReader
       const definition = Object.entries(REGION_DEFINITIONS[service].methods).find(([name]) => name === method)?.[1];
       const read = async (request: object, query: QueryOptions, call: Call): Promise<object | undefined> => {
         const access = await accessOf(query.AuthToken);
+        access?.requireGlobal();
         const rights = access && { isManagement: access.isManagement, rules: access.rules };
         const ageMaxMs = query.MaxStale > 0 ? query.MaxStale / MILLISECOND : Number.POSITIVE_INFINITY;
         const bytes = await copies.read({ region, service, method, request, rights, ageMaxMs }, call);

@@ -1,14 +1,30 @@
 import { toJson } from "@steppe/model";
-import type { Deployment, Entry, Evaluation, Event, Job, Node, NodePool, ServiceRegistration } from "@steppe/proto";
+import type {
+  AclObjects,
+  Deployment,
+  Entry,
+  Evaluation,
+  Event,
+  Job,
+  Node,
+  NodePool,
+  ServiceRegistration,
+  VariableMetadata,
+} from "@steppe/proto";
 import type { AllocationView, Changes, StateView } from "@steppe/state";
 import type { EntryEvents } from "@steppe/watch";
-import { fullAllocation, shownEvaluation, shownNode } from "../services/stubs.ts";
+import { fullAllocation, shownAuthMethod, shownEvaluation, shownNode, variableStub } from "../services/stubs.ts";
 import { type EventTopicName, eventTypes } from "./event-types.ts";
 
 /** An allocation as an entry left it, with the node it was on. */
 interface AllocationThen {
   readonly allocation: AllocationView;
   readonly node: Node | undefined;
+}
+
+interface VariableThen {
+  readonly metadata: VariableMetadata;
+  readonly isRemoved: boolean;
 }
 
 /**
@@ -23,6 +39,8 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
     changes.deployments.size +
     changes.nodes.size +
     changes.nodePools.size +
+    changes.variables.size +
+    changes.acl.length +
     changes.registrations.size +
     changes.removedRegistrations.size;
   if (size === 0) return undefined;
@@ -37,6 +55,10 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
   const removedRegistrations = [...changes.removedRegistrations.values()];
   const pools = found(changes.nodePools, (name) => view.nodePools.get(name) ?? changes.removedNodePools.get(name));
   const isRemoved = new Set(changes.removedNodePools.keys());
+  const variables = found(changes.variables, (key): VariableThen | undefined => {
+    const variable = view.variables.byKey.get(key) ?? changes.removedVariables.get(key);
+    return variable && { metadata: variableStub(variable), isRemoved: !view.variables.byKey.has(key) };
+  });
   const typeOf = eventTypes(entry.Commands);
   return laterEvents(changes.index, size, typeOf, {
     jobs,
@@ -48,6 +70,8 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
     isRemoved,
     registrations,
     removedRegistrations,
+    variables,
+    acl: changes.acl,
   });
 }
 
@@ -62,6 +86,8 @@ interface Changed {
   readonly isRemoved: ReadonlySet<string>;
   readonly registrations: readonly ServiceRegistration[];
   readonly removedRegistrations: readonly ServiceRegistration[];
+  readonly variables: readonly VariableThen[];
+  readonly acl: Changes["acl"];
 }
 
 /** Apart, so that what is kept for readers does not keep all else that is known of an entry. */
@@ -87,6 +113,8 @@ function laterEvents(
         ),
         ...changed.registrations.map((it) => serviceEvent(index, "ServiceRegistration", it)),
         ...changed.removedRegistrations.map((it) => serviceEvent(index, "ServiceDeregistration", it)),
+        ...changed.variables.map((it) => variableEvent(index, it)),
+        ...changed.acl.flatMap((it) => aclEvents(index, it.isRemoved ? "Deleted" : "Upserted", it.objects)),
       ];
       return made;
     },
@@ -99,7 +127,7 @@ function found<T>(ids: Iterable<string>, find: (id: string) => T | undefined): T
 
 function event(
   index: number,
-  Topic: EventTopicName | "NodePool" | "Service",
+  Topic: EventTopicName | "NodePool" | "Service" | "Variable" | `ACL${string}`,
   Type: string,
   fields: Omit<Event, "Topic" | "Type" | "Index">,
 ): Event {
@@ -162,4 +190,28 @@ function serviceEvent(index: number, type: string, registration: ServiceRegistra
     FilterKeys: [registration.JobID, registration.ServiceName],
     Payload: `{"Service":${toJson("ServiceRegistration", registration)}}`,
   });
+}
+
+function variableEvent(index: number, { metadata, isRemoved }: VariableThen): Event {
+  return event(index, "Variable", "VariableUpdated", {
+    Key: metadata.Path,
+    Namespace: metadata.Namespace,
+    FilterKeys: [],
+    Payload: `{"Metadata":${toJson("VariableMetadata", metadata)},"Deleted":${isRemoved}}`,
+  });
+}
+
+/** Without any secret. */
+function aclEvents(index: number, what: "Upserted" | "Deleted", objects: AclObjects): Event[] {
+  const one = (topic: `ACL${string}`, Key: string, json: string, ...FilterKeys: string[]) => {
+    const Payload = `{"${topic === "ACLAuthMethod" ? "AuthMethod" : topic}":${json}}`;
+    return event(index, topic, `${topic}${what}`, { Key, Namespace: "", FilterKeys, Payload });
+  };
+  return [
+    ...objects.Policies.map((it) => one("ACLPolicy", it.Name, toJson("AclPolicy", it))),
+    ...objects.Tokens.map((it) => one("ACLToken", it.AccessorID, toJson("AclToken", { ...it, SecretID: "" }))),
+    ...objects.Roles.map((it) => one("ACLRole", it.ID, toJson("AclRole", it), it.Name)),
+    ...objects.AuthMethods.map((it) => one("ACLAuthMethod", it.Name, toJson("AclAuthMethod", shownAuthMethod(it)))),
+    ...objects.BindingRules.map((it) => one("ACLBindingRule", it.ID, toJson("AclBindingRule", it), it.AuthMethod)),
+  ];
 }

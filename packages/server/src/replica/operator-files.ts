@@ -1,8 +1,8 @@
-// How an operator on a server's machine and the server speak while it serves nothing: by files in its
+// How an operator on a server's machine and the server speak where the API cannot be used: by files in its
 // data directory. Who may write there may decide.
 
 import { replaceFile } from "@steppe/log";
-import type { Files } from "@steppe/model";
+import { type Files, SteppeError } from "@steppe/model";
 
 /** Where a server keeps what is its own. */
 export function serverFolder(dataDir: string): string {
@@ -17,6 +17,7 @@ export interface LogStatus {
 }
 
 const REQUEST = "rebuild-asked";
+const RESET = "acl-bootstrap-reset";
 const STATUS = "log-status.json";
 
 export async function askForRebuild(files: Files, dataDir: string): Promise<void> {
@@ -43,4 +44,15 @@ export async function readLogStatus(files: Files, dataDir: string): Promise<LogS
   const path = `${serverFolder(dataDir)}/${STATUS}`;
   if ((await files.size(path)) === undefined) return undefined;
   return JSON.parse(new TextDecoder().decode(await files.read(path))) as LogStatus;
+}
+
+/** The index of the bootstrap that an operator who lost its token wants to do again; 0 where nobody asked. */
+export async function readResetIndex(files: Files, dataDir: string): Promise<number> {
+  for (const path of [`${serverFolder(dataDir)}/${RESET}`, `${dataDir}/${RESET}`]) {
+    if ((await files.size(path)) === undefined) continue;
+    const text = new TextDecoder().decode(await files.read(path)).trim();
+    if (!/^\d{1,15}$/.test(text)) throw new SteppeError("invalid", `the file ${RESET} must hold the reset index alone`);
+    return Number(text);
+  }
+  return 0;
 }

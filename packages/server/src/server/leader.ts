@@ -136,7 +136,7 @@ function leaderDuties({ config, replica, bus, clock, random, logger, route, regi
       const acl = { ...shared, config: config.acl, region: config.region, route };
       await Promise.all([
         duties.run(term, signal),
-        config.acl.enabled ? runAclDuties(acl, signal) : undefined,
+        runAclDuties(acl, signal),
         keys && keepKeys({ ...shared, ...keys, config: config.keyring }, signal),
       ]);
     },

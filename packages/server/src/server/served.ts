@@ -13,6 +13,7 @@ import { withCopies } from "../copies/with-copies.ts";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
+import { readResetIndex } from "../replica/operator-files.ts";
 import { createClientCalls } from "../services/client-calls.ts";
 import { createNodeAgents } from "../services/node-agents.ts";
 import { NodeCalls } from "../services/node-calls.ts";
@@ -78,6 +79,7 @@ export function createServed(
       id: () => random.id(),
     }),
     store: opened.local?.store,
+    resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
     feed: createFeed({ replica, local: opened.local, clock, takeSnapshot: () => leader.snapshots.take() }),
     route: forward,
@@ -86,17 +88,14 @@ export function createServed(
   });
   const routed = createRouter({ ...parts, self: config, directory, local, forward });
   const callers = new Callers(replica.view, clock, parts.keys?.identities);
-  const callerOf = async (token: string) => {
-    if (!config.acl.enabled) return undefined;
-    if (callers.isNew(token)) await callers.check(token);
-    return callers.of(token);
-  };
+  const callerOf = async (token: string) => (config.acl.enabled ? await callers.identify(token) : undefined);
   const accessOf = async (token: string) => (await callerOf(token))?.access;
-  const readable = copies === undefined ? routed : withCopies(routed, { region, copies, accessOf });
+  const regions = () => membership.regions();
+  const readable = copies === undefined ? routed : withCopies(routed, { region, regions, copies, accessOf });
   const queue = { region, view: replica.view, writer, callerOf, clock, random };
-  const isKnown = (name: string) => keepsWrites() && membership.regions().includes(name);
+  const isKnown = (name: string) => keepsWrites() && regions().includes(name);
   const router = withAllRegions(withQueue(readable, { ...queue, keepsFor: isKnown }), {
-    known: () => membership.regions(),
+    known: regions,
     reachable: () => directory.regions(clock.monotonicMs()),
     clock,
   });

@@ -1,5 +1,4 @@
 // Writes for a region that cannot be reached, where the caller lets them wait: taken in here, handed over by the leader.
-import { denied } from "@steppe/access";
 import { type Call, type Clock, DAY, type ErrorCode, type Random, SteppeError } from "@steppe/model";
 import { type OwedWrite, QueuedWrite, WriteOptions } from "@steppe/proto";
 import { type AnyMethod, type AnyStream, mapRegionServices, type RegionServices, type Router } from "@steppe/regions";
@@ -89,7 +88,7 @@ async function keep(
   const caller = await parts.callerOf(AuthToken);
   if (caller !== undefined) {
     methodOf<Need<object>>(NEEDS, service, method)(caller.access, request, parts.view);
-    if (AuthToken !== "" && caller.token?.Global !== true) throw denied(`region "${region}" takes global tokens only`);
+    caller.access.requireGlobal();
   }
   const Method = `${service}.${method}`;
   const Queued = {

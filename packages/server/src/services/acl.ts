@@ -16,9 +16,13 @@ import {
   AclObjects,
   type AclPolicy,
   type AclRole,
+  type AclSharedResponse,
   type AclToken,
   AclTokenListStub,
+  ChangeAcl,
+  type Outcome,
   type QueryOptions,
+  type WriteOptions,
 } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import type { Caller, Callers } from "../access/callers.ts";
@@ -27,6 +31,7 @@ import type { Keyring } from "../keyring/keyring.ts";
 import { createLogins, type LoginParts } from "./logins.ts";
 import { createPager, type Listing } from "./paging.ts";
 import type { Answer, Reader } from "./read.ts";
+import { shownAuthMethod } from "./stubs.ts";
 import type { Writer } from "./write.ts";
 
 export interface AclParts {
@@ -40,10 +45,13 @@ export interface AclParts {
   readonly authoritative: string;
   readonly region: string;
   route(region: string): Pick<RegionServices, "acl">;
+  /** Of the bootstrap that an operator lets be done again; 0 for none. */
+  resetIndex(): Promise<number>;
   readonly clock: Clock;
   readonly random: Random;
 }
 
+const SHARED_TABLES = ["acl", "namespaces", "node-pools"] as const;
 const ONE_TIME_TTL = 10 * MINUTE;
 const VALID_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
@@ -102,10 +110,24 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
     id: () => random.id(),
   });
 
+  /**
+   * Outcomes hold secrets, and a request that is repeated is given the first one's. So the same request ID from
+   * another caller, or for another purpose, counts as a key that is reused.
+   */
+  function change(
+    purpose: string,
+    write: WriteOptions | undefined,
+    call: Call,
+    fields: Partial<ChangeAcl>,
+  ): Promise<Outcome> {
+    const accessor = acl.tokenOfSecret.get(write?.AuthToken ?? "")?.AccessorID ?? "";
+    const options = write && { ...write, Fingerprint: `${purpose} ${accessor} ${write.Fingerprint}` };
+    return writer.write(options, call, { $case: "ChangeAcl", value: { ...ChangeAcl.create(), ...fields } });
+  }
+
   const give: LoginParts["give"] = async (token, Write, call) => {
     const Put = completeObjects(AclObjects.create({ Tokens: [token] }), completeParts());
-    const value = { Put, Remove: undefined, Bootstrap: false, ResetIndex: 0, Copied: false };
-    const { AclWritten, Index } = await writer.write(Write, call, { $case: "ChangeAcl", value });
+    const { AclWritten, Index } = await change("login", Write, call, { Put });
     const [made] = AclWritten?.Tokens ?? [];
     return { Token: made && withRoleNames(made, reader.view), Meta: written(Index) };
   };
@@ -124,15 +146,10 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
         SecretID: BootstrapSecret || random.id(),
         CreateTime: clock.wallNs(),
       };
-      const { AclWritten, Index } = await writer.write(Write, call, {
-        $case: "ChangeAcl",
-        value: {
-          Put: AclObjects.create({ Tokens: [first] }),
-          Remove: undefined,
-          Bootstrap: true,
-          ResetIndex: 0,
-          Copied: false,
-        },
+      const { AclWritten, Index } = await change("bootstrap", Write, call, {
+        Put: AclObjects.create({ Tokens: [first] }),
+        Bootstrap: true,
+        ResetIndex: await parts.resetIndex(),
       });
       return { Token: AclWritten?.Tokens[0], Meta: written(Index) };
     },
@@ -201,8 +218,7 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
 
     async getAuthMethod({ Query, ID }, call) {
       const { value, meta } = await read(Query, call, (view) => view.authMethods.get(ID));
-      const Config = value?.Config && { ...value.Config, OIDCClientSecret: redacted(value.Config.OIDCClientSecret) };
-      return { AuthMethod: value && { ...value, Config }, Meta: meta };
+      return { AuthMethod: value && shownAuthMethod(value), Meta: meta };
     },
 
     async listBindingRules({ Query }, call) {
@@ -218,14 +234,8 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
     async write({ Write, Put = AclObjects.create(), Remove = AclNames.create() }, call) {
       const other = isLocal(Put, Remove, reader.view) ? undefined : elsewhere();
       if (other !== undefined) return await other.write({ Write, Put, Remove }, call);
-      const value = {
-        Put: completeObjects(Put, completeParts()),
-        Remove,
-        Bootstrap: false,
-        ResetIndex: 0,
-        Copied: false,
-      };
-      const { AclWritten, Index } = await writer.write(Write, call, { $case: "ChangeAcl", value });
+      const fields = { Put: completeObjects(Put, completeParts()), Remove };
+      const { AclWritten, Index } = await change("write", Write, call, fields);
       const Tokens = AclWritten?.Tokens.map((it) => withRoleNames(it, reader.view)) ?? [];
       return { Written: AclWritten && { ...AclWritten, Tokens }, Index };
     },
@@ -241,33 +251,41 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
         ModifyIndex: 0,
       };
       const Put = AclObjects.create({ OneTimeTokens: [OneTimeToken] });
-      const value = { Put, Remove: undefined, Bootstrap: false, ResetIndex: 0, Copied: false };
-      const { AclWritten, Index } = await writer.write(Write, call, { $case: "ChangeAcl", value });
+      const { AclWritten, Index } = await change("one-time", Write, call, { Put });
       return { OneTimeToken: AclWritten?.OneTimeTokens[0], Index };
     },
 
     async exchangeOneTimeToken({ Write, OneTimeSecretID }, call) {
-      const found = acl.oneTimeTokens.get(OneTimeSecretID);
+      // Another server may have made it a moment ago.
+      const { value: found } = await read(undefined, call, (view) => view.oneTimeTokens.get(OneTimeSecretID));
       const Remove = AclNames.create({ OneTimeTokens: [OneTimeSecretID] });
-      const value = { Put: undefined, Remove, Bootstrap: false, ResetIndex: 0, Copied: false };
-      const { Index } = await writer.write(Write, call, { $case: "ChangeAcl", value });
+      const { Index } = await change("exchange", Write, call, { Remove });
       const token = acl.tokens.get(found?.AccessorID ?? "");
       if (token === undefined) throw denied();
       return { Token: withRoleNames(token, reader.view), Meta: written(Index) };
     },
 
     async shared({ Query }, call) {
-      const { value, meta } = await read(Query, call, (view) => ({
-        Policies: [...view.policies.values()],
-        Tokens: [...view.tokens.values()].filter(({ Global }) => Global),
-        Roles: [...view.roles.values()],
-        AuthMethods: [...view.authMethods.values()],
-        BindingRules: [...view.bindingRules.values()],
-        OneTimeTokens: [],
-      }));
-      return { Objects: value, Meta: meta };
+      const keys = SHARED_TABLES.map((id) => ({ kind: "table", id }) as const);
+      const { value, meta } = await reader.read(Query, call, keys, (view) => {
+        const index = Math.max(...SHARED_TABLES.map((table) => view.indexes.changedAt(table)));
+        return { changedAt: index, index, value: sharedOf(view) };
+      });
+      return { ...value, Meta: meta };
     },
   };
+}
+
+function sharedOf({ acl, namespaces, nodePools }: StateView): Omit<AclSharedResponse, "Meta"> {
+  const Objects = {
+    Policies: [...acl.policies.values()],
+    Tokens: [...acl.tokens.values()].filter(({ Global }) => Global),
+    Roles: [...acl.roles.values()],
+    AuthMethods: [...acl.authMethods.values()],
+    BindingRules: [...acl.bindingRules.values()],
+    OneTimeTokens: [],
+  };
+  return { Objects, Namespaces: [...namespaces.byName.values()], NodePools: [...nodePools.byName.values()] };
 }
 
 /** Only tokens belong to a region, those that are not global. */
@@ -284,10 +302,6 @@ function withRoleNames(token: AclToken, { acl }: StateView): AclToken {
     return role === undefined ? [] : [{ ID, Name: role.Name }];
   });
   return { ...token, Roles };
-}
-
-function redacted(secret: string): string {
-  return secret === "" ? "" : "redacted";
 }
 
 function written(Index: number) {

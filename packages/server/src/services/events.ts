@@ -1,6 +1,7 @@
 import type { Clock, Service } from "@steppe/model";
-import type { EventsDefinition } from "@steppe/proto";
+import type { Event, EventsDefinition } from "@steppe/proto";
 import { EventRing, eventStream, topicFilter } from "@steppe/watch";
+import { maySeeEvent } from "../access/needs.ts";
 import { deriveEvents } from "../events/derive-events.ts";
 import { ReadLimiter } from "../events/read-limiter.ts";
 import { replayEvents } from "../events/replay-events.ts";
@@ -52,11 +53,13 @@ export function createEvents(
     });
   const source = { ring, clock, replay };
   return {
-    async *stream({ Query, Topics, Index, FromNow }, { signal }) {
+    async *stream({ Query, Topics, Index, FromNow }, call) {
       const from = Index === 0 && FromNow ? ring.last + 1 : Index;
+      const isAsked = topicFilter(Topics, namespaceOf(Query));
+      const wanted = (event: Event) => isAsked(event) && (call.access === undefined || maySeeEvent(call.access, event));
       readers += 1;
       try {
-        yield* eventStream(source, { from, wanted: topicFilter(Topics, namespaceOf(Query)), signal });
+        yield* eventStream(source, { from, wanted, signal: call.signal });
       } finally {
         readers -= 1;
         leftMs = clock.monotonicMs();

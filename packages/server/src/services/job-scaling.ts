@@ -21,7 +21,7 @@ export function createJobScaling(
     },
 
     async scale(request, call) {
-      refuseIfRejecting(reader.view);
+      refuseIfRejecting(reader.view, call);
       const { Write, JobID, Count, Message, Error: isError, Meta } = request;
       const value = {
         Namespace: namespaceOf(Write),

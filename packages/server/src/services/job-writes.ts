@@ -68,7 +68,7 @@ export function createJobWrites(
     rollout: rollouts.rollout,
 
     async register(request, call) {
-      refuseIfRejecting(view);
+      refuseIfRejecting(view, call);
       if (request.Job === undefined) throw new SteppeError("invalid", "Job must be specified");
       const job = rollouts.here(request.Job);
       const warnings = await inSlices(admit(job, request.Write), clock);
@@ -116,7 +116,7 @@ export function createJobWrites(
     },
 
     async dispatch({ Write, ...request }, call) {
-      refuseIfRejecting(view);
+      refuseIfRejecting(view, call);
       if (request.JobID === "") throw new SteppeError("refused", "missing parameterized job ID");
       if (request.Priority < 0 || request.Priority > limits.validation.priorityMax) {
         throw new SteppeError("invalid", `job priority must be between [1, ${limits.validation.priorityMax}]`);

@@ -3,7 +3,7 @@ import type { Node, NodeListStub, NodesDefinition, NodeWriteResponse, Outcome } 
 import { FoundOnce } from "./found-once.ts";
 import { NODES } from "./listings.ts";
 import { createPager } from "./paging.ts";
-import { foundAt, type Reader } from "./read.ts";
+import { foundAt, inNamespace, type Reader } from "./read.ts";
 import { fullAllocation, nodeStub, shownNode } from "./stubs.ts";
 import type { Writer } from "./write.ts";
 
@@ -36,8 +36,9 @@ export function createNodes(reader: Reader, writer: Writer): Service<NodesDefini
 
     async allocations(request, call) {
       const key = { kind: "node-allocations", id: request.NodeID } as const;
+      const mayRead = inNamespace({ Namespace: "*" }, call, "read-job");
       const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const allocations = [...view.nodes.allocationsOf(request.NodeID)];
+        const allocations = [...view.nodes.allocationsOf(request.NodeID)].filter((it) => mayRead(it.Namespace));
         const changedAt = allocations.reduce(
           (latest, it) => Math.max(latest, it.ModifyIndex),
           view.indexes.deletedAt("allocations"),

@@ -3,6 +3,7 @@ import { type Clock, DEFAULT_LIMITS, type Logger, type Random, SteppeError } fro
 import { mapRegionServices, type RegionServices } from "@steppe/regions";
 import { Callers } from "../access/callers.ts";
 import { guarded, shownTo } from "../access/guard.ts";
+import { withSharedPlaces } from "../access/shared-places.ts";
 import type { AgentConfig } from "../config/index.ts";
 import type { Feed } from "../copies/feed.ts";
 import { IN_CLEAR, type RegionKeys } from "../keyring/keyring.ts";
@@ -47,6 +48,8 @@ export interface RegionParts {
   /** Where this server keeps snapshots and a journal of its own. */
   readonly store?: LocalStore | undefined;
   readonly feed: Feed;
+  /** Of the bootstrap that an operator lets be done again; 0 for none. */
+  resetIndex(): Promise<number>;
   /** Whether all servers of the region know writes that are kept for other regions. */
   keepsWrites(): boolean;
   route(region: string): RegionServices;
@@ -69,6 +72,7 @@ export function localServices({
   serverCalls,
   store,
   feed,
+  resetIndex,
   keepsWrites,
   route,
   peers,
@@ -90,7 +94,8 @@ export function localServices({
       vaultIdentity: config.vaultIdentity,
     },
   };
-  const callers = new Callers(replica.view, clock, keys?.identities);
+  const { view } = replica;
+  const callers = new Callers(view, clock, keys?.identities);
   const asServer = (name: string) => shownTo(route(name), config.acl.replicationToken);
   const services: RegionServices = {
     jobs: {
@@ -125,7 +130,7 @@ export function localServices({
       ...feed,
       ...createQueuedWrites({ reader, writer, replica, callers, clock, keepsWrites, services: () => checked }),
     },
-    status: createStatus(replica.view, clock, { peers, regions }),
+    status: createStatus(view, clock, { peers, regions }),
     acl: config.acl.enabled
       ? createAcl({
           reader,
@@ -136,6 +141,7 @@ export function localServices({
           authoritative: config.acl.authoritativeRegion,
           region: config.region,
           route,
+          resetIndex,
           clock,
           random,
         })
@@ -155,7 +161,9 @@ export function localServices({
           }),
   };
   const upToDate = (timeoutMs: number) => catchUp(replica, false, timeoutMs, clock);
-  const checked = config.acl.enabled ? guarded(services, { callers, view: replica.view, catchUp: upToDate }) : services;
+  const checked = config.acl.enabled
+    ? guarded(withSharedPlaces(services, { config, view, route }), { callers, view, clock, catchUp: upToDate })
+    : services;
   return checked;
 }
 

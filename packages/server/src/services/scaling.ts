@@ -1,6 +1,7 @@
-import { deriveId, type Service } from "@steppe/model";
+import { type Call, deriveId, type Service } from "@steppe/model";
 import type { Job, ScalingDefinition, ScalingPolicy } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
+import { maySeeScaling } from "../access/needs.ts";
 import { SCALING_POLICIES } from "./listings.ts";
 import { createPager } from "./paging.ts";
 import { foundAt, inNamespace, type Reader } from "./read.ts";
@@ -12,7 +13,7 @@ import { foundAt, inNamespace, type Reader } from "./read.ts";
 export function createScaling(reader: Reader): Service<ScalingDefinition> {
   return {
     async list({ Query: query, Job, Type }, call) {
-      const wanted = inNamespace(query, call, "read-job", "list-scaling-policies");
+      const wanted = inNamespace(query, {});
       const page = createPager(query, SCALING_POLICIES);
       const { value, meta } = await reader.read(query, call, { kind: "table", id: "jobs" }, (view) => {
         const index = view.indexes.changedAt("jobs");
@@ -20,6 +21,7 @@ export function createScaling(reader: Reader): Service<ScalingDefinition> {
           policiesOf(view),
           (it) =>
             wanted(it.Namespace) &&
+            maySee(call, it, "list-scaling-policies") &&
             it.ID.startsWith(query?.Prefix ?? "") &&
             (Job === "" || it.Target.Job === Job) &&
             (Type === "" || it.Type === Type),
@@ -34,12 +36,18 @@ export function createScaling(reader: Reader): Service<ScalingDefinition> {
 
     async get(request, call) {
       const { value, meta } = await reader.read(request.Query, call, { kind: "table", id: "jobs" }, (view) => {
-        const policy = [...policiesOf(view)].find(({ ID }) => ID === request.ID);
+        const policy = [...policiesOf(view)].find(
+          (it) => it.ID === request.ID && maySee(call, it, "read-scaling-policy"),
+        );
         return foundAt(view, "jobs", policy?.ModifyIndex, policy);
       });
       return { Policy: value, Meta: meta };
     },
   };
+}
+
+function maySee({ access }: Call, { Namespace }: ScalingPolicy, capability: string): boolean {
+  return access === undefined || maySeeScaling(access, Namespace, capability);
 }
 
 /** Of all jobs, those stopped included. */

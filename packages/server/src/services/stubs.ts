@@ -1,5 +1,6 @@
 import { allocatedResources, olderResources } from "@steppe/model";
 import {
+  type AclAuthMethod,
   type AllocatedResources,
   Allocation,
   type AllocListStub,
@@ -12,6 +13,8 @@ import {
   type JobSummary,
   type Node,
   NodeListStub,
+  type Variable,
+  type VariableMetadata,
 } from "@steppe/proto";
 import { type AllocationView, groupOf, type JobView, type StateView } from "@steppe/state";
 
@@ -339,4 +342,21 @@ export function shownNode(node: Node): Node {
 /** An evaluation without its credential. */
 export function shownEvaluation(evaluation: Evaluation): Evaluation {
   return evaluation.LeaderACL === "" ? evaluation : { ...evaluation, LeaderACL: "" };
+}
+
+/** Without its items, and without what only the holder of its lock knows. */
+export function variableStub({
+  Items: _items,
+  Sealed: _sealed,
+  LockDelayUntil: _until,
+  Lock,
+  ...metadata
+}: Variable): VariableMetadata {
+  return { ...metadata, Lock: Lock && { ...Lock, ID: "" } };
+}
+
+/** Without the secret that the servers show to the provider. */
+export function shownAuthMethod(method: AclAuthMethod): AclAuthMethod {
+  if (!method.Config?.OIDCClientSecret) return method;
+  return { ...method, Config: { ...method.Config, OIDCClientSecret: "redacted" } };
 }

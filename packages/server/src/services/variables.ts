@@ -1,11 +1,12 @@
 import { variableName } from "@steppe/access";
-import { quote, type Service, SteppeError } from "@steppe/model";
-import type { Variable, VariableLock, VariableMetadata, VariablesDefinition } from "@steppe/proto";
+import { type Call, quote, type Service, SteppeError } from "@steppe/model";
+import type { Variable, VariableLock, VariablesDefinition } from "@steppe/proto";
 import { variableKey } from "@steppe/state";
 import type { VariableCipher } from "../keyring/keyring.ts";
 import { VARIABLES } from "./listings.ts";
 import { createPager } from "./paging.ts";
 import { foundAt, inNamespace, namespaceOf, type Reader } from "./read.ts";
+import { variableStub } from "./stubs.ts";
 import type { Writer } from "./write.ts";
 
 const VALID_PATH = /^[a-zA-Z0-9-_~/]{1,128}$/;
@@ -24,15 +25,9 @@ export function createVariables(reader: Reader, writer: Writer, cipher: Variable
       const key = { kind: "variable", id: variableKey(namespaceOf(Query), Path) } as const;
       const { value, meta } = await reader.read(Query, call, key, (view) => {
         const variable = view.variables.get(namespaceOf(Query), Path);
-        // Whoever may read it need not be the holder of its lock.
-        return foundAt(
-          view,
-          "variables",
-          variable?.ModifyIndex,
-          variable?.Lock === undefined ? variable : { ...variable, Lock: { ...variable.Lock, ID: "" } },
-        );
+        return foundAt(view, "variables", variable?.ModifyIndex, variable);
       });
-      return { Variable: value && (await cipher.opened(value)), Meta: meta };
+      return { Variable: value && { ...(await cipher.opened(value)), Lock: shownLock(value, call) }, Meta: meta };
     },
 
     async list({ Query: query }, call) {
@@ -49,7 +44,7 @@ export function createVariables(reader: Reader, writer: Writer, cipher: Variable
         );
         return { changedAt: index, index, value: found };
       });
-      return { Variables: value.items.map(withoutItems), Meta: { ...meta, NextToken: value.next } };
+      return { Variables: value.items.map(variableStub), Meta: { ...meta, NextToken: value.next } };
     },
 
     async write({ Write, Variable: given, Delete, CheckIndex, ModifyIndex }, call) {
@@ -60,7 +55,7 @@ export function createVariables(reader: Reader, writer: Writer, cipher: Variable
       const value = { Variable: await cipher.sealed(variable), Delete, CheckIndex, ModifyIndex };
       const { Index, Conflict } = await writer.write(Write, call, { $case: "WriteVariable", value });
       const stored = reader.view.variables.get(variable.Namespace, variable.Path);
-      if (Conflict) return { Variable: (await found(stored, cipher)) ?? { ...variable, Items: {} }, Conflict, Index };
+      if (Conflict) return { Variable: (await found(stored, call)) ?? { ...variable, Items: {} }, Conflict, Index };
       // Another write may have followed already: this one's answer is about this one.
       const { CreateIndex, CreateTime, ModifyTime } = stored ?? variable;
       const now = { CreateIndex, CreateTime, ModifyTime, ModifyIndex: Index, Lock: stored?.Lock };
@@ -78,30 +73,29 @@ export function createVariables(reader: Reader, writer: Writer, cipher: Variable
       const value = { Variable: await cipher.sealed(variable), Operation, CheckIndex, ModifyIndex };
       const { Index, Conflict } = await writer.write(Write, call, { $case: "LockVariable", value });
       const stored = reader.view.variables.get(variable.Namespace, variable.Path);
-      return {
-        Variable: Conflict ? await found(stored, cipher) : stored && (await cipher.opened(stored)),
-        Conflict,
-        Index,
-      };
+      if (Conflict || stored === undefined) return { Variable: await found(stored, call), Conflict, Index };
+      const shown = mayRead(call, stored)
+        ? await cipher.opened(stored)
+        : { ...stored, Items: given.Items, Sealed: undefined };
+      return { Variable: shown, Conflict, Index };
     },
   };
+
+  /** What a write ran into. Its items are for those who may read them, and for nobody while it is locked. */
+  async function found(stored: Variable | undefined, call: Call): Promise<Variable | undefined> {
+    if (stored === undefined) return undefined;
+    if (stored.Lock === undefined && mayRead(call, stored)) return await cipher.opened(stored);
+    return { ...stored, Items: {}, Sealed: undefined, Lock: shownLock(stored, call) };
+  }
 }
 
-/** The one there is: of one that somebody holds, neither items nor the ID of its lock. */
-async function found(stored: Variable | undefined, cipher: VariableCipher): Promise<Variable | undefined> {
-  if (stored?.Lock === undefined) return stored && (await cipher.opened(stored));
-  return { ...stored, Items: {}, Sealed: undefined, Lock: { ...stored.Lock, ID: "" } };
+function mayRead({ access }: Call, { Namespace, Path }: Variable): boolean {
+  return access?.allows("variables", variableName(Namespace, Path), "read") ?? true;
 }
 
-/** Nor with what only the lock's holder knows. */
-function withoutItems({
-  Items: _items,
-  Sealed: _sealed,
-  LockDelayUntil: _until,
-  Lock,
-  ...metadata
-}: Variable): VariableMetadata {
-  return { ...metadata, Lock: Lock && { ...Lock, ID: "" } };
+/** Whoever knows the ID of a lock can release it: besides its holder, only a management token is told. */
+function shownLock({ Lock }: Variable, { access }: Call): VariableLock | undefined {
+  return Lock === undefined || access?.isManagement ? Lock : { ...Lock, ID: "" };
 }
 
 function validate(variable: Variable): void {

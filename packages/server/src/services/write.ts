@@ -6,8 +6,9 @@ import type { Replica } from "../replica/replica.ts";
 /** Letter for letter the API's: tools match it. */
 const REJECTED = "Job registration, dispatch, and scale are disabled by the scheduler configuration";
 
-/** While jobs are shed as load. Throws `permission-denied`. */
-export function refuseIfRejecting(view: StateView): void {
+/** While jobs are shed as load, only management tokens get through. Throws `permission-denied`. */
+export function refuseIfRejecting(view: StateView, { access }: Call): void {
+  if (access?.isManagement) return;
   if (view.schedulerConfiguration.RejectJobRegistration) throw new SteppeError("permission-denied", REJECTED);
 }
 

@@ -1,9 +1,10 @@
 // One region in this process, without ports: a log in memory, the real state, services and HTTP API.
 import { buildApp, type FastifyInstance } from "@steppe/http";
 import { NO_AGENT } from "@steppe/http/internal";
-import { type Call, type Logger, toJson } from "@steppe/model";
+import { type Call, toJson } from "@steppe/model";
 import type { Command, Job, Outcome } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
+import { recordingLogger } from "@steppe/runtime/internal";
 import { accessOf } from "../access/callers.ts";
 import { agentControls } from "../agent/agent-controls.ts";
 import { LogTap } from "../agent/log-tap.ts";
@@ -15,7 +16,7 @@ type Method = "GET" | "PUT" | "POST" | "DELETE";
 export interface HttpRegion extends LocalRegion {
   readonly app: FastifyInstance;
   /** What was logged as an error: a failure that nobody foresaw. */
-  readonly errors: readonly string[];
+  readonly errors: readonly object[];
   /** Writes a command; a refusal rejects. */
   run(kind: NonNullable<Command["Kind"]>): Promise<Outcome>;
   /** Sends a request to the HTTP API. `body` goes as JSON. */
@@ -32,22 +33,9 @@ export interface HttpAnswer {
   readonly headers: Readonly<Record<string, unknown>>;
 }
 
-function recording(errors: string[]): Logger {
-  const nothing = () => undefined;
-  const error = (fields: object, message: string) => void errors.push(`${message}: ${textOf(fields)}`);
-  const logger: Logger = { debug: nothing, info: nothing, warn: nothing, error, child: () => logger };
-  return logger;
-}
-
-function textOf(fields: object): string {
-  const { err, ...rest } = fields as { err?: unknown };
-  return `${JSON.stringify(rest)} ${err instanceof Error ? err.stack : String(err)}`;
-}
-
 /** The region is called `global`. No leader duties run: nothing is scheduled. */
 export async function openHttpRegion(options: RegionOptions = {}): Promise<HttpRegion> {
-  const errors: string[] = [];
-  const logger = recording(errors);
+  const logger = recordingLogger();
   const region = await openLocalRegion(logger, options);
   const { config, services, writer } = region;
   const jobFiles = new JobFileReader(config.region);
@@ -79,7 +67,9 @@ export async function openHttpRegion(options: RegionOptions = {}): Promise<HttpR
   return {
     ...region,
     app,
-    errors,
+    get errors() {
+      return logger.lines.filter(({ level }) => level === "error");
+    },
     run: (kind) => writer.write(undefined, { signal: new AbortController().signal, timeoutMs: 10_000 }, kind),
     call: (method, url, body, headers) => send(app, method, url, body && JSON.stringify(body), headers),
     register: (job) => send(app, "PUT", "/v1/jobs", `{"Job":${toJson("Job", job)}}`),

@@ -65,6 +65,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     clientCalls: NO_NODES,
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
+    resetIndex: async () => 0,
     keepsWrites: () => true,
     route: () => services,
     peers: () => ["127.0.0.1:4647"],

@@ -17,9 +17,10 @@ export function changeAcl(state: State, step: Step, command: ChangeAcl): Outcome
   if (reason !== undefined) return refuse(step, "invalid", reason);
   if (Bootstrap) acl.bootstrapIndex = step.index;
   const removesAny = Object.values(Remove).some((names: string[]) => names.length > 0);
-  acl.remove(Remove);
+  const removed = acl.remove(Remove);
   const AclWritten = stamped(state, step, Put);
   acl.put(AclWritten);
+  step.changes.acl.push({ objects: removed, isRemoved: true }, { objects: AclWritten, isRemoved: false });
   if (removesAny) state.indexes.delete("acl", step.index);
   for (const name of namesIn(Put, Remove)) state.touch(step, "acl", name);
   return done(step, { AclWritten });

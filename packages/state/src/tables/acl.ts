@@ -36,16 +36,17 @@ export class AclTable {
     for (const it of OneTimeTokens) this.oneTimeTokens.set(it.OneTimeSecretID, it);
   }
 
-  remove({ Policies, Tokens, Roles, AuthMethods, BindingRules, OneTimeTokens }: AclNames): void {
-    for (const it of Policies) this.policies.delete(it);
-    for (const it of Tokens) {
-      this.#forgetSecret(it);
-      this.tokens.delete(it);
-    }
-    for (const it of Roles) this.roles.delete(it);
-    for (const it of AuthMethods) this.authMethods.delete(it);
-    for (const it of BindingRules) this.bindingRules.delete(it);
-    for (const it of OneTimeTokens) this.oneTimeTokens.delete(it);
+  /** Returns those that were there. */
+  remove(names: AclNames): AclObjects {
+    for (const it of names.Tokens) this.#forgetSecret(it);
+    return {
+      Policies: take(this.policies, names.Policies),
+      Tokens: take(this.tokens, names.Tokens),
+      Roles: take(this.roles, names.Roles),
+      AuthMethods: take(this.authMethods, names.AuthMethods),
+      BindingRules: take(this.bindingRules, names.BindingRules),
+      OneTimeTokens: take(this.oneTimeTokens, names.OneTimeTokens),
+    };
   }
 
   /** For a snapshot: of tokens there may be many, so each is a record of its own. */
@@ -65,4 +66,10 @@ export class AclTable {
     const known = this.tokens.get(accessorId);
     if (known !== undefined) this.tokenOfSecret.delete(known.SecretID);
   }
+}
+
+function take<T>(table: Map<string, T>, keys: readonly string[]): T[] {
+  const found = keys.map((key) => table.get(key)).filter((it) => it !== undefined);
+  for (const key of keys) table.delete(key);
+  return found;
 }
