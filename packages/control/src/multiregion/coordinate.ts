@@ -1,8 +1,10 @@
 import { regionsOf } from "@steppe/model";
 import { type Deployment, type Job, QueryOptions } from "@steppe/proto";
+import { runningDescription } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
-import { decideRollout, type Part, partOf, type RolloutStep } from "./decide.ts";
+import { AFTER_BATCH, decideRollout, type Part, partOf, type RolloutStep } from "./decide.ts";
 import type { RolloutNeeds, RolloutTiming } from "./needs.ts";
+import { batchOutcome } from "./own-part.ts";
 
 /**
  * Moves this region's part of rollouts that go over several regions, during one term. It reads how far
@@ -39,8 +41,10 @@ export async function coordinateRollouts(
   async function advance(id: string): Promise<void> {
     const found = rolloutOf(needs, id);
     if (found === undefined) return;
-    const { job, rollout, deployment } = found;
-    if (!MOVES.has(deployment.Status) && job.Multiregion?.Strategy?.OnFailure !== "fail_all") return;
+    const { deployment, entry } = found;
+    const { job, rollout } = entry;
+    const outcome = deployment.Status === "running" ? batchOutcome(view, entry) : undefined;
+    if (outcome !== undefined) return await write(deployment, AFTER_BATCH[outcome]);
     const names = regionsOf(job);
     const own = names.indexOf(needs.region);
     const parts = await Promise.all(names.map((name, at) => (at === own ? "over" : look(name, job, rollout))));
@@ -77,9 +81,12 @@ export async function coordinateRollouts(
     }
   }
 
-  async function write({ ID: DeploymentID, Status: From, TaskGroups }: Deployment, step: RolloutStep): Promise<void> {
+  async function write(deployment: Deployment, step: RolloutStep): Promise<void> {
     if (step.kind === "wait") return;
-    const common = { Term: term, DeploymentID, StatusDescription: step.description };
+    const { ID: DeploymentID, Status: From, TaskGroups } = deployment;
+    const begins = step.kind === "move" && step.status === "running";
+    const StatusDescription = begins ? runningDescription(deployment) : step.description;
+    const common = { Term: term, DeploymentID, StatusDescription };
     const Rollback = Object.values(TaskGroups).some(({ AutoRevert }) => AutoRevert);
     try {
       const { Refusal } = await needs.propose(
@@ -101,7 +108,7 @@ function rolloutOf({ view }: RolloutNeeds, id: string) {
   const entry = deployment && view.jobs.get(deployment.Namespace, deployment.JobID);
   if (deployment === undefined || entry === undefined || entry.rolloutVersion !== deployment.JobVersion)
     return undefined;
-  return { deployment, job: entry.job, rollout: entry.rollout };
+  return { deployment, entry };
 }
 
 /** Since when something is missing, by name. */
@@ -128,5 +135,4 @@ class Absences {
 }
 
 const QUERY = QueryOptions.create();
-const MOVES: ReadonlySet<string> = new Set(["pending", "blocked", "unblocking"]);
 const LOOK_TIMEOUT_MS = 2_000;

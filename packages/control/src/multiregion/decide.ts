@@ -11,7 +11,11 @@ import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
 export type Part = "away" | "waiting" | "running" | "done" | "over" | "failed";
 
 export type RolloutStep =
-  | { readonly kind: "move"; readonly status: "running" | "unblocking" | "successful"; readonly description: string }
+  | {
+      readonly kind: "move";
+      readonly status: "running" | "blocked" | "unblocking" | "successful";
+      readonly description: string;
+    }
   | { readonly kind: "fail"; readonly description: string }
   | { readonly kind: "wait" };
 
@@ -20,7 +24,7 @@ export interface RolloutView {
   readonly status: string;
   /** Regions at a time; 0 = all. */
   readonly maxParallel: number;
-  /** "", "fail_all" or "fail_local". */
+  /** Which regions fail with one that does: "" those after it, "fail_all" all, "fail_local" none. */
   readonly onFailure: string;
   /** Regions that the job names before this one, and after it. */
   readonly before: readonly Part[];
@@ -30,12 +34,18 @@ export interface RolloutView {
 const WAIT: RolloutStep = { kind: "wait" };
 const FAIL: RolloutStep = { kind: "fail", description: DEPLOYMENT_DESCRIPTIONS.failedByPeer };
 
+/** What ends the turn of a batch job. */
+export const AFTER_BATCH: Readonly<Record<"complete" | "failed", RolloutStep>> = {
+  complete: { kind: "move", status: "blocked", description: DEPLOYMENT_DESCRIPTIONS.blocked },
+  failed: { kind: "fail", description: DEPLOYMENT_DESCRIPTIONS.failedAllocations },
+};
+
 /** What this region's deployment does next. Each region decides for itself, from what all others tell. */
 export function decideRollout({ status, maxParallel, onFailure, before, after }: RolloutView): RolloutStep {
   const others = [...before, ...after];
   if (others.includes("failed")) {
     if (onFailure === "fail_all") return FAIL;
-    if (onFailure === "" && status === "pending") return FAIL;
+    if (onFailure === "" && before.includes("failed")) return FAIL;
     // What is complete stays so until a user lets it go: the regions no longer agree.
     if (status === "blocked") return WAIT;
   }

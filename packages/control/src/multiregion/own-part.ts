@@ -1,4 +1,4 @@
-import { isOpen, type JobKey, type StateView } from "@steppe/state";
+import { isOpen, type JobKey, type JobView, type StateView } from "@steppe/state";
 
 type View = Pick<StateView, "jobs" | "deployments" | "evaluations">;
 
@@ -16,6 +16,17 @@ export function rolloutStatus(view: View, key: JobKey): { Rollout: number; Statu
     const evaluation = view.evaluations.get(id);
     return evaluation !== undefined && evaluation.Status === "pending" && isOpen(evaluation);
   });
-  const begins = open && job.Version === rolloutVersion && job.Type === "service";
+  const begins = open && job.Version === rolloutVersion;
   return { Rollout, Status: begins ? "initializing" : "none" };
+}
+
+/** How a batch job has ended here; undefined while anything of it runs or is still to come, and for other jobs. */
+export function batchOutcome(
+  view: View,
+  { job, allocations, liveAllocations }: JobView,
+): "complete" | "failed" | undefined {
+  if ((job.Type !== "batch" && job.Type !== "sysbatch") || liveAllocations > 0) return undefined;
+  if ((view.evaluations.ofJob(job.Namespace, job.ID)?.open ?? 0) > 0) return undefined;
+  const last = [...allocations].filter((it) => it.Job.Version === job.Version && it.NextAllocation === "");
+  return last.some(({ ClientStatus }) => ClientStatus === "failed") ? "failed" : "complete";
 }

@@ -1,5 +1,5 @@
 import { copyFor, type RegionServices, regionsOf, SteppeError } from "@steppe/model";
-import { mockJob } from "@steppe/model/internal";
+import { mockBatchJob, mockJob, mockSystemJob } from "@steppe/model/internal";
 import {
   AllocationUpdate,
   type Job,
@@ -16,10 +16,10 @@ import { rolloutStatus } from "./own-part.ts";
 
 const NAMES = ["us", "eu", "asia"];
 
-function job(version: string, onFailure = ""): Job {
-  const given = mockJob({ ID: "web", Meta: { version } });
+function job(version: string, onFailure = "", base = mockJob()): Job {
+  const given = { ...base, ID: "web", Meta: { version } };
   for (const group of given.TaskGroups) {
-    group.Count = 2;
+    group.Count = given.Type.startsWith("sys") ? 1 : 2;
     Object.assign(group.Update ?? {}, { MaxParallel: 2, AutoRevert: true, ProgressDeadline: 0 });
   }
   const Regions = NAMES.map((Name) => MultiregionRegion.create({ Name }));
@@ -48,8 +48,17 @@ async function world(health: (region: string, version: string | undefined) => bo
     });
     return { jobs: { takeCopy, rollout } } as unknown as RegionServices;
   };
+  let started = 0;
+  const serve = (name: string) =>
+    of(name).server(`${name}-${++started}`, { heartbeat: { ttlMinMs: 1e9, failoverMs: 1e9 } }, { route, region: name });
+  const leaders = new Map(NAMES.map((name) => [name, serve(name)]));
+  /** Its leader is cut off from the log for good, and another server comes. */
+  const loseLeader = (name: string) => {
+    const { member } = leaders.get(name) ?? {};
+    if (member !== undefined) member.cut = true;
+    leaders.set(name, serve(name));
+  };
   for (const [name, cluster] of clusters) {
-    cluster.server(`${name}-1`, { heartbeat: { ttlMinMs: 1e9, failoverMs: 1e9 } }, { route, region: name });
     cluster.worker(`${name}-w`, {
       schedule: (evaluation, _, member) =>
         schedule(member.view, evaluation, { now: member.clock.wallNs(), random: member.random }),
@@ -63,7 +72,9 @@ async function world(health: (region: string, version: string | undefined) => bo
     const Updates = open.map((it) => {
       const Healthy = health(name, it.Job.Meta.version);
       const DeploymentStatus = { Healthy, Timestamp: 0, Canary: false, ModifyIndex: 0 };
-      const ClientStatus = Healthy ? "running" : "failed";
+      const isOver = it.Job.Type.endsWith("batch") && it.ClientStatus === "running";
+      const ClientStatus = Healthy ? (isOver ? "complete" : "running") : "failed";
+      if (it.DeploymentID === "") return AllocationUpdate.create({ ID: it.ID, ClientStatus });
       return AllocationUpdate.create({ ID: it.ID, ClientStatus, DeploymentID: it.DeploymentID, DeploymentStatus });
     });
     if (Updates.length > 0) await of(name).write({ $case: "UpdateAllocations", value: { Updates } });
@@ -72,10 +83,22 @@ async function world(health: (region: string, version: string | undefined) => bo
   const seen: string[][] = [];
   const statuses = () =>
     NAMES.map((name) => of(name).client.view.deployments.latest("default", "web")?.deployment.Status);
+  const allocationsIn = (name: string) => [...(of(name).client.view.jobs.get("default", "web")?.allocations ?? [])];
+  /** By region, the versions of what lives: "aab". */
+  const versions = () =>
+    NAMES.map((name) =>
+      allocationsIn(name)
+        .filter((it) => !it.terminal)
+        .map(({ Job }) => Job.Meta.version)
+        .sort()
+        .join(""),
+    );
+  const seenLive: string[][] = [];
   const pass = async (seconds: number) => {
     for (let n = 0; n < seconds; n++) {
       for (const name of NAMES) await report(name);
       for (const cluster of clusters.values()) await cluster.region.clock.advance(1_000);
+      seenLive.push(versions());
       seen.push(statuses().map((it) => it ?? "none"));
     }
   };
@@ -86,7 +109,7 @@ async function world(health: (region: string, version: string | undefined) => bo
     const value = { Register, Rollout: of(name).client.clock.wallNs(), First: true, Owed };
     await of(name).write({ $case: "RegisterCopy", value });
   };
-  return { of, cut, pass, statuses, seen, register };
+  return { of, cut, pass, statuses, seen, register, loseLeader, allocationsIn, versions, seenLive };
 }
 
 describe("a rollout over three regions", () => {
@@ -162,5 +185,104 @@ describe("a rollout over three regions", () => {
       ["a", false],
       ["a", false],
     ]);
+  });
+});
+
+describe("region by region", () => {
+  test("canaries: the next region tries its own only when those before are promoted and rolled out", async () => {
+    const it = await world(() => true);
+    await it.register("us", job("a"));
+    await it.pass(60);
+    const next = job("b");
+    for (const group of next.TaskGroups) Object.assign(group.Update ?? {}, { Canary: 1 });
+    await it.register("us", next);
+    for (const [at, name] of NAMES.entries()) {
+      await it.pass(30);
+      expect(it.versions()).toEqual([...Array(at).fill("bb"), "aab", ...Array(2 - at).fill("aa")]);
+      const { ID = "", StatusDescription } =
+        it.of(name).client.view.deployments.latest("default", "web")?.deployment ?? {};
+      expect(StatusDescription).toBe("Deployment is running but requires manual promotion");
+      await it
+        .of(name)
+        .write({ $case: "PromoteDeployment", value: { Term: 0, DeploymentID: ID, All: true, Groups: [] } });
+    }
+    await it.pass(30);
+    expect(it.statuses()).toEqual(["successful", "successful", "successful"]);
+  });
+
+  test.each([0, 2, 4, 6, 8])("all leaders are lost after %i s: the next ones go on in order", async (seconds) => {
+    const it = await world(() => true);
+    await it.register("us", job("a"));
+    await it.pass(seconds);
+    expect(it.statuses()[0]).not.toBe("successful");
+    for (const name of NAMES) it.loseLeader(name);
+    await it.pass(90);
+    expect(NAMES.map((name) => it.of(name).client.view.lease?.Term)).toEqual([2, 2, 2]);
+    expect(it.statuses()).toEqual(["successful", "successful", "successful"]);
+    for (const now of it.seen) expect(now.filter((status) => status === "running").length).toBeLessThan(2);
+    expect(NAMES.map((name) => it.allocationsIn(name).length)).toEqual([2, 2, 2]);
+  });
+
+  test("a system job: no node of a region has a version before all of the region ahead have it", async () => {
+    const it = await world(() => true);
+    for (const version of ["a", "b"]) {
+      it.seenLive.length = 0;
+      await it.register("us", job(version, "", mockSystemJob()));
+      await it.pass(60);
+      const all = version.repeat(4);
+      expect(it.versions()).toEqual([all, all, all]);
+      expect(it.statuses()).toEqual(["successful", "successful", "successful"]);
+      expect(it.seenLive.some(([us, eu]) => us === all && !eu?.includes(version))).toBe(true);
+      for (const [, eu, asia] of it.seenLive) if (asia?.includes(version)) expect(eu).toBe(all);
+    }
+  });
+
+  test("a system job that fails in the second region never reaches the third", async () => {
+    const it = await world((region) => region !== "eu");
+    await it.register("us", job("a", "", mockSystemJob()));
+    await it.pass(60);
+    expect(it.statuses()).toEqual(["blocked", "failed", "failed"]);
+    expect(it.allocationsIn("asia")).toEqual([]);
+  });
+
+  describe.each([
+    ["batch", 2],
+    ["sysbatch", 4],
+  ])("a %s job", (Type, count) => {
+    const batch = (onFailure = "") => job("a", onFailure, mockBatchJob({ Type }));
+
+    test("runs to its end in one region before it begins in the next, once in each", async () => {
+      const it = await world(() => true);
+      await it.register("us", batch());
+      await it.pass(60);
+      const order = it.seenLive.map((now) => NAMES.filter((_, at) => now[at] !== "").join()).filter(Boolean);
+      expect([...new Set(order)]).toEqual(NAMES);
+      for (const name of NAMES) {
+        expect(it.allocationsIn(name).map(({ ClientStatus }) => ClientStatus)).toEqual(Array(count).fill("complete"));
+        expect(it.of(name).client.view.jobs.get("default", "web")?.job.Status).toBe("dead");
+      }
+    });
+
+    test.each([
+      ["", ["blocked", "failed", "failed"], 0],
+      ["fail_all", ["failed", "failed", "failed"], 0],
+      ["fail_local", ["blocked", "failed", "blocked"], count],
+    ])("fails in the second region, on_failure %j", async (onFailure, statuses, inThird) => {
+      const it = await world((region) => region !== "eu");
+      await it.register("us", batch(onFailure));
+      await it.pass(90);
+      expect(it.statuses()).toEqual(statuses);
+      expect(it.allocationsIn("asia")).toHaveLength(inThird);
+    });
+
+    test("without max_parallel begins everywhere at once, with no deployment", async () => {
+      const it = await world(() => true);
+      const given = batch();
+      Object.assign(given.Multiregion?.Strategy ?? {}, { MaxParallel: 0 });
+      await it.register("us", given);
+      await it.pass(20);
+      expect(it.statuses()).toEqual([undefined, undefined, undefined]);
+      expect(NAMES.map((name) => it.allocationsIn(name).length)).toEqual([count, count, count]);
+    });
   });
 });

@@ -7,9 +7,13 @@ import { beginDeployment, type JobRollout } from "./rollout.ts";
 /** Drafts what becomes of the job's deployment: it begins, goes on, or is complete. */
 export function rollOut(
   pass: Pass,
-  { active, regional }: JobRollout,
+  { active, regional, status, takesTurns }: JobRollout,
   changes: readonly Pick<GroupChanges, "group" | "begun" | "complete">[],
 ): void {
+  if (takesTurns) {
+    if (status === "none") pass.draft.begin(beginDeployment(pass, {}, true));
+    return;
+  }
   if (active === undefined) {
     const begun = changes.flatMap(({ group, begun }) => (begun === undefined ? [] : [[group.Name, begun] as const]));
     const groups: Record<string, DeploymentState> = Object.fromEntries(begun);

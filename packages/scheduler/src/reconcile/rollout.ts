@@ -1,8 +1,9 @@
 // What the deployment of a job says to its groups. Reads the state; nothing here is written.
 import { DEPLOYMENT_DESCRIPTIONS, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
-import type { AllocationView, DeploymentView } from "@steppe/state";
+import type { AllocationView, DeploymentView, JobView } from "@steppe/state";
 import type { Pass } from "../pass.ts";
+import { isRunnable } from "./runnable.ts";
 
 /**
  * Where the rollout of a version stands:
@@ -41,31 +42,48 @@ export class JobRollout {
   readonly #deploys: boolean;
   /** The version is rolled out region by region. */
   readonly regional: boolean;
+  /**
+   * A batch job that runs in some of its regions at a time. Its deployment has no groups and no allocations: it only
+   * says whether it is this region's turn, and the leader ends it when the job has run its course.
+   */
+  readonly takesTurns: boolean;
+  /** Other regions come first, or one of them failed before anything was done here. */
+  readonly #waits: boolean;
 
   constructor({ view, job, jobView }: Pass) {
-    const isRollout = jobView.rollout !== 0 && jobView.rolloutVersion === job.Version;
-    this.regional = isRollout && job.Type === "service" && regionsOf(job).length > 1;
+    this.regional = jobView.rollout !== 0 && jobView.rolloutVersion === job.Version && regionsOf(job).length > 1;
     this.#deploys = job.Type === "service" || job.Type === "system";
     const latest = view.deployments.latest(job.Namespace, job.ID);
     const own = latest?.deployment.JobVersion === job.Version && latest.deployment.JobCreateIndex === job.CreateIndex;
     this.active = own && latest.active ? latest.deployment : undefined;
     this.status = own ? statusOf(latest) : "none";
+    this.#waits = own ? isHeldByOthers(latest) : this.regional;
+    this.takesTurns = this.regional && !this.#deploys && (own || needsTurn(jobView));
   }
 
   of(group: TaskGroup): GroupRollout {
+    if (this.takesTurns) return this.#waits || this.status === "paused" ? BEFORE_ITS_TURN : NO_ROLLOUT;
     const deploys = this.#deploys && (group.Update?.MaxParallel ?? 0) > 0;
     return {
       status: this.status,
       deploymentId: this.active?.ID ?? "",
       state: own(this.active?.TaskGroups, group.Name),
       deploys,
-      pending: deploys && this.#isPending(),
+      pending: deploys && this.#waits,
     };
   }
+}
 
-  #isPending(): boolean {
-    return this.active === undefined ? this.regional && this.status === "none" : this.active.Status === "pending";
-  }
+const BEFORE_ITS_TURN: GroupRollout = { ...NO_ROLLOUT, status: "paused", deploys: true, pending: true };
+
+function isHeldByOthers({ deployment: { IsMultiregion, Status }, allocations }: DeploymentView): boolean {
+  return Status === "pending" || (IsMultiregion && Status === "failed" && allocations.size === 0);
+}
+
+/** A version that has begun to run had its turn, even if that deployment has been collected. */
+function needsTurn({ job, allocations }: JobView): boolean {
+  if (!isRunnable(job) || (job.Multiregion?.Strategy?.MaxParallel ?? 0) === 0) return false;
+  return ![...allocations].some(({ Job }) => Job.Version === job.Version && Job.CreateIndex === job.CreateIndex);
 }
 
 function statusOf({ active, deployment }: DeploymentView): RolloutStatus {

@@ -33,6 +33,16 @@ export class GroupOnNodes {
     this.#rollout = rollout;
   }
 
+  /** Until its region's turn, no allocation takes the new version over, not even where it is. */
+  get isPending(): boolean {
+    return this.#rollout.pending;
+  }
+
+  /** Once settled: there is a deployment, or one begins, and it waits for other regions. Nothing is placed. */
+  get isHeld(): boolean {
+    return this.isPending && (this.begun !== undefined || this.#rollout.status !== "none");
+  }
+
   isPart({ DeploymentID }: AllocationView): boolean {
     return this.#rollout.deploymentId !== "" && DeploymentID === this.#rollout.deploymentId;
   }
@@ -75,7 +85,7 @@ export class GroupOnNodes {
   #most(state: DeploymentState | undefined): number {
     const { deploys, status } = this.#rollout;
     if (!deploys) return Number.POSITIVE_INFINITY;
-    if (status === "paused" || status === "failed") return 0;
+    if (this.isHeld || status === "paused" || status === "failed") return 0;
     if (this.hasFailed || this.part.some((it) => it.isHealthy === false)) return 0;
     const most = Math.max(0, (this.group.Update?.MaxParallel ?? 0) - this.part.filter((it) => !it.isHealthy).length);
     if (!isCanarying(state)) return most;

@@ -32,7 +32,7 @@ export function* scheduleSystem(pass: Pass): Steps<void> {
     for (const slot of served) rules.add(slot);
   }
   for (const group of compared.values()) {
-    place(pass, group);
+    if (!group.isHeld) place(pass, group);
     yield;
   }
   rollOut(pass, rollout, [...compared.values()]);
@@ -95,11 +95,10 @@ function keep(pass: Pass, allocation: AllocationView, on: GroupOnNodes, updates:
     on.outdated.set(slot, allocation);
     return;
   }
-  if (update === "in-place") {
-    pass.draft.updateInPlace(allocation);
-    on.inPlace += 1;
-  }
-  count(pass, allocation.TaskGroup, update === "in-place" ? "InPlaceUpdate" : "Ignore");
+  if (update === "in-place") on.inPlace += 1;
+  const takesOver = update === "in-place" && !on.isPending;
+  if (takesOver) pass.draft.updateInPlace(allocation);
+  count(pass, allocation.TaskGroup, takesOver ? "InPlaceUpdate" : "Ignore");
   on.served.add(slot);
 }
 

@@ -102,7 +102,7 @@ export function pauseDeployment(state: State, step: Step, command: PauseDeployme
 }
 
 /** What a running deployment says of itself. */
-function runningDescription(deployment: Deployment): string {
+export function runningDescription(deployment: Deployment): string {
   if (!awaitsPromotion(deployment)) return DEPLOYMENT_DESCRIPTIONS.running;
   const withCanaries = Object.values(deployment.TaskGroups).filter(({ DesiredCanaries }) => DesiredCanaries > 0);
   const auto = withCanaries.every(({ AutoPromote }) => AutoPromote);
