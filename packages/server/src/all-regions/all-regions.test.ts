@@ -88,7 +88,8 @@ test("a search: matches of both, each with its region", async () => {
 
 describe("blocking", () => {
   const blocked = async (MinQueryIndex: number) => {
-    const { Jobs, Meta } = await list({ MinQueryIndex, MaxQueryTime: 30e9 });
+    // Longer than the test may take: an answer that comes only when the time is up fails it.
+    const { Jobs, Meta } = await list({ MinQueryIndex, MaxQueryTime: 300e9 });
     return { ids: Jobs.map(({ ID }) => ID), index: Meta?.Index ?? 0, missing: Meta?.Regions?.Missing ?? [] };
   };
 

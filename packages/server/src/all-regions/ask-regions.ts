@@ -119,14 +119,18 @@ async function changed<Answer extends Answered>(
   const waits = answers.map(({ region, answer }) =>
     ask(region, { ...query, MinQueryIndex: answer.Meta?.Index ?? 0 }, held).then(() => undefined, pause),
   );
-  // One that refuses the caller can be reached all the while.
-  const gone = missing.filter(({ Region }) => !regions.reachable().includes(Region));
-  const isBack = () => gone.some(({ Region }) => regions.reachable().includes(Region));
-  const back = async () => {
+  // Only an answer tells: a region's servers may be reachable while they have no log.
+  const answersAgain = async (region: string) =>
+    regions.reachable().includes(region) &&
+    (await ask(region, { ...query, MinQueryIndex: 0 }, held).then(
+      () => true,
+      () => false,
+    ));
+  const back = async ({ Region }: MissingRegion) => {
     do await pause();
-    while (!isBack());
+    while (!(await answersAgain(Region)));
   };
-  if (gone.length > 0) waits.push(back());
+  waits.push(...missing.map(back));
   // Those that lose the race end by the signal.
   for (const wait of waits) wait.catch(() => undefined);
   try {
