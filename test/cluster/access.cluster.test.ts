@@ -94,10 +94,11 @@ test("a global token holds everywhere within a second, until it is deleted; cut 
   expect(refused.status).toBeGreaterThanOrEqual(500);
   cluster.heal();
 
-  await eventually("us can be written to through eu again", 20_000, async () => {
-    const deleted = await call("DELETE", `${http(eu)}/v1/acl/token/${accessor}`, undefined, as(SECRET));
-    expect(deleted).toMatchObject({ status: 200 });
+  await eventually("eu writes to us and copies from it again", 20_000, async () => {
+    await manage(eu, "PUT", "/v1/acl/policy/healed", { Name: "healed" });
+    expect(await manage(eu, "GET", "/v1/acl/policy/healed")).toMatchObject({ status: 200 });
   });
+  expect(await manage(eu, "DELETE", `/v1/acl/token/${accessor}`)).toMatchObject({ status: 200 });
   await eventually("eu refuses the deleted token", 1_000, async () => {
     expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).toMatchObject({ status: 403 });
   });

@@ -36,6 +36,8 @@ test("what the agent answers itself needs a right, too", async () => {
   const token = await tokenFor("agent-reader", 'agent { policy = "read" }');
   expect(await region.call("GET", "/v1/agent/self")).toMatchObject({ status: 403 });
   expect(await as(token, "GET", "/v1/agent/self")).toMatchObject({ status: 200 });
+  expect(await as(token, "GET", "/v1/agent/host")).toMatchObject({ status: 200 });
+  expect(await as(token, "GET", "/v1/agent/pprof/heap")).toMatchObject({ status: 403 });
   expect(await as(token, "PUT", "/v1/agent/reload")).toMatchObject({ status: 403 });
   expect(await region.call("PUT", "/v1/jobs/parse", { JobHCL: 'job "a" {}' })).toMatchObject({ status: 403 });
 });

@@ -27,10 +27,12 @@ export function guarded(services: RegionServices, parts: GuardParts): RegionServ
     (service, name) => {
       const [method, need] = [of<AnyMethod>(service, name), methodOf<Need<object>>(NEEDS, service, name)];
       return async (request, call) => {
+        const rulesAt = parts.view.indexes.changedAt("acl");
         const { access, isUnknown } = await checked(parts, need, request, call);
         const answer = await method(request, new CheckedCall(call, access));
-        // It may have come while the call waited for it.
-        if (isUnknown) need(access, request, parts.view);
+        // While a read caught up or blocked, the thing may have come, or the token may have gone.
+        if ("Query" in request && parts.view.indexes.changedAt("acl") !== rulesAt) await admit(parts, need, request);
+        else if (isUnknown) need(access, request, parts.view);
         return answer;
       };
     },

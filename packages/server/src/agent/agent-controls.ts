@@ -39,7 +39,8 @@ export function agentControls({
   metrics,
 }: ControlParts): AgentControls {
   return {
-    debug: config.enableDebug,
+    // With access control on, the token decides.
+    debug: config.enableDebug || config.acl.enabled,
     commandLine: process.argv.join("\0"),
     version: STEPPE_VERSION,
     server: () => controlsOf(server(), clock),

@@ -38,7 +38,7 @@ export interface RegionOptions {
 /** The services of a region on a log in memory, without anybody who leads, schedules or runs: nothing moves by itself. */
 export async function openLocalRegion(logger: Logger, options: RegionOptions = {}): Promise<LocalRegion> {
   const { config: dev } = devConfig();
-  const config = { ...dev, acl: { ...dev.acl, enabled: options.acl ?? false } };
+  const config = { ...dev, enableDebug: !options.acl, acl: { ...dev.acl, enabled: options.acl ?? false } };
   const clock = createClock();
   const random = createRandom();
   const log = new MemoryLog();
