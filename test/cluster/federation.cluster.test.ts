@@ -1,8 +1,9 @@
 // All regions asked at once, over a real link that is cut and mended.
 import { Cluster, type Region } from "@steppe/cluster";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { PacedWriter } from "../kit/paced-writer.ts";
 
 let cluster: Cluster;
 let us: Region;
@@ -74,3 +75,32 @@ test("a copy answers for a region that is cut off: it is told to be one, with it
     expect(body.map(({ ID }: Json) => ID)).toEqual(["before", "during", "web"]);
   });
 }, 60_000);
+
+test("cut for a minute under writes: the copy never goes back or ahead, tells its age, and catches up", async () => {
+  const copied = () => call("GET", `${http(us)}/v1/vars?region=eu&max_stale=1h`);
+  const original = () => call("GET", `${http(eu)}/v1/vars`);
+  const writer = new PacedWriter([http(eu)], 20);
+  onTestFinished(() => writer[Symbol.asyncDispose]());
+  const indexes: number[] = [];
+  const look = async () => {
+    const { index, headers } = await copied();
+    indexes.push(index);
+    return { index, ageMs: Number(headers.get("x-nomad-lastcontact")) };
+  };
+  await eventually("the copy has writes", 10_000, async () => expect((await copied()).body.length).toBeGreaterThan(5));
+  cluster.cut("eu");
+  const [cutAt, atCut] = [performance.now(), (await original()).index];
+  await expect.poll(async () => (await look()).ageMs, { timeout: 90_000, interval: 250 }).toBeGreaterThan(60_000);
+  expect(performance.now() - cutAt).toBeGreaterThan(55_000);
+  expect(Math.max(...indexes)).toBeLessThanOrEqual(atCut);
+
+  const atHeal = (await original()).index;
+  cluster.heal();
+  const healedAt = performance.now();
+  await expect.poll(async () => (await look()).index, { timeout: 5_000 }).toBeGreaterThanOrEqual(atHeal);
+  console.log(`the copy is fresh ${Math.round(performance.now() - healedAt)} ms after the link's return`);
+  await writer[Symbol.asyncDispose]();
+  await expect.poll(async () => (await copied()).body, { timeout: 5_000 }).toEqual((await original()).body);
+  expect(indexes).toEqual(indexes.toSorted((a, b) => a - b));
+  expect(writer.failed).toEqual([]);
+});

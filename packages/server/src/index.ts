@@ -3,6 +3,8 @@ export { connectOverGrpc } from "./agent/client.ts";
 export { runAgent } from "./agent/run-agent.ts";
 export { runSimulatedNodes } from "./agent/run-simulated-nodes.ts";
 export { type AgentConfig, type ConfigOverrides, devConfig, type LoadedConfig, loadConfig } from "./config/index.ts";
+export type { Packing } from "./copies/packing.ts";
+export { RegionCopy } from "./copies/region-copy.ts";
 export { askForRebuild, type InspectedLog, inspectLog } from "./replica/inspect-log.ts";
 export {
   type OpenRegion,

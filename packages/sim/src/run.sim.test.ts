@@ -29,3 +29,22 @@ test(`simulator: ${SEEDS} seeds, find nothing wrong`, { timeout: 1_200_000 }, as
   expect(reports.join("\n\n")).toBe("");
   expect(operations).toBeGreaterThan(20 * SEEDS);
 });
+
+test.each([40, 100_000])(
+  "simulator: regions apart for a minute under writes, a snapshot every %i entries: copies are fresh within a second",
+  { timeout: 300_000 },
+  async (snapshotEntries) => {
+    const plan = planOf(1);
+    const regions = ["eu", "us"].map((name) => ({ name, servers: 2, workers: 0, nodes: 3 }));
+    const server = { snapshotEntries, numSchedulers: 1, durability: "journal" } as const;
+    const { failures, copiesBehindAtMs } = await run({
+      ...plan,
+      world: { ...plan.world, regions, server },
+      calmMs: 75_000,
+      faults: [{ kind: "regions-apart", region: "us", way: "both", atMs: 10_000, forMs: 60_000 }],
+    });
+    expect(failures).toEqual([]);
+    expect(copiesBehindAtMs).toHaveLength(2);
+    for (const atMs of copiesBehindAtMs) expect(Math.abs(atMs - 70_000)).toBeLessThan(1000);
+  },
+);

@@ -3,6 +3,7 @@ import { judge, unserved, unsettled } from "./checks/end.ts";
 import { drawFaults, type Fault, Faults } from "./faults/faults.ts";
 import { seededRandom } from "./kernel/random.ts";
 import { Workload } from "./workload/workload.ts";
+import { startFollowers } from "./world/follower.ts";
 import { type Parts, REAL_PARTS } from "./world/parts.ts";
 import { type Failure, type RegionShape, World, type WorldOptions } from "./world/world.ts";
 
@@ -27,6 +28,8 @@ export interface RunResult {
   readonly launches: number;
   readonly terms: number;
   readonly rebuilds: number;
+  /** Of each copy of a region, the last moment at which it was behind. */
+  readonly copiesBehindAtMs: readonly number[];
   readonly trace: readonly string[];
 }
 
@@ -82,7 +85,8 @@ export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: R
     world.fail("unhandled rejection", error instanceof Error ? (error.stack ?? "") : String(error));
   process.on("unhandledRejection", unhandled);
   world.start();
-  kernel.at(1500, "clients begin", () => workload.start(plan.calmMs));
+  const followers = startFollowers(world);
+  kernel.at(500, "clients begin", () => workload.start(plan.calmMs));
   await kernel.runUntil(plan.calmMs, hasFailed);
   faults.heal();
   const isServed = () => world.regions.every((region) => unserved(region).length === 0);
@@ -97,7 +101,8 @@ export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: R
     await kernel.runUntil(kernel.nowMs + STEP_MS, hasFailed);
   }
   if (!hasFailed()) judge(world, workload, calmMs);
-  for (const machine of world.machines) machine.life?.end();
+  if (!hasFailed()) for (const follower of followers) follower.judge();
+  for (const { life } of [...world.machines, ...followers]) life?.end();
   process.off("unhandledRejection", unhandled);
   return {
     failures: world.failures,
@@ -110,6 +115,7 @@ export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: R
     launches: world.regions.reduce((sum, { witness }) => sum + witness.launches.length, 0),
     terms: world.regions.reduce((sum, { witness }) => sum + (witness.state.lease?.Term ?? 0), 0),
     rebuilds: world.regions.reduce((sum, { witness }) => sum + witness.rebuilds, 0),
+    copiesBehindAtMs: followers.map(({ behindAtMs }) => behindAtMs),
     trace: world.trace,
   };
 }

@@ -1,12 +1,9 @@
 // The log of another region, as its servers give it to those who keep a copy. Read only.
-import { promisify } from "node:util";
-import { inflateRaw } from "node:zlib";
 import { AppendError, LogGapError, type LogRecord, type ReplicatedLog, readSnapshotFile, recordsIn } from "@steppe/log";
-import { type Clock, type Logger, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, pause, SteppeError, within } from "@steppe/model";
 import { type CopyRequest, QueryOptions } from "@steppe/proto";
 import type { Feed } from "./feed.ts";
-
-const unpack = promisify(inflateRaw);
+import type { Packing } from "./packing.ts";
 
 /** How long a server holds a question for new entries. Half of it is how old an idle region's copy is on average. */
 const WAIT_MS = 500;
@@ -29,6 +26,7 @@ export interface CopiedLogParts {
   readonly federation: Feed;
   /** Of the servers' own; empty without access control. */
   readonly token: string;
+  readonly packing: Packing;
   readonly clock: Clock;
   readonly logger: Logger;
   /** What was read of an older copy: this one is complete no earlier. */
@@ -57,9 +55,13 @@ export class CopiedLog implements ReplicatedLog {
     return this.#completed.promise;
   }
 
-  async loadSnapshot(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined> {
-    const { federation, admit } = this.#parts;
-    const signal = AbortSignal.timeout(SNAPSHOT_MAX_MS);
+  loadSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
+    const late = () => new SteppeError("timeout", "the region's snapshot did not come in time");
+    return within(this.#parts.clock, SNAPSHOT_MAX_MS, late, (signal) => this.#fetchSnapshot(signal));
+  }
+
+  async #fetchSnapshot(signal: AbortSignal): ReturnType<ReplicatedLog["loadSnapshot"]> {
+    const { federation, packing, admit } = this.#parts;
     const pieces = federation
       .snapshot(this.#request(0), { signal, timeoutMs: SNAPSHOT_MAX_MS })
       [Symbol.asyncIterator]();
@@ -69,7 +71,7 @@ export class CopiedLog implements ReplicatedLog {
       admit(head.Size);
       this.#log = { Epoch: head.Epoch, LogID: head.LogID };
       if (head.Index === 0) return undefined;
-      const { about, records } = await readSnapshotFile(unpacked(pieces));
+      const { about, records } = await readSnapshotFile(unpacked(pieces, packing));
       const data: Uint8Array[] = [];
       for await (const piece of records) data.push(piece);
       return { index: about.index, data: Buffer.concat(data) };
@@ -83,7 +85,7 @@ export class CopiedLog implements ReplicatedLog {
     deliver: (records: readonly LogRecord[]) => void | Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { federation, clock, logger, region, atLeast } = this.#parts;
+    const { federation, packing, clock, logger, region, atLeast } = this.#parts;
     let isTold = false;
     for (let index = after; !signal.aborted; ) {
       const askedMs = clock.monotonicMs();
@@ -91,7 +93,7 @@ export class CopiedLog implements ReplicatedLog {
         const answer = await federation.entries(this.#request(index), { signal, timeoutMs: WAIT_MS + ANSWER_MS });
         if (answer.Gone) throw new LogGapError(`region ${region} no longer has the entries behind ${index}`);
         if (answer.Packed.length > 0) {
-          for await (const records of recordsIn(once(await unpack(answer.Packed)), index + 1)) {
+          for await (const records of recordsIn(once(await packing.unpack(answer.Packed)), index + 1)) {
             await deliver(records);
             index += records.length;
           }
@@ -105,7 +107,7 @@ export class CopiedLog implements ReplicatedLog {
         if (!(err instanceof SteppeError)) throw err;
         if (!isTold) logger.info({ err, region, index }, "the copy of this region stands still until it answers");
         isTold = true;
-        await clock.after(isPassing(err) ? RETRY_MS : RETRY_LATE_MS, signal).catch(() => undefined);
+        await pause(clock, isPassing(err) ? RETRY_MS : RETRY_LATE_MS, signal);
       }
     }
   }
@@ -150,7 +152,10 @@ async function* once<T>(value: T): AsyncGenerator<T> {
   yield value;
 }
 
-async function* unpacked(pieces: AsyncIterator<{ readonly Packed: Uint8Array }>): AsyncGenerator<Uint8Array> {
+async function* unpacked(
+  pieces: AsyncIterator<{ readonly Packed: Uint8Array }>,
+  packing: Packing,
+): AsyncGenerator<Uint8Array> {
   for (let next = await pieces.next(); next.done !== true; next = await pieces.next())
-    yield await unpack(next.value.Packed);
+    yield await packing.unpack(next.value.Packed);
 }

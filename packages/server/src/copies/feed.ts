@@ -2,17 +2,13 @@
 //
 // 1. Nothing is given that this server would not show itself: an entry is in the region's log and on this server's disk.
 // 2. Nothing is remembered of who asks. A copy goes on from what it has, at whichever server.
-import { promisify } from "node:util";
-import { deflateRaw } from "node:zlib";
 import { encodeRecord, type LogRecord, readInPieces, recordsIn } from "@steppe/log";
-import { type Clock, type Service, SteppeError } from "@steppe/model";
+import { type Clock, type Service, SteppeError, within } from "@steppe/model";
 import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
 import type { LocalDisk } from "../replica/open-region.ts";
 import type { Replica } from "../replica/replica.ts";
+import { DEFLATE, type Packing } from "./packing.ts";
 
-const pack = promisify(deflateRaw);
-/** The line between regions is what is scarce, and the packing is done by threads that nobody waits for; beyond this level it takes twice the time for 3 per cent. */
-const LEVEL = { level: 3 };
 /** Of entries in one answer, before they are packed; the last one may go beyond. */
 const ANSWER_BYTES = 2 * 1024 * 1024;
 const WAIT_MAX_MS = 10_000;
@@ -23,11 +19,12 @@ export interface FeedParts {
   readonly replica: Pick<Replica, "applier" | "log">;
   readonly local: LocalDisk | undefined;
   readonly clock: Clock;
+  readonly packing?: Packing;
   /** Makes a snapshot of now; resolves with its index. */
   takeSnapshot(): Promise<number>;
 }
 
-export function createFeed({ replica, local, clock, takeSnapshot }: FeedParts): Feed {
+export function createFeed({ replica, local, clock, takeSnapshot, packing = DEFLATE }: FeedParts): Feed {
   const { applier, log } = replica;
   const disk = (): LocalDisk => {
     if (local === undefined) throw new SteppeError("refused", "this server keeps nothing to copy");
@@ -47,7 +44,7 @@ export function createFeed({ replica, local, clock, takeSnapshot }: FeedParts): 
         const Size = index === 0 ? 0 : ((await files.size(path)) ?? 0);
         yield { Epoch: identity.epoch, LogID: identity.id, Index: index, Size, Packed: NOTHING };
         if (index === 0) return;
-        for await (const piece of readInPieces(files, path)) yield { ...PIECE, Packed: await pack(piece, LEVEL) };
+        for await (const piece of readInPieces(files, path)) yield { ...PIECE, Packed: await packing.pack(piece) };
       } finally {
         release();
       }
@@ -65,7 +62,7 @@ export function createFeed({ replica, local, clock, takeSnapshot }: FeedParts): 
       const records = await entriesOf({ identity, ...rest }, After + 1, Last);
       return {
         Gone: false,
-        Packed: await pack(Buffer.concat(records.map(encodeRecord)), LEVEL),
+        Packed: await packing.pack(Buffer.concat(records.map(encodeRecord))),
         Last,
         HeldMs,
         SilentMs,
@@ -75,18 +72,18 @@ export function createFeed({ replica, local, clock, takeSnapshot }: FeedParts): 
 
   /** Resolves when there is such an entry to show, or the time is up. */
   async function newer(index: number, ms: number, signal: AbortSignal): Promise<void> {
-    const done = new AbortController();
-    const ends = AbortSignal.any([signal, done.signal]);
-    const either = [applier.waitFor(index, ends), clock.after(ms, ends)];
-    try {
-      await Promise.race(either);
-    } finally {
-      done.abort();
-      for (const wait of either) wait.catch(() => undefined);
-    }
+    await within(
+      clock,
+      ms,
+      () => NOTHING_NEW,
+      (late) => applier.waitFor(index, AbortSignal.any([signal, late])),
+    ).catch((error: unknown) => {
+      if (error !== NOTHING_NEW) throw error;
+    });
   }
 }
 
+const NOTHING_NEW = new Error("no entry came");
 const NOTHING = new Uint8Array(0);
 const PIECE: CopyPiece = { Epoch: 0, LogID: "", Index: 0, Size: 0, Packed: NOTHING };
 const GONE: CopyEntries = { Gone: true, Packed: NOTHING, Last: 0, HeldMs: 0, SilentMs: 0 };

@@ -101,7 +101,7 @@ test("its age: grows while the link is cut, and reads tell it; a young one is as
   expect(answer?.Meta?.LastContact).toBeGreaterThan(100e6);
 });
 
-test("the region's log was cut behind a snapshot while the link was: the copy is made anew from that, and read meanwhile", async () => {
+test("the region's log was cut behind a snapshot while the link was: the copy is made again from that, and read meanwhile", async () => {
   const { replica, snapshots, register, link, copied, follows, digests } = await openWorld();
   await follows(await register("old"));
   link.isCut = true;

@@ -1,9 +1,9 @@
 // The copy of one region, in the process of copies.
 //
 // 1. A copy is read only once it has had all that the region showed at some moment, and no less than was read before.
-// 2. When the region's log no longer leads on from it, it is made anew; the old one is read until then.
+// 2. When the region's log no longer leads on from it, it is made again; the old one is read until then.
 import { createLocalBus, orAborted } from "@steppe/log";
-import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { apply } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 import { openReplica } from "../replica/open-replica.ts";
@@ -11,6 +11,7 @@ import type { Replica } from "../replica/replica.ts";
 import { CopiedLog, isPassing } from "./copied-log.ts";
 import { copiedServices } from "./copied-services.ts";
 import type { Feed } from "./feed.ts";
+import { DEFLATE, type Packing } from "./packing.ts";
 
 /** A snapshot that is larger is copied only where the configuration names the region: some 300,000 allocations. */
 const SMALL_BYTES = 64 * 2 ** 20;
@@ -24,6 +25,7 @@ export interface RegionCopyParts {
   readonly region: string;
   /** Of whichever server of the region answers. */
   readonly federation: Feed;
+  readonly packing?: Packing;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -67,26 +69,27 @@ export class RegionCopy {
         told = "";
         logger.info({ region, index: next.replica.view.index }, "keeps a copy of this region");
         const why = await orAborted(next.ended, signal);
-        logger.info({ region, err: why }, "the copy of this region is made anew");
+        logger.info({ region, err: why }, "the copy of this region is made again");
       } catch (err) {
         if (signal.aborted) break;
         const text = err instanceof Error ? err.message : String(err);
         if (text !== told) logger.info({ region, err }, "there is no new copy of this region yet");
         told = text;
-        await clock.after(isPassing(err) ? SOON_MS : LATE_MS, signal).catch(() => undefined);
+        await pause(clock, isPassing(err) ? SOON_MS : LATE_MS, signal);
       }
     }
     await this.#serving?.replica.close();
   }
 
   async #open(): Promise<Serving> {
-    const { config, region, federation, clock, random, logger } = this.#parts;
+    const { config, region, federation, clock, random, logger, packing = DEFLATE } = this.#parts;
     const token = config.acl.replicationToken;
     const atLeast = this.#serving?.replica.view.index ?? 0;
     const log = new CopiedLog({
       region,
       federation,
       token,
+      packing,
       clock,
       logger,
       atLeast,

@@ -9,6 +9,7 @@ import { withAllRegions } from "../all-regions/services.ts";
 import type { AgentConfig } from "../config/index.ts";
 import type { Copies } from "../copies/copies.ts";
 import { createFeed } from "../copies/feed.ts";
+import type { Packing } from "../copies/packing.ts";
 import { withCopies } from "../copies/with-copies.ts";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
@@ -35,6 +36,7 @@ export interface ServedParts {
   readonly answer?: AgentAnswerer;
   /** Of other regions; absent, none are kept. */
   readonly copies?: Copies | undefined;
+  readonly packing?: Packing;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -81,7 +83,7 @@ export function createServed(
     store: opened.local?.store,
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
-    feed: createFeed({ replica, local: opened.local, clock, takeSnapshot: () => leader.snapshots.take() }),
+    feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
     route: forward,
     peers,
     regions: () => directory.regions(clock.monotonicMs()),

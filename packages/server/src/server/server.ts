@@ -7,6 +7,7 @@ import type { apply } from "@steppe/state";
 import type { AgentAnswerer } from "../agent/agent-calls.ts";
 import { type AgentConfig, formatEndpoint } from "../config/index.ts";
 import type { Copies } from "../copies/copies.ts";
+import type { Packing } from "../copies/packing.ts";
 import { Identities } from "../keyring/identities.ts";
 import type { KeyFolder } from "../keyring/key-folder.ts";
 import { Keyring, type RegionKeys } from "../keyring/keyring.ts";
@@ -43,6 +44,7 @@ export interface ServerParts {
   readonly answer?: AgentAnswerer;
   /** Of other regions; absent, none are kept. */
   readonly copies?: Copies | undefined;
+  readonly packing?: Packing;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -96,7 +96,7 @@ async function keep(
     Region: region,
     Method,
     Namespace,
-    Subject: subjectOf(request),
+    Subject: describeTarget(request),
     Status,
     Expires,
   };
@@ -114,7 +114,7 @@ async function keep(
 }
 
 /** What a write is about, for those who look at the list. */
-function subjectOf(request: object): string {
+function describeTarget(request: object): string {
   const {
     Job,
     Namespaces = [],

@@ -14,6 +14,7 @@ export function unsettled(world: World): string[] {
       ...down,
       ...unserved(region),
       ...queuedWrites(region),
+      ...(globalTokens(region) === globalTokens(world.authoritative) ? [] : [`${region.name} has other global tokens`]),
       ...openEvaluations(region),
       ...unfinishedJobs(region),
     ];
@@ -29,6 +30,13 @@ export function unserved({ name, logs, servers }: Region): string[] {
     ({ held }) => held?.epoch === newest?.identity.epoch && held?.index === newest?.lastIndex,
   );
   return logs.isLost && !isWhole ? [`${name} has not rebuilt its log`, ...idle] : idle;
+}
+
+function globalTokens({ witness }: Region): string {
+  return [...witness.state.acl.tokens.values()]
+    .flatMap(({ Global, SecretID }) => (Global ? [SecretID] : []))
+    .sort()
+    .join();
 }
 
 function queuedWrites({ name, witness }: Region): string[] {

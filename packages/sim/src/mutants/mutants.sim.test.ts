@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { run } from "../run.ts";
 import { MUTANTS } from "./mutants.ts";
 
-/** Seeds tried until one finds it; docs/durability.md tells how many it took. */
+/** Seeds tried until one finds it. */
 const SEEDS_MAX = 40;
 
 test.each(MUTANTS)("simulator, where $name, notices", { timeout: 1_200_000 }, async ({ parts, caughtBy, plan }) => {

@@ -81,6 +81,21 @@ function leadingNodeCutOff(seed: number): Plan {
   };
 }
 
+/** Many workers, far from the log, over little room. */
+function racingWorkers(seed: number): Plan {
+  const plan = planOf(seed);
+  const regions = [{ name: "eu", servers: 3, workers: 0, nodes: 2 }];
+  const slow = { kind: "slow", byMs: 120, atMs: 1000, forMs: 25_000 } as const;
+  const faults = [0, 1, 2].map((n) => ({ ...slow, machine: `eu-server${n}` }));
+  return { ...plan, calmMs: 26_000, world: { ...plan.world, regions, nodeCpu: 1500 }, faults };
+}
+
+/** A server without a disk starts again once the log has a snapshot. */
+function startedFromSnapshot(seed: number): Plan {
+  const plan = withJournals([{ kind: "crash", machine: "eu-server0", atMs: 15_000, forMs: 1000 }])(seed);
+  return { ...plan, world: { ...plan.world, server: { snapshotEntries: 40, numSchedulers: 1, durability: "log" } } };
+}
+
 /** Some servers take 100 milliseconds for 40, so that their lease seems to last longer than it does. */
 function slowLease(real: Clock, life: Life): Clock {
   if (!/server[02]$/.test(life.name)) return real;
@@ -90,7 +105,7 @@ function slowLease(real: Clock, life: Life): Clock {
 export const MUTANTS: readonly Mutant[] = [
   mutant("a repeat is taken for a new request", ["exactly once", "linearizable"], { apply: skipDeduplication }),
   mutant("fencing is ignored", ["lease"], { apply: ignoreFencing }, leadersCutOff),
-  mutant("plans are not checked", ["scheduler"], { apply: dropPlanCheck }),
+  mutant("plans are not checked", ["scheduler"], { apply: dropPlanCheck }, racingWorkers),
   mutant("a write is acknowledged before it is appended", ["exactly once", "linearizable", "index"], {
     serve: acknowledgeEarly,
   }),
@@ -102,7 +117,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutant("a periodic launch records no tick", ["periodic"], { apply: forgetTick }),
   mutant("a wake-up of blocking queries is lost", ["blocking"], { apply: loseWakeUp }),
   mutant("an entry is sent again under new request IDs", ["exactly once", "linearizable"], { log: renameRetries }),
-  mutant("a snapshot leaves a table out", ["digest", "fatal"], { log: forgetEvaluations }),
+  mutant("a snapshot leaves a table out", ["digest", "fatal"], { log: forgetEvaluations }, startedFromSnapshot),
   mutant("a replica applies other bytes than the log's", ["digest", "fatal"], { log: blankRecords }),
   mutant("a plan's placements are lost", ["settled"], { apply: losePlacements }),
   mutant("changes are left out of the streams to nodes", ["settled"], { serve: loseAssignments }),

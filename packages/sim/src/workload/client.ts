@@ -8,6 +8,7 @@ import { type Channels, type RegionServices, TransportFailure } from "@steppe/re
 import { type GrpcMethod, grpcMethods, REGION_DEFINITIONS } from "@steppe/regions/internal";
 import { Life } from "../kernel/life.ts";
 import type { SeededRandom } from "../kernel/random.ts";
+import { MANAGEMENT } from "../world/machine.ts";
 import { type Region, regionOf, type World } from "../world/world.ts";
 
 export type Result<T> =
@@ -53,11 +54,17 @@ export class Client {
   }
 
   query(region: Region, fields: Partial<QueryOptions> = {}): QueryOptions {
-    return { ...QueryOptions.create(), Region: region.name, Namespace: "default", ...fields };
+    return { ...QueryOptions.create(), Region: region.name, Namespace: "default", AuthToken: MANAGEMENT, ...fields };
   }
 
   write(region: Region): WriteOptions {
-    return { ...WriteOptions.create(), Region: region.name, Namespace: "default", RequestID: this.random.id() };
+    return {
+      ...WriteOptions.create(),
+      Region: region.name,
+      Namespace: "default",
+      AuthToken: MANAGEMENT,
+      RequestID: this.random.id(),
+    };
   }
 
   /** One that waits for its region where that cannot be reached. */

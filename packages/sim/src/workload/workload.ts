@@ -9,6 +9,7 @@ import type { JobCall, JobResult } from "../checkers/job-register.ts";
 import type { Region, World } from "../world/world.ts";
 import { Client, type Result } from "./client.ts";
 import { batchJob, periodicJob, serviceJob } from "./jobs.ts";
+import { setUpAccess, tryToken } from "./tokens.ts";
 
 type History = Operation<JobCall, JobResult>[];
 type Outcome = "ok" | "failed" | "unknown";
@@ -39,11 +40,19 @@ export class Workload {
 
   start(untilMs: number): void {
     this.#untilMs = untilMs;
+    this.#once(this.#world.authoritative, "founder", async (client) => {
+      await setUpAccess(client, this.#world);
+      if (this.#world.kernel.nowMs < untilMs) this.#startClients();
+    });
+  }
+
+  #startClients(): void {
     for (const region of this.#world.regions) {
       for (let n = 0; n < 3; n++) this.#loop(region, `client${n}`, (client) => this.#operate(client, region));
       this.#loop(region, "batches", (client) => this.#submitBatch(client, region));
       this.#loop(region, "operator", (client) => this.#operateNodes(client, region));
       this.#loop(region, "watcher", (client) => this.#watch(client, region));
+      this.#loop(region, "tokens", (client) => tryToken(client, region, this.#world));
       this.#once(region, "scheduler", (client) => this.#submitPeriodic(client, region));
     }
   }

@@ -8,6 +8,7 @@ import {
   connectOverGrpc,
   devConfig,
   openReplica,
+  type Packing,
   type RegionConnection,
   type Server,
   ServerKeeper,
@@ -221,6 +222,7 @@ export class ServerMachine extends Machine {
         random,
         logger,
         httpPort: 4646,
+        packing: UNPACKED,
         signal,
         lost,
         apply,
@@ -345,11 +347,17 @@ async function journaled(machine: ServerMachine, life: Life, needs: RegionNeeds)
   }));
 }
 
-function serverConfig({ name, region, world }: Machine): AgentConfig {
+/** Secret of the first management token. Servers show it to other regions, and clients unless they try another one. */
+export const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
+
+export const UNPACKED: Packing = { pack: async (bytes) => Uint8Array.from(bytes), unpack: async (bytes) => bytes };
+
+export function serverConfig({ name, region, world }: Pick<Machine, "name" | "region" | "world">): AgentConfig {
   const { config } = devConfig({ region: region.name, name, ports: { http: 4646, rpc: 4647 } }, MACHINE);
   const here = (port: number) => ({ host: name, port });
   return {
     ...config,
+    acl: { ...config.acl, enabled: true, replicationToken: MANAGEMENT, authoritativeRegion: world.authoritative.name },
     advertise: { http: here(4646), rpc: here(4647) },
     server: {
       ...config.server,

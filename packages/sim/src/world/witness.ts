@@ -72,6 +72,10 @@ export class Witness implements LogJudge {
     return this.#state;
   }
 
+  get lastServed(): number {
+    return this.#served;
+  }
+
   get effects(): readonly Effect[] {
     return this.#effects;
   }

@@ -75,6 +75,11 @@ export class World {
     this.kernel.afterEvent = () => this.#checkLeaders();
   }
 
+  /** Where policies and global tokens are written. */
+  get authoritative(): Region {
+    return this.regions[0] as Region;
+  }
+
   get machines(): Machine[] {
     return this.regions.flatMap((region) => region.machines);
   }

@@ -1,0 +1,79 @@
+// The copy that one region keeps of another, and its judge.
+import { createServerClient } from "@steppe/regions";
+import { RegionCopy } from "@steppe/server";
+import { Life } from "../kernel/life.ts";
+import { serverConfig, UNPACKED } from "./machine.ts";
+import type { Region, World } from "./world.ts";
+
+const LOOK_MS = 100;
+
+export class Follower {
+  readonly life: Life;
+  /** The last moment, in virtual milliseconds, at which the copy lacked what had been served half a second before. */
+  behindAtMs = 0;
+  readonly #world: World;
+  readonly #followed: Region;
+  readonly #copy: RegionCopy;
+  /** What the region had served at the last looks, the oldest first. */
+  readonly #served: number[] = [0, 0, 0, 0, 0];
+  #index = 0;
+
+  constructor(world: World, home: Region, followed: Region) {
+    const name = `${home.name}-follower`;
+    const { kernel } = world;
+    this.#world = world;
+    this.#followed = followed;
+    this.life = new Life({
+      name,
+      kernel,
+      random: world.random.child(name),
+      logger: world.logger(name),
+      skew: { wallMs: 0, rate: 1 },
+    });
+    const { clock, random, logger } = this.life;
+    const addresses = followed.servers.map(({ address }) => address);
+    const { federation } = createServerClient(() => addresses, followed.name, world.grpc.channels(this.life));
+    const config = serverConfig({ name, region: home, world });
+    this.#copy = new RegionCopy({
+      config,
+      region: followed.name,
+      federation,
+      packing: UNPACKED,
+      clock,
+      random,
+      logger,
+    });
+    this.life.post(kernel.nowMs, "begins", () => void this.#copy.run(new AbortController().signal));
+    this.#look();
+  }
+
+  /** Once all is calm. */
+  judge(): void {
+    if (this.#world.kernel.nowMs - this.behindAtMs < 1000) this.#fail(`stays behind, at ${this.#index}`);
+  }
+
+  #look(): void {
+    const { witness } = this.#followed;
+    const { kernel } = this.#world;
+    const state = this.#copy.serving?.replica.state;
+    const index = state?.index ?? 0;
+    if (index < this.#index) this.#fail(`went back from ${this.#index} to ${index}`);
+    if (index > witness.lastServed) this.#fail(`shows ${index}; no server has kept more than ${witness.lastServed}`);
+    if (state !== undefined) witness.compare(this.life, index, state.digest.value);
+    if (index < (this.#served.shift() ?? 0)) this.behindAtMs = kernel.nowMs;
+    this.#served.push(witness.lastServed);
+    this.#index = index;
+    kernel.after(LOOK_MS, `${this.life.name} is looked at`, () => this.#look());
+  }
+
+  #fail(text: string): void {
+    this.#world.fail("copy", `the copy of ${this.#followed.name} ${text}`);
+  }
+}
+
+/** Each region follows the other one. Copies are fed from disks, which only servers with a journal have here. */
+export function startFollowers(world: World): Follower[] {
+  const [one, other] = world.regions;
+  if (one === undefined || other === undefined || world.options.server.durability !== "journal") return [];
+  return [new Follower(world, one, other), new Follower(world, other, one)];
+}
