@@ -2,8 +2,10 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { join } from "node:path";
+import { access } from "./access.ts";
+import { against } from "./against.ts";
 import { blocking } from "./blocking.ts";
-import { CHARTS } from "./charts.ts";
+import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
 import { forward } from "./forward.ts";
 import { memory } from "./memory.ts";
@@ -14,7 +16,7 @@ import { packingServer } from "./packing-server.ts";
 import { pauses } from "./pauses.ts";
 import { read } from "./read.ts";
 import { register } from "./register.ts";
-import { markdown, type Scenario, type Table } from "./scenario.ts";
+import { markdown, type Scenario } from "./scenario.ts";
 import { scheduler } from "./scheduler.ts";
 import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak.ts";
@@ -23,6 +25,7 @@ import { start } from "./start.ts";
 const ROOT = join(import.meta.dirname, "../..");
 const RESULTS = join(ROOT, ".cache/bench");
 const SCENARIOS: readonly Scenario[] = [
+  against,
   register,
   read,
   blocking,
@@ -38,6 +41,8 @@ const SCENARIOS: readonly Scenario[] = [
   memory,
   snapshot,
   pauses,
+  access,
+  copies,
   ...PACKAGE_SCRIPTS,
 ];
 
@@ -62,16 +67,6 @@ async function run(scenario: Scenario): Promise<void> {
   mkdirSync(RESULTS, { recursive: true });
   const record = { scenario: scenario.name, node: process.version, machine: machine(), tables };
   writeFileSync(join(RESULTS, `${scenario.name}.json`), `${JSON.stringify(record, null, 2)}\n`);
-  draw(scenario, tables);
-}
-
-function draw({ name }: Scenario, tables: readonly Table[]): void {
-  const folder = join(ROOT, "docs/charts");
-  mkdirSync(folder, { recursive: true });
-  for (const chart of CHARTS.filter(({ scenario }) => scenario === name)) {
-    const table = tables[chart.table];
-    if (table !== undefined) writeFileSync(join(folder, chart.file), chart.draw(table));
-  }
 }
 
 function machine(): string {

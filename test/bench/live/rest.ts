@@ -9,7 +9,7 @@ const LOOK_MS = 500;
 const BUSY_SHARE = 0.1;
 
 /** Until all evaluations are done, and no snapshot is made or due: the server does next to nothing for a while. */
-export async function atRest({ pid }: Server): Promise<void> {
+export async function atRest({ pid }: Pick<Server, "pid">): Promise<void> {
   for (let restMs = 0; restMs < REST_MS; ) {
     const before = cpuMs([pid]);
     await setTimeout(LOOK_MS);
