@@ -28,7 +28,14 @@ const URL_KEPT_MS = 2_000;
 const LAST_WORDS = 4_000;
 const LOOPBACK = "127.0.46.46";
 
+/** Secret of the first management token. Servers without access control pay it no heed. */
+const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
+export const AS_MANAGEMENT = { headers: { "X-Nomad-Token": SECRET } } as const;
+const ACL = `acl {\n  enabled = true\n  replication_token = "${SECRET}"\n}\nserver {\n  authoritative_region = "us"\n}\n`;
+
 export interface ClusterOptions {
+  /** Access control is on, with its rules in `us`. */
+  readonly acl?: boolean;
   /** Image of steppe. Default `steppe:dev`. */
   readonly image?: string;
   /** False: in clear text, as versions before TLS ran. */
@@ -85,7 +92,7 @@ export class DockerCluster implements AsyncDisposable {
     process.env.DOCKER_HOST = findEngine();
     process.env.TESTCONTAINERS_RYUK_DISABLED = "true";
     const folder = mkdtempSync(join(tmpdir(), "steppe-docker-"));
-    writeConfig(join(folder, "config"), options.tls ?? true);
+    writeConfig(join(folder, "config"), options);
     mkdirSync(join(folder, "certificates"));
     const project = options.project ?? `steppe-test-${process.pid}`;
     const cluster = new DockerCluster(project, folder, await getContainerRuntimeClient(), options);
@@ -97,6 +104,7 @@ export class DockerCluster implements AsyncDisposable {
     try {
       const services = options.regions?.flatMap((region) => cluster.all(region)) ?? [];
       await cluster.compose("up", "-d", "--no-build", ...services);
+      if (options.acl) await cluster.#bootstrap();
       await cluster.ready();
       return cluster;
     } catch (error) {
@@ -276,6 +284,19 @@ export class DockerCluster implements AsyncDisposable {
     await Promise.all(this.#regions.map((region) => this.#regionReady(region, timeoutMs)));
   }
 
+  async #bootstrap(): Promise<void> {
+    await eventually("access control is bootstrapped", START_TIMEOUT_MS, async () => {
+      const url = `${await this.url("us-server-1")}/v1/acl/bootstrap`;
+      const { status, text } = await call(
+        "PUT",
+        url,
+        { BootstrapSecret: SECRET },
+        { headers: { "Idempotency-Key": SECRET } },
+      );
+      if (status !== 200) throw new Error(text);
+    });
+  }
+
   async #regionReady(region: Region, timeoutMs: number): Promise<void> {
     const begun = new Date();
     try {
@@ -295,7 +316,7 @@ export class DockerCluster implements AsyncDisposable {
         const regions = await call<Json>("GET", `${url}/v1/regions`, undefined, { timeoutMs: 3_000 });
         if (regions.status !== 200 || regions.body.length !== this.#regions.length)
           throw new Error(`${server}: ${regions.text}`);
-        const nodes = await call<Json[]>("GET", `${url}/v1/nodes`, undefined, { timeoutMs: 3_000 });
+        const nodes = await call<Json[]>("GET", `${url}/v1/nodes`, undefined, { ...AS_MANAGEMENT, timeoutMs: 3_000 });
         const ready = nodes.status === 200 ? nodes.body.filter((node) => node.Status === "ready").length : 0;
         if (ready < this.#shape.client) throw new Error(`${server}: ${ready} nodes ready`);
       }
@@ -371,13 +392,13 @@ function offset(seconds: number): string {
   return `${seconds < 0 ? "" : "+"}${seconds}\n`;
 }
 
-function writeConfig(folder: string, tls: boolean): void {
+function writeConfig(folder: string, { tls = true, acl = false }: ClusterOptions): void {
   cpSync(join(ROOT, "deploy/config"), folder, { recursive: true });
   for (const role of ["server", "worker", "client"]) {
     const file = join(folder, `${role}.hcl`);
     const text = readFileSync(file, "utf8");
     // Blocks named tls, with those inside nats, go.
     const plain = tls ? text : text.replace(/^( *)tls \{\n[\s\S]*?^\1\}\n/gm, "");
-    writeFileSync(file, role === "server" ? plain + SERVER_TIMES : plain);
+    writeFileSync(file, plain + (role === "server" ? SERVER_TIMES : "") + (acl ? ACL : ""));
   }
 }

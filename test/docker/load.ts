@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { JobCall, JobResult, Operation } from "@steppe/sim";
 import type { Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
-import { type DockerCluster, REGIONS, type Region } from "./cluster.ts";
+import { AS_MANAGEMENT, type DockerCluster, REGIONS, type Region } from "./cluster.ts";
 
 export type Step = Operation<JobCall, JobResult>;
 
@@ -275,7 +275,7 @@ class Client {
     const server = this.#cluster.names(this.region, "server")[this.#server] as string;
     const response = await fetch(`${await this.#cluster.url(server)}${path}`, {
       method,
-      headers: key === "" ? {} : { "Idempotency-Key": key },
+      headers: { ...AS_MANAGEMENT.headers, ...(key !== "" && { "Idempotency-Key": key }) },
       signal: AbortSignal.timeout(timeoutMs),
       ...(body !== undefined && { body: JSON.stringify(body) }),
     });

@@ -1,9 +1,10 @@
-// Thirty containers in three regions, broken one way after the other while clients write and read.
+// Thirty containers in three regions with access control on, broken one way after the other while clients write and read.
 //
 // What must hold everywhere is asserted: nothing lost, nothing doubled, histories linearizable, everything running
 // again. Times depend on the machine, which may run thirty processes on two cores: they are printed, met
 // or missed, and asserted with the slack that STEPPE_TARGET_SLACK gives (10 unless set).
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { call } from "../kit/api.ts";
 import { DockerCluster, REGIONS, type Region } from "./cluster.ts";
 import { dashboardPanels, scraped, seriesOfDashboard } from "./dashboard.ts";
 import { buildImages, findEngine } from "./engine.ts";
@@ -34,13 +35,17 @@ let cluster: DockerCluster | undefined;
 beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
   buildImages("dev", process.env.STEPPE_DOCKER_KEEP_IMAGES === undefined);
-  cluster = await DockerCluster.up();
+  cluster = await DockerCluster.up({ acl: true });
 });
 afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
 describe("three regions in containers", () => {
+  it.each(REGIONS)("%s refuses a request without a token", async (region) => {
+    expect(await call("GET", `${await cluster?.url(`${region}-server-1`)}/v1/jobs`)).toMatchObject({ status: 403 });
+  });
+
   it("Prometheus as deploy/ has it: reaches every server and node agent, and every query of the dashboard has series", async () => {
     const all = REGIONS.flatMap((region) =>
       ["server-1", "server-2", "server-3", "client-1", "client-2"].map((it) => `${region}-${it}:4646`),

@@ -1,7 +1,7 @@
 // What is broken, one row a scenario. The region under fault is the caller's choice.
 import { call, eventually } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
-import type { DockerCluster, Region } from "./cluster.ts";
+import { AS_MANAGEMENT, type DockerCluster, type Region } from "./cluster.ts";
 import {
   clockJump,
   cutOff,
@@ -196,7 +196,7 @@ function midEvaluation(): Scenario {
     async inject(cluster, region) {
       const url = await cluster.url(cluster.names(region, "server")[0] as string);
       const job = mockTaskJob("burst", { count: 300, type: "batch", cpu: 1, config: { run_for: "1ms" } });
-      const { status, text } = await call("PUT", `${url}/v1/jobs`, { Job: job });
+      const { status, text } = await call("PUT", `${url}/v1/jobs`, { Job: job }, AS_MANAGEMENT);
       if (status !== 200) throw new Error(`registering the burst answered ${text}`);
       const [worker] = cluster.names(region, "worker") as [string];
       const killed = await kill(cluster, worker);
@@ -204,7 +204,7 @@ function midEvaluation(): Scenario {
         what: `killed ${worker} just after 300 placements were asked for`,
         async heal() {
           await killed.heal();
-          await call("DELETE", `${url}/v1/job/burst?purge=true`);
+          await call("DELETE", `${url}/v1/job/burst?purge=true`, undefined, AS_MANAGEMENT);
         },
       };
     },
@@ -242,9 +242,9 @@ function drain(): Scenario {
     targets: [writesWithin(500), UNNOTICED],
     async inject(cluster, region) {
       const url = await cluster.url(cluster.names(region, "server")[0] as string);
-      const { body } = await call("GET", `${url}/v1/nodes`);
+      const { body } = await call("GET", `${url}/v1/nodes`, undefined, AS_MANAGEMENT);
       const [node] = body;
-      const set = (spec: object) => call("PUT", `${url}/v1/node/${node.ID}/drain`, spec);
+      const set = (spec: object) => call("PUT", `${url}/v1/node/${node.ID}/drain`, spec, AS_MANAGEMENT);
       await set({ DrainSpec: { Deadline: 60_000_000_000 } });
       return {
         what: `drained ${node.Name}`,
@@ -257,6 +257,7 @@ function drain(): Scenario {
 export async function serves(cluster: DockerCluster, server: string): Promise<void> {
   await eventually(`${server} serves`, 60_000, async () => {
     const { status, text } = await call("GET", `${await cluster.url(server)}/v1/jobs?prefix=none`, undefined, {
+      ...AS_MANAGEMENT,
       timeoutMs: 2_000,
     });
     if (status !== 200) throw new Error(text);

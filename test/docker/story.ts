@@ -21,8 +21,9 @@ async function main(): Promise<void> {
   });
   say("The regions know each other, over gRPC under mutual TLS.");
   const url = `${HTTP.us}/v1/job/${JOB}`;
+  const Job = await jobFor(HTTP.eu);
   const sent = performance.now();
-  const { status, body } = await call("PUT", `${url}?region=eu`, { Job: demoJob(JOB) });
+  const { status, body } = await call("PUT", `${url}?region=eu`, { Job });
   if (status !== 200) throw new Error(`registering answered ${status}: ${String(body)}`);
   say(`Registered job "${JOB}" through us into eu in ${(performance.now() - sent).toFixed(1)} ms.`);
   const running = await watchUntil<Json[]>(
@@ -38,6 +39,20 @@ async function main(): Promise<void> {
   detail(`In us itself it does not exist (${own.status} ${own.text}): it lives in eu alone.`);
   await call("DELETE", `${url}?region=eu&purge=true`);
   say("Stopped it. The cluster goes on running.");
+}
+
+/** Of containers where a node has an engine (`deploy/containers.yaml`), from the one image that is sure to be there. */
+async function jobFor(url: string): Promise<object> {
+  const job = demoJob(JOB);
+  const { body: nodes } = await call<Json[]>("GET", `${url}/v1/nodes`);
+  if (!nodes.some(({ Drivers }) => Drivers.docker?.Healthy)) return job;
+  say("A node agent of eu has a Docker engine: the job's tasks are containers.");
+  for (const task of job.TaskGroups.flatMap(({ Tasks }) => Tasks)) {
+    const { command, args } = task.Config;
+    const Config = { image: "steppe:dev", entrypoint: [command], args, init: true, healthchecks: [{ disable: true }] };
+    Object.assign(task, { Driver: "docker", Config });
+  }
+  return job;
 }
 
 async function regionIsHealthy(region: string, url: string): Promise<void> {
