@@ -30,7 +30,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "server.join": "gRPC addresses of servers of any region. `start_join`, `retry_join` and `server_join` mean the same.",
   "server.authoritative_region": ["Where policies, roles and global tokens are written.", "the own region"],
   "server.bootstrap_expect":
-    "Servers of the region that have to be there before its log is made, or made anew when NATS lost it.",
+    "Servers of the region that have to be there before its log is made, or made again when NATS lost it.",
   "server.durability": [
     "`journal`: a write is acknowledged once it is on this server's disk, too; `log`: NATS alone is trusted ([durability](durability.md)).",
     server.durability,

@@ -21,7 +21,7 @@ Options:
   --seed S           order of the scenarios, and the region of each (default 1)
   --only TEXT        only scenarios whose name has this text
   --shape ha|usual   how many of each part a region has (default ha)
-  --fresh            build the images anew
+  --fresh            build the images again
   --attach PROJECT   break the compose project that is up, instead of starting one
   --out FILE         the report (default .cache/chaos.html)
   --help             this text

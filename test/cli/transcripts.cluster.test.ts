@@ -1,5 +1,5 @@
 // The everyday commands against `agent -dev`, as people and scripts call them. Each file under transcripts/ is a session:
-// a `$` before each command, and what it prints. UPDATE=1 writes them anew, to be read by a human.
+// a `$` before each command, and what it prints. UPDATE=1 writes them again, to be read by a human.
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 // Proves that what was acknowledged outlives the loss of the region's log: NATS nodes that lose their
-// disks, a stream that is made anew empty, one that comes back from an old backup. Catches: serving
+// disks, a stream that is made again empty, one that comes back from an old backup. Catches: serving
 // from a log that lacks what was applied, a rebuild from a server that is behind, an index that goes back.
 import { cp, readFile, rm } from "node:fs/promises";
 import type { Part } from "@steppe/cluster";

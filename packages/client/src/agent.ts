@@ -109,7 +109,7 @@ class Agent implements NodeAgent {
   readonly #jobs = new JobCache();
   readonly #runners = new Map<string, AllocRunner>();
   readonly #runnerParts: AllocRunnerParts;
-  /** Ended here and no longer kept: a server that lags behind may list one as running, and it must not start anew. */
+  /** Ended here and no longer kept: a server that lags behind may list one as running, and it must not start again. */
   readonly #collected = new Set<string>();
   #session: NodeSession | undefined;
   readonly #requests: RequestServer;

@@ -12,7 +12,7 @@ export class JobCache {
     return this.#jobs.get(key(Namespace, JobID, JobVersion));
   }
 
-  /** A new stream carries everything anew. */
+  /** A new stream carries everything again. */
   clear(): void {
     this.#jobs.clear();
   }

@@ -24,7 +24,7 @@ export interface AgentPlace {
 }
 
 /** What an agent is told of others, as it is when the agent starts. */
-export interface Surroundings {
+export interface AgentContext {
   /** `host:port` of the region's NATS nodes; none: the embedded log. */
   readonly nats: readonly string[];
   /** `host:port` of the servers to join: those of all regions for a server, its own region's for others. */
@@ -39,7 +39,7 @@ export interface Surroundings {
 export function agentPart(
   [command = "", ...first]: readonly string[],
   place: AgentPlace,
-  surroundings: () => Surroundings,
+  context: () => AgentContext,
   env: NodeJS.ProcessEnv,
 ): ProcessOptions {
   const { id, region, role, folder, door } = place;
@@ -53,7 +53,7 @@ export function agentPart(
     env: { NODE_COMPILE_CACHE: join(cacheFolder(), "compile"), ...env },
     command,
     async args() {
-      await writeFile(file, `${JSON.stringify(configOf(place, surroundings()), null, 2)}\n`);
+      await writeFile(file, `${JSON.stringify(configOf(place, context()), null, 2)}\n`);
       return [...first, role === "worker" ? "worker" : "agent", "-config", file];
     },
     isReady: ({ msg }) => msg === started,
@@ -65,7 +65,7 @@ function rpcPort({ msg, port }: LogLine): number | undefined {
   return msg === "gRPC listens" ? Number(port) : undefined;
 }
 
-function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more }: Surroundings): AgentConfig {
+function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more }: AgentContext): AgentConfig {
   const { id, region, role, folder, httpPort, door } = place;
   const common = {
     name: id.replace("/", "-"),

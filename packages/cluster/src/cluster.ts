@@ -155,7 +155,7 @@ export class Cluster extends Regions {
       httpPort,
       door: await this.network.open(id),
     };
-    const surroundings = () => ({
+    const context = () => ({
       nats: region.nats.map(({ rpc }) => rpc),
       servers: (role === "server" ? this.regions : [region]).flatMap(({ servers }) => servers.map(({ rpc }) => rpc)),
       schedulers: region.schedules ? 1 : 0,
@@ -163,7 +163,7 @@ export class Cluster extends Regions {
       more: this.#options.config?.({ id, role }) ?? {},
     });
     const env = { [FOLDER_VARIABLE]: this.folder, ...this.#options.env?.({ id, role }) };
-    const part = new ProcessPart(agentPart(await steppeCommand(), place, surroundings, env));
+    const part = new ProcessPart(agentPart(await steppeCommand(), place, context, env));
     region.parts.push(part);
     return part;
   }

@@ -41,7 +41,7 @@ describe("nextReschedule", () => {
       8 * SECOND,
     ],
     [
-      "fibonacci, started anew",
+      "fibonacci, started again",
       { DelayFunction: "fibonacci" },
       [
         [now, HOUR],

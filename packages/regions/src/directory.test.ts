@@ -99,7 +99,7 @@ describe("directory, incarnations", () => {
     expect(directory.servers("eu", 2)).toEqual([{ name: "eu-1.eu", address: "127.0.0.1:9", alive: true }]);
   });
 
-  it("member that left, stays so whatever its heartbeat, until it starts anew", () => {
+  it("member that left, stays so whatever its heartbeat, until it starts again", () => {
     const directory = directoryOfUs();
     directory.merge([eu1()], 0);
     directory.merge([eu1({ Status: "left" })], 1);

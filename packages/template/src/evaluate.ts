@@ -4,7 +4,7 @@ import { type Functions, TemplateError } from "./errors.ts";
 import type { Parsed } from "./parse.ts";
 import { GoMap, goString, isTrue, kindOf, sortedEntries } from "./value.ts";
 
-export interface Surroundings {
+export interface TemplateContext {
   readonly parsed: Parsed;
   readonly functions: Functions;
   /** Fail where a map lacks a key, rather than go on without a value. */
@@ -17,14 +17,14 @@ const WORK_MAX = 1_000_000;
 const TEXT_MAX = 16 * 2 ** 20;
 const DEPTH_MAX = 200;
 
-export function evaluate(surroundings: Surroundings, data: unknown): string {
-  return new Evaluation(surroundings, data).run();
+export function evaluate(context: TemplateContext, data: unknown): string {
+  return new Evaluation(context, data).run();
 }
 
 type Leap = "break" | "continue" | undefined;
 
 class Evaluation {
-  readonly #in: Surroundings;
+  readonly #in: TemplateContext;
   readonly #data: unknown;
   readonly #output: string[] = [];
   #length = 0;
@@ -33,8 +33,8 @@ class Evaluation {
   #line = 1;
   #variables: { readonly name: string; value: unknown }[];
 
-  constructor(surroundings: Surroundings, data: unknown) {
-    this.#in = surroundings;
+  constructor(context: TemplateContext, data: unknown) {
+    this.#in = context;
     this.#data = data;
     this.#variables = [{ name: "$", value: data }];
   }

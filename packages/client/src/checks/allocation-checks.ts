@@ -2,7 +2,7 @@
 //
 // 1. A check is asked for the first time when its task starts; what it answered before that start is forgotten.
 // 2. One answer at a time: the next interval begins when the answer is there.
-// 3. Failures in a row, once the grace after the start is over, lead to one restart; then they count anew.
+// 3. Failures in a row, once the grace after the start is over, lead to one restart; then they count again.
 import { createHash } from "node:crypto";
 import type { Clock } from "@steppe/model";
 import type { CheckPlan, RestartOnFailure } from "./check-plan.ts";

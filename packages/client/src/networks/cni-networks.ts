@@ -14,7 +14,7 @@ import {
 import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
 import { BRIDGE, type HostNetworks, RANGE } from "./host-networks.ts";
 
-/** Gone with the machine's namespaces when it starts anew. */
+/** Gone with the machine's namespaces when it starts again. */
 const KEPT = "/run/steppe/cni";
 
 /** On the bridge of groups that have their network without plugins, with the half of its addresses that those begin with last. */
@@ -95,7 +95,7 @@ export class CniNetworks {
   ): Promise<Pick<GroupNetwork, "address" | "device">> {
     const known = keptOf(request.allocId);
     if (known?.result !== undefined && known.namespace === namespace) return placeIn(known.result);
-    // The machine, or the engine, was started anew: what there was is in no namespace any more.
+    // The machine, or the engine, was started again: what there was is in no namespace any more.
     if (known !== undefined) await this.#close(request.allocId);
     if (request.mode === "bridge") await this.#host.makeBridge();
     const attachment: CniAttachment = {

@@ -238,7 +238,7 @@ test("health: outside a deployment, the migrate block tells how long; also where
   expect(reported.at(-1)?.DeploymentStatus?.Healthy).toBe(true);
 });
 
-test("health: a new deployment takes the running allocation over, it is told anew and by that name", async () => {
+test("health: a new deployment takes the running allocation over, it is told again and by that name", async () => {
   const job = jobOf([{ Config: { run_for: "1h" } }], {}, { Update: { MinHealthyTime: 10e9 } });
   const runner = await run(job);
   await clock.advance(10_000);

@@ -78,7 +78,7 @@ export class Prestart {
     };
   }
 
-  /** Throws `PrestartError`. `context` is asked anew for each step. */
+  /** Throws `PrestartError`. `context` is asked again for each step. */
   async run(context: () => TaskContext, request: Omit<PrestartRequest, "context">): Promise<void> {
     for (const step of this.#steps) {
       if (request.signal.aborted) return;

@@ -73,7 +73,7 @@ export class Answers {
         failures = 0;
         followed.problem = "";
         if (followed.answer !== undefined && answer.index === index) continue;
-        // A smaller one is of a region that was set up anew.
+        // A smaller one is of a region that was set up again.
         index = answer.index;
         followed.answer = { value: answer.value };
         changed();

@@ -1,4 +1,4 @@
-// One `template` block of a task: its text, made anew from what is known, and its file.
+// One `template` block of a task: its text, made again from what is known, and its file.
 import type { Clock } from "@steppe/model";
 import type { Template as TemplateBlock } from "@steppe/proto";
 import { parseTemplate, type Template, TemplateError } from "@steppe/template";

@@ -246,7 +246,7 @@ describe("worker", () => {
     expect(cluster.live("web")).toBe(1);
   });
 
-  test("the job changes while its plan is made, the plan is made anew (1 worker)", async () => {
+  test("the job changes while its plan is made, the plan is made again (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     let calls = 0;

@@ -34,7 +34,7 @@ test("freshness: callers that arrive while a question is under way share the nex
   expect(await last).toBe(9);
 });
 
-test("freshness: a question fails, its callers are told and the next ones ask anew", async () => {
+test("freshness: a question fails, its callers are told and the next ones ask again", async () => {
   const { questions, freshness } = world();
   const first = freshness.lastIndex();
   const second = freshness.lastIndex();

@@ -302,7 +302,7 @@ describe.runIf(canMount)("embedded log on a disk of 1 MiB", () => {
     await expect(openEmbeddedLog({ path, logger })).rejects.toThrow(`the log at ${path}`);
   });
 
-  test("begun anew behind a snapshot: older records are gone, indexes go on, a reader learns of it", async () => {
+  test("begun again behind a snapshot: older records are gone, indexes go on, a reader learns of it", async () => {
     const path = join(await temporaryFolder(), "log.db");
     const log = await openEmbeddedLog({ path, logger });
     for (let i = 1; i <= 5; i++) await log.append(payload(i));

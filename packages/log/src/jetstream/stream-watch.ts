@@ -49,7 +49,7 @@ export class StreamWatch {
   #heardMs: number;
   /**
    * When the NATS cluster last said that there is no such stream. No other node knows better, and going to one would be
-   * a break, after which the servers begin anew to make sure that the log is lost.
+   * a break, after which the servers begin again to make sure that the log is lost.
    */
   #missedMs = Number.NEGATIVE_INFINITY;
 

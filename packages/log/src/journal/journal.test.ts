@@ -69,7 +69,7 @@ describe("journal", () => {
     expect(textOf(await readAll(await open(folder)))).toEqual(textOf(records(journal.first, 40)));
   });
 
-  test("begun anew for another log, holds nothing of the first; its files stay where asked", async () => {
+  test("begun again for another log, holds nothing of the first; its files stay where asked", async () => {
     const folder = temporaryFolder();
     const journal = await open(folder);
     await journal.restart(LOG, 0);

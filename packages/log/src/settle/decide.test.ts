@@ -26,7 +26,7 @@ describe("what a server's copy and the log say about each other", () => {
     ["only a snapshot holds the last entry", own(10, undefined), log(10), "follow"],
     ["the log was cut past the copy", own(10), { ...log(90, undefined), first: 60 }, "follow"],
     ["the log lost its tail", own(10), log(9, undefined), "lost"],
-    ["the log was made anew empty", own(10), log(0, undefined), "lost"],
+    ["the log was made again empty", own(10), log(0, undefined), "lost"],
     ["the log is gone", own(10), undefined, "lost"],
     ["the log holds another record", own(10, 7), log(12, 8), "lost"],
     ["the log was rebuilt", own(50), log(60, undefined, SECOND), "adopt"],

@@ -88,7 +88,7 @@ describe("whole cores", () => {
     }
   });
 
-  it("a node registers anew with faster cores: what they take moves along, and goes with them", () => {
+  it("a node registers again with faster cores: what they take moves along, and goes with them", () => {
     const given = world({});
     const job = withCores("pinned", 1, 2);
     given.process(given.register(job));

@@ -70,7 +70,7 @@ describe("feasibility", () => {
     expect(reasons(job, mockNode())).toMatchObject({ "${attr.kernel.name} = plan9": 1 });
   });
 
-  it("a node that changes: judged anew, cache or not", () => {
+  it("a node that changes: judged again, cache or not", () => {
     const world = new World();
     const job = mockJob({ Constraints: [{ LTarget: "${meta.rack}", Operand: "=", RTarget: "r1" }] });
     world.addNodes(mockNode({ Meta: { rack: "r2" } }));

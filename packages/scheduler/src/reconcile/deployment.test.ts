@@ -150,7 +150,7 @@ describe("deployments", () => {
     expect(world.state.jobs.get("default", job.ID)?.job).toMatchObject({ Version: 2, Stable: true });
   });
 
-  it("only in-place changes: all at once, and healthy anew", () => {
+  it("only in-place changes: all at once, and healthy again", () => {
     const { world, job } = rolledOut(3);
     const plan = world.process(world.register({ ...job, Priority: 70 }));
     expect(plan.InPlaceUpdates[0]?.AllocIDs).toHaveLength(3);

@@ -138,7 +138,7 @@ describe("a client that reconnects", () => {
     expect([it.UnknownSince, world.live(job).length]).toEqual([0, 2]);
   });
 
-  it("a system job, gone for too long: lost, and placed anew when the node is back", () => {
+  it("a system job, gone for too long: lost, and placed again when the node is back", () => {
     const world = new World();
     world.addNodes(mockNode({}, 0));
     const job = withDisconnect(mockSystemJob(), {});

@@ -82,7 +82,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
     world.report(first(world, job), "complete");
     expect(world.process(world.deregister(job)).Stops.flatMap(({ AllocIDs }) => AllocIDs)).toHaveLength(2);
   },
-  "ended, batch, of an older version: a new version starts anew": () => {
+  "ended, batch, of an older version: a new version starts again": () => {
     const { world, job } = running(mockBatchJob);
     for (const allocation of world.live(job)) world.report(allocation, "complete", endedWell);
     world.process(world.register({ ...job, Meta: { changed: "yes" } }));
@@ -116,7 +116,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
     expect(world.process(world.evaluate(job)).Placements).toEqual([]);
     expect(world.names(job)).toEqual(["web[0]", "web[1]", "web[2]"]);
   },
-  "failed, of an older version whose tasks differ: a new version starts anew": () => {
+  "failed, of an older version whose tasks differ: a new version starts again": () => {
     const { world, job } = running(mockJob, setPolicy(noRetry));
     world.report(first(world, job), "failed");
     world.settle();

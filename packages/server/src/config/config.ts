@@ -181,7 +181,7 @@ export interface ServerConfig {
    * trusted alone. Default `journal`; without NATS the log itself is on this server's disk.
    */
   readonly durability: "journal" | "log";
-  /** Servers of the region that must take part before its log is made, or made anew, by itself. Undefined: not configured. */
+  /** Servers of the region that must take part before its log is made, or made again, by itself. Undefined: not configured. */
   readonly bootstrapExpect: number | undefined;
   /** How long a server answers requests of its own before it starts, so that it is fast from the first one on. Default 0: not. */
   readonly warmUpMs: number;

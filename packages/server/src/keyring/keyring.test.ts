@@ -51,7 +51,7 @@ test("a variable of another path, does not open in the place of this one", async
   state().variables.remove({ ...(app as NonNullable<typeof app>), Path: "moved" });
 });
 
-test("a full rotation, has all variables encrypted anew without a change to be seen, and the old key can go", async () => {
+test("a full rotation, has all variables encrypted again without a change to be seen, and the old key can go", async () => {
   const before = await region.call("GET", "/v1/var/old");
   const old = state().rootKeys.active?.KeyID;
   const rotated = await region.call("PUT", "/v1/operator/keyring/rotate?full=true");

@@ -10,7 +10,7 @@ export async function refuseLostLog(files: Files, folder: string): Promise<void>
   const names = [...(await files.list(folder)), ...(await files.list(`${folder}/snapshots`))];
   if (!names.some((name) => /snapshot-|\.snapshot$/.test(name))) return;
   throw new Error(
-    `${path} is missing or empty, but snapshots of it are there: put the file back, or move ${folder} away to begin anew`,
+    `${path} is missing or empty, but snapshots of it are there: put the file back, or move ${folder} away to begin again`,
   );
 }
 

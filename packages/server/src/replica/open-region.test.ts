@@ -23,7 +23,7 @@ describe("RegionOpener, on a log in this process", () => {
     await log.close();
   }
 
-  test("the region is opened again after it was closed, opens the same log anew", async () => {
+  test("the region is opened again after it was closed, opens the same log again", async () => {
     const regions = new RegionOpener(config, silentLogger);
     const first = await regions.open({ ...needs, config });
     await first.log.append(new Uint8Array(0));

@@ -14,7 +14,7 @@ const step = fc.record({
   version: fc.nat({ max: 2 }),
 });
 
-test("jobs that come, change and go in any order, in any state: as if sorted anew", () => {
+test("jobs that come, change and go in any order, in any state: as if sorted again", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       let ledger = new Ledger();

@@ -57,7 +57,7 @@ describe("reads together", () => {
     expect(waitedFor).toEqual([7]);
   });
 
-  it("a read of the next turn, asks anew: the answer under way may be older than it", async () => {
+  it("a read of the next turn, asks again: the answer under way may be older than it", async () => {
     const { read, endTurn, questions } = world();
     const first = read();
     endTurn();

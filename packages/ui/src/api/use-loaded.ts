@@ -22,7 +22,7 @@ export interface LoadOptions {
 /** A region that changes all the time is not asked more often. */
 const PAUSE_MS = 1000;
 
-/** Loads for as long as it is shown. `key`: all that `load` depends on; for another one it begins anew. */
+/** Loads for as long as it is shown. `key`: all that `load` depends on; for another one it begins again. */
 export function useLoaded<T>(
   key: string,
   load: (signal: AbortSignal) => Promise<T>,

@@ -8,7 +8,7 @@ export interface Pages {
   back(): void;
 }
 
-/** Which page of a list that the server cuts is shown. `key`: what the list depends on; another one begins anew. */
+/** Which page of a list that the server cuts is shown. `key`: what the list depends on; another one begins again. */
 export function usePages(key: string): Pages {
   const tokens = useSignal<{ readonly key: string; readonly all: readonly string[] }>({ key, all: [] });
   const all = tokens.value.key === key ? tokens.value.all : [];

@@ -86,7 +86,7 @@ const EVALUATE_FLAGS = { "force-reschedule": "switch", detach: "switch", verbose
 export const evaluate: CommandBody = {
   usage: `Usage: steppe job eval [options] JOB
 
-  Looks at a job anew, and places what is missing.
+  Looks at a job again, and places what is missing.
 
   -force-reschedule    Also what has used up its attempts.
   -detach              Print the evaluation's ID and return.
@@ -127,7 +127,7 @@ export const restart: CommandBody = {
   -group NAME          Of that group only; repeatable.
   -task NAME           That task only; repeatable.
   -all-tasks           Also tasks that ended, and hooks.
-  -reschedule          Place them anew, rather than restart them where they are.
+  -reschedule          Place them again, rather than restart them where they are.
   -no-shutdown-delay   With -reschedule: do not wait for shutdown_delay.
   -on-error ask|fail   When one cannot be restarted, ask whether to go on, or end. "ask" unless set; where
                        nobody can be asked, end.
