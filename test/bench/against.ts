@@ -52,14 +52,15 @@ export const against: Scenario = {
 function commandOf(commit: string): readonly string[] {
   const hash = execFileSync("git", ["-C", ROOT, "rev-parse", commit], { encoding: "utf8" }).trim();
   const folder = join(tmpdir(), `steppe-against-${hash}`);
-  const built = join(folder, "dist/steppe.js");
-  if (!existsSync(built)) {
+  // The release has the second layout.
+  const built = () => ["dist/steppe.js", "dist/lib/steppe.js"].map((it) => join(folder, it)).find(existsSync);
+  if (built() === undefined) {
     console.error(`building ${commit} in ${folder}`);
     mkdirSync(folder, { recursive: true });
     const script = 'git -C "$1" archive "$2" | tar -x && npm ci && node scripts/generate.js && node scripts/build.js';
     execFileSync("sh", ["-c", script, "sh", ROOT, hash], { cwd: folder, stdio: ["ignore", "ignore", "inherit"] });
   }
-  return [process.execPath, built];
+  return [process.execPath, built() ?? ""];
 }
 
 async function ratesOf(command: readonly string[]): Promise<Rates> {

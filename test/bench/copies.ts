@@ -1,12 +1,11 @@
 // What copies of other regions cost the server that keeps them, and how soon there is one.
 import { Cluster } from "@steppe/cluster";
-import { call, eventually } from "../kit/api.ts";
+import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 import { PacedWriter } from "../kit/paced-writer.ts";
 import { simulateNodes } from "../kit/simulate-nodes.ts";
 import { childrenOf, residentMb } from "./live/processes.ts";
 import { firstServer } from "./live/region.ts";
-import { atRest } from "./live/rest.ts";
 import { ROUNDS, rounds, SECONDS } from "./live/rounds.ts";
 import { needWrk, wrk } from "./live/wrk.ts";
 import type { Scenario, Table } from "./scenario.ts";
@@ -65,9 +64,8 @@ async function firstContact(): Promise<Table["rows"]> {
   await simulateNodes(cluster, cluster.region("there"), 500);
   for (let n = 0; n < JOBS; n++)
     await call("PUT", `${there.http}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: COUNT, cpu: 20 }) });
-  await atRest(there);
-  const { index, text } = await call("GET", `${there.http}/v1/jobs`);
-  if (text.split(`"Running":${COUNT},`).length - 1 !== JOBS) throw new Error("not all allocations run");
+  const allRun = (jobs: Json[]) => jobs.every(({ JobSummary }) => JobSummary.Summary.group.Running === COUNT);
+  const { index } = await watchUntil(`${there.http}/v1/jobs`, allRun, 300_000);
   cluster.slow("here", "there", LINE);
   // A copy is kept in memory only: each start is a first contact.
   const { seconds, mb } = await rounds(ROUNDS, async () => {

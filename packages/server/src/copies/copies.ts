@@ -1,7 +1,7 @@
 // The copies that a server keeps of other regions, as the serving process sees them: in a process of their own.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { type Call, type Clock, isErrorCode, type Logger, SteppeError } from "@steppe/model";
+import { type Call, type Clock, isErrorCode, type Logger, pause, SteppeError } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { joinAddress, LEFT } from "@steppe/regions";
 import type { AgentConfig } from "../config/index.ts";
@@ -96,8 +96,8 @@ class CopiesKeeper implements Copies {
         const memory = config.federation.memoryBytes;
         const text = "the process that keeps copies of other regions ended; it may need more of federation { memory }";
         logger.warn({ end, memory, againInMs: pauseMs }, text);
-        await clock.after(pauseMs, signal).catch(() => undefined);
-      } else await clock.after(LOOK_MS, signal).catch(() => undefined);
+        await pause(clock, pauseMs, signal);
+      } else await pause(clock, LOOK_MS, signal);
     }
   }
 
@@ -119,18 +119,16 @@ class CopiesKeeper implements Copies {
       child.once("exit", (code, signal) => resolve(String(signal ?? code)));
     });
     child.on("message", (message: FromCopies) => this.#take(message));
-    let isOver = false;
-    const over = ended.then(() => {
-      isOver = true;
-    });
+    const over = new AbortController();
+    void ended.then(() => over.abort());
     this.#send({ kind: "begin", config });
-    for (let told = ""; !isOver; ) {
+    for (let told = ""; !over.signal.aborted; ) {
       const regions = this.#regions();
       const text = JSON.stringify([...regions]);
       // None are known for a moment when the server starts again.
       if (text !== told && regions.size > 0) this.#send({ kind: "regions", regions });
       told = text;
-      await Promise.race([over, clock.after(LOOK_MS)]);
+      await pause(clock, LOOK_MS, over.signal);
     }
     this.#child = undefined;
     for (const { resolve } of this.#reads.values()) resolve(undefined);

@@ -109,8 +109,8 @@ async function entriesOf({ store, source }: LocalDisk, from: number, to: number)
   }
   if (source.kind !== "pieces") throw new Error("a journal without its store");
   for await (const records of recordsIn(source.pieces(from, to), from)) {
-    // A piece lies where the next one will.
-    take(records.map(({ index, payload }) => ({ index, payload: payload.slice() })));
+    // Copied, since the next piece overwrites this one. `slice` would not do: a Buffer's shares its memory.
+    take(records.map(({ index, payload }) => ({ index, payload: new Uint8Array(payload) })));
     if (bytes >= ANSWER_BYTES) break;
   }
   return found;

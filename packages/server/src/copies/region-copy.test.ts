@@ -57,8 +57,8 @@ async function openWorld() {
     stopping.abort();
     await running;
   });
-  const register = async (ID: string) => {
-    const value = RegisterJob.create({ Job: mockJob({ ID }) });
+  const register = async (ID: string, Meta = {}) => {
+    const value = RegisterJob.create({ Job: mockJob({ ID, Meta }) });
     return (await writer.write(undefined, call, { $case: "RegisterJob", value })).Index;
   };
   const copied = () => copy.serving?.replica.state;
@@ -111,5 +111,15 @@ test("the region's log was cut behind a snapshot while the link was: the copy is
   expect(copied()?.jobs.byKey.size).toBe(1);
   link.isCut = false;
   await follows(index);
+  expect(copied()?.digest.value).toBe(digests.get(copied()?.index ?? 0));
+});
+
+test("megabytes were written while the link was cut: more than the log reads, and one answer carries, at once", async () => {
+  const { register, link, copied, follows, digests } = await openWorld();
+  await follows(await register("first"));
+  link.isCut = true;
+  for (let n = 0; n < 50; n++) await register(`job-${n}`, { filling: String(n).repeat(60_000) });
+  link.isCut = false;
+  await follows(await register("last"));
   expect(copied()?.digest.value).toBe(digests.get(copied()?.index ?? 0));
 });
