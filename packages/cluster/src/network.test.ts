@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
@@ -84,4 +85,19 @@ test("part that is being started: who connects waits for it; one that has ended 
   open.push(server);
   door.leadTo({ host: "127.0.0.1", port: (server.address() as AddressInfo).port });
   await roundTrip(waiting);
+});
+
+test("slow link: bytes stay in order, also when it gets faster under way", async () => {
+  const { network, door } = await echo();
+  const slow = (latencyMs: number) => network.add({ from: "*", to: "eu", quality: { latencyMs, loss: 0, rate: 50e6 } });
+  slow(200);
+  const socket = await join(door.address);
+  const sent = randomBytes(4e6);
+  socket.write(sent);
+  const back: Buffer[] = [];
+  for await (const piece of socket) {
+    if (back.push(piece) === 3) slow(0);
+    if (back.reduce((sum, { length }) => sum + length, 0) === sent.length) break;
+  }
+  expect(Buffer.concat(back).equals(sent)).toBe(true);
 });

@@ -198,7 +198,15 @@ export class Network {
   #carry(connection: Connection, from: Socket, to: Socket, quality: () => LinkQuality | "cut"): void {
     let freeAtMs = 0;
     let queued = 0;
-    from.on("data", (bytes) => {
+    // Timers of different lengths that are due together ring in any order, so each delivers the oldest piece.
+    const underWay: Buffer[] = [];
+    const deliver = () => {
+      const bytes = underWay.shift() as Buffer;
+      queued -= bytes.length;
+      if (!to.destroyed && !connection.holed) to.write(bytes);
+      if (queued <= QUEUE_MAX) from.resume();
+    };
+    from.on("data", (bytes: Buffer) => {
       const now = quality();
       if (now === "cut") {
         connection.holed = true;
@@ -215,14 +223,8 @@ export class Network {
       freeAtMs = Math.max(freeAtMs, nowMs) + stallMs + (bytes.length / rate) * 1000;
       queued += bytes.length;
       if (queued > QUEUE_MAX) from.pause();
-      setTimeout(
-        () => {
-          queued -= bytes.length;
-          if (!to.destroyed && !connection.holed) to.write(bytes);
-          if (queued <= QUEUE_MAX) from.resume();
-        },
-        freeAtMs + latencyMs - nowMs,
-      );
+      underWay.push(bytes);
+      setTimeout(deliver, freeAtMs + latencyMs - nowMs);
     });
     to.on("drain", () => from.resume());
     from.resume();
