@@ -1,11 +1,11 @@
-import { quote, SteppeError } from "@steppe/model";
+import { globMatcher, quote, SteppeError } from "@steppe/model";
 import type { Scope } from "./capabilities.ts";
-import { matchesGlob } from "./glob.ts";
 import type { Rule } from "./rules.ts";
 
 /** All that is granted on the names that match a pattern, by all policies together. */
 interface Grant {
   readonly pattern: string;
+  readonly matches: (name: string) => boolean;
   readonly capabilities: Set<string>;
 }
 
@@ -94,7 +94,7 @@ export class Access {
     this.#grants.set(scope, grants);
     const isGlob = pattern.includes("*");
     const known = isGlob ? grants.globs.find((it) => it.pattern === pattern) : grants.exact.get(pattern);
-    const grant: Grant = known ?? { pattern, capabilities: new Set() };
+    const grant: Grant = known ?? { pattern, matches: globMatcher(pattern), capabilities: new Set() };
     for (const capability of capabilities) grant.capabilities.add(capability);
     if (known !== undefined) return;
     if (isGlob) grants.globs.push(grant);
@@ -103,7 +103,7 @@ export class Access {
 
   #grantFor(scope: Scope, name: string): Grant | undefined {
     const grants = this.#grants.get(scope);
-    return grants?.exact.get(name) ?? grants?.globs.find(({ pattern }) => matchesGlob(pattern, name));
+    return grants?.exact.get(name) ?? grants?.globs.find(({ matches }) => matches(name));
   }
 }
 

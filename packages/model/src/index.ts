@@ -35,7 +35,7 @@ export { type ErrorCode, GRPC_STATUS, HTTP_STATUS, isErrorCode, SteppeError } fr
 export { Fifo } from "./fifo.ts";
 export { type AppendFile, FileError, type FileErrorCode, type Files } from "./files.ts";
 export { compileFilter, type FilterSubject } from "./filter/compile.ts";
-export { matchesGlob } from "./glob.ts";
+export { globMatcher, matchesGlob } from "./glob.ts";
 export { compareText, quote, quoteList } from "./go-text.ts";
 export { deriveId, formatId, parseId } from "./ids.ts";
 export { annotateDiff, diffJobs } from "./job-diff.ts";
