@@ -4,10 +4,9 @@
  * 1. Events run in the order of their times, those of one time in the order in which they were asked for.
  * 2. After an event everything that it made ready runs, before the next event does: Node empties its queue of promise
  *    jobs before it runs what `process.nextTick` was given, and jobs that jobs add count. This holds as long as
- * simulated
- *    code waits for nothing real (no timers, no I/O): its clock, network, log and disks are all made of events.
+ *    simulated code waits for nothing real: its clock, network, log and disks are all made of events.
  * 3. So a run follows from the seed alone. `digest` is over all events' times and labels; two runs of a seed have the
- * same.
+ *    same.
  */
 import { hash } from "./random.ts";
 
