@@ -7,7 +7,7 @@ import { silentLogger } from "@steppe/model";
 import { expect, test } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
 
-const CUT_MS = 20_000;
+const CUT_MS = 45_000;
 /** 10 s without a word from the log's leader, which it may take a cluster to elect one, and then some to reach another node. */
 const BACK_MAX_MS = 15_000;
 
