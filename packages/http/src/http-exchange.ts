@@ -265,8 +265,7 @@ export class HttpExchange implements Call, Held {
     if (error instanceof SteppeError) {
       if (error.code === "queued") return this.#queued(error.message);
       if (error.code === "outcome-unknown") this.header("Steppe-Outcome", "unknown");
-      const isWhole = this.#request.complete || this.#request.readableEnded;
-      if (error.code === "too-large" && !isWhole) return this.#refuseBody(error);
+      if (error.code === "too-large" && this.#body === undefined) return this.#refuseBody(error);
       return this.text(HTTP_STATUS[error.code], error.message);
     }
     this.needs.logger.error({ err: error, method, url }, "request failed unexpectedly");
@@ -291,6 +290,7 @@ export class HttpExchange implements Call, Held {
     this.#response.writeHead(HTTP_STATUS[code], this.#head(PLAIN_TEXT, Buffer.byteLength(message)));
     this.#response.write(message);
     await new Promise<void>((resolve) => {
+      if (this.#request.complete || this.#request.readableEnded) return resolve();
       const stop = timer(clock, DISCARDING_MS, resolve);
       const ended = () => {
         stop();

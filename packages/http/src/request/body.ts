@@ -28,7 +28,8 @@ export function readBody(request: IncomingMessage, limit: number): Promise<Buffe
     };
     const whole = () => resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
     // It closes after its end as well, and after an error.
-    const closed = () => request.complete || reject(new Error("connection closed before the body was complete"));
+    const closed = () => request.readableEnded || reject(new Error("connection closed before the body was read"));
+    if (request.destroyed) return closed();
     request.on("data", take).on("end", whole).on("close", closed);
   });
 }

@@ -52,7 +52,7 @@ export function idProblems(what: string, id: string): string[] {
   if (id.includes(" ")) return [`${what} contains a space`];
   if (id.includes("\0")) return [`${what} contains a null character`];
   if (/\p{Cc}/u.test(id)) return [`${what} contains a control character`];
-  return new TextEncoder().encode(id).length > ID_MAX ? [`${what} is longer than ${ID_MAX} bytes`] : [];
+  return Buffer.byteLength(id) > ID_MAX ? [`${what} is longer than ${ID_MAX} bytes`] : [];
 }
 
 function identity(job: Job): string[] {

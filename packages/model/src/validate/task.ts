@@ -45,7 +45,7 @@ function basics(task: Task): string[] {
   else if (task.Name.includes("\0")) errors.push("Task name cannot include null characters");
   // Its directory would be that of the allocation, of all of them, or where the node agent keeps what it needs itself.
   else if ([".", "..", ".supervisor"].includes(task.Name)) errors.push(`Task cannot be named ${quote(task.Name)}`);
-  else if (new TextEncoder().encode(task.Name).length > NAME_BYTES_MAX) {
+  else if (Buffer.byteLength(task.Name) > NAME_BYTES_MAX) {
     errors.push(`Task name must be at most ${NAME_BYTES_MAX} bytes`);
   }
   // The directory that tasks share has this name.

@@ -9,7 +9,11 @@ test("servers that are named while the node agent is still starting, are taken a
     servers: () => told.at(-1) ?? [],
     setServers: (addresses: readonly string[]) => void told.push(addresses),
   };
-  const parts = { config: { client: { enabled: true, servers: ["a:1"] } }, early: {}, server: () => undefined };
+  const parts = {
+    config: { acl: {}, client: { enabled: true, servers: ["a:1"] } },
+    early: {},
+    server: () => undefined,
+  };
   const world: { client?: NodeAgent } = {};
   const controls = agentControls({ ...parts, client: () => world.client } as unknown as ControlParts);
   expect(controls.client()?.servers()).toEqual(["a:1"]);

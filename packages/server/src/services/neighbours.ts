@@ -22,8 +22,8 @@ const NEEDS = [
 
 /** Changes the job, as Nomad's servers do. */
 export function constrainToNeighbours(job: Job, has: Neighbours): void {
-  for (const task of job.TaskGroups.flatMap(({ Tasks }) => Tasks)) identifyToVault(task, has.vaultIdentity);
   for (const group of job.TaskGroups) {
+    for (const task of group.Tasks) identifyToVault(task, has.vaultIdentity);
     for (const [name, uses, LTarget, RTarget] of NEEDS) {
       if (!has[name] || !uses(group) || group.Constraints.some((it) => it.LTarget === LTarget)) continue;
       group.Constraints.push(Constraint.create({ LTarget, RTarget, Operand: "semver" }));
