@@ -77,7 +77,7 @@ async function admit({ callers, view }: GuardParts, need: Need<object>, request:
 function whileAllowed(method: AnyStream, need: Need<object>, parts: GuardParts): AnyStream {
   return async function* (request, outer) {
     const ended = new AbortController();
-    let { access } = await checked(parts, need, request, outer);
+    let admitted = await checked(parts, need, request, outer);
     const call: Call = {
       timeoutMs: outer.timeoutMs,
       signal: AbortSignal.any([outer.signal, ended.signal]),
@@ -87,9 +87,8 @@ function whileAllowed(method: AnyStream, need: Need<object>, parts: GuardParts):
       },
     };
     const recheck = async () => {
-      const now = await parts.callers.identify(tokenOf(request));
-      if (now.access !== access) need(now.access, request, parts.view);
-      access = now.access;
+      const { access } = await parts.callers.identify(tokenOf(request));
+      if (access !== admitted.access || admitted.isUnknown) admitted = await admit(parts, need, request);
     };
     const keepChecking = async () => {
       while (await pause(parts.clock, RECHECK_MS, call.signal)) await recheck();

@@ -148,7 +148,7 @@ const callNode: Need<{ readonly Method: string; readonly AllocID: string; readon
     return access.require("node", "", method === "node.stats" || method === "node.metadata" ? "read" : "write");
   }
   if (method === "alloc.snapshot" && request.AllocID === access.workload?.previousAllocId) return;
-  ofAllocation(...anyOf)(access, request, view);
+  if (ofAllocation(...anyOf)(access, request, view) === "unknown") return "unknown";
   const allocation = view.allocations.get(request.AllocID);
   const group = allocation?.Job.TaskGroups.find(({ Name }) => Name === allocation.TaskGroup);
   if (!anyOf.includes("alloc-exec") || !group?.Tasks.some(({ Driver }) => NOT_ISOLATED.includes(Driver))) return;
