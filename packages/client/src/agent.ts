@@ -4,7 +4,7 @@
 // is the outbox's; the connection is the session's.
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Clock, Logger, Random } from "@steppe/model";
+import { type Clock, type Logger, pause, type Random } from "@steppe/model";
 import {
   AllocationUpdate,
   type AssignedAllocation,
@@ -232,7 +232,7 @@ class Agent implements NodeAgent {
   async #stopWhenCutOff(): Promise<void> {
     const { clock, logger } = this.#parts;
     while (!this.#stopped) {
-      await clock.after(CUT_OFF_CHECK_MS, this.#closing.signal).catch(() => undefined);
+      await pause(clock, CUT_OFF_CHECK_MS, this.#closing.signal);
       const silentMs = this.#session?.silentMs ?? 0;
       for (const runner of this.#stopped ? [] : this.#runners.values()) {
         if (runner.terminal || silentMs < runner.stopAfterMs) continue;

@@ -1,6 +1,6 @@
 // Takes away what has ended, oldest first, while the disk that allocations are on is fuller than it may be.
 import { statfsSync } from "node:fs";
-import type { Clock } from "@steppe/model";
+import { type Clock, pause } from "@steppe/model";
 
 export interface DiskLimits {
   readonly everyMs: number;
@@ -34,7 +34,7 @@ export async function keepDiskFree(
     return used > usedMax || inodes > inodesMax;
   };
   while (!signal.aborted) {
-    await clock.after(everyMs, signal).catch(() => undefined);
+    await pause(clock, everyMs, signal);
     while (!signal.aborted && isTooFull() && (await removeOldest()));
   }
 }

@@ -4,7 +4,7 @@
 // 2. One answer at a time: the next interval begins when the answer is there.
 // 3. Failures in a row, once the grace after the start is over, lead to one restart; then they count again.
 import { createHash } from "node:crypto";
-import type { Clock } from "@steppe/model";
+import { type Clock, pause } from "@steppe/model";
 import type { CheckPlan, RestartOnFailure } from "./check-plan.ts";
 import type { Answer, Probe } from "./probe.ts";
 
@@ -135,7 +135,7 @@ class Watched {
         failures = 0;
         this.#restart(restart);
       }
-      await clock.after(intervalMs, signal).catch(() => undefined);
+      await pause(clock, intervalMs, signal);
     }
   }
 

@@ -1,5 +1,5 @@
 // What constraints may ask of the Consul and the Vault that a node is configured with.
-import type { Clock } from "@steppe/model";
+import { type Clock, pause } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import type { VaultApi } from "../vault/vault-api.ts";
@@ -26,7 +26,7 @@ export async function watchNeighbours(
       answered();
       if (found !== undefined && begun) changed();
       if (found !== undefined) return;
-      await clock.after(ASK_AGAIN_MS, signal).catch(() => undefined);
+      await pause(clock, ASK_AGAIN_MS, signal);
     }
   };
   const asked = [consul && (() => consulFacts(consul, signal)), vault && (() => vaultFacts(vault, signal))];

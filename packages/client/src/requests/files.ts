@@ -3,7 +3,7 @@
 import type { Stats } from "node:fs";
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { type Clock, formatTime, SteppeError } from "@steppe/model";
+import { type Clock, formatTime, pause, SteppeError } from "@steppe/model";
 import { resolveInside } from "./alloc-paths.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
@@ -143,7 +143,7 @@ async function* follow(
       at += Data.length;
     }
     if (!goesOn) return;
-    await clock.after(POLL_MS, signal).catch(() => undefined);
+    await pause(clock, POLL_MS, signal);
   }
 }
 

@@ -1,7 +1,7 @@
 // The output of a task as one text, over all the files that it was rotated into.
 import { open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Clock } from "@steppe/model";
+import { type Clock, pause } from "@steppe/model";
 import type { StreamOptions } from "./files.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
@@ -45,7 +45,7 @@ async function* follow(
       }
     }
     if (!goesOn || ended) return;
-    await clock.after(POLL_MS, signal).catch(() => undefined);
+    await pause(clock, POLL_MS, signal);
   }
 }
 

@@ -1,5 +1,5 @@
 // The identities that a task shows to others: fetched before each start, and again when half of their time is over.
-import type { Clock, Logger, Random } from "@steppe/model";
+import { type Clock, type Logger, pause, type Random } from "@steppe/model";
 import type { NodeSignIdentityResponse, Task, WorkloadIdentity } from "@steppe/proto";
 import { backoffMs } from "../backoff.ts";
 import type { TaskContext } from "../drivers/driver.ts";
@@ -79,7 +79,7 @@ class IdentityStep implements PrestartStep {
         if (signal.aborted) return undefined;
         logger.warn({ err: error, identity: Name }, "an identity was not signed; trying again");
         if (failures === 1) note(happen.hookMessage(`Waiting for identity ${Name}: ${(error as Error).message}`));
-        await clock.after(backoffMs(RETRY, failures, random.fraction()), signal).catch(() => undefined);
+        await pause(clock, backoffMs(RETRY, failures, random.fraction()), signal);
       }
     }
     return undefined;
@@ -89,7 +89,7 @@ class IdentityStep implements PrestartStep {
     const signal = AbortSignal.any([this.#renewals.signal, this.#closing.signal]);
     const { clock, logger } = this.#parts;
     for (let ttl = ttlNs; ttl > 0; ) {
-      await clock.after(ttl / 2e6, signal).catch(() => undefined);
+      await pause(clock, ttl / 2e6, signal);
       const signed = await this.#signed(identity, { note: () => undefined }, signal);
       if (signed === undefined) return;
       ttl = signed.TTL;

@@ -1,6 +1,6 @@
 // What queries of a task's templates were answered last. Each is asked again and again, as a blocking query, for as
 // long as a template reads it.
-import type { Clock, Logger, Random } from "@steppe/model";
+import { type Clock, type Logger, pause, type Random } from "@steppe/model";
 import { backoffMs } from "../backoff.ts";
 import type { Query } from "./queries.ts";
 
@@ -81,7 +81,7 @@ export class Answers {
         if (signal.aborted) return;
         followed.problem = error instanceof Error ? error.message : String(error);
         logger.debug({ err: error, query: query.name }, "a template's query failed; trying again");
-        await clock.after(backoffMs(RETRY, failures++, random.fraction()), signal).catch(() => undefined);
+        await pause(clock, backoffMs(RETRY, failures++, random.fraction()), signal);
       }
     }
   }

@@ -1,7 +1,7 @@
 // What the leader does for the region's keys: makes the first one, then the next when one is old; has variables encrypted
 // by the newest; removes those that nothing needs any more.
 import type { Propose } from "@steppe/control";
-import { type Clock, isTerminalAllocation, type Logger, type Random } from "@steppe/model";
+import { type Clock, isTerminalAllocation, type Logger, pause, type Random } from "@steppe/model";
 import { ChangeKeys, type ResealedVariable, type RootKey } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import type { KeyringConfig } from "../config/index.ts";
@@ -37,7 +37,7 @@ export async function keepKeys(needs: KeyringDutyNeeds, signal: AbortSignal): Pr
       logger.warn({ err }, "the keyring was not looked after; trying again");
     }
     const everyMs = view.rootKeys.active === undefined ? FIRST_EVERY_MS : EVERY_MS;
-    await clock.after(everyMs, signal).catch(() => undefined);
+    await pause(clock, everyMs, signal);
   }
 }
 

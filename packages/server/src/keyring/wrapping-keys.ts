@@ -15,7 +15,7 @@ import {
   randomBytes,
 } from "node:crypto";
 import type { RegionBus } from "@steppe/log";
-import { type Clock, type Logger, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, pause, SteppeError } from "@steppe/model";
 import { WrappingKeyLetter } from "@steppe/proto";
 import type { ConfiguredKey } from "../config/index.ts";
 import type { KeyFolder } from "./key-folder.ts";
@@ -119,7 +119,7 @@ export class WrappingKeys {
     while (!signal.aborted) {
       for (const Name of (await this.#known).keys()) this.#send(HELD, { Name, Holder: self });
       for (const Name of this.#wanted.keys()) this.#send(WANTED, { Name, To: this.#to });
-      await clock.after(TELL_EVERY_MS, signal).catch(() => undefined);
+      await pause(clock, TELL_EVERY_MS, signal);
     }
   }
 

@@ -12,7 +12,7 @@ import {
   type SnapshotData,
 } from "@steppe/log";
 import { GapJudge, markOf, type RecordMark, StreamLeader } from "@steppe/log/internal";
-import { SteppeError } from "@steppe/model";
+import { pause, SteppeError } from "@steppe/model";
 import type { Life } from "../kernel/life.ts";
 import { type LogRequests, REQUEST_TIMEOUT_MS, RETRY_MS } from "./requests.ts";
 import { snapshotsOf, wholeSnapshot } from "./snapshots.ts";
@@ -101,7 +101,7 @@ export class LogEnd implements RegionLog {
     while (!stop.aborted) {
       const pauseMs = await this.#begin(gap, at + 1, stop);
       if (pauseMs !== undefined) {
-        await clock.after(pauseMs, stop).catch(() => undefined);
+        await pause(clock, pauseMs, stop);
         continue;
       }
       const session = new Session(this.#requests, this.identity, this.#created, known);

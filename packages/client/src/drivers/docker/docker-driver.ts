@@ -5,7 +5,7 @@
 // 3. A container is removed once its task's end is on record, so that an agent that is killed learns of it all the same.
 import { chmodSync } from "node:fs";
 import { join } from "node:path";
-import type { Clock, Logger } from "@steppe/model";
+import { type Clock, type Logger, pause } from "@steppe/model";
 import {
   type Driver,
   DriverError,
@@ -212,7 +212,7 @@ export class DockerDriver implements Driver {
           return { exitCode: 137, signal: 0, message: "Docker container was removed by somebody else" };
         }
       }
-      await this.#parts.clock.after(RETRY_MS, left).catch(() => undefined);
+      await pause(this.#parts.clock, RETRY_MS, left);
     }
   }
 
@@ -223,7 +223,7 @@ export class DockerDriver implements Driver {
     void exited.then(() => done.abort());
     if (signal !== "") {
       await this.#kill(container, signal).catch((error) => logger.warn({ err: error, container }, "signal not sent"));
-      await clock.after(timeoutMs, done.signal).catch(() => undefined);
+      await pause(clock, timeoutMs, done.signal);
     }
     const seconds = signal === "" ? Math.ceil(timeoutMs / 1000) : 0;
     while (!done.signal.aborted) {
@@ -234,7 +234,7 @@ export class DockerDriver implements Driver {
       } catch (error) {
         if (error instanceof EngineError && error.status === 404) return;
         logger.warn({ err: error, container }, "container not stopped; trying again");
-        await clock.after(RETRY_MS, done.signal).catch(() => undefined);
+        await pause(clock, RETRY_MS, done.signal);
       }
     }
   }

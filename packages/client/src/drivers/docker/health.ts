@@ -1,5 +1,5 @@
 // Whether there is an engine, and what it says of itself.
-import type { Clock } from "@steppe/model";
+import { type Clock, pause } from "@steppe/model";
 import type { DriverStanding } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { DockerOptions } from "./plugin-options.ts";
@@ -23,7 +23,7 @@ export async function watchEngine(
     const text = JSON.stringify(standing);
     if (text !== last && !signal.aborted) tell(standing);
     last = text;
-    await clock.after(EVERY_MS, signal).catch(() => undefined);
+    await pause(clock, EVERY_MS, signal);
   }
 }
 

@@ -4,7 +4,7 @@
 // written is kept in a file beside them. Each frame of the engine is one line, with its time before it.
 import { closeSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import type { Clock, Logger } from "@steppe/model";
+import { type Clock, type Logger, pause } from "@steppe/model";
 import { readIfThere } from "../../durable-files.ts";
 import type { TaskContext } from "../driver.ts";
 import { liveLog } from "../log-rotation.ts";
@@ -41,7 +41,7 @@ export async function followOutput(source: OutputSource, context: TaskContext, s
           passes ? "output of a container interrupted" : "no output of a container",
         );
         if (!passes) return;
-        await clock.after(RETRY_MS, signal).catch(() => undefined);
+        await pause(clock, RETRY_MS, signal);
       }
     }
   } finally {

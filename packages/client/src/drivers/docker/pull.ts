@@ -1,5 +1,5 @@
 // One pull of an image, with its progress.
-import type { Clock } from "@steppe/model";
+import { type Clock, pause } from "@steppe/model";
 import { type Engine, EngineError } from "./engine.ts";
 import type { ImageName } from "./images.ts";
 
@@ -38,7 +38,7 @@ export async function pullImage(
   const progress = new Progress();
   const watch = async () => {
     for (let toldMs = beganMs + FIRST_AFTER_MS - TELL_EVERY_MS; !signal.aborted; ) {
-      await clock.after(1000, signal).catch(() => undefined);
+      await pause(clock, 1000, signal);
       const nowMs = clock.monotonicMs();
       if (nowMs - beganMs >= limits.timeoutMs)
         given.abort(new Error(`pull took longer than ${limits.timeoutMs / 1000} s`));
