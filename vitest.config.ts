@@ -33,7 +33,7 @@ export default defineConfig({
           // For a machine that does ten other things: nothing here waits for time to pass.
           testTimeout: 60_000,
           include: ["packages/*/src/**/*.test.ts", "test/**/*.test.ts"],
-          exclude: ["**/*.cluster.test.ts", "**/*.docker.test.ts", "**/*.sim.test.ts", "**/node_modules/**"],
+          exclude: ["**/*.{cluster,docker,sim,parity,release}.test.ts", "**/node_modules/**"],
         },
       },
       {
@@ -45,6 +45,16 @@ export default defineConfig({
           testTimeout: 1_200_000,
         },
       },
+      ...["parity", "release"].map((name) => ({
+        test: {
+          name,
+          env,
+          sequence: { groupOrder: 3 },
+          include: [`test/**/*.${name}.test.ts`],
+          testTimeout: 600_000,
+          hookTimeout: 600_000,
+        },
+      })),
       {
         resolve: { alias: { "steppe/testing": fileURLToPath(import.meta.resolve("@steppe/cluster/testing")) } },
         test: {
