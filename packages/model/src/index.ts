@@ -72,6 +72,7 @@ export {
   type DesiredStatus,
   EVALUATION_STATUSES,
   type EvaluationStatus,
+  hasDeployments,
   isActiveDeployment,
   isClientTerminal,
   isServerTerminal,

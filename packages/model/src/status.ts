@@ -4,6 +4,11 @@ import type { Allocation, Evaluation, TaskState } from "@steppe/proto";
 export const JOB_TYPES = ["service", "batch", "system", "sysbatch"] as const;
 export type JobType = (typeof JOB_TYPES)[number];
 
+/** The scheduler makes deployments for these job types, so nodes must report their health. */
+export function hasDeployments(jobType: string): boolean {
+  return jobType === "service" || jobType === "system";
+}
+
 export const JOB_STATUSES = ["pending", "running", "dead"] as const;
 export type JobStatus = (typeof JOB_STATUSES)[number];
 

@@ -1,5 +1,5 @@
 // Whether an allocation counts as healthy in a rollout. Pure; once decided it stays.
-import { formatDuration } from "@steppe/model";
+import { formatDuration, hasDeployments } from "@steppe/model";
 import type { TaskGroup, TaskState } from "@steppe/proto";
 import type { CheckStanding } from "../checks/allocation-checks.ts";
 
@@ -25,7 +25,7 @@ const DEADLINE_NS = 5 * 60e9;
  */
 export function healthRules(jobType: string, group: TaskGroup, inDeployment: boolean): HealthRules | undefined {
   const rules = inDeployment ? group.Update : (group.Migrate ?? group.Update);
-  if (jobType !== "service" || rules === undefined || rules.HealthCheck === "manual") return undefined;
+  if (!hasDeployments(jobType) || rules === undefined || rules.HealthCheck === "manual") return undefined;
   return {
     minHealthyMs: (rules.MinHealthyTime ?? MIN_HEALTHY_NS) / 1e6,
     deadlineMs: (rules.HealthyDeadline ?? DEADLINE_NS) / 1e6,

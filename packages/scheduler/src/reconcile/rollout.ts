@@ -1,5 +1,5 @@
 // What the deployment of a job says to its groups. Reads the state; nothing here is written.
-import { DEPLOYMENT_DESCRIPTIONS, own, regionsOf } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, hasDeployments, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
 import type { AllocationView, DeploymentView, JobView } from "@steppe/state";
 import type { Pass } from "../pass.ts";
@@ -52,7 +52,7 @@ export class JobRollout {
 
   constructor({ view, job, jobView }: Pass) {
     this.regional = jobView.rollout !== 0 && jobView.rolloutVersion === job.Version && regionsOf(job).length > 1;
-    this.#deploys = job.Type === "service" || job.Type === "system";
+    this.#deploys = hasDeployments(job.Type);
     const latest = view.deployments.latest(job.Namespace, job.ID);
     const own = latest?.deployment.JobVersion === job.Version && latest.deployment.JobCreateIndex === job.CreateIndex;
     this.active = own && latest.active ? latest.deployment : undefined;
