@@ -15,12 +15,12 @@ export type Expression =
 
 export interface MatchOperands {
   readonly selector: Selector;
-  /** Empty for `empty`. */
+  /** Empty for `empty` and `nil`. */
   readonly raw: string;
 }
 
 /** `in` is also `contains`, with its sides swapped. */
-export type Operator = "equal" | "in" | "matches" | "empty";
+export type Operator = "equal" | "in" | "matches" | "empty" | "nil";
 
 export interface Selector {
   readonly path: readonly string[];

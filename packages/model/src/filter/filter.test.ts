@@ -74,6 +74,17 @@ describe("filter", () => {
     ["TaskGroups.0.Tasks.0.Config.command matches `date`", true],
     ["TaskGroups.0.Tasks.0.Config.nothing == 1", false],
     ["Periodic is empty", true],
+    ["Periodic is nil", true],
+    ["Periodic is not nil", false],
+    ['ParentID == "" and ParameterizedJob is not nil', false],
+    ["TaskGroups.0 is not nil", true],
+    ["Affinities is nil", true],
+    ["Meta is nil", false],
+    ["Meta.nobody is nil", true],
+    ["Meta.owner is not nil", true],
+    ['Priority == "062"', true],
+    ['Priority == "+0x3_2"', true],
+    ['ID == "\\145x\\x61mple"', true],
     ["Periodic.Enabled == true", false],
     ["Periodic.Enabled != true", true],
     ["not ID == example", false],
@@ -142,16 +153,17 @@ describe("filter", () => {
       `${APPLY}error getting match value in expression: strconv.ParseBool: parsing "yes": invalid syntax`,
     ],
     ["Meta == a", `${APPLY}unable to find suitable primitive comparison function for matching`],
-    ["5 in Priority", `${APPLY}Cannot perform in/contains operations on type int for selector: "Priority"`],
-    ["Priority is empty", `${APPLY}Cannot perform is empty operations on type int for selector: "Priority"`],
-    ["Priority matches `5`", `${APPLY}Value of type int is not convertible to []byte`],
+    ["5 in Priority", `${APPLY}cannot perform in/contains operations on type int for selector: "Priority"`],
+    ["Priority is empty", `${APPLY}cannot perform is-empty operations on type int for selector: "Priority"`],
+    ["ID is nil", `${APPLY}cannot perform is-nil operations on type string for selector: "ID"`],
+    ["Priority matches `5`", `${APPLY}value of type int is not convertible to []byte`],
     ["any ID as c { c == a }", `${APPLY}ID is not a list or a map`],
   ])("expression %s: is refused with its place or reason", (expression, message) => {
     expect(failure(expression)).toBe(message);
   });
 
   test("expression, bad regular expression: is refused with the expression", () => {
-    expect(failure("ID matches `(`")).toContain('Failed to compile regular expression "("');
+    expect(failure("ID matches `(`")).toContain('failed to compile regular expression "("');
   });
 
   test.each(["Region == a and VaultToken == b", "ConsulToken is empty"])(

@@ -1,7 +1,7 @@
 import { quote } from "../go-text.ts";
 import { compileRegexp } from "../regexp.ts";
 import { formatTime } from "../time.ts";
-import type { Expression } from "./expression.ts";
+import type { Expression, Selector } from "./expression.ts";
 import { type FieldType, typeName } from "./field-type.ts";
 import { unusable } from "./selector.ts";
 
@@ -14,6 +14,7 @@ export const WITHOUT_VALUE: Readonly<Record<Match["operator"], boolean>> = {
   in: false,
   matches: false,
   empty: true,
+  nil: true,
 };
 
 /** Tests a value that is there, negation aside. Throws `invalid` where the operator does not go with the type. */
@@ -27,6 +28,8 @@ export function compileMatch(match: Match, type: FieldType): Test {
       return matches(type, match.raw);
     case "empty":
       return empty(type, match);
+    case "nil":
+      return nil(type, match);
   }
 }
 
@@ -80,19 +83,17 @@ function contains(type: FieldType, { selector, raw }: Match): Test {
         return typeof value === "object" && value !== null && Object.hasOwn(value, raw);
       };
     }
-    default: {
-      const what = `in/contains operations on type ${typeName(type)} for selector: ${quote(selector.text)}`;
-      throw unusable(`Cannot perform ${what}`);
-    }
+    default:
+      throw wrongType("in/contains", type, selector);
   }
 }
 
 function matches(type: FieldType, raw: string): Test {
   if (!["string", "bytes", "time", "any"].includes(type.kind)) {
-    throw unusable(`Value of type ${typeName(type)} is not convertible to []byte`);
+    throw unusable(`value of type ${typeName(type)} is not convertible to []byte`);
   }
   const compiled = compileRegexp(raw);
-  if ("error" in compiled) throw unusable(`Failed to compile regular expression ${quote(raw)}: ${compiled.error}`);
+  if ("error" in compiled) throw unusable(`failed to compile regular expression ${quote(raw)}: ${compiled.error}`);
   if (type.kind === "bytes") return (value) => compiled.matches(new TextDecoder().decode(value as Uint8Array));
   if (type.kind === "time") return (value) => compiled.matches(formatTime(value as number));
   return (value) => typeof value === "string" && compiled.matches(value);
@@ -111,11 +112,31 @@ function empty(type: FieldType, { selector }: Match): Test {
       return () => false;
     case "any":
       return (value) => value === "" || (typeof value === "object" && value !== null && isEmptyObject(value));
-    default: {
-      const what = `is empty operations on type ${typeName(type)} for selector: ${quote(selector.text)}`;
-      throw unusable(`Cannot perform ${what}`);
-    }
+    default:
+      throw wrongType("is-empty", type, selector);
   }
+}
+
+function nil(type: FieldType, match: Match): Test {
+  switch (type.kind) {
+    // The stored form does not tell an empty collection from an absent one.
+    case "list":
+    case "map":
+    case "bytes":
+      return empty(type, match);
+    case "message":
+    case "time":
+    case "any":
+      return () => false;
+    default:
+      // A nested scalar can be absent: a map may lack the key, or an object on the way may be null.
+      if (match.selector.path.length > 1) return () => false;
+      throw wrongType("is-nil", type, match.selector);
+  }
+}
+
+function wrongType(operator: string, type: FieldType, { text }: Selector): Error {
+  return unusable(`cannot perform ${operator} operations on type ${typeName(type)} for selector: ${quote(text)}`);
 }
 
 function isEmptyObject(value: unknown): boolean {
@@ -131,21 +152,23 @@ const COERCE = {
     return invalidSyntax("ParseBool", raw);
   },
   int(raw: string): number | string {
-    return integer("ParseInt", raw, /^[+-]?\d+$/, -(2 ** 63), 2 ** 63);
+    return integer("ParseInt", raw, -(2 ** 63), 2 ** 63);
   },
   uint(raw: string): number | string {
-    return integer("ParseUint", raw, /^\d+$/, 0, 2 ** 64);
+    return integer("ParseUint", raw, 0, 2 ** 64);
   },
   float(raw: string): number | string {
     return /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(raw) ? Number(raw) : invalidSyntax("ParseFloat", raw);
   },
 } as const;
 
-/** Also in the other bases that Go's literals have: `0x10`, `0o7`, `0b1`. */
-function integer(parser: string, raw: string, pattern: RegExp, least: number, below: number): number | string {
-  const based = /^0(?:[xX][0-9a-fA-F]+|[oO][0-7]+|[bB][01]+)$/.test(raw);
-  if (!based && !pattern.test(raw)) return invalidSyntax(parser, raw);
-  const value = Number(raw);
+/** Go's integer literals: `1_000`, `0x10`, `0b1`, and octal as `0o7` or `07`. */
+const INTEGER = /^([+-]?)(0x(?:_?[\da-f])+|0b(?:_?[01])+|0o?(?:_?[0-7])+|0|[1-9](?:_?\d)*)$/i;
+
+function integer(parser: string, raw: string, least: number, below: number): number | string {
+  const [, sign, digits] = INTEGER.exec(raw) ?? [];
+  if (digits === undefined || (sign !== "" && least === 0)) return invalidSyntax(parser, raw);
+  const value = (sign === "-" ? -1 : 1) * Number(digits.replaceAll("_", "").replace(/^0(?=\d)/, "0o"));
   // -0 is 0.
   if (value >= least && value < below) return value + 0;
   return `strconv.${parser}: parsing ${quote(raw)}: value out of range`;

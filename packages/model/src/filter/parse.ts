@@ -5,7 +5,7 @@
 //   not     = "not " not | "(" or ")" | any-all | match
 //   any-all = ("any" | "all") selector "as" binding "{" or "}"
 //   match   = selector ("==" | "!=" | contains | not contains | matches | not matches) value
-//           | selector ("is empty" | "is not empty")
+//           | selector ("is empty" | "is not empty" | "is nil" | "is not nil")
 //           | value ("in" | "not in") selector
 //
 // A bare word is a value too: `Status == running`.
@@ -139,6 +139,8 @@ const WORD_OPERATORS: readonly WordOperator[] = [
   { words: ["not", "in"], operator: "in", negated: true, selectorOn: "right" },
   { words: ["is", "empty"], operator: "empty", negated: false, selectorOn: "left", unary: true },
   { words: ["is", "not", "empty"], operator: "empty", negated: true, selectorOn: "left", unary: true },
+  { words: ["is", "nil"], operator: "nil", negated: false, selectorOn: "left", unary: true },
+  { words: ["is", "not", "nil"], operator: "nil", negated: true, selectorOn: "left", unary: true },
 ];
 
 function parseMatch(scanner: Scanner): Expression {
@@ -238,13 +240,22 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\\": "\\",
 };
 
+const ESCAPE = /((?:\\x[0-9a-fA-F]{2}|\\[0-3][0-7]{2})+)|\\(?:u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.?))/gs;
+
+/** Hexadecimal and octal escapes are bytes, so it may take several to make one character. */
+function decodeBytes(escapes: string): string {
+  const codes = escapes.split("\\").slice(1);
+  return new TextDecoder().decode(Uint8Array.from(codes, (it) => Number(it.startsWith("x") ? `0${it}` : `0o${it}`)));
+}
+
 /** A Go string literal without its quotes; undefined when it is none. */
 function unquote(text: string): string | undefined {
   if (text.includes("\n")) return undefined;
   let isValid = true;
-  const result = text.replace(/\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.?))/gs, (...groups) => {
-    const [, x, u, long, char] = groups as (string | undefined)[];
-    const code = Number.parseInt(x ?? u ?? long ?? "", 16);
+  const result = text.replace(ESCAPE, (...groups) => {
+    const [, bytes, u, long, char] = groups as (string | undefined)[];
+    if (bytes !== undefined) return decodeBytes(bytes);
+    const code = Number.parseInt(u ?? long ?? "", 16);
     const isText = code <= 0x10ffff && !(code >= 0xd800 && code < 0xe000);
     const replacement = char === undefined ? (isText ? String.fromCodePoint(code) : undefined) : own(ESCAPES, char);
     isValid &&= replacement !== undefined;
