@@ -4,6 +4,7 @@ import { defineConfig } from "vitest/config";
 export default defineConfig({
   test: {
     name: "docker",
+    tags: [{ name: "slow" }],
     include: ["test/docker/**/*.docker.test.ts"],
     testTimeout: 600_000,
     hookTimeout: 900_000,

@@ -1,6 +1,6 @@
 // Brings a bare clone to where it runs: npm dependencies, generated code, nats-server. Plain
 // JavaScript without dependencies, so that any Node from 20 on can run it. Does only what is
-// missing or stale, so every other script may call it first.
+// missing or stale, so every other script may call it first. Installs nothing outside the clone.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -58,12 +58,7 @@ step(
   "packages/ui/dist/index.html",
 );
 
-if (!process.argv.includes("--without-nats")) {
-  fetchNewestNats();
-  if (!has("nats-server")) installNats();
-  // Tests of the web page run in it; they are left out where it cannot be had.
-  if (!has("chromium")) installPackage("chromium");
-}
+if (!process.argv.includes("--without-nats")) fetchNewestNats();
 
 /** Runs `work` unless the inputs are those it last ran with. */
 function step(name, inputs, work, output) {
@@ -128,34 +123,6 @@ function fetchNewestNats() {
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
-}
-
-function installNats() {
-  if (installPackage("nats-server")) return;
-  say(
-    "nats-server was not found. Steppe runs without it on its embedded log (one server a region), and tests that need it are left out.\n" +
-      "       To have it: apt-get install nats-server (Debian, Ubuntu), brew install nats-server (macOS), or https://nats.io/download",
-  );
-}
-
-/** Debian's package, where this is root there. True when its command is there then. */
-function installPackage(name) {
-  if (!has("apt-get") || process.getuid?.() !== 0) return false;
-  say(`${name} (Debian package) …`);
-  const env = { ...process.env, DEBIAN_FRONTEND: "noninteractive" };
-  const install = () =>
-    spawnSync("apt-get", ["install", "-y", "-qq", "--no-install-recommends", name], {
-      stdio: ["ignore", "ignore", "pipe"],
-      env,
-    });
-  let result = install();
-  if (result.status !== 0) {
-    spawnSync("apt-get", ["update", "-qq"], { stdio: ["ignore", "ignore", "inherit"], env });
-    result = install();
-  }
-  const isThere = result.status === 0 && has(name);
-  say(isThere ? `${name}: installed` : String(result.stderr).trim());
-  return isThere;
 }
 
 function workspaces() {

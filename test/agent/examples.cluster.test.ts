@@ -90,12 +90,9 @@ test("sticky: the allocation of a new version goes on with the disk of the one b
   );
 });
 
-test.runIf(process.getuid?.() === 0)(
-  "dispatch: the payload is a file, which the task reads as its own user",
-  async () => {
-    await register("dispatch");
-    const { body } = await call("PUT", `${http}/v1/job/dispatch/dispatch`, { Payload: btoa("hello") });
-    const allocation = await allocationOf(body.DispatchedJobID, "complete");
-    expect(await output(allocation, "work")).toBe("nobody was given hello\n");
-  },
-);
+test("dispatch: the payload is a file, which the task reads as its own user", { tags: ["system"] }, async () => {
+  await register("dispatch");
+  const { body } = await call("PUT", `${http}/v1/job/dispatch/dispatch`, { Payload: btoa("hello") });
+  const allocation = await allocationOf(body.DispatchedJobID, "complete");
+  expect(await output(allocation, "work")).toBe("nobody was given hello\n");
+});

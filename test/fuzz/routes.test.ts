@@ -1,17 +1,14 @@
-// Every route, asked at random (20,000 times in `npm test`, 2,000 when run by itself): no answer is a failure that
-// nobody foresaw, and what is refused changes nothing. The seed stands in the tests' name; STEPPE_FUZZ_SEED runs it
-// again.
+// Every route, asked at random: no answer is a failure that nobody foresaw, and what is refused changes nothing.
 import { ROUTES } from "@steppe/http/internal";
 import { mockNode } from "@steppe/model/internal";
 import { type HttpRegion, openHttpRegion } from "@steppe/server/internal";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { FUZZ_RUNS, SEED } from "../runner/seed.ts";
 import { type FuzzRequest, KNOWN_IDS, requests } from "./requests.ts";
 
 const SLICES = 20;
-const REQUESTS_PER_SLICE = Number(process.env.STEPPE_FUZZ_REQUESTS ?? 2_000) / SLICES;
-
-const seed = Number(process.env.STEPPE_FUZZ_SEED ?? Math.floor(Math.random() * 2 ** 31));
+const REQUESTS_PER_SLICE = FUZZ_RUNS / SLICES;
 
 const UNFORESEEN = new Set(["internal error", ""]);
 
@@ -57,11 +54,11 @@ async function check(request: FuzzRequest): Promise<void> {
     expect({ request, digest: after.digest }).toEqual({ request, digest: before.digest });
 }
 
-describe(`every route at random, seed ${seed}`, () => {
+describe(`every route at random, seed ${SEED}`, () => {
   test.each(Array.from({ length: SLICES }, (_, slice) => slice))(
     "slice %i",
     async (slice) => {
-      const made = fc.sample(requests(ROUTES), { seed: seed + slice, numRuns: REQUESTS_PER_SLICE });
+      const made = fc.sample(requests(ROUTES), { seed: SEED + slice, numRuns: REQUESTS_PER_SLICE });
       for (const request of made) await check(request);
     },
     120_000,

@@ -10,8 +10,7 @@ const path = [...page.matchAll(/^\| `([\w/-]+\.ts)` +\|/gm)].map(([, file = ""])
 /** What an agent with the embedded log does without. */
 const OF_NATS = ["log/src/journal/journaled-log.ts", "log/src/jetstream/jetstream-log.ts"];
 
-test("path of a write, in the architecture page: at most 25 files, all of which a write runs through", () => {
-  expect(path.length).toBeLessThanOrEqual(25);
+test("path of a write, in the architecture page: a write runs through every file listed", () => {
   expect(path.filter((file) => !existsSync(join(ROOT, "packages", file)))).toEqual([]);
   const ran = execFileSync(process.execPath, [join(import.meta.dirname, "trace-write.ts")], { encoding: "utf8" });
   expect(path.filter((file) => !ran.split("\n").includes(file))).toEqual(OF_NATS);

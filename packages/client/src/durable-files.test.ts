@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { canMount, smallDisk } from "@steppe/runtime/internal";
+import { smallDisk } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { writeAtomic } from "./durable-files.ts";
 
-describe.runIf(canMount)("the node agent's files on a disk of 64 KiB", () => {
+describe("the node agent's files on a disk of 64 KiB", { tags: ["system"] }, () => {
   test.each([true, false])("that fills up (sync %s): the file is as it was, and the error says why", (sync) => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "state.json");

@@ -2,5 +2,6 @@
 export { steppeCommand } from "./command.ts";
 export { composeCommand, SHAPES } from "./compose.ts";
 export { FOLDER_VARIABLE } from "./end-processes.ts";
+export { findNatsServer } from "./nats-binary.ts";
 export { type LogLine, Process } from "./process.ts";
 export { ProcessPart } from "./process-part.ts";

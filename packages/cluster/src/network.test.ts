@@ -1,3 +1,5 @@
+// Callers are identified through /proc.
+/** @module-tag system */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";

@@ -6,7 +6,7 @@ import { replaceFile } from "@steppe/log";
 import { FileError } from "@steppe/model";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createFiles } from "./files.ts";
-import { canMount, smallDisk } from "./testing/small-disk.ts";
+import { smallDisk } from "./testing/small-disk.ts";
 import { unprivileged } from "./testing/unprivileged.ts";
 
 const files = createFiles();
@@ -78,7 +78,7 @@ describe("files", () => {
   });
 });
 
-describe.runIf(canMount)("files on a disk of 64 KiB", () => {
+describe("files on a disk of 64 KiB", { tags: ["system"] }, () => {
   test("that fills up, reject with what to do; a replacement leaves the old content", async () => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "a");

@@ -1,24 +1,24 @@
 // Real networks of this machine, which only root can make.
+/** @module-tag system */
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { CniNetworks } from "./cni-networks.ts";
 import type { GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
 import { hostNetworks } from "./host-networks.ts";
 
 const own = hostNetworks();
-const configDir = mkdtempSync(join(tmpdir(), "steppe-cni-"));
-const cni = own && new CniNetworks({ path: "/opt/cni/bin:/usr/lib/cni", configDir }, own);
-afterAll(() => rmSync(configDir, { recursive: true }));
-const hasPlugins = cni?.serves("bridge") === true;
-/** The first address that is not the loopback's: ports of that are led on. */
-const address = () => execFileSync("hostname", ["-I"], { encoding: "utf8" }).split(" ")[0] ?? "";
+/** Ports are not forwarded from 127.0.0.1, so the test's network namespace gets another address. */
+const ADDRESS = "192.0.2.1";
+const changeAddress = (verb: string) => void execFileSync("ip", ["address", verb, `${ADDRESS}/32`, "dev", "lo"]);
+beforeAll(() => changeAddress("add"));
+afterAll(() => changeAddress("del"));
 
 function requestFor(allocId: string, mode: string, value: number): GroupNetworkRequest {
-  const port = { label: "http", value, to: 8080, hostIp: address(), task: "", shared: false };
+  const port = { label: "http", value, to: 8080, hostIp: ADDRESS, task: "", shared: false };
   const dns = { servers: [], searches: [], options: [] };
   return { allocId, nodeId: "n", mode, ports: [port], args: {}, hostname: "", dns };
 }
@@ -39,7 +39,7 @@ async function isServed(maker: NetworkMaker, again: NetworkMaker, mode: string):
   const args = [`--net=${made.namespace}`, "busybox", "httpd", "-f", "-p", "8080", "-h", "/usr/share"];
   const server = spawn("nsenter", args, { stdio: "ignore" });
   try {
-    const status = async () => (await fetch(`http://${address()}:${port}/`)).status;
+    const status = async () => (await fetch(`http://${ADDRESS}:${port}/`)).status;
     await vi.waitFor(async () => expect(await status()).toBe(404), { timeout: 10_000 });
     expect(await again.open(requestFor(id, mode, port))).toEqual(made);
   } finally {
@@ -50,14 +50,11 @@ async function isServed(maker: NetworkMaker, again: NetworkMaker, mode: string):
   expect(execFileSync("iptables", ["-t", "nat", "-S"], { encoding: "utf8" })).not.toContain(id);
 }
 
-test.skipIf(own === undefined)(
-  "host networks: a port of the host leads to the group's; nothing stays behind",
-  async () => {
-    await isServed(own as NetworkMaker, hostNetworks() as NetworkMaker, "bridge");
-  },
-);
+test("host networks: a port of the host leads to the group's; nothing stays behind", async () => {
+  await isServed(own as NetworkMaker, hostNetworks() as NetworkMaker, "bridge");
+});
 
-test.skipIf(own === undefined)("host networks: in mode none there is the loopback and no way out", async () => {
+test("host networks: in mode none there is the loopback and no way out", async () => {
   const id = `${process.pid}-none`;
   const made = await (own as NetworkMaker).open(requestFor(id, "none", 0));
   const routes = execFileSync("nsenter", [`--net=${made.namespace}`, "cat", "/proc/net/dev", "/proc/net/route"], {
@@ -68,7 +65,10 @@ test.skipIf(own === undefined)("host networks: in mode none there is the loopbac
   expect(routes).not.toMatch(/\t00000000\t/);
 });
 
-test.skipIf(!hasPlugins)("CNI plugins: the same, by the node's bridge and by a network of the operator", async () => {
+test("CNI plugins: the same, by the node's bridge and by a network of the operator", async () => {
+  const configDir = mkdtempSync(join(tmpdir(), "steppe-cni-"));
+  onTestFinished(() => rmSync(configDir, { recursive: true }));
+  const cni = own && new CniNetworks({ path: "/opt/cni/bin:/usr/lib/cni", configDir }, own);
   const ipam = { type: "host-local", subnet: "10.213.7.0/24", routes: [{ dst: "0.0.0.0/0" }] };
   const plugins = [
     { type: "ptp", ipMasq: true, ipam },

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
-import { canMount, smallDisk, unprivileged } from "@steppe/runtime/internal";
+import { smallDisk, unprivileged } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { markOf } from "../identity.ts";
 import type { LogRecord } from "../log.ts";
@@ -184,7 +184,7 @@ describe("journal in a folder whose permissions are gone", () => {
   });
 });
 
-describe.runIf(canMount)("journal on a disk of 64 KiB", () => {
+describe("journal on a disk of 64 KiB", { tags: ["system"] }, () => {
   test("that fills up, keeps what was durable; repaired, it goes on once there is room", async () => {
     using disk = smallDisk(64);
     await files.makeFolder(disk.folder);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { LogIdentity, RegionLog } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
-import { canMount, smallDisk } from "@steppe/runtime/internal";
+import { smallDisk } from "@steppe/runtime/internal";
 import { encodeSnapshot, State } from "@steppe/state";
 import { afterEach, describe, expect, onTestFinished, test } from "vitest";
 import { openLocalStore } from "./local-store.ts";
@@ -67,7 +67,7 @@ describe("a server that was away for long, the log no longer has what comes next
     await again.journal.close();
   });
 
-  test.runIf(canMount)("its disk is full or read-only, says so and keeps what it had", async () => {
+  test("its disk is full or read-only, says so and keeps what it had", { tags: ["system"] }, async () => {
     using disk = smallDisk(32);
     const store = await storeWith(disk.folder, 5);
     await store.journal.close();

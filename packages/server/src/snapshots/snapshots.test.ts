@@ -124,7 +124,7 @@ test("snapshot: the server stops while it is made, it is given up at once and no
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("snapshot: its process is killed, it fails and says so", async () => {
+test("snapshot: its process is killed, it fails and says so", { tags: ["system"] }, async () => {
   const { folder, ledger, make, pieces } = world();
   fill(ledger, 0, 2);
   const { source, begun } = stalled(pieces);

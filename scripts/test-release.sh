@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# npm run test:release: what takes too long for the gate. Needs root on Debian, and the npm registry.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+source scripts/steps.sh
+
+export STEPPE_SEED="${STEPPE_SEED:-$((RANDOM * 32768 + RANDOM))}"
+echo "To repeat this run: STEPPE_SEED=$STEPPE_SEED npm run test:release"
+step scripts/install-test-programs.sh
+
+# The run is long, so it goes on after a failure and reports them all.
+failed=0
+attempt() { step "$@" || failed=1; }
+
+attempt env STEPPE_FUZZ_RUNS=20000 npm run test:unit
+attempt npm run sim -- --seeds 300 --first "$STEPPE_SEED"
+attempt vitest run --project release
+attempt scripts/isolated.sh npm run test:slow
+for release in 5c748c9 cb24cca; do
+  attempt scripts/isolated.sh npm run test:upgrade -- --from $release
+done
+exit $failed
