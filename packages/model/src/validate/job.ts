@@ -147,6 +147,12 @@ function registration(job: Job, limits: ValidationLimits): string[] {
   const errors: string[] = [];
   if (job.Type === "_core") errors.push("job type cannot be core");
   if (job.Payload.length > 0) errors.push("job can't be submitted with a payload, only dispatched");
+  return [...errors, ...limitProblems(job, limits)];
+}
+
+/** Where the job exceeds the limits that the servers are configured with. */
+export function limitProblems(job: Job, limits: Pick<ValidationLimits, "priorityMax" | "countMax">): string[] {
+  const errors: string[] = [];
   if (job.Priority < 1 || job.Priority > limits.priorityMax) {
     errors.push(`job priority must be between [1, ${limits.priorityMax}]`);
   }
