@@ -1,23 +1,27 @@
 // A cluster that goes on after the command that started it: a process of its own holds it, and its file tells where that
 // process listens.
 import { spawn } from "node:child_process";
-import { existsSync, openSync, readFileSync } from "node:fs";
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import {
+  claimFolder,
+  hasManifest,
+  isInUse,
+  MANIFEST,
+  readManifest,
+  releaseFolder,
+  reserveEntry,
+  resetFolder,
+} from "./cluster-folder.ts";
 import { steppeCommand } from "./command.ts";
 import { openControls } from "./control-server.ts";
 import { Controls } from "./controls.ts";
 import { endProcesses } from "./end-processes.ts";
-import { cacheFolder } from "./folders.ts";
+import { HOLDER_FILE, type Holder, isAlive, readHolder } from "./holder-file.ts";
 import { request } from "./http.ts";
+import { hasOtherFiles } from "./legacy-folder.ts";
 import type { Regions } from "./regions.ts";
-
-/** Written once the cluster is ready. */
-interface Holder {
-  readonly pid: number;
-  /** Of its controls. */
-  readonly url: string;
-}
 
 /** Nobody holds a cluster in that folder. */
 export class NoCluster extends Error {
@@ -27,16 +31,11 @@ export class NoCluster extends Error {
   }
 }
 
-export function defaultFolder(): string {
-  return join(cacheFolder(), "cluster");
-}
-
-const holderFile = (folder: string) => join(folder, "cluster.json");
-
 /** Address of the controls of the cluster in that folder. */
 export async function findControls(folder: string): Promise<string> {
+  const url = readHolder(folder)?.url;
+  if (url === undefined) throw new NoCluster();
   try {
-    const { url } = JSON.parse(readFileSync(holderFile(folder), "utf8")) as Holder;
     await request("GET", `${url}/v1/events`, undefined, { timeoutMs: 5_000 });
     return url;
   } catch {
@@ -44,11 +43,12 @@ export async function findControls(folder: string): Promise<string> {
   }
 }
 
-/** Starts the holder by `steppe cluster hold`; resolves when its cluster is ready. `folder` is emptied. */
+/** Starts the holder by `steppe cluster hold`; resolves when its cluster is ready. An earlier cluster's data are removed. */
 export async function startHolder(folder: string, args: readonly string[]): Promise<void> {
-  await clear(folder);
-  await mkdir(folder, { recursive: true });
-  const log = openSync(join(folder, "log"), "a");
+  claimFolder(folder, { forChild: true });
+  endProcesses(folder);
+  resetFolder(folder);
+  const log = openSync(reserveEntry(folder, "log"), "a", 0o600);
   const [command = "", ...first] = await steppeCommand();
   const child = spawn(command, [...first, "cluster", "hold", ...args], {
     detached: true,
@@ -75,7 +75,8 @@ export async function hold(start: (controls: string) => Promise<Regions>, folder
   try {
     await using cluster = await start(server.url);
     server.serve(new Controls(cluster), over.resolve);
-    await writeFile(holderFile(folder), JSON.stringify({ pid: process.pid, url: server.url } satisfies Holder));
+    const holder: Holder = { pid: process.pid, url: server.url };
+    await writeFile(reserveEntry(folder, HOLDER_FILE), JSON.stringify(holder), { mode: 0o600 });
     await tell("");
     await over.promise;
   } catch (error) {
@@ -86,28 +87,30 @@ export async function hold(start: (controls: string) => Promise<Regions>, folder
   }
 }
 
-/** Ends the cluster in that folder, also one whose holder is gone. */
-export async function takeDown(folder: string): Promise<void> {
-  if (!existsSync(holderFile(folder))) throw new NoCluster();
-  const { pid } = JSON.parse(readFileSync(holderFile(folder), "utf8")) as Holder;
+/** Ends the cluster in that folder, also one whose holder is gone. Resolves with the names that remain in the folder. */
+export async function takeDown(folder: string): Promise<string[]> {
+  const manifest = readManifest(folder);
+  const holder = readHolder(folder);
+  // A folder that is in use without a holder is a test's, or that of a cluster that is still starting.
+  if (manifest === undefined || (holder === undefined && isInUse(folder, manifest))) throw new NoCluster();
   const url = await findControls(folder).catch(() => undefined);
-  if (url !== undefined) {
-    await request("POST", `${url}/v1/down`);
-    while (isAlive(pid)) await new Promise((resolve) => setTimeout(resolve, 20));
+  if (holder !== undefined && url !== undefined) {
+    if (!hasManifest(folder) && hasOtherFiles(folder, manifest.entries)) killLegacyHolder(folder, holder);
+    else await request("POST", `${url}/v1/down`);
+    while (isAlive(holder.pid)) await new Promise((resolve) => setTimeout(resolve, 20));
   }
-  await clear(folder);
-}
-
-async function clear(folder: string): Promise<void> {
   endProcesses(folder);
-  await rm(folder, { recursive: true, force: true, maxRetries: 3 });
+  releaseFolder(folder, manifest);
+  return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
 }
 
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
+/** Asked to end, the holder of a release without manifests would remove the whole folder, with the user's files. */
+function killLegacyHolder(folder: string, { pid }: Holder): void {
+  const commandLine = `/proc/${pid}/cmdline`;
+  const isHolder = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
+  // Only the holder can end containers, or processes on a system without /proc.
+  if (!isHolder || existsSync(join(folder, "compose.json"))) {
+    throw new Error(`an older Steppe runs this cluster and would remove all of ${folder}: move your files out first`);
   }
+  process.kill(pid, "SIGKILL");
 }

@@ -1,10 +1,11 @@
-import { rmSync } from "node:fs";
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { type AgentConfig, agentPart } from "./agent-part.ts";
 import { refuseBusyPort } from "./busy-port.ts";
 import { callersOf } from "./callers.ts";
+import { claimFolder, releaseFolder, reserveEntry } from "./cluster-folder.ts";
 import { steppeCommand } from "./command.ts";
 import { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
 import { fetchNatsServer, findNatsServer } from "./nats-binary.ts";
@@ -32,7 +33,7 @@ export interface RegionOptions {
 export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort"> {
   /** Default `us`, `eu`, `ap`. */
   readonly regions?: readonly (string | RegionOptions)[] | undefined;
-  /** Where data and logs are kept. Default: a temporary folder. It is removed at the end. */
+  /** A new or empty folder for data and logs, which are removed at the end. Default: a temporary folder. */
   readonly folder?: string | undefined;
   /** Address of the controls, for the agents' web page. */
   readonly controls?: string | undefined;
@@ -52,10 +53,15 @@ export interface PartName {
 export class Cluster extends Regions {
   readonly folder: string;
   readonly #options: ClusterOptions;
+  #isReaped = false;
   /** A test run that dies must not leave processes behind. */
   readonly #reap = (): void => {
+    // By a second `close()` the folder may be another cluster's.
+    if (this.#isReaped) return;
+    this.#isReaped = true;
     endProcesses(this.folder);
-    rmSync(this.folder, { recursive: true, force: true });
+    if (this.#options.folder === undefined) removeTreeSync(this.folder);
+    else releaseFolder(this.folder);
   };
 
   private constructor(folder: string, options: ClusterOptions) {
@@ -68,7 +74,8 @@ export class Cluster extends Regions {
 
   /** Starts all regions at once. Resolves when each has a leader and its nodes, and knows the others. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
-    const folder = options.folder ?? (await mkdtemp(join(tmpdir(), "steppe-cluster-")));
+    const folder = resolve(options.folder ?? (await mkdtemp(join(tmpdir(), "steppe-cluster-"))));
+    claimFolder(folder);
     const cluster = new Cluster(folder, options);
     try {
       await cluster.addRegions(...(options.regions ?? ["us", "eu", "ap"]));
@@ -103,14 +110,13 @@ export class Cluster extends Regions {
     return part;
   }
 
-  /** Ends all processes, with the tasks that they run, and removes the folder. */
+  /** Ends all processes, with the tasks that they run, and removes their data and logs. */
   async close(): Promise<void> {
     // Nothing is to be handed over.
     await Promise.all(this.parts.map((part) => part.kill()));
     this.network.close();
-    endProcesses(this.folder);
     process.off("exit", this.#reap);
-    await rm(this.folder, { recursive: true, force: true, maxRetries: 3 });
+    this.#reap();
   }
 
   async #layOut(options: RegionOptions, nats: string | undefined): Promise<readonly Part[]> {
@@ -169,7 +175,7 @@ export class Cluster extends Regions {
   }
 
   async #folderOf(id: string): Promise<string> {
-    const folder = join(this.folder, id);
+    const folder = reserveEntry(this.folder, id);
     await mkdir(folder, { recursive: true });
     return folder;
   }

@@ -2,10 +2,11 @@
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { claimFolder, releaseFolder, reserveEntry } from "./cluster-folder.ts";
 import { composeCommand, SHAPES } from "./compose.ts";
 import { ContainerPart, docker } from "./container-part.ts";
 import { Network } from "./network.ts";
@@ -49,8 +50,9 @@ export class ContainerCluster extends Regions {
     if (unknown !== undefined) throw new Error(`deploy/compose.yaml has us, eu and ap, and no region ${unknown}`);
     const deploy = deployFolder();
     const project = `steppe-${createHash("sha256").update(folder).digest("hex").slice(0, 8)}`;
-    await mkdir(join(folder, "certificates"), { recursive: true });
-    const more = join(folder, "compose.json");
+    claimFolder(folder);
+    await mkdir(reserveEntry(folder, "certificates"), { recursive: true });
+    const more = reserveEntry(folder, "compose.json");
     const shape = SHAPES[ha ? "ha" : "usual"];
     const env = {
       ...process.env,
@@ -87,7 +89,7 @@ export class ContainerCluster extends Regions {
   async close(): Promise<void> {
     this.network.close();
     await this.#compose("down", "-v", "-t", "0").catch(() => undefined);
-    await rm(this.#folder, { recursive: true, force: true, maxRetries: 3 });
+    releaseFolder(this.#folder);
   }
 
   async #layOut(regions: readonly string[], shape: Readonly<Record<Role, number>>, project: string): Promise<string[]> {
@@ -99,7 +101,7 @@ export class ContainerCluster extends Regions {
           const id = `${name}/${role}-${n}`;
           const door = role === "server" ? await this.network.open(id) : undefined;
           const http = role === "server" ? `http://${PUBLISHED}:${(HTTP_PORTS.get(name) ?? 0) + 10 * (n - 1)}` : "";
-          const logFile = join(this.#folder, `${name}-${role}-${n}.log`);
+          const logFile = reserveEntry(this.#folder, `${name}-${role}-${n}.log`);
           region.parts.push(new ContainerPart({ id, region: name, role, project, http, door, logFile }));
         }
       }

@@ -5,3 +5,7 @@ import { join } from "node:path";
 export function cacheFolder(): string {
   return join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "steppe");
 }
+
+export function defaultFolder(): string {
+  return join(cacheFolder(), "cluster");
+}

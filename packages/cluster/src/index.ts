@@ -1,8 +1,9 @@
 // Regions of Steppe on this machine, to be broken on purpose: by tests, by `steppe cluster`, by a page that asks its
 // control server.
-export { defaultFolder, findControls, hold, NoCluster, startHolder, takeDown } from "./background.ts";
+export { findControls, hold, NoCluster, startHolder, takeDown } from "./background.ts";
 export { ContainerCluster } from "./container-cluster.ts";
 export { type ControlServer, openControls } from "./control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type Operation, type PartStatus } from "./controls.ts";
 export { demo, demoJob } from "./demo.ts";
+export { defaultFolder } from "./folders.ts";
 export * from "./testing.ts";

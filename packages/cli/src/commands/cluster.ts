@@ -53,7 +53,7 @@ export const usage = `Usage: steppe cluster <command> [options]
   Each of these tells what clients noticed: who could not write, for how long, and what was lost.
 
   -json                  Print JSON.
-  -dir DIR               Where data and logs are; another folder is another cluster.
+  -dir DIR               A new or empty folder for data and logs; another folder is another cluster.
 
   Exit codes: 0 done; 1 not done; 2 no cluster is up.`;
 
@@ -100,8 +100,7 @@ export async function run([command = "", ...args]: readonly string[]): Promise<n
         return await showLogs(await statusOf(folder), words[0], flags.f);
       case "down":
         noWords(words);
-        await takeDown(folder);
-        return print(flags, {}, ["The cluster is down, and its data are removed."]);
+        return await down(folder, flags);
       default:
         return await perform(folder, operation(command, words, flags), flags);
     }
@@ -129,6 +128,15 @@ async function up(folder: string, args: readonly string[], flags: Flags): Promis
     ...(hasNats || flags["nats-nodes"] === 0 ? [] : ["", WITHOUT_NATS]),
     "",
     `Ready after ${seconds} s. It runs until \`steppe cluster down\`.`,
+  ]);
+}
+
+async function down(folder: string, flags: Flags): Promise<number> {
+  const left = await takeDown(folder);
+  if (left.length === 0) return print(flags, {}, ["The cluster is down, and its data are removed."]);
+  return print(flags, { left }, [
+    "The cluster is down.",
+    `Left in ${folder}, because Steppe did not create them or may not remove them: ${left.join(", ")}`,
   ]);
 }
 

@@ -1,0 +1,128 @@
+// A cluster's folder may be named by its user, so a manifest lists what Steppe created in it. Nothing else is removed.
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { uptime } from "node:os";
+import { dirname, join } from "node:path";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { isAlive, readJson } from "./holder-file.ts";
+import { legacyEntries } from "./legacy-folder.ts";
+
+export const MANIFEST = ".steppe-cluster";
+
+export interface Manifest {
+  /** Whether Steppe created the folder itself. */
+  readonly created: boolean;
+  /** Paths relative to the folder. */
+  readonly entries: readonly string[];
+  /** PID of the process that uses the folder. */
+  readonly owner?: number;
+  /** The owner only prepared the folder, for its child process to take over. */
+  readonly forChild?: boolean;
+}
+
+/** Undefined when the folder is not a cluster's. */
+export function readManifest(folder: string): Manifest | undefined {
+  const stored = readJson<Manifest>(join(folder, MANIFEST));
+  if (Array.isArray(stored?.entries)) return stored as Manifest;
+  const entries = legacyEntries(folder);
+  return entries && { created: true, entries };
+}
+
+export function hasManifest(folder: string): boolean {
+  return existsSync(join(folder, MANIFEST));
+}
+
+export function isInUse(folder: string, { owner }: Manifest): boolean {
+  // After a reboot the PID is another process's.
+  return (
+    owner !== undefined && isAlive(owner) && statSync(join(folder, MANIFEST)).mtimeMs > Date.now() - uptime() * 1000
+  );
+}
+
+/** Takes a folder that is new, empty, or left by a cluster that has ended. Throws for any other. */
+export function claimFolder(folder: string, { forChild = false } = {}): void {
+  const created = mkdirSync(folder, { recursive: true }) !== undefined;
+  const found = readManifest(folder);
+  if (found === undefined && readdirSync(folder).length > 0) {
+    throw new Error(`${folder} is not empty and is not a cluster's folder: choose a new or empty folder`);
+  }
+  if (found !== undefined && isInUse(folder, found) && !(found.forChild && found.owner === process.ppid)) {
+    throw new Error(`${folder} is in use by the cluster of process ${found.owner}: end it, or choose another folder`);
+  }
+  writeManifest(folder, { created, entries: [], ...found, owner: process.pid, forChild });
+}
+
+/** Records an entry before it is created, and returns its path. Throws when someone else's file is in the way. */
+export function reserveEntry(folder: string, entry: string): string {
+  const path = join(folder, entry);
+  const manifest = readManifest(folder);
+  if (manifest === undefined) throw new Error(`${folder} is no longer a cluster's folder`);
+  if (!isInside(folder, entry)) throw new Error(`${JSON.stringify(entry)} is not a path inside ${folder}`);
+  if (manifest.entries.includes(entry)) return path;
+  if (existsSync(path)) throw new Error(`${path} was not created by Steppe: move it, or choose another folder`);
+  writeManifest(folder, { ...manifest, entries: [...manifest.entries, entry] });
+  return path;
+}
+
+/** Removes the data of an earlier cluster from a claimed folder. */
+export function resetFolder(folder: string): void {
+  const manifest = readManifest(folder);
+  if (manifest !== undefined) writeManifest(folder, { ...manifest, entries: removeEntries(folder, manifest) });
+}
+
+/** Removes what Steppe created, and gives up the folder. */
+export function releaseFolder(folder: string, manifest: Manifest | undefined = readManifest(folder)): void {
+  if (manifest === undefined || !existsSync(folder)) return;
+  const entries = removeEntries(folder, manifest);
+  if (entries.length > 0) {
+    writeManifest(folder, { created: manifest.created, entries });
+    return;
+  }
+  rmSync(join(folder, MANIFEST), { force: true });
+  if (manifest.created) removeIfEmpty(folder);
+}
+
+/** Returns those that remain, because they hold a mount or another user's files. */
+function removeEntries(folder: string, { entries }: Manifest): string[] {
+  const inside = entries.filter((entry) => isInside(folder, entry));
+  for (const entry of inside) {
+    try {
+      removeTreeSync(join(folder, entry));
+    } catch (error) {
+      // Files that a container wrote as root must not block every later cluster.
+      if (!["EACCES", "EPERM", "ENOTEMPTY"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    }
+    if (dirname(entry) !== ".") removeIfEmpty(join(folder, dirname(entry)));
+  }
+  return inside.filter((entry) => existsSync(join(folder, entry)));
+}
+
+/** Neither `..` nor a symbolic link on the way leads elsewhere. */
+function isInside(folder: string, entry: string): boolean {
+  if (entry.split("/").some((name) => ["", ".", ".."].includes(name))) return false;
+  const parent = join(realpathSync(folder), dirname(entry));
+  return !existsSync(parent) || realpathSync(parent) === parent;
+}
+
+function removeIfEmpty(folder: string): void {
+  try {
+    rmdirSync(folder);
+  } catch {
+    // It holds other files, or is a link or a mount point.
+  }
+}
+
+function writeManifest(folder: string, manifest: Manifest): void {
+  const path = join(folder, MANIFEST);
+  writeFileSync(`${path}.new`, JSON.stringify(manifest));
+  renameSync(`${path}.new`, path);
+}
