@@ -32,7 +32,8 @@ export async function fetchApart(
     const answered = new Promise<ArtifactAnswer>((resolve, reject) => {
       child.once("message", (answer) => resolve(answer as ArtifactAnswer));
       child.once("error", reject);
-      child.once("exit", (code, killed) =>
+      // Not "exit", which may come before the last message has been read.
+      child.once("close", (code, killed) =>
         reject(new Error(`the process that fetches it ended with ${killed ?? code}`)),
       );
     });

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { createReadStream, createWriteStream, mkdirSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { type Readable, Transform } from "node:stream";
+import { PassThrough, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createZstdDecompress } from "node:zlib";
 import { Unpack } from "tar";
@@ -104,12 +104,14 @@ function decompressed(input: Readable, compressed: ArchiveKind["compressed"]): R
 /** Formats that Node does not read. */
 function throughTool(input: Readable, tool: "bzip2" | "xz"): Readable {
   const child = spawn(tool, ["-dc"], { stdio: ["pipe", "pipe", "ignore"] });
-  const output = child.stdout;
+  // Ends only once the exit code is known: the output of a truncated file ends like that of a whole one.
+  const output = child.stdout.pipe(new PassThrough(), { end: false });
   const fail = (error: NodeJS.ErrnoException) =>
     output.destroy(error.code === "ENOENT" ? new Error(`the program ${tool} is not installed on this node`) : error);
   child.once("error", fail);
-  child.once("exit", (code) => {
-    if (code !== 0) fail(new Error(`${tool} could not read the file`));
+  child.once("close", (code) => {
+    if (code === 0) output.end();
+    else fail(new Error(`${tool} could not read the file`));
   });
   // It may end before it has read everything, and then says so.
   child.stdin.on("error", () => undefined);

@@ -88,7 +88,8 @@ function answerOf(child: ChildProcess): Promise<void> {
       else reject(new Error(answer.message));
     });
     child.once("error", reject);
-    child.once("exit", (code, signal) => reject(new Error(`the snapshot's process ended with ${signal ?? code}`)));
+    // Not "exit", which may come before the last message has been read.
+    child.once("close", (code, signal) => reject(new Error(`the snapshot's process ended with ${signal ?? code}`)));
   });
 }
 
