@@ -8,5 +8,6 @@ export {
   type VaultConfig,
 } from "./config.ts";
 export { chooseDrivers, type DriverChoice } from "./drivers/choose-drivers.ts";
+export { excerpt, readBody, replyTo } from "./http-reply.ts";
 export type { Connect, NodeAgentServer } from "./needs.ts";
 export { type SimulatedNodes, type SimulatedStats, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";

@@ -2,6 +2,8 @@
 import { readFileSync } from "node:fs";
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";
+import { excerpt, parseJson, readBody, replyTo } from "./http-reply.ts";
+import type { Shape } from "./shape.ts";
 
 export interface ApiPlace {
   /** `http://host:port` or `https://host:port`. */
@@ -25,13 +27,12 @@ export interface ApiCall {
   readonly timeoutMs?: number;
 }
 
-export interface ApiAnswer {
-  /** Undefined where there was none. */
-  readonly body: unknown;
+export interface ApiAnswer<T = unknown> {
+  readonly body: T;
   readonly headers: IncomingMessage["headers"];
 }
 
-/** `status` 0: nobody answered. */
+/** `status` 0: no reply came, or none that the service itself would give. Another try may help. */
 export class ApiError extends Error {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
@@ -63,16 +64,18 @@ export class JsonApi {
     };
   }
 
-  /** `path` begins with `/` and is written as in a URL. Throws `ApiError`. */
-  async call(method: string, path: string, call: ApiCall = {}): Promise<ApiAnswer> {
+  /** `path` begins with `/` and is written as in a URL. An empty body is undefined to `shape`. Throws `ApiError`. */
+  async call<T>(method: string, path: string, shape: Shape<T>, call: ApiCall = {}): Promise<ApiAnswer<T>> {
     const limit = AbortSignal.timeout(call.timeoutMs ?? TIMEOUT_MS);
     const signal = call.signal === undefined ? limit : AbortSignal.any([limit, call.signal]);
     try {
       const answer = await this.#send(method, path, call, signal);
-      const text = await textOf(answer);
+      const text = (await readBody(answer, BYTES_MAX)).toString();
       const status = answer.statusCode ?? 0;
-      if (status >= 300) throw new ApiError(status, messageIn(text) || `status ${status}`, answer.headers);
-      return { body: text === "" ? undefined : JSON.parse(text), headers: answer.headers };
+      if (status >= 400) throw new ApiError(status, excerpt(messageIn(text)) || `status ${status}`, answer.headers);
+      // Following a redirect would send the token to an address that nobody configured.
+      if (status < 200 || status >= 300) throw new Error(`unexpected status ${status}; redirects are not followed`);
+      return { body: shape(parseJson(text)), headers: answer.headers };
     } catch (error) {
       if (error instanceof ApiError) throw error;
       const why = limit.aborted ? "no answer in time" : (error as Error).message;
@@ -88,32 +91,18 @@ export class JsonApi {
     const given = { ...call.headers, ...(call.body !== undefined && { "Content-Type": "application/json" }) };
     const headers = Object.fromEntries(Object.entries(given).filter(([, value]) => value)) as Record<string, string>;
     const send = url.protocol === "https:" ? httpsRequest : httpRequest;
-    return new Promise((resolve, reject) => {
-      const request = send(url, { ...this.#options, method, headers, signal });
-      request.once("response", resolve).once("error", reject);
-      request.end(call.body === undefined ? undefined : JSON.stringify(call.body));
-    });
+    const request = send(url, { ...this.#options, method, headers, signal });
+    return replyTo(request.end(call.body === undefined ? undefined : JSON.stringify(call.body)));
   }
-}
-
-async function textOf(answer: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  let bytes = 0;
-  for await (const piece of answer as AsyncIterable<Buffer>) {
-    bytes += piece.length;
-    if (bytes > BYTES_MAX) throw new Error(`the answer is larger than ${BYTES_MAX} bytes`);
-    pieces.push(piece);
-  }
-  return Buffer.concat(pieces).toString("utf8");
 }
 
 /** Vault lists what is wrong, Consul says it in plain text. */
 function messageIn(text: string): string {
   try {
-    const { errors } = JSON.parse(text) as { readonly errors?: readonly unknown[] };
+    const { errors } = parseJson(text) as { readonly errors?: readonly unknown[] };
     return (errors ?? []).map(String).join("; ");
   } catch {
-    return text.trim().slice(0, 500);
+    return text;
   }
 }
 

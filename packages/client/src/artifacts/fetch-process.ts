@@ -1,4 +1,5 @@
 // The process that fetches one artifact: it has nothing of the agent's environment, and ends with the agent.
+import { excerpt } from "../http-reply.ts";
 import { type ArtifactRequest, fetchArtifact } from "./fetch-artifact.ts";
 
 /** Undefined: it is there. */
@@ -16,5 +17,5 @@ function failed(error: unknown): ArtifactAnswer {
   if (!(error instanceof Error)) return { problem: String(error) };
   // `fetch` says only that it failed; why is in its cause.
   const { message, cause } = error;
-  return { problem: cause instanceof Error ? `${message}: ${cause.message}` : message };
+  return { problem: excerpt(cause instanceof Error ? `${message}: ${cause.message}` : message) };
 }

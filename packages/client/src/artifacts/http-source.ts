@@ -35,7 +35,8 @@ export async function download(
 
 async function bodyOf(url: string, headers: Readonly<Record<string, string>>): Promise<Readable> {
   const response = await fetch(url, { headers });
-  if (!response.ok) throw new Error(`bad response code: ${response.status}`);
+  // Other successes, such as 202, 204 and 206, do not carry the whole file.
+  if (response.status !== 200) throw new Error(`bad response code: ${response.status}`);
   return response.body === null ? Readable.from([]) : Readable.fromWeb(response.body as ReadableStream);
 }
 

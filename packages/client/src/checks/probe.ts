@@ -3,6 +3,7 @@ import { request as httpRequest, type IncomingMessage } from "node:http";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { request as httpsRequest } from "node:https";
 import { connect } from "node:net";
+import { readBody, replyTo } from "../http-reply.ts";
 import type { Question } from "./check-plan.ts";
 
 export interface Answer {
@@ -59,20 +60,17 @@ async function askHttp(question: Question & { kind: "http" }, signal: AbortSigna
 
 function send(question: Question & { kind: "http" }, signal: AbortSignal): Promise<IncomingMessage> {
   const { host, port, path, method, headers, body, tls, verify } = question;
-  return new Promise((resolve, reject) => {
-    const options = {
-      host,
-      port,
-      path,
-      method,
-      signal,
-      agent: false as const,
-      headers: Object.fromEntries(Object.entries(headers).map(([name, values]) => [name, [...values]])),
-    };
-    const request = tls ? httpsRequest({ ...options, rejectUnauthorized: verify }) : httpRequest(options);
-    request.once("response", resolve).once("error", reject);
-    request.end(body);
-  });
+  const options = {
+    host,
+    port,
+    path,
+    method,
+    signal,
+    agent: false as const,
+    headers: Object.fromEntries(Object.entries(headers).map(([name, values]) => [name, [...values]])),
+  };
+  const request = tls ? httpsRequest({ ...options, rejectUnauthorized: verify }) : httpRequest(options);
+  return replyTo(request.end(body));
 }
 
 async function beginningOf(reply: IncomingMessage): Promise<string> {
@@ -117,9 +115,7 @@ async function callHealth(session: ClientHttp2Session, service: string): Promise
   const headers = { ":method": "POST", ":path": HEALTH_METHOD, "content-type": "application/grpc", te: "trailers" };
   const stream = session.request(headers);
   stream.end(Buffer.concat([head, message]));
-  const pieces: Buffer[] = [];
-  for await (const piece of stream as AsyncIterable<Buffer>) pieces.push(piece);
-  return Buffer.concat(pieces).subarray(head.length);
+  return (await readBody(stream, OUTPUT_MAX)).subarray(head.length);
 }
 
 function varint(value: number): number[] {

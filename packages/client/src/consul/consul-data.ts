@@ -24,7 +24,7 @@ export function consulData(consul: ConsulApi, ask: Ask): ConsulData {
     },
     services: (dc) =>
       Object.entries(ask(consul.services(dc)) ?? {})
-        .map(([Name, Tags]) => ({ Name, Tags: Tags.toSorted() }))
+        .map(([Name, Tags]) => ({ Name, Tags: Tags?.toSorted() ?? [] }))
         .sort((a, b) => (a.Name < b.Name ? -1 : 1)),
   };
 }
@@ -59,7 +59,7 @@ function serviceOf({
     ID: Service.ID,
     Name: Service.Service,
     Address: Service.Address || Node.Address,
-    Port: BigInt(Service.Port),
+    Port: BigInt(Service.Port ?? 0),
     Tags: Service.Tags ?? [],
     Node: Node.Node,
     NodeID: Node.ID ?? "",

@@ -5,13 +5,14 @@
 // 3. An earlier life's services are left until `start`, by which time the allocations that live on have said theirs.
 import type { Clock, Logger } from "@steppe/model";
 import { type ApiCall, ApiError } from "../json-api.ts";
+import * as is from "../shape.ts";
 import type { ConsulApi } from "./consul-api.ts";
 import { type ConsulService, DIGEST_META, NODE_META } from "./offered-services.ts";
 
 const SYNC_MS = 30_000;
 const CLOSE_MS = 3_000;
 
-type Listed = Readonly<Record<string, { readonly Meta?: Readonly<Record<string, string>> | null }>>;
+const LISTED = is.map(is.object({ Meta: is.optional(is.map(is.string)) }));
 
 export class ConsulRegistry {
   readonly api: ConsulApi;
@@ -44,7 +45,7 @@ export class ConsulRegistry {
   /** The answer of a check that Consul cannot make itself. */
   report(checkId: string, isWell: boolean, output: string): void {
     const body = { Status: isWell ? "passing" : "critical", Output: output };
-    this.api.call("PUT", `/v1/agent/check/update/${checkId}`, { body }).catch((error: unknown) => {
+    this.api.call("PUT", `/v1/agent/check/update/${checkId}`, is.anything, { body }).catch((error: unknown) => {
       // Not registered yet, or gone meanwhile: the next answer is told as well.
       this.#logger.debug({ err: error }, "a check's answer could not be told to Consul");
     });
@@ -76,8 +77,8 @@ export class ConsulRegistry {
   async #sync(timeoutMs?: number): Promise<void> {
     const call = timeoutMs === undefined ? {} : { timeoutMs };
     try {
-      const { body } = await this.api.call("GET", "/v1/agent/services", call);
-      const there = new Map(Object.entries((body ?? {}) as Listed));
+      const { body } = await this.api.call("GET", "/v1/agent/services", LISTED, call);
+      const there = new Map(Object.entries(body));
       const wanted = new Map([...this.#offers.values()].flat().map((service) => [service.ID, service]));
       const query = { "replace-existing-checks": "true" };
       for (const [id, service] of wanted) {
@@ -98,7 +99,7 @@ export class ConsulRegistry {
   /** One that Consul refuses does not hold up the others. */
   async #put(path: string, call: ApiCall): Promise<void> {
     try {
-      await this.api.call("PUT", path, call);
+      await this.api.call("PUT", path, is.anything, call);
     } catch (error) {
       if (!(error instanceof ApiError) || error.status === 0) throw error;
       this.#logger.warn({ err: error, path }, "Consul refuses a service");

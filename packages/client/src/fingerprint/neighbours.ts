@@ -2,6 +2,7 @@
 import { type Clock, pause } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 import type { ConsulApi } from "../consul/consul-api.ts";
+import * as is from "../shape.ts";
 import type { VaultApi } from "../vault/vault-api.ts";
 
 type Attributes = Readonly<Record<string, string>>;
@@ -9,6 +10,16 @@ type Attributes = Readonly<Record<string, string>>;
 const ASK_AGAIN_MS = 15_000;
 /** The node registers without what has not answered by then. */
 const FIRST_ANSWER_MS = 3_000;
+
+const CONSUL_SELF = is.object({
+  Config: is.object({
+    Version: is.name,
+    Revision: is.optional(is.name),
+    Datacenter: is.name,
+    NodeName: is.optional(is.name),
+    Server: is.boolean,
+  }),
+});
 
 /** Writes into the node until both have answered once. `changed` is called after each but the first answers, for which it waits. */
 export async function watchNeighbours(
@@ -44,17 +55,15 @@ export async function watchNeighbours(
 }
 
 async function consulFacts(consul: ConsulApi, signal: AbortSignal): Promise<Attributes> {
-  const { body } = await consul.call("GET", "/v1/agent/self", { signal });
-  const { Config = {} } = body as { readonly Config?: Readonly<Record<string, unknown>> };
-  const { Version = "", Revision = "", Datacenter = "", NodeName = "", Server = false } = Config;
-  const version = String(Version);
+  const { body } = await consul.call("GET", "/v1/agent/self", CONSUL_SELF, { signal });
+  const { Version: version, Revision, Datacenter, NodeName, Server } = body.Config;
   return {
     "consul.version": version,
-    "consul.revision": String(Revision),
-    "consul.datacenter": String(Datacenter),
+    "consul.revision": Revision ?? "",
+    "consul.datacenter": Datacenter,
     "consul.server": String(Server),
     "consul.sku": version.includes("ent") ? "ent" : "oss",
-    "unique.consul.name": String(NodeName),
+    "unique.consul.name": NodeName ?? "",
   };
 }
 

@@ -142,7 +142,7 @@ test("Consul: what an earlier life of the agent left is taken back, and others' 
 
 test("Vault: the task has a token with its policies, which is kept alive, and its templates read with it", async () => {
   vault.secrets.set("db", { password: "one" });
-  vault.leaseSeconds = 0.2;
+  vault.leaseSeconds = 1;
   await run({
     Vault: Vault.create({ Policies: ["db"], ChangeMode: "noop" }),
     Templates: [

@@ -28,7 +28,10 @@ export function vaultFunctions({ api, token }: VaultAccess, clock: Clock, ask: A
     secrets: (path) => ask(followed(`vault.list(${trimmed(path)})`, (signal) => list(trimmed(path), signal))) ?? [],
   };
 
-  function secretQuery(path: string, body: Readonly<Record<string, string>> | undefined): Query<VaultSecret> {
+  function secretQuery(
+    path: string,
+    body: Readonly<Record<string, string>> | undefined,
+  ): Query<VaultSecret | undefined> {
     if (body === undefined) return followed(`vault.read(${path})`, (signal) => read(path, signal));
     // What is written may be secret itself, and names are shown.
     const digest = createHash("sha256").update(JSON.stringify(body)).digest("hex").slice(0, 8);

@@ -1,6 +1,7 @@
 // What the agent asks of Vault's HTTP API.
 import type { VaultConfig } from "../config.ts";
 import { type ApiCall, ApiError, JsonApi, urlPath } from "../json-api.ts";
+import * as is from "../shape.ts";
 
 export interface VaultToken {
   readonly token: string;
@@ -9,23 +10,23 @@ export interface VaultToken {
   readonly leaseMs: number;
 }
 
-/** As Vault writes it. */
-export interface VaultSecret {
-  readonly request_id: string;
-  readonly lease_id: string;
-  /** Seconds. */
-  readonly lease_duration: number;
-  readonly renewable: boolean;
-  readonly data: unknown;
-}
+/** Durations are in seconds. */
+const SECRET = is.object({
+  request_id: is.string,
+  lease_id: is.string,
+  lease_duration: is.count,
+  renewable: is.boolean,
+  data: is.optional(is.map(is.anything)),
+});
+const AUTH = is.object({ auth: is.object({ client_token: is.id, renewable: is.boolean, lease_duration: is.count }) });
+const LIST = is.object({ data: is.object({ keys: is.optional(is.array(is.string)) }) });
+const MOUNT = is.object({
+  data: is.object({ path: is.string, options: is.optional(is.object({ version: is.optional(is.string) })) }),
+});
+/** A sealed Vault does not name its cluster. */
+const STATUS = is.object({ version: is.name, cluster_id: is.optional(is.name), cluster_name: is.optional(is.name) });
 
-interface AuthAnswer {
-  readonly auth?: {
-    readonly client_token: string;
-    readonly renewable: boolean;
-    readonly lease_duration: number;
-  } | null;
-}
+export type VaultSecret = ReturnType<typeof SECRET>;
 
 /** A path of a `kv` engine, in parts; undefined: it is of another one, or of the first version. */
 export interface VersionedPath {
@@ -50,47 +51,46 @@ export class VaultApi {
   /** A task's token, for the identity that the servers have signed. */
   async login(jwt: string, role: string): Promise<VaultToken> {
     const body = { jwt, ...(role !== "" && { role }) };
-    return tokenOf(await this.#call("POST", `auth/${urlPath(this.#config.jwtPath)}/login`, "", { body }));
+    return tokenOf(await this.#call("POST", `auth/${urlPath(this.#config.jwtPath)}/login`, "", AUTH, { body }));
   }
 
   /** A task's token, as a child of the agent's own. */
   async childToken(name: string, policies: readonly string[], role: string): Promise<VaultToken> {
     const path = role === "" ? "auth/token/create" : `auth/token/create/${urlPath(role)}`;
     const body = { display_name: name, ...(policies.length > 0 && { policies }) };
-    return tokenOf(await this.#call("POST", path, this.#config.token, { body }));
+    return tokenOf(await this.#call("POST", path, this.#config.token, AUTH, { body }));
   }
 
   async renew(token: string): Promise<VaultToken> {
-    return tokenOf(await this.#call("POST", "auth/token/renew-self", token, { body: {} }));
+    return tokenOf(await this.#call("POST", "auth/token/renew-self", token, AUTH, { body: {} }));
   }
 
   /** Throws `ApiError` 404 where there is none. */
   async read(path: string, token: string, signal: AbortSignal): Promise<VaultSecret> {
-    return (await this.#call("GET", urlPath(path), token, { signal })) as VaultSecret;
+    return this.#call("GET", urlPath(path), token, SECRET, { signal });
   }
 
-  async write(path: string, body: object, token: string, signal: AbortSignal): Promise<VaultSecret> {
-    return (await this.#call("PUT", urlPath(path), token, { body, signal })) as VaultSecret;
+  /** Undefined for a write that returns nothing. */
+  async write(path: string, body: object, token: string, signal: AbortSignal): Promise<VaultSecret | undefined> {
+    return (await this.#call("PUT", urlPath(path), token, is.optional(SECRET), { body, signal })) ?? undefined;
   }
 
   async list(path: string, token: string, signal: AbortSignal): Promise<readonly string[]> {
-    const answer = (await this.#call("GET", urlPath(path), token, { query: { list: "true" }, signal })) as VaultSecret;
-    return (answer.data as { readonly keys?: readonly string[] }).keys ?? [];
+    const { data } = await this.#call("GET", urlPath(path), token, LIST, { query: { list: "true" }, signal });
+    return data.keys ?? [];
   }
 
   /** Resolves with how long the secret lives from now on. */
   async renewLease(id: string, token: string, signal: AbortSignal): Promise<number> {
     const body = { lease_id: id };
-    const answer = (await this.#call("PUT", "sys/leases/renew", token, { body, signal })) as VaultSecret;
+    const answer = await this.#call("PUT", "sys/leases/renew", token, SECRET, { body, signal });
     return answer.lease_duration;
   }
 
   async versioned(path: string, token: string, signal: AbortSignal): Promise<VersionedPath | undefined> {
     try {
-      const answer = (await this.#call("GET", `sys/internal/ui/mounts/${urlPath(path)}`, token, { signal })) as {
-        readonly data?: { readonly path?: string; readonly options?: { readonly version?: string } | null };
-      };
-      const { path: mount = "", options } = answer.data ?? {};
+      const { data } = await this.#call("GET", `sys/internal/ui/mounts/${urlPath(path)}`, token, MOUNT, { signal });
+      const { path: mount, options } = data;
       return options?.version === "2" ? { mount, rest: `${path}/`.slice(mount.length).replace(/\/$/, "") } : undefined;
     } catch (error) {
       // Whoever may read a secret need not be allowed to ask this: then the path is taken as written.
@@ -103,22 +103,16 @@ export class VaultApi {
   async status(
     signal: AbortSignal,
   ): Promise<{ readonly version: string; readonly clusterId: string; readonly clusterName: string }> {
-    const {
-      version = "",
-      cluster_id: clusterId = "",
-      cluster_name: clusterName = "",
-    } = (await this.#call("GET", "sys/seal-status", "", { signal })) as Readonly<Record<string, string>>;
-    return { version: version.replace("Vault ", ""), clusterId, clusterName };
+    const { version, cluster_id, cluster_name } = await this.#call("GET", "sys/seal-status", "", STATUS, { signal });
+    return { version: version.replace("Vault ", ""), clusterId: cluster_id ?? "", clusterName: cluster_name ?? "" };
   }
 
-  async #call(method: string, path: string, token: string, call: ApiCall): Promise<unknown> {
+  async #call<T>(method: string, path: string, token: string, shape: is.Shape<T>, call: ApiCall): Promise<T> {
     const headers = { "X-Vault-Request": "true", "X-Vault-Token": token, "X-Vault-Namespace": this.#config.namespace };
-    return (await this.#api.call(method, `/v1/${path}`, { ...call, headers })).body;
+    return (await this.#api.call(method, `/v1/${path}`, shape, { ...call, headers })).body;
   }
 }
 
-function tokenOf(answer: unknown): VaultToken {
-  const { auth } = answer as AuthAnswer;
-  if (auth == null) throw new Error("Vault's answer has no token");
+function tokenOf({ auth }: ReturnType<typeof AUTH>): VaultToken {
   return { token: auth.client_token, renewable: auth.renewable, leaseMs: auth.lease_duration * 1000 };
 }

@@ -4,8 +4,10 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage, type 
 import { request as httpsRequest } from "node:https";
 import type { Duplex, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { excerpt, parseJson, readBody, replyTo } from "../../http-reply.ts";
+import { replyShape } from "./reply-shapes.ts";
 
-/** `status` 0: the engine cannot be reached. */
+/** `status` 0: the engine cannot be reached, or its reply is unusable. */
 export class EngineError extends Error {
   readonly status: number;
 
@@ -27,6 +29,12 @@ export interface EngineCall {
 
 /** What most calls take is milliseconds; creating a container on a busy disk takes longest. */
 const CALL_TIMEOUT_MS = 60_000;
+/** An image archive may have many gigabytes. */
+const UPLOAD_TIMEOUT_MS = 30 * 60_000;
+/** The largest reply lists a node's containers, at a few kB each. */
+const REPLY_BYTES_MAX = 16 * 2 ** 20;
+/** The engine's reply to starting a running container, or stopping a stopped one. */
+const NOT_MODIFIED = 304;
 
 export class Engine {
   readonly endpoint: string;
@@ -70,7 +78,8 @@ export class Engine {
 
   /** Sends a file, and waits for the answer. */
   async upload(path: string, content: Readable): Promise<void> {
-    const request = this.#request("POST", path, { headers: { "Content-Type": "application/x-tar" } }, undefined);
+    const headers = { "Content-Type": "application/x-tar" };
+    const request = this.#request("POST", path, { headers }, AbortSignal.timeout(UPLOAD_TIMEOUT_MS));
     const [answer] = await Promise.all([answerTo(request, undefined, this.endpoint), pipeline(content, request)]);
     await textOf(answer, this.endpoint);
   }
@@ -85,16 +94,20 @@ export class Engine {
   async attach(path: string, body: object): Promise<Duplex> {
     const headers = { Connection: "Upgrade", Upgrade: "tcp" };
     const request = this.#request("POST", path, { body, headers }, undefined);
-    return new Promise((resolve, reject) => {
+    // Not the request's own signal: the deadline is for connecting, and the command may run for as long as it likes.
+    const limit = AbortSignal.timeout(CALL_TIMEOUT_MS);
+    const giveUp = (): void => void request.destroy(limit.reason);
+    limit.addEventListener("abort", giveUp);
+    return new Promise<Duplex>((resolve, reject) => {
       request.once("upgrade", (_, socket, head) => {
         if (head.length > 0) socket.unshift(head);
         resolve(socket);
       });
-      answerTo(request, body, this.endpoint).then(
-        () => reject(new EngineError(0, "the engine did not open a stream")),
-        reject,
-      );
-    });
+      answerTo(request, body, this.endpoint).then((answer) => {
+        answer.destroy();
+        reject(new EngineError(0, "the engine did not open a stream"));
+      }, reject);
+    }).finally(() => limit.removeEventListener("abort", giveUp));
   }
 
   async #json(method: string, path: string, call: EngineCall): Promise<unknown> {
@@ -102,7 +115,11 @@ export class Engine {
     const signal = call.signal === undefined ? limit : AbortSignal.any([limit, call.signal]);
     const answer = await answerTo(this.#request(method, path, call, signal), call.body ?? null, this.endpoint);
     const text = await textOf(answer, this.endpoint);
-    return text === "" ? undefined : JSON.parse(text);
+    try {
+      return replyShape(method, path)(parseJson(text));
+    } catch (error) {
+      throw new EngineError(0, `Docker at ${this.endpoint}, ${method} ${excerpt(path)}: ${(error as Error).message}`);
+    }
   }
 
   #request(method: string, path: string, call: EngineCall, signal: AbortSignal | undefined): ClientRequest {
@@ -129,22 +146,20 @@ async function answerTo(
   body: object | null | undefined,
   endpoint: string,
 ): Promise<IncomingMessage> {
-  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-    request.once("response", resolve);
-    request.on("error", (error) => reject(unreachable(endpoint, error)));
-    if (body !== undefined) request.end(body === null ? undefined : JSON.stringify(body));
+  if (body !== undefined) request.end(body === null ? undefined : JSON.stringify(body));
+  const answer = await replyTo(request).catch((error: unknown) => {
+    throw unreachable(endpoint, error);
   });
   const status = answer.statusCode ?? 0;
-  if (status < 400) return answer;
+  if ((status >= 200 && status < 300) || status === NOT_MODIFIED) return answer;
   const text = await textOf(answer, endpoint);
-  throw new EngineError(status, messageIn(text));
+  if (status < 400) throw unreachable(endpoint, `unexpected status ${status}; redirects are not followed`);
+  throw new EngineError(status, excerpt(messageIn(text)) || `status ${status}`);
 }
 
 async function textOf(answer: IncomingMessage, endpoint: string): Promise<string> {
   try {
-    const pieces: Buffer[] = [];
-    for await (const piece of answer as AsyncIterable<Buffer>) pieces.push(piece);
-    return Buffer.concat(pieces).toString("utf8");
+    return (await readBody(answer, REPLY_BYTES_MAX)).toString();
   } catch (error) {
     throw unreachable(endpoint, error);
   }
@@ -157,8 +172,8 @@ function unreachable(endpoint: string, error: unknown): EngineError {
 
 function messageIn(text: string): string {
   try {
-    return String((JSON.parse(text) as { message?: unknown }).message ?? text);
+    return String((parseJson(text) as { message?: unknown }).message ?? text);
   } catch {
-    return text.trim();
+    return text;
   }
 }

@@ -1,5 +1,6 @@
 // Whether there is an engine, and what it says of itself.
 import { type Clock, pause } from "@steppe/model";
+import { excerpt } from "../../http-reply.ts";
 import type { DriverStanding } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { DockerOptions } from "./plugin-options.ts";
@@ -38,12 +39,14 @@ async function standingOf(engine: Engine, options: DockerOptions, wasDetected: b
     const attributes: Record<string, string> = {
       version: version.Version,
       os_type: info.OSType,
-      runtimes: Object.keys(info.Runtimes ?? {})
-        .sort()
-        .join(","),
+      runtimes: excerpt(
+        Object.keys(info.Runtimes ?? {})
+          .sort()
+          .join(","),
+      ),
     };
     const gateway = bridge?.IPAM?.Config?.[0]?.Gateway;
-    if (gateway !== undefined) attributes.bridge_ip = gateway;
+    if (gateway) attributes.bridge_ip = gateway;
     if (options.volumes.enabled) attributes["volumes.enabled"] = "true";
     if (options.allowPrivileged) attributes["privileged.enabled"] = "true";
     if (options.pidsLimit > 0) attributes["pids.limit"] = String(options.pidsLimit);

@@ -1,5 +1,7 @@
 // One pull of an image, with its progress.
 import { type Clock, pause } from "@steppe/model";
+import { excerpt, parseJson } from "../../http-reply.ts";
+import * as is from "../../shape.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { ImageName } from "./images.ts";
 
@@ -10,12 +12,15 @@ export interface PullLimits {
 }
 
 /** One line of what the engine tells. */
-interface Step {
-  readonly id?: string;
-  readonly status?: string;
-  readonly progressDetail?: { readonly current?: number; readonly total?: number };
-  readonly error?: string;
-}
+const STEP = is.object({
+  id: is.optional(is.string),
+  status: is.optional(is.string),
+  progressDetail: is.optional(is.object({ current: is.optional(is.number), total: is.optional(is.number) })),
+  error: is.optional(is.string),
+});
+const LINE_CHARS_MAX = 2 ** 20;
+/** Storage drivers allow an image about 128. */
+const LAYERS_MAX = 10_000;
 
 /** A task keeps its last ten events: those of a pull must not push out the others. */
 const TELL_EVERY_MS = 60_000;
@@ -60,8 +65,10 @@ export async function pullImage(
       heardMs = clock.monotonicMs();
       const lines = (rest + piece.toString("utf8")).split("\n");
       rest = lines.pop() ?? "";
-      for (const line of lines) if (line.trim() !== "") progress.add(JSON.parse(line) as Step);
+      if (rest.length > LINE_CHARS_MAX) throw new Error(`a progress line is longer than ${LINE_CHARS_MAX} characters`);
+      for (const line of lines) if (line.trim() !== "") progress.add(STEP(parseJson(line)));
     }
+    if (rest.trim() !== "") progress.add(STEP(parseJson(rest)));
   } catch (error) {
     const why = given.signal.aborted ? (given.signal.reason as Error).message : (error as Error).message;
     throw error instanceof EngineError && !given.signal.aborted ? error : new EngineError(0, why, { cause: error });
@@ -74,9 +81,10 @@ class Progress {
   readonly #layers = new Map<string, { current: number; total: number; done: boolean }>();
 
   /** Throws `EngineError` for the line that tells of a failure. */
-  add({ id, status = "", progressDetail, error }: Step): void {
-    if (error !== undefined) throw new EngineError(500, error);
-    if (id === undefined || !/^[0-9a-f]{12}$/.test(id)) return;
+  add({ id, status, progressDetail, error }: ReturnType<typeof STEP>): void {
+    if (error) throw new EngineError(500, excerpt(error));
+    if (!id || !/^[0-9a-f]{12}$/.test(id)) return;
+    if (this.#layers.size > LAYERS_MAX) throw new EngineError(0, `the image has more than ${LAYERS_MAX} layers`);
     const { current = 0, total = 0 } = this.#layers.get(id) ?? {};
     this.#layers.set(id, {
       current: status === "Downloading" ? (progressDetail?.current ?? current) : current,
