@@ -3,7 +3,8 @@ import type { AclAuthMethod, AclDefinition, AclToken, AclTokenResponse, WriteOpt
 import type { StateView } from "@steppe/state";
 import * as openid from "openid-client";
 import { boundToken, mapClaims, type RawClaims } from "../access/login/claims.ts";
-import { openidProvider, reasonOf, verifyToken } from "../access/login/providers.ts";
+import { authorizationUrl, openidProvider, reasonOf, verifyToken } from "../access/login/providers.ts";
+import { checkIdTokenTimes } from "../access/login/token-times.ts";
 import type { Keyring } from "../keyring/keyring.ts";
 
 export interface LoginParts {
@@ -56,7 +57,7 @@ export function createLogins({ acl, keyring, clock, give, elsewhere }: LoginPart
       if (method.Type !== "JWT" || method.Config === undefined) {
         throw new SteppeError("invalid", `unsupported auth-method type: ${method.Type}`);
       }
-      return await logIn(method, await verifyToken(method.Config, LoginToken), Write, call);
+      return await logIn(method, await verifyToken(method.Config, LoginToken, clock), Write, call);
     },
 
     async oidcAuthUrl(request, call) {
@@ -74,7 +75,7 @@ export function createLogins({ acl, keyring, clock, give, elsewhere }: LoginPart
       const verifier = openid.randomPKCECodeVerifier();
       const until = clock.wallNs() / 1e6 + LOGIN_MS;
       const kept: LoginState = { method: method.Name, nonce: ClientNonce, redirect: RedirectURI, verifier, until };
-      const url = openid.buildAuthorizationUrl(provider, {
+      const url = authorizationUrl(provider, {
         redirect_uri: RedirectURI,
         scope: [...new Set(["openid", ...config.OIDCScopes])].join(" "),
         state: await keys.sealText(JSON.stringify(kept), STATE),
@@ -109,7 +110,7 @@ export function createLogins({ acl, keyring, clock, give, elsewhere }: LoginPart
       ]) {
         if (name !== undefined && value) back.searchParams.set(name, value);
       }
-      const claims = await oidcClaims(provider, back, begun, method);
+      const claims = await oidcClaims(provider, back, begun, method, clock);
       return await logIn(method, claims, Write, call);
     },
   };
@@ -120,6 +121,7 @@ async function oidcClaims(
   back: URL,
   { nonce, verifier }: LoginState,
   { Config }: AclAuthMethod,
+  clock: Clock,
 ): Promise<RawClaims> {
   const state = back.searchParams.get("state") ?? "";
   const pkce = Config?.OIDCEnablePKCE === true ? { pkceCodeVerifier: verifier } : {};
@@ -128,6 +130,7 @@ async function oidcClaims(
     const tokens = await openid.authorizationCodeGrant(provider, back, checks);
     const own = tokens.claims();
     if (own === undefined) throw new Error("the provider gave no identity");
+    checkIdTokenTimes(own, clock.wallNs() / 1e9);
     const audiences = Config?.BoundAudiences ?? [];
     if (audiences.length > 0 && ![own.aud].flat().some((it) => audiences.includes(it))) {
       throw new Error("the identity is for another audience");

@@ -1,8 +1,8 @@
 // Who signs the identities that people and programs log in with.
 import { request as requestInClear } from "node:http";
 import { request } from "node:https";
-import { Readable } from "node:stream";
-import { parseDuration, SteppeError } from "@steppe/model";
+import { excerpt, readBody, replyTo } from "@steppe/client";
+import { type Clock, SteppeError } from "@steppe/model";
 import type { AclAuthMethodConfig } from "@steppe/proto";
 import {
   createRemoteJWKSet,
@@ -14,20 +14,29 @@ import {
   jwtVerify,
 } from "jose";
 import * as openid from "openid-client";
+import { ANY_TIME_S, checkLoginTimes, ID_TOKEN_NOT_BEFORE_SKEW_S } from "./token-times.ts";
 
 const TIMEOUT_S = 10;
-/** Of clocks that differ, where a method says nothing. */
-const LEEWAY_NS = 60e9;
+/** Key sets, discovery documents and tokens have a few kB. */
+const REPLY_BYTES_MAX = 2 ** 20;
 
-/** The claims of a token that holds. Rejects with `unauthenticated`, and the reason. */
-export async function verifyToken(config: AclAuthMethodConfig, token: string): Promise<JWTPayload> {
+/** The claims of a valid token. Rejects with `unauthenticated` and the reason, also when the provider is at fault. */
+export async function verifyToken(config: AclAuthMethodConfig, token: string, clock: Clock): Promise<JWTPayload> {
+  try {
+    const claims = await signedClaims(config, token);
+    checkLoginTimes(claims, config, clock.wallNs() / 1e9);
+    return claims;
+  } catch (cause) {
+    throw new SteppeError("unauthenticated", `unable to validate provided token: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+/** Checks the signature, audience and issuer. */
+async function signedClaims(config: AclAuthMethodConfig, token: string): Promise<JWTPayload> {
   const algorithms = algorithmsOf(config);
-  const leeways = [config.ClockSkewLeeway, config.ExpirationLeeway, config.NotBeforeLeeway].map(
-    (it) => parseDuration(it || "0s") ?? 0,
-  );
   const options = {
     algorithms,
-    clockTolerance: (Math.max(...leeways) || LEEWAY_NS) / 1e9,
+    clockTolerance: ANY_TIME_S,
     ...(config.BoundAudiences.length > 0 && { audience: config.BoundAudiences }),
     ...(config.BoundIssuer.length > 0 && { issuer: config.BoundIssuer }),
   };
@@ -40,10 +49,7 @@ export async function verifyToken(config: AclAuthMethodConfig, token: string): P
       problems.push(error.message);
     }
   }
-  throw new SteppeError(
-    "unauthenticated",
-    `unable to validate provided token: ${problems[0] ?? "no key is configured"}`,
-  );
+  throw new Error(problems[0] ?? "no key is configured");
 }
 
 function algorithmsOf({ SigningAlgs }: AclAuthMethodConfig): string[] {
@@ -72,7 +78,11 @@ function remoteKeys(url: string, authority: string): JWTVerifyGetKey {
 export async function openidProvider(config: AclAuthMethodConfig): Promise<openid.Configuration> {
   const { OIDCDiscoveryURL, OIDCClientID, OIDCClientSecret, DiscoveryCaPem } = config;
   const url = new URL(OIDCDiscoveryURL);
-  const metadata = { id_token_signed_response_alg: algorithmsOf(config)[0] ?? "RS256" };
+  // The library has one tolerance for all times: it gets the widest, and `checkIdTokenTimes` checks the others.
+  const metadata = {
+    id_token_signed_response_alg: algorithmsOf(config)[0] ?? "RS256",
+    [openid.clockTolerance]: ID_TOKEN_NOT_BEFORE_SKEW_S,
+  };
   const authentication = OIDCClientSecret === "" ? openid.None() : openid.ClientSecretPost(OIDCClientSecret);
   // Tokens may come by connections that somebody else can write to, so their signatures are checked.
   const execute = [openid.enableNonRepudiationChecks];
@@ -91,9 +101,19 @@ export async function openidProvider(config: AclAuthMethodConfig): Promise<openi
   }
 }
 
+/** Where the browser logs in. Throws `refused` when the provider names no usable address. */
+export function authorizationUrl(provider: openid.Configuration, parameters: Record<string, string>): URL {
+  try {
+    return openid.buildAuthorizationUrl(provider, parameters);
+  } catch (cause) {
+    throw new SteppeError("refused", `the provider's discovery document is unusable: ${reasonOf(cause)}`, { cause });
+  }
+}
+
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+  if (error instanceof SteppeError) return error.message;
+  return excerpt(error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message);
 }
 
 interface FetchOptions {
@@ -105,15 +125,14 @@ interface FetchOptions {
 
 /** Node's own `fetch` cannot be told of another authority. Redirects are not followed: a provider names its addresses. */
 function fetchTrusting(authority: string): (url: string, options: FetchOptions) => Promise<Response> {
-  return (url, { method = "GET", headers, body, signal }) =>
-    new Promise((resolve, reject) => {
-      const shared = { method, headers: Object.fromEntries(new Headers(headers)), ...(signal && { signal }) };
-      const send = url.startsWith("https:") ? request : requestInClear;
-      const sent = send(url, { ...shared, ...(authority !== "" && { ca: authority }) }, (reply) => {
-        const fields = Object.entries(reply.headers).map(([name, value]) => [name, String(value)] as [string, string]);
-        const received = Readable.toWeb(reply) as ReadableStream<Uint8Array>;
-        resolve(new Response(received, { status: reply.statusCode ?? 500, headers: fields }));
-      });
-      sent.on("error", reject).end(body === undefined || body === null ? undefined : String(body));
-    });
+  return async (url, { method = "GET", headers, body, signal }) => {
+    const shared = { method, headers: Object.fromEntries(new Headers(headers)), ...(signal && { signal }) };
+    const send = url.startsWith("https:") ? request : requestInClear;
+    const sent = send(url, { ...shared, ...(authority !== "" && { ca: authority }) });
+    const reply = await replyTo(sent.end(body === undefined || body === null ? undefined : String(body)));
+    const received = await readBody(reply, REPLY_BYTES_MAX);
+    const fields = Object.entries(reply.headers).map(([name, value]) => [name, String(value)] as [string, string]);
+    // `Response` refuses even an empty body with the statuses 204, 205 and 304.
+    return new Response(received.length === 0 ? null : received, { status: reply.statusCode ?? 500, headers: fields });
+  };
 }
