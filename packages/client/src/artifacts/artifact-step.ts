@@ -17,7 +17,11 @@ import { fetchApart } from "./run-fetch.ts";
 /** At the same time. */
 const FETCHES_MAX = 3;
 
-export function artifactStep({ Artifacts }: Task, clock: Clock): PrestartStep {
+export function artifactStep(
+  { Artifacts }: Task,
+  clock: Clock,
+  isLost: (path: string) => boolean = () => false,
+): PrestartStep {
   const missing = new Set(Artifacts);
   const fetchNext = async (waiting: TaskArtifact[], request: PrestartRequest): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
@@ -28,8 +32,13 @@ export function artifactStep({ Artifacts }: Task, clock: Clock): PrestartStep {
   return {
     name: "artifacts",
     run: async (request) => {
-      // One that ran in an earlier life of the agent had all of them.
-      if (missing.size === 0 || request.recovered || request.context.attempt > 0) return {};
+      if (request.recovered) return {};
+      // A task that has run had all of them, but a reboot empties secrets/.
+      const { context } = request;
+      for (const it of context.attempt > 0 ? missing : []) {
+        if (!isLost(taskPath(it.RelativeDest || "local/", context).path)) missing.delete(it);
+      }
+      if (missing.size === 0) return {};
       request.note(happen.downloadingArtifacts);
       const waiting = [...missing];
       const fetches = Array.from({ length: FETCHES_MAX }, () => fetchNext(waiting, request));

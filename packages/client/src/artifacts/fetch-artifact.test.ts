@@ -1,4 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: of a shell script
+/** @module-tag system */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -105,6 +106,11 @@ test.each(["a.tar", "a.tar.gz", "a.tar.bz2", "a.tar.xz", "a.tar.zst", "a.zip"])(
 test.each(["data.gz", "data.bz2", "data.xz", "data.zst"])("%s: a single file, decompressed", async (name) => {
   await get(`/${name}`);
   expect(read("local/data")).toBe("data");
+});
+
+test.each(["data.gz", "data.bz2", "data.xz", "data.zst", "a.zip"])("%s: refused when truncated", async (name) => {
+  writeFileSync(served(`cut-${name}`), readFileSync(served(name)).subarray(0, -6));
+  await expect(get(`/cut-${name}`)).rejects.toThrow();
 });
 
 test("archive that is to stay one, and a folder of an archive", async () => {

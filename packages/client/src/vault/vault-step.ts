@@ -1,11 +1,12 @@
 // A task's token of Vault: got before it starts, kept alive for as long as it is there, and replaced when it ends.
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { Vault } from "@steppe/proto";
 import { backoffMs } from "../backoff.ts";
 import type { TaskContext } from "../drivers/driver.ts";
-import { writeInside } from "../inside-dir.ts";
+import { readIfThere } from "../durable-files.ts";
+import { readInside, writeInside } from "../inside-dir.ts";
 import { ApiError } from "../json-api.ts";
 import * as happen from "../runner/events.ts";
 import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../runner/prestart.ts";
@@ -25,6 +26,7 @@ export interface VaultStepParts {
 const RETRY = { baseMs: 5_000, maxMs: 180_000 };
 /** Of one that an earlier life of the agent got: how much of its lease is left is not known. */
 const RECOVERED_LEASE_MS = 30_000;
+const KEPT_BYTES_MAX = 64 * 1024;
 
 export class VaultStep implements PrestartStep, VaultAccess {
   readonly name = "vault";
@@ -75,8 +77,9 @@ export class VaultStep implements PrestartStep, VaultAccess {
     const role = vault.Role || this.api.config.role;
     const made =
       identity === undefined ? await this.#child(context, role) : await this.api.login(await identity(), role);
-    mkdirSync(context.supervisorDir, { recursive: true });
-    writeFileSync(keptIn(context), JSON.stringify(made), { mode: 0o600 });
+    mkdirSync(dirname(keptIn(context)), { recursive: true, mode: 0o700 });
+    writeInside(context.taskDir, keptIn(context), JSON.stringify(made), { mode: 0o600 });
+    rmSync(formerlyKeptIn(context), { force: true });
     if (!vault.DisableFile)
       writeInside(context.taskDir, join(context.taskDir, "secrets/vault_token"), made.token, { mode: 0o644 });
     return made;
@@ -136,16 +139,20 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 }
 
-const keptIn = ({ supervisorDir, taskName }: TaskContext): string => join(supervisorDir, `${taskName}.vault-token`);
+/** The agent's own copy. The task may be able to put a link here, so it is read and written only inside its directory. */
+const keptIn = ({ taskDir }: TaskContext): string => join(taskDir, "private", "vault_token.json");
+/** Where earlier releases wrote it. */
+const formerlyKeptIn = ({ supervisorDir, taskName }: TaskContext): string =>
+  join(supervisorDir, `${taskName}.vault-token`);
 
 function recoveredToken(context: TaskContext): VaultToken | undefined {
-  try {
-    const kept = JSON.parse(readFileSync(keptIn(context), "utf8")) as VaultToken;
-    return { ...kept, leaseMs: Math.min(kept.leaseMs, RECOVERED_LEASE_MS) };
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return undefined;
-  }
+  const path = keptIn(context);
+  const text = existsSync(path)
+    ? readInside(context.taskDir, path, KEPT_BYTES_MAX)
+    : readIfThere(formerlyKeptIn(context));
+  if (text === undefined) return undefined;
+  const kept = JSON.parse(text) as VaultToken;
+  return { ...kept, leaseMs: Math.min(kept.leaseMs, RECOVERED_LEASE_MS) };
 }
 
 /** Vault is away or sealed: not refused for good. */
