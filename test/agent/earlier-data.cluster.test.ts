@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { findNatsServer, startNats } from "@steppe/log/internal";
+import { startNats } from "@steppe/log/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { call, eventually } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
@@ -72,12 +72,12 @@ test("an operator's snapshot, restored into a new region", { timeout: TIMEOUT_MS
   await expectWhole(http);
 });
 
-test.runIf(findNatsServer())("a journal with the region's log in NATS", { timeout: TIMEOUT_MS }, async () => {
+test("a journal with the region's log in NATS", { timeout: TIMEOUT_MS }, async () => {
   await using nats = await startNats({ storeDir: unpacked("nats") });
   await expectWhole(await serve(unpacked("journal"), "-nats", nats.url));
 });
 
-test.runIf(findNatsServer())("a journal whose log in NATS is lost", { timeout: TIMEOUT_MS }, async () => {
+test("a journal whose log in NATS is lost", { timeout: TIMEOUT_MS }, async () => {
   await using nats = await startNats();
   const config = join(folder, "agent.hcl");
   writeFileSync(config, "server { bootstrap_expect = 1 }");

@@ -16,6 +16,7 @@ import {
   TaskState,
 } from "@steppe/proto";
 import { type AllocationView, defaultSchedulerConfiguration } from "@steppe/state";
+import { ACCESS_STEPS } from "./access-commands.ts";
 import { laterSteps } from "./later-commands.ts";
 import { Recorder } from "./recorder.ts";
 
@@ -91,6 +92,7 @@ const STEPS: readonly Act[] = [
   (it) => void it.run({ $case: "Barrier", value: { Keys: undefined } }),
   pass,
   ...laterSteps(lease),
+  ...ACCESS_STEPS,
 ];
 
 function repeat(times: number, act: Act): Act[] {

@@ -6,7 +6,7 @@ import { history } from "./history.ts";
 import { write } from "./recording.ts";
 
 const SEED = 22;
-const STEPS = 1700;
+const STEPS = 1000;
 const SNAPSHOT_EVERY = 300;
 
 const { positionals } = parseArgs({ allowPositionals: true });

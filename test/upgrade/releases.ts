@@ -1,0 +1,29 @@
+// Released versions as commands, built from this repository's history.
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+
+export const RELEASES = ["5c748c9", "cb24cca"] as const;
+
+const ROOT = join(import.meta.dirname, "../..");
+export const CURRENT = join(ROOT, "bin/steppe");
+
+/** The path of a commit's `steppe`. STEPPE_RELEASES may name a folder with a ready checkout for each commit. */
+export function releaseCommand(commit: string): string {
+  const ready = process.env.STEPPE_RELEASES;
+  return join(ready === undefined ? build(commit) : join(ready, commit), "bin/steppe");
+}
+
+function build(commit: string): string {
+  // Outside the repository, so that a release cannot resolve a package of this checkout.
+  const folder = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "steppe/releases", commit);
+  const stamp = join(folder, ".built");
+  if (existsSync(stamp)) return folder;
+  mkdirSync(folder, { recursive: true });
+  const input = execFileSync("git", ["-C", ROOT, "archive", commit], { maxBuffer: 2 ** 30 });
+  execFileSync("tar", ["-x", "-C", folder], { input });
+  execFileSync(process.execPath, ["scripts/setup.js", "--without-nats"], { cwd: folder, stdio: "inherit" });
+  writeFileSync(stamp, "");
+  return folder;
+}

@@ -1,0 +1,53 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Process } from "@steppe/cluster/internal";
+import { freePort } from "@steppe/log/internal";
+
+export const WAIT_MS = 90_000;
+
+/** Agents and workers of any version. Each name keeps its data folder and ports from one start to the next. */
+export class Site implements AsyncDisposable {
+  readonly folder: string = mkdtempSync(join(tmpdir(), "steppe-upgrade-"));
+  readonly #ports: Map<string, { http: number; rpc: number }> = new Map();
+  readonly #processes: Map<string, Process> = new Map();
+
+  http(name: string): string {
+    return `http://127.0.0.1:${this.#ports.get(name)?.http}`;
+  }
+
+  rpc(name: string): string {
+    return `127.0.0.1:${this.#ports.get(name)?.rpc}`;
+  }
+
+  /** Replaces the process of that name, and waits until the new one is ready. */
+  async start(name: string, steppe: string, config: object, role: "agent" | "worker" = "agent"): Promise<Process> {
+    const started = await this.spawn(name, steppe, config, role);
+    await started.line(({ msg }) => msg === `${role} started`, WAIT_MS);
+    return started;
+  }
+
+  /** As `start`, for a process that may never be ready. */
+  async spawn(name: string, steppe: string, config: object, role: "agent" | "worker" = "agent"): Promise<Process> {
+    await this.stop(name);
+    const ports = this.#ports.get(name) ?? { http: await freePort(), rpc: await freePort() };
+    this.#ports.set(name, ports);
+    const file = join(this.folder, `${name}.json`);
+    const addresses = { bind_addr: "127.0.0.1", ports, advertise: { rpc: this.rpc(name) } };
+    const common = { name, data_dir: join(this.folder, name), log_json: true };
+    writeFileSync(file, JSON.stringify({ ...common, ...addresses, ...config }));
+    const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, "../../.cache/compile") };
+    const started = new Process(name, steppe, [role, "-config", file], { env });
+    this.#processes.set(name, started);
+    return started;
+  }
+
+  async stop(name: string): Promise<void> {
+    await this.#processes.get(name)?.stop();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#processes.values()].map((it) => it.kill()));
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,61 @@
+// Writes jobs, variables and tokens through the API, and checks that they read back.
+import { ok, partialDeepStrictEqual } from "node:assert/strict";
+import { call, eventually, type Json } from "../kit/api.ts";
+import { mockTaskJob } from "../kit/jobs.ts";
+import { WAIT_MS } from "./site.ts";
+
+const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
+export const AS_MANAGEMENT = { "X-Nomad-Token": MANAGEMENT };
+
+/** By API path: what its answer must contain. */
+export type Written = Record<string, unknown>;
+
+/** Rejects unless the status is 200. */
+export async function api(http: string, path: string, put?: unknown): Promise<Json> {
+  const answer = await call(put === undefined ? "GET" : "PUT", `${http}/v1/${path}`, put, { headers: AS_MANAGEMENT });
+  if (answer.status !== 200) throw new Error(`${path}: ${answer.status} ${answer.text}`);
+  return answer.body;
+}
+
+export async function bootstrap(http: string): Promise<void> {
+  await eventually("the bootstrap", WAIT_MS, () => api(http, "acl/bootstrap", { BootstrapSecret: MANAGEMENT }));
+}
+
+export async function untilKeys(http: string): Promise<void> {
+  await eventually("a root key", WAIT_MS, async () => ok((await api(http, "operator/keyring/keys")).length > 0));
+}
+
+/** A job and a variable of that name; with `acl`, also a policy and a token. */
+export async function write(http: string, name: string, acl: boolean): Promise<Written> {
+  const [Meta, Items] = [{ kept: name }, { user: name, password: `secret of ${name}` }];
+  await eventually("a write", WAIT_MS, () => api(http, "jobs", { Job: mockTaskJob(name, { job: { Meta } }) }));
+  await api(http, `var/${name}`, { Items });
+  const written = { [`job/${name}`]: { Meta, Version: 0 }, [`var/${name}`]: { Items } };
+  if (!acl) return written;
+  const policy = { Name: name, Rules: 'namespace "default" { policy = "read" }' };
+  await api(http, `acl/policy/${name}`, policy);
+  const { AccessorID, SecretID, Policies } = await api(http, "acl/token", { Type: "client", Policies: [name] });
+  return { ...written, [`acl/policy/${name}`]: policy, [`acl/token/${AccessorID}`]: { SecretID, Policies } };
+}
+
+/** Waits for an answer to each read; a wrong answer fails at once. */
+export async function readBack(http: string, written: Written): Promise<void> {
+  for (const [path, expected] of Object.entries(written)) {
+    partialDeepStrictEqual(await eventually(path, WAIT_MS, () => api(http, path)), expected);
+  }
+}
+
+/** Also makes the server keep one, and the leader upload it. */
+export async function saveSnapshot(http: string): Promise<Buffer<ArrayBuffer>> {
+  const answer = await fetch(`${http}/v1/operator/snapshot?stale`, { headers: AS_MANAGEMENT });
+  ok(answer.ok, `saving a snapshot answered ${answer.status}`);
+  return Buffer.from(await answer.arrayBuffer());
+}
+
+export async function untilRunning(http: string, job: string): Promise<Json> {
+  return await eventually(`${job} runs`, WAIT_MS, async () => {
+    const [allocation] = await api(http, `job/${job}/allocations`);
+    ok(allocation?.ClientStatus === "running");
+    return allocation;
+  });
+}
