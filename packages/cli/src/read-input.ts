@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
-import { text } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 
-/** A file that is named on the command line; `-` is standard input. */
+/** A file that is named on the command line; `-` is standard input. Throws unless it is UTF-8. */
 export async function readInput(file: string): Promise<string> {
-  return file === "-" ? await text(process.stdin) : readFileSync(file, "utf8");
+  const { decodeUtf8 } = await import("@steppe/server/job-files");
+  return decodeUtf8(file === "-" ? await buffer(process.stdin) : readFileSync(file));
 }

@@ -1,13 +1,16 @@
-import { globSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { decodeUtf8, syntaxOf } from "@steppe/server/job-files";
 import { readArguments } from "../command-line.ts";
 import { formatHcl } from "../job-file/format.ts";
+import { rewriteFile } from "../job-file/rewrite-file.ts";
 import { print } from "../output/print.ts";
 
 export const usage = `Usage: steppe fmt [options] [FILE|FOLDER|-] …
 
   Puts indents and equals signs of job files in order, and prints the names of those that change. Without a name: all
-  *.nomad and *.hcl files of this folder; -: from standard input to standard output.
+  *.nomad and *.hcl files of this folder; -: from standard input to standard output. A file that is not valid HCL
+  in UTF-8 is reported and left as it is; the exit code is then 1.
 
   -check               Change nothing; exit code 1 when something would.
   -write=false         Change nothing.
@@ -20,20 +23,35 @@ export async function run(args: readonly string[]): Promise<number> {
   const [flags, names] = readArguments(args, FLAGS);
   const [writes, lists] = [!flags.check && flags.write !== false, flags.list !== false];
   if (names[0] === "-") {
-    process.stdout.write(formatHcl(readFileSync(0, "utf8")));
+    process.stdout.write(formatSafely(decodeUtf8(readFileSync(0)), "standard input"));
     return 0;
   }
   const pattern = `${flags.recursive ? "**/" : ""}*.{nomad,hcl}`;
   const files = (names.length === 0 ? ["."] : names).flatMap((name) =>
     statSync(name).isDirectory() ? globSync(pattern, { cwd: name }).map((file) => join(name, file)) : [name],
   );
-  const changed = files.filter((file) => {
-    const written = readFileSync(file, "utf8");
-    const formatted = formatHcl(written);
-    if (formatted !== written && writes) writeFileSync(file, formatted);
-    if (!writes && !lists) process.stdout.write(formatted);
-    return formatted !== written;
-  });
-  if (lists) for (const file of changed) print(file);
-  return flags.check && changed.length > 0 ? 1 : 0;
+  let code = 0;
+  for (const file of files) {
+    try {
+      const written = decodeUtf8(readFileSync(file));
+      const formatted = formatSafely(written, file);
+      if (!writes && !lists) process.stdout.write(formatted);
+      if (formatted === written) continue;
+      if (writes) rewriteFile(file, formatted);
+      if (lists) print(file);
+      if (flags.check) code = 1;
+    } catch (error) {
+      process.stderr.write(`steppe fmt: ${file} was not formatted: ${(error as Error).message}\n`);
+      code = 1;
+    }
+  }
+  return code;
+}
+
+/** The formatter works on lines, so the parser confirms that it changed nothing but layout. */
+function formatSafely(written: string, filename: string): string {
+  const before = syntaxOf(written, filename);
+  const formatted = formatHcl(written);
+  if (syntaxOf(formatted, filename) !== before) throw new Error("formatting would change a value; format it by hand");
+  return formatted;
 }

@@ -2,7 +2,7 @@
 // neighbouring options below each other. Only space changes.
 
 interface Line {
-  /** Behind its indent; a heredoc's body is kept whole. */
+  /** Behind its indent; the body of a heredoc or a block comment is kept whole. */
   readonly text: string;
   readonly depth: number;
   readonly isVerbatim: boolean;
@@ -20,7 +20,9 @@ export function formatHcl(source: string): string {
         formatted.push(indented({ ...(lines[from++] as Line), text: `${name.padEnd(width)} = ${value}` }));
     }
   }
-  return `${formatted.join("\n")}\n`;
+  // Each line keeps its own ending: in a heredoc that is part of the value.
+  const endings = source.match(/\r?\n/g) ?? [];
+  return formatted.map((line, n) => line + (endings[n] ?? endings[0] ?? "\n")).join("");
 }
 
 function indented({ text, depth, isVerbatim }: Line): string {
@@ -31,6 +33,7 @@ function linesOf(source: string): Line[] {
   const lines: Line[] = [];
   let depth = 0;
   let marker: string | undefined;
+  let isInComment = false;
   for (const raw of source.split("\n")) {
     if (marker !== undefined) {
       lines.push({ text: raw, depth, isVerbatim: true });
@@ -38,21 +41,22 @@ function linesOf(source: string): Line[] {
       continue;
     }
     const text = raw.trim();
-    const code = codeOf(text);
+    const code = codeOf(isInComment ? `/* ${text}` : text);
     const closing = /^[\])}]+/.exec(code)?.[0].length ?? 0;
-    lines.push({ text, depth: Math.max(0, depth - closing), isVerbatim: false });
+    lines.push({ text: isInComment ? raw : text, depth: Math.max(0, depth - closing), isVerbatim: isInComment });
+    isInComment = code.endsWith("/*");
     depth = Math.max(0, depth + (code.match(/[[({]/g) ?? []).length - (code.match(/[\])}]/g) ?? []).length);
     marker = /<<-?([\p{L}_][\p{L}\p{N}_-]*)$/u.exec(code)?.[1];
   }
   return lines;
 }
 
-/** Without strings and comments, whose brackets are none. */
+/** A string, which may have strings in its interpolations; a comment; or, captured, the start of an unclosed comment. */
+const NOT_CODE = /"(?:\$\$\{|\$\{[^{}\\$]*\}|[^"\\]|\\.)*"?|(?:#|\/\/).*|\/\*.*?\*\/|(\/\*).*/g;
+
+/** Without strings and comments, whose brackets are none. Ends with the opening of a block comment that goes on. */
 function codeOf(text: string): string {
-  return text
-    .replace(/"(?:[^"\\]|\\.)*"/g, '""')
-    .replace(/(#|\/\/).*$/, "")
-    .trimEnd();
+  return text.replace(NOT_CODE, (found, unclosed = "") => (found.startsWith('"') ? '""' : unclosed)).trimEnd();
 }
 
 const OPTION = /^([\p{L}_][\p{L}\p{N}_-]*|"[^"]*")\s*=(?![=>])\s*(.*)$/u;

@@ -221,7 +221,9 @@ ${AGENT_OPTIONS}`,
     const [path = "example.nomad.hcl"] = names;
     if (existsSync(path)) throw new UsageError(`${path} is there already`);
     const example = flags.short ? EXAMPLE.replace(/^ *#.*\n/gm, "") : EXAMPLE;
-    writeFileSync(path, flags.template === undefined ? example : await templateOf(api, flags.template));
+    const content = flags.template === undefined ? example : await templateOf(api, flags.template);
+    // The check above misses a dangling link, and a file made while the template was fetched.
+    writeFileSync(path, content, { flag: "wx" });
     print(`Example job file written to ${path}`);
     return 0;
   },
