@@ -6,12 +6,13 @@ import { isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
-import { buildPage } from "../packages/ui/build.js";
+import { buildPage, refuseUsedFolder } from "../packages/ui/build.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = resolve(process.argv[2] ?? join(root, "dist"));
 
-rmSync(dist, { recursive: true, force: true });
+if (process.argv[2] === undefined) rmSync(dist, { recursive: true, force: true });
+else refuseUsedFolder(dist);
 /** Doors of our packages only pass on: who takes one function through them does not load all that is behind. */
 const door = new RegExp(`^${RegExp.escape(join(root, "packages"))}/.*/index\\.[jt]s$`);
 const bundle = await rolldown({

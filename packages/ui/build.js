@@ -1,4 +1,5 @@
 // Builds the web page: `node packages/ui/build.js [FOLDER]`. Any server can serve the files, under any path.
+import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
@@ -26,4 +27,15 @@ export async function buildPage(folder) {
   return output.flatMap(({ moduleIds = [] }) => moduleIds);
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await buildPage(resolve(process.argv[2] ?? join(root, "dist")));
+/** A build empties its output folder, so one that is named on the command line must have nothing to lose. */
+export function refuseUsedFolder(folder) {
+  if (existsSync(folder) && readdirSync(folder).length > 0) {
+    throw new Error(`${folder} is not empty: build into a new or empty folder`);
+  }
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const folder = resolve(process.argv[2] ?? join(root, "dist"));
+  if (process.argv[2] !== undefined) refuseUsedFolder(folder);
+  await buildPage(folder);
+}
