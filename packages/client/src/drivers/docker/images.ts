@@ -1,8 +1,8 @@
 // The images of an engine: pulled for the tasks that want them, and removed some time after their last use.
 //
 // 1. Tasks that want the same image at the same time wait for one pull.
-// 2. An image is removed only when no task has used it for the delay, and only if a registry has it: what was built on
-//    the machine could not be had again.
+// 2. An image is removed only when no task has used it for the delay, and only under the names that this agent
+//    brought to the engine: what someone built or tagged on the machine could not be had again.
 import { createReadStream } from "node:fs";
 import { join } from "node:path";
 import { type Clock, type Logger, quote } from "@steppe/model";
@@ -10,13 +10,13 @@ import { DriverError, type StartRequest, type TaskContext } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import { type DockerOptions, durationMs } from "./plugin-options.ts";
 import { pullImage } from "./pull.ts";
+import { PulledImages } from "./pulled-images.ts";
 import { credentialsFor } from "./registry-auth.ts";
 import type { DockerTask } from "./task-options.ts";
 
 interface ImageFacts {
   readonly Id: string;
   readonly RepoTags?: readonly string[] | null;
-  readonly RepoDigests?: readonly string[] | null;
 }
 
 export interface ImageName {
@@ -31,12 +31,14 @@ export class Images {
   readonly #options: DockerOptions;
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #pulled: PulledImages;
   readonly #pulls = new Map<string, Pull>();
   /** By image, the tasks that use it. */
   readonly #users = new Map<string, Set<string>>();
   readonly #closing = new AbortController();
 
-  constructor(engine: Engine, options: DockerOptions, clock: Clock, logger: Logger) {
+  constructor(engine: Engine, options: DockerOptions, clock: Clock, logger: Logger, stateDir?: string) {
+    this.#pulled = new PulledImages(stateDir, logger);
     this.#engine = engine;
     this.#options = options;
     this.#clock = clock;
@@ -61,6 +63,8 @@ export class Images {
     }
     const pulled = await this.#find(name);
     if (pulled === undefined) throw new DriverError(`Failed to pull \`${name}\`: the engine does not have it`, true);
+    const reference = tag === "" ? repository : `${repository}:${tag}`;
+    if (here === undefined || this.#pulled.namesOf(here.Id).includes(reference)) this.#pulled.add(pulled.Id, reference);
     return pulled.Id;
   }
 
@@ -69,10 +73,11 @@ export class Images {
     this.#users.set(image, users.add(user));
   }
 
-  release(image: string, user: string): void {
+  /** Resolves once the image has been removed or kept; never rejects. */
+  async release(image: string, user: string): Promise<void> {
     const users = this.#users.get(image);
     users?.delete(user);
-    if (users?.size === 0 && this.#options.gc.images) void this.#removeLater(image, users);
+    if (users?.size === 0 && this.#options.gc.images) await this.#removeLater(image, users);
   }
 
   close(): void {
@@ -84,14 +89,29 @@ export class Images {
       await this.#clock.after(this.#options.gc.imageDelayMs, this.#closing.signal);
       if (users.size > 0 || this.#users.get(image) !== users) return;
       this.#users.delete(image);
-      for (const name of pulledNames(await this.#find(image))) {
-        await this.#engine.delete(`/images/${encodeURIComponent(name)}`);
-        this.#logger.info({ image: name }, "image removed, as no task has used it lately");
-      }
+      await this.#remove(image);
     } catch (error) {
       // Others on this machine may use it.
       if (!this.#closing.signal.aborted) this.#logger.debug({ err: error, image }, "image not removed");
     }
+  }
+
+  async #remove(image: string): Promise<void> {
+    const names = this.#pulled.namesOf(image);
+    if (names.length === 0) return;
+    for (const name of names.filter(isTag)) {
+      // The tag may have moved to a local build, or to a newer pull.
+      if ((await this.#find(name))?.Id === image) await this.#delete(name);
+    }
+    // An image goes with its last tag. This one had none, unless someone else gave it one.
+    const left = await this.#find(image);
+    if (left !== undefined && !left.RepoTags?.some(isTag)) await this.#delete(image);
+    this.#pulled.delete(image);
+  }
+
+  async #delete(name: string): Promise<void> {
+    await this.#engine.delete(`/images/${encodeURIComponent(name)}`);
+    this.#logger.info({ image: name }, "image removed, as no task has used it lately");
   }
 
   async #find(name: string): Promise<ImageFacts | undefined> {
@@ -156,12 +176,8 @@ export class Images {
   }
 }
 
-/** Those under which a registry has the image; it goes with its last name. */
-function pulledNames(facts: ImageFacts | undefined): readonly string[] {
-  const digests = facts?.RepoDigests ?? [];
-  const repositories = new Set(digests.map((digest) => digest.split("@")[0]));
-  const tags = (facts?.RepoTags ?? []).filter((tag) => repositories.has(tag.replace(/:[^:/]+$/, "")));
-  return tags.length > 0 ? tags : digests;
+function isTag(reference: string): boolean {
+  return !reference.includes("@");
 }
 
 interface Pull {
