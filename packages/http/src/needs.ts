@@ -82,6 +82,8 @@ export interface AgentControls {
 }
 
 export interface ServerControls {
+  /** Makes all servers forget a region that has no live server. */
+  readonly removeRegion?: (name: string) => void;
   /** The ID that this server has as a member. */
   readonly id: string;
   /** Asks servers of other regions, `host:port`, to exchange members; `error` tells who did not. */

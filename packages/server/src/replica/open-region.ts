@@ -17,6 +17,7 @@ import type { AgentConfig } from "../config/index.ts";
 import { type Compact, compact } from "../snapshots/compactor.ts";
 import type { EntrySource } from "../snapshots/entry-source.ts";
 import { oldestRecords, refuseLostLog, refuseOtherRegion } from "./check-folder.ts";
+import { refuseExpectedPeers } from "./check-replicas.ts";
 import type { LocalStore } from "./local-store.ts";
 import { serverFolder } from "./operator-files.ts";
 
@@ -148,11 +149,12 @@ export class RegionOpener {
   }
 }
 
-async function beginLog({ dataDir }: AgentConfig, logger: Logger): Promise<EmbeddedLog> {
-  const folder = serverFolder(dataDir);
+async function beginLog(config: AgentConfig, logger: Logger): Promise<EmbeddedLog> {
+  const folder = serverFolder(config.dataDir);
   const files = createFiles();
   await files.makeFolder(folder);
   await refuseLostLog(files, folder);
+  await refuseExpectedPeers(config, files, logger);
   return await openEmbeddedLog({ path: `${folder}/log.db`, logger });
 }
 
