@@ -6,6 +6,8 @@ import { SummaryReporter } from "./test/runner/summary-reporter.ts";
 
 /** Only the docker suite may find the machine's Docker engine. */
 const NO_DOCKER = { DOCKER_HOST: "unix:///var/empty/no-docker.sock" };
+/** `npm test` mounts nothing, even as root, and downloads no nats-server: its regions use the embedded log. */
+const ONLY_NODE = { ...NO_DOCKER, STEPPE_SECRETS_TMPFS: "off", NATS_SERVER: "" };
 
 /** The files `*.NAME.test.ts`. Timeouts only end a test that hangs, so they allow for a busy machine. */
 function suite(name: string, options: TestProjectInlineConfiguration["test"] = {}): TestProjectInlineConfiguration {
@@ -36,12 +38,12 @@ export default defineConfig({
         include: ["{packages/*/src,test}/**/*.test.ts"],
         exclude: ["**/*.{smoke,sim,cluster,parity,docker,release}.test.ts"],
         setupFiles: ["test/runner/seed.ts"],
+        env: ONLY_NODE,
         isolate: false,
         testTimeout: 60_000,
         hookTimeout: 60_000,
       }),
-      // An empty NATS_SERVER selects the embedded log, so that nothing is downloaded.
-      suite("smoke", { env: { ...NO_DOCKER, NATS_SERVER: "" }, testTimeout: 120_000 }),
+      suite("smoke", { env: ONLY_NODE, testTimeout: 120_000 }),
       suite("sim"),
       suite("cluster", {
         include: ["{packages/*/src,test}/**/*.cluster.test.ts", "examples/testing/failover.test.ts"],

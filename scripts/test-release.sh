@@ -13,6 +13,7 @@ failed=0
 attempt() { step "$@" || failed=1; }
 
 attempt env STEPPE_FUZZ_RUNS=20000 npm run test:unit
+attempt env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
 attempt npm run sim -- --seeds 300 --first "$STEPPE_SEED"
 attempt vitest run --project release
 attempt scripts/isolated.sh npm run test:slow

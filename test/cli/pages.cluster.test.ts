@@ -1,6 +1,5 @@
 // The pages that users start with: each command in them is run, and prints what the page says. `…` stands for any text.
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -8,6 +7,8 @@ import { startAgent } from "../kit/steppe.ts";
 import { run, type Shell, settled } from "./session.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
+/** The first of a cluster's HTTP ports, which all lie below those that the kernel or a scheduler hands out. */
+const PORT = 14_646;
 
 /** Commands of a page's `console` blocks, each with what it prints. */
 function commandsOf(page: string): readonly (readonly [command: string, output: string])[] {
@@ -43,37 +44,27 @@ function folder(): string {
   return path;
 }
 
-function environment(port: number, cache: string): NodeJS.ProcessEnv {
+function environment(cache: string): NodeJS.ProcessEnv {
   return {
     ...process.env,
     PATH: `${join(ROOT, "bin")}:${process.env.PATH}`,
-    NOMAD_ADDR: `http://127.0.0.1:${port}`,
+    NOMAD_ADDR: `http://127.0.0.1:${PORT}`,
     XDG_CACHE_HOME: cache,
   };
-}
-
-/** A port that is free now, and the one that the second region gets. */
-async function freePort(): Promise<number> {
-  const probe = createServer();
-  await new Promise<void>((resolve) => probe.listen(0, "127.0.0.1", resolve));
-  const { port } = probe.address() as { port: number };
-  await new Promise((resolve) => probe.close(resolve));
-  return port > 60_000 ? freePort() : port;
 }
 
 test.each(["README.md", "docs/getting-started.md"])("%s", { timeout: 180_000 }, async (name) => {
   const page = readFileSync(join(ROOT, name), "utf8");
   const cwd = folder();
-  const port = await freePort();
-  const shell: Shell = { cwd, env: environment(port, cwd) };
+  const shell: Shell = { cwd, env: environment(cwd) };
   writeFileSync(join(cwd, "web.nomad.hcl"), /^```hcl\n([\s\S]*?)^```$/m.exec(page)?.[1] ?? "");
   cpSync(join(ROOT, "examples"), join(cwd, "examples"), { recursive: true });
   onTestFinished(async () => void (await run("steppe cluster down", shell)));
   for (const [command, output] of commandsOf(page)) {
     // The page's ports may be taken on the machine of whoever runs this.
     const typed = command
-      .replace("cluster up", `cluster up -http-port ${port}`)
-      .replace("localhost:4646", `localhost:${port}`);
+      .replace("cluster up", `cluster up -http-port ${PORT}`)
+      .replace("localhost:4646", `localhost:${PORT}`);
     expectOutput(command, await run(typed, shell), output);
   }
 });

@@ -21,7 +21,7 @@ export function settled(text: string): string {
   return text
     .replace(/\bdispatch-\d+-[0-9a-f]+/g, "dispatch-<id>")
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "<uuid>")
-    .replace(/\b(?=[0-9a-f]*\d)[0-9a-f]{8}\b/g, "<id>")
+    .replace(/\b[0-9a-f]{8}\b/g, "<id>")
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, "<time>")
     .replace(/\b(\d+(h|m|s))+ ago\b/g, "<span> ago")
     .replace(/\b\d+(\.\d+){3}:\d+\b/g, "<address>")

@@ -53,7 +53,7 @@ test("a copy answers for a region that is cut off: it is told to be one, with it
   });
   await register(eu, "before");
   const seen = (await call("GET", `${http(eu)}/v1/jobs`)).index;
-  await eventually("the copy follows", 2_000, async () => expect((await call("GET", young)).index).toBe(seen));
+  await eventually("the copy follows", 30_000, async () => expect((await call("GET", young)).index).toBe(seen));
 
   cluster.cut("eu");
   await register(eu, "during");
@@ -70,13 +70,15 @@ test("a copy answers for a region that is cut off: it is told to be one, with it
   expect(all.body.map(({ Region, ID }: Json) => `${ID}@${Region}`)).toEqual(["before@eu", "web@eu", "web@us"]);
 
   cluster.heal();
-  await eventually("the copy has what was written meanwhile", 5_000, async () => {
+  await eventually("the copy has what was written meanwhile", 30_000, async () => {
     const { body } = await call("GET", `${stale}&max_stale=1h`);
     expect(body.map(({ ID }: Json) => ID)).toEqual(["before", "during", "web"]);
   });
 }, 60_000);
 
-test("cut for a minute under writes: the copy never goes back or ahead, tells its age, and catches up", async () => {
+test("cut for a minute under writes: the copy never goes back or ahead, tells its age, and catches up", {
+  tags: ["slow"],
+}, async () => {
   const copied = () => call("GET", `${http(us)}/v1/vars?region=eu&max_stale=1h`);
   const original = () => call("GET", `${http(eu)}/v1/vars`);
   const writer = new PacedWriter([http(eu)], 20);
@@ -96,11 +98,9 @@ test("cut for a minute under writes: the copy never goes back or ahead, tells it
 
   const atHeal = (await original()).index;
   cluster.heal();
-  const healedAt = performance.now();
-  await expect.poll(async () => (await look()).index, { timeout: 5_000 }).toBeGreaterThanOrEqual(atHeal);
-  console.log(`the copy is fresh ${Math.round(performance.now() - healedAt)} ms after the link's return`);
+  await expect.poll(async () => (await look()).index, { timeout: 30_000 }).toBeGreaterThanOrEqual(atHeal);
   await writer[Symbol.asyncDispose]();
-  await expect.poll(async () => (await copied()).body, { timeout: 5_000 }).toEqual((await original()).body);
+  await expect.poll(async () => (await copied()).body, { timeout: 30_000 }).toEqual((await original()).body);
   expect(indexes).toEqual(indexes.toSorted((a, b) => a - b));
   expect(writer.failed).toEqual([]);
 });

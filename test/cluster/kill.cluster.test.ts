@@ -25,12 +25,13 @@ test("kill -9 of a server, a worker and the nats-server during 1,000 registratio
   const happening: Promise<unknown>[] = [];
   let acknowledged = 0;
   let next = 0;
+  let attempts = 0;
   let chain: Promise<unknown> = Promise.resolve();
 
   async function register(n: number): Promise<void> {
     const id = `job-${n}`;
     await eventually(`${id} is registered`, 60_000, async () => {
-      const server = region.servers[Math.floor(Math.random() * region.servers.length)];
+      const server = region.servers[attempts++ % region.servers.length];
       const headers = { "Idempotency-Key": `register-${n}` };
       const answer = await call("PUT", `${server?.http}/v1/job/${id}`, { Job: mockTaskJob(id) }, { headers });
       if (answer.status !== 200) throw new Error(`${answer.status} ${String(answer.body)}`);

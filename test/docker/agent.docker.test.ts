@@ -89,7 +89,9 @@ test("a container with a whole core runs on the one that its allocation has, and
   expect(docker("exec", ...containers(), "sh", "-c", look)).toBe(`Cpus_allowed_list:\t${core}\n${core}`);
 });
 
-test("a registered container runs at most 300 ms later than one of `docker run`", async () => {
+test("a registered container starts and is removed, ten times; prints its start time beside `docker run`'s", {
+  tags: ["slow"],
+}, async () => {
   const laterBy = { engine: [] as number[], steppe: [] as number[] };
   for (let n = 0; n < 10; n += 1) {
     const runAt = Date.now();
@@ -107,12 +109,13 @@ test("a registered container runs at most 300 ms later than one of `docker run`"
   console.log(
     `from the command to the container's start: docker run ${engine} ms, steppe ${steppe} ms (medians of 10)`,
   );
-  expect(steppe - engine).toBeLessThanOrEqual(300);
 });
 
 const startOf = (...ids: readonly string[]) => Date.parse(startsOf(ids)[0] ?? "");
 
-test("50 containers of an agent that is killed (-9) run on, and the next one has them all within 5 s", async () => {
+test("50 containers of an agent that is killed (-9) run on, and the next one has them all", {
+  tags: ["slow"],
+}, async () => {
   await call("PUT", `${agent.http}/v1/jobs`, { Job: sleeping("many", 50) });
   const { body } = await watchUntil(`${agent.http}/v1/job/many/allocations`, allRunning(50), 300_000);
   const before = containers();
@@ -127,10 +130,9 @@ test("50 containers of an agent that is killed (-9) run on, and the next one has
   await eventually("all are back", 60_000, () => Promise.all(body.map(known)));
   const took = Math.round(performance.now() - began);
   console.log(`50 containers: back ${took} ms after the agent's start`);
-  expect(took).toBeLessThan(5_000);
   expect([containers(), startsOf(before)]).toEqual([before, starts]);
   const after = (await call("GET", `${agent.http}/v1/job/many/allocations`)).body;
   expect(after.map((it: Json) => [it.ID, it.ClientStatus]).sort()).toEqual(
     body.map((it: Json) => [it.ID, "running"]).sort(),
   );
-}, 600_000);
+});

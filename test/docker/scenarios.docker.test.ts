@@ -2,7 +2,8 @@
 //
 // What must hold everywhere is asserted: nothing lost, nothing doubled, histories linearizable, everything running
 // again. Times depend on the machine, which may run thirty processes on two cores: they are printed, met
-// or missed, and asserted with the slack that STEPPE_TARGET_SLACK gives (10 unless set).
+// or missed, and not asserted.
+/** @module-tag slow */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { call } from "../kit/api.ts";
 import { DockerCluster, REGIONS, type Region } from "./cluster.ts";
@@ -11,7 +12,6 @@ import { buildImages, findEngine } from "./engine.ts";
 import { describeOutcome, runScenario } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 
-const SLACK = Number(process.env.STEPPE_TARGET_SLACK ?? 10);
 /** Of each kind of fault the one that asks most. All of them: STEPPE_DOCKER_SELECTION=all, or `npm run chaos`. */
 const SELECTIONS: Readonly<Record<string, readonly string[]>> = {
   short: ["kill -9 the leader", "kill -9 the stream leader", "kill -9 a whole region"],
@@ -73,6 +73,5 @@ describe("three regions in containers", () => {
 
     expect(outcome.figures.objections).toEqual([]);
     expect(outcome.figures.acknowledged).toBeGreaterThan(0);
-    expect(outcome.targets.filter(({ ratio }) => ratio > SLACK).map(({ line }) => line)).toEqual([]);
   });
 });

@@ -279,10 +279,7 @@ async function natsIsHealthy(cluster: DockerCluster, node: string): Promise<void
 }
 
 /** One line a target: met or missed, and by how much. */
-export function judgeTargets(
-  scenario: Scenario,
-  figures: Figures,
-): { readonly met: boolean; readonly line: string; readonly ratio: number }[] {
+export function judgeTargets(scenario: Scenario, figures: Figures): { readonly met: boolean; readonly line: string }[] {
   return scenario.targets.map((target) => {
     const regions = figures.regions.filter(({ faulted }) => faulted === (target.of === "faulted"));
     const worst = Math.max(0, ...regions.map(target.figure));
@@ -291,7 +288,6 @@ export function judgeTargets(
     const met = worst <= target.most;
     return {
       met,
-      ratio: worst / target.most,
       line: `${met ? "met   " : "MISSED"} ${target.what}: ${show(worst)} (at most ${show(target.most)})`,
     };
   });

@@ -101,6 +101,8 @@ test("imports between packages, point one way", () => {
     .filter((source) => !source.isTest)
     .flatMap((source) =>
       [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
+        // The one recursive removal is for all, and has no clock in it.
+        .filter(([, , door]) => door !== "/remove-tree")
         .filter(([, target]) => target !== source.package && !MAY_SEE[source.package]?.includes(target ?? ""))
         .map(([, target]) => `${source.path} imports @steppe/${target}`),
     );
@@ -108,7 +110,7 @@ test("imports between packages, point one way", () => {
 });
 
 test("imports between packages, use a package's doors only", () => {
-  const doors = /^(|\/schema|\/descriptors|\/version|\/job-files|\/invariants|\/nats)$/;
+  const doors = /^(|\/schema|\/descriptors|\/version|\/job-files|\/invariants|\/nats|\/remove-tree)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -15,7 +15,7 @@ export async function startStage(options: ClusterOptions): Promise<Stage> {
   const controls = await openControls();
   const [cluster, browser] = await Promise.all([
     Cluster.start({ ...options, controls: controls.url }),
-    chromium.launch({ executablePath: findChromium() ?? "chromium", args: ["--no-sandbox"] }),
+    chromium.launch({ executablePath: findChromium() ?? "chromium" }),
   ]);
   controls.serve(new Controls(cluster), () => undefined);
   const complaints: string[] = [];

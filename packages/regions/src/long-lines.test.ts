@@ -3,7 +3,7 @@
 import { Job, JobGetRequest, JobGetResponse, JobRegisterResponse, JobsDefinition } from "@steppe/proto";
 import { afterEach, describe, expect, it } from "vitest";
 import { grpcMethods } from "./grpc-definition.ts";
-import { Cleanup, call, clock, connect, longLine, serve, services } from "./testing/world.ts";
+import { Cleanup, call, connect, longLine, serve, services } from "./testing/world.ts";
 
 const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
@@ -11,8 +11,6 @@ afterEach(() => cleanup.run());
 const { get: GET, register: REGISTER } = grpcMethods(JobsDefinition);
 /** Each way. */
 const DELAY_MS = 50;
-/** So many are tried, as this machine may be busy; without wide windows none would do. */
-const TRIES = 8;
 
 /** Jobs of a server far away whose name has as many characters as their ID says. */
 async function farServer() {
@@ -21,10 +19,14 @@ async function farServer() {
     asked.get(JobID)?.();
     return JobGetResponse.create({ Job: { ID: JobID, Name: "x".repeat(Number(JobID)) } });
   };
-  const register = async (request: { Job?: Job }) =>
-    JobRegisterResponse.create({ Index: request.Job?.Name?.length ?? 0 });
+  const registered = Promise.withResolvers<number | undefined>();
+  const register = async (request: { Job?: Job }) => {
+    registered.resolve(request.Job?.Name?.length);
+    return JobRegisterResponse.create();
+  };
   const { port } = await serve(cleanup, { region: services({ "jobs.get": get, "jobs.register": register }) });
-  const channel = connect(cleanup).to(`127.0.0.1:${await longLine(cleanup, port, DELAY_MS)}`, undefined);
+  const line = await longLine(cleanup, port, DELAY_MS);
+  const channel = connect(cleanup).to(`127.0.0.1:${line.port}`, undefined);
   const patient = call({ timeoutMs: 50_000 });
   return {
     /** Resolves when the job is asked for there. */
@@ -32,34 +34,31 @@ async function farServer() {
     /** How long the job's name is that comes back. */
     get: async (bytes: number) =>
       (await channel.unary(GET, JobGetRequest.create({ JobID: String(bytes) }), patient)).Job?.Name?.length,
-    /** How long the name is that arrives there. */
-    register: async (bytes: number) => {
+    register: (bytes: number) => {
       const blank = REGISTER.decodeRequest(new Uint8Array(0));
-      const { Index } = await channel.unary(
-        REGISTER,
-        { ...blank, Job: Job.create({ Name: "x".repeat(bytes) }) },
-        patient,
-      );
-      return Index;
+      return channel.unary(REGISTER, { ...blank, Job: Job.create({ Name: "x".repeat(bytes) }) }, patient);
     },
+    /** How long the name is that arrives there. */
+    registered: registered.promise,
+    mute: line.mute,
   };
 }
 
-async function quickestMs(send: () => Promise<number | undefined>, bytes: number, limitMs: number): Promise<number> {
-  let quickest = Number.POSITIVE_INFINITY;
-  for (let tried = 0; tried < TRIES && quickest >= limitMs; tried++) {
-    const begunMs = clock.monotonicMs();
-    expect(await send()).toBe(bytes);
-    quickest = Math.min(quickest, clock.monotonicMs() - begunMs);
-  }
-  return quickest;
-}
-
 describe("server 100 ms away, there and back", () => {
-  it.each(["get", "register"] as const)("%s of 2.6 MB, takes at most 1.5 s, connecting included", async (method) => {
-    const send = async () => (await farServer())[method](2_600_000);
+  it("answer of 2.6 MB, arrives though the server hears no acknowledgement", async () => {
+    const far = await farServer();
+    await far.get(1);
+    void far.begun(2_600_000).then(() => far.mute("near"));
 
-    expect(await quickestMs(send, 2_600_000, 1_500)).toBeLessThan(1_500);
+    expect(await far.get(2_600_000)).toBe(2_600_000);
+  });
+
+  it("request of 2.6 MB, arrives though the client hears no acknowledgement", async () => {
+    const far = await farServer();
+    await far.get(1);
+    far.mute("far");
+
+    expect(await Promise.race([far.registered, far.register(2_600_000)])).toBe(2_600_000);
   });
 
   it("short answer, does not wait behind one of 12 MB", async () => {

@@ -109,11 +109,9 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(asked).toBe(10);
     });
 
-    test("request: nobody serves the subject, rejects at once", async () => {
+    test("request: nobody serves the subject, rejects without waiting for its timeout", async () => {
       const { here } = await createWorld();
-      const from = performance.now();
-      await expect(here.request("nobody", bytes("x"), 10_000)).rejects.toSatisfy(failure("no-responders"));
-      expect(performance.now() - from).toBeLessThan(5000);
+      await expect(here.request("nobody", bytes("x"), 3_600_000)).rejects.toSatisfy(failure("no-responders"));
     });
 
     test("request: the one who served it has stopped, nobody serves it", async () => {

@@ -141,18 +141,24 @@ export async function freezableProxy(cleanup: Cleanup, port: number): Promise<{ 
   };
 }
 
-/** A line to `port` on which everything takes `delayMs`, each way. */
-export function longLine(cleanup: Cleanup, port: number, delayMs: number): Promise<number> {
-  return listenTcp(cleanup, (near) => {
+/** A line to `port` on which everything takes `delayMs`, each way. What a muted end sends is dropped. */
+export async function longLine(
+  cleanup: Cleanup,
+  port: number,
+  delayMs: number,
+): Promise<{ port: number; mute(end: "near" | "far"): void }> {
+  const muted = new Set<string>();
+  const linePort = await listenTcp(cleanup, (near) => {
     const far = createConnection({ host: "127.0.0.1", port, noDelay: true });
     near.setNoDelay();
     far.on("error", () => {});
     cleanup.add(() => void far.destroy());
-    const pass = (from: Socket, to: Socket) =>
-      from.on("data", (bytes) => void setTimeout(() => to.writable && to.write(bytes), delayMs));
-    pass(near, far);
-    pass(far, near);
+    const pass = (end: string, from: Socket, to: Socket) =>
+      from.on("data", (bytes) => muted.has(end) || setTimeout(() => to.writable && to.write(bytes), delayMs));
+    pass("near", near, far);
+    pass("far", far, near);
   });
+  return { port: linePort, mute: (end) => void muted.add(end) };
 }
 
 /** Resolves when `resolve` is called; for what a test waits for. */
