@@ -38,8 +38,10 @@ import { scaleJob } from "./commands/scale-job.ts";
 import { setSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, writeVariable } from "./commands/variables.ts";
+import { raiseLogVersion } from "./log-version.ts";
 import type { State } from "./state.ts";
 import { createStep, done, refuse, type Step } from "./step.ts";
+import { foldTableDigests } from "./table-digests.ts";
 
 export interface Applied {
   /** As it was given, but with a whole command in the place of its last piece. */
@@ -63,6 +65,8 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   const changes = new Changes(index);
   const Commands = entry.Commands.map((command) => state.pieces.completed(command));
   const outcomes = Commands.map((command) => applyOnce(state, command, changes));
+  // Once a lease renewal: the next one compares the result.
+  if (changes.lease && state.logVersion >= 5) foldTableDigests(state);
   state.digest.number(index);
   state.digest.seal();
   state.digests.add(index, state.digest.value);
@@ -199,6 +203,8 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
       return keepPiece(state, step, kind.value);
     case "ChangeAcl":
       return changeAcl(state, step, kind.value);
+    case "RaiseLogVersion":
+      return raiseLogVersion(state, step, kind.value);
     case undefined:
       throw new Error(`entry ${state.index} has a command that this version does not know; upgrade this server`);
     default:

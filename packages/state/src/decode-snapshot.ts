@@ -1,16 +1,19 @@
-import {
-  type AllocationRecord,
-  type Claims,
-  type Evaluation,
-  type Job,
-  type JobRecord,
-  type ServiceRegistration,
-  type SnapshotHeader,
+import type {
+  AllocationRecord,
+  Claims,
+  Evaluation,
+  Job,
+  JobRecord,
+  ServiceRegistration,
+  SnapshotHeader,
   SnapshotRecord,
 } from "@steppe/proto";
 import type { TableName } from "./changes.ts";
 import { SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
+import { refuseNewerLog } from "./log-version.ts";
+import { SnapshotRecords } from "./snapshot-records.ts";
 import { State } from "./state.ts";
+import { differingTables } from "./table-digests.ts";
 import { AllocationState, askOf, groupOf, type Moment, type Origin } from "./tables/allocations.ts";
 import { JobState } from "./tables/jobs.ts";
 import { keptMetrics } from "./tables/metrics.ts";
@@ -26,33 +29,16 @@ export function decodeSnapshot(bytes: Uint8Array): State {
 /** Rebuilds the state from a snapshot that comes in pieces, wherever they are cut. Throws as `decodeSnapshot` does. */
 export class SnapshotDecoder {
   readonly #restore = new Restore();
-  /** The beginning of a record whose rest is still to come. */
-  #rest: Uint8Array = new Uint8Array(0);
+  readonly #records = new SnapshotRecords();
 
   push(piece: Uint8Array): void {
-    const bytes = this.#rest.length === 0 ? piece : concat(this.#rest, piece);
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    let position = 0;
-    while (position + 4 <= bytes.length) {
-      const end = position + 4 + view.getUint32(position);
-      if (end > bytes.length) break;
-      this.#restore.take(SnapshotRecord.decode(bytes.subarray(position + 4, end)));
-      position = end;
-    }
-    this.#rest = bytes.slice(position);
+    for (const record of this.#records.read(piece)) this.#restore.take(record);
   }
 
   finish(): State {
-    if (this.#rest.length > 0) throw new Error("snapshot is cut short");
+    if (this.#records.isMidRecord) throw new Error("snapshot is cut short");
     return this.#restore.finish();
   }
-}
-
-function concat(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(a.length + b.length);
-  bytes.set(a);
-  bytes.set(b, a.length);
-  return bytes;
 }
 
 class Restore {
@@ -60,6 +46,8 @@ class Restore {
   readonly #metrics: Map<number, AllocationState["Metrics"]> = new Map();
   /** Every version in the snapshot, by job: also those only allocations refer to. */
   readonly #versions: Map<JobState, readonly Job[]> = new Map();
+  readonly #placed: Map<JobState, readonly (Job | undefined)[]> = new Map();
+  #tableDigests: SnapshotHeader["TableDigests"] | undefined = undefined;
   /** By index. */
   readonly #moments: Map<number, Moment> = new Map();
   #origin: Origin | undefined = undefined;
@@ -148,6 +136,8 @@ class Restore {
     if (!this.#ended) throw new Error("snapshot is cut short");
     this.#state.digest.reset(this.#digest);
     this.#order();
+    const differing = this.#tableDigests === undefined ? [] : differingTables(this.#state, this.#tableDigests);
+    if (differing.length > 0) throw new Error(`snapshot does not hold what its writer had in: ${differing.join(", ")}`);
     return this.#state;
   }
 
@@ -176,10 +166,13 @@ class Restore {
   }
 
   #header(header: SnapshotHeader): void {
-    if (header.Format !== SNAPSHOT_FORMAT) {
-      throw new Error(`snapshot has format ${header.Format}; this version reads format ${SNAPSHOT_FORMAT}`);
+    if (header.Format < 1 || header.Format > SNAPSHOT_FORMAT) {
+      throw new Error(`snapshot has format ${header.Format}; this version reads formats 1 to ${SNAPSHOT_FORMAT}`);
     }
+    refuseNewerLog(header.LogVersion);
     this.#begun = true;
+    if (header.Format > 1 || Object.keys(header.TableDigests).length > 0) this.#tableDigests = header.TableDigests;
+    this.#state.logVersion = header.LogVersion;
     this.#systemJobs = header.SystemJobs;
     this.#digest = header.Digest;
     this.#state.index = header.Index;
@@ -218,6 +211,11 @@ class Restore {
     job.rollout = record.Rollout;
     job.rolloutVersion = record.RolloutVersion;
     this.#versions.set(job, record.Versions);
+    const placed = record.Placed.map(({ Version, Status, Stable, ModifyIndex, VersionTag }) => {
+      const version = record.Versions.find((it) => it.Version === Version);
+      return version && { ...version, Status, Stable, ModifyIndex, VersionTag };
+    });
+    this.#placed.set(job, placed);
     this.#state.jobs.add(job);
   }
 
@@ -236,9 +234,14 @@ class Restore {
     return { ...claims, HostIPs: claims.HostIPs.map((ip) => addresses.find((it) => it === ip) ?? ip) };
   }
 
+  #versionOf(job: JobState, { PlacedJob, JobVersion }: AllocationRecord): Job | undefined {
+    if (PlacedJob > 0) return this.#placed.get(job)?.[PlacedJob - 1];
+    return this.#versions.get(job)?.find(({ Version }) => Version === JobVersion);
+  }
+
   #allocation(record: AllocationRecord): void {
     const job = this.#state.jobs.get(record.Namespace, record.JobID);
-    const version = job && this.#versions.get(job)?.find(({ Version }) => Version === record.JobVersion);
+    const version = job && this.#versionOf(job, record);
     const group = version && groupOf(version, record.TaskGroup);
     if (job === undefined || version === undefined || group === undefined) {
       throw new Error(`snapshot has allocation ${record.ID} of a job version that it lacks`);
@@ -263,6 +266,7 @@ class Restore {
       RescheduleTracker: record.RescheduleTracker,
       ForceReschedule: record.ForceReschedule,
       Migrate: record.Migrate,
+      NoShutdownDelay: record.NoShutdownDelay,
       UnknownSince: record.UnknownSince,
       Reschedule: record.Reschedule,
       PreemptedByAllocation: record.PreemptedByAllocation,

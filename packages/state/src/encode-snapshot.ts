@@ -1,14 +1,18 @@
 // Snapshot: the state as length-delimited records, a header first and an end record last, so that
 // a file cut short is told from a whole one. Version-tagged; `decode-snapshot.ts` takes every format it knows.
+
 import {
+  AclObjects,
   AllocationRecord,
   type AllocMetric,
   type Job,
   type JobRecord,
+  type PlacedJob,
   SnapshotHeader,
   SnapshotRecord,
 } from "@steppe/proto";
 import type { State } from "./state.ts";
+import { tableDigests } from "./table-digests.ts";
 import type { AllocationState } from "./tables/allocations.ts";
 import type { DeploymentEntry } from "./tables/deployments.ts";
 import type { JobState } from "./tables/jobs.ts";
@@ -27,7 +31,8 @@ class MetricNumbers {
   }
 }
 
-export const SNAPSHOT_FORMAT = 1;
+/** The newest format. Format 1 is written until the log version is raised, so that older replicas can load it. */
+export const SNAPSHOT_FORMAT = 2;
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
 
@@ -71,9 +76,12 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   yield { $case: "Header", value: header(state) };
   for (const namespace of state.namespaces.changed()) yield { $case: "Namespace", value: namespace };
   for (const variable of state.variables.byKey.values()) yield { $case: "Variable", value: variable };
+  // A reader of log version 1 would drop keys, ciphertext and RememberLong. It stops at this record, unknown to it.
+  if (state.rootKeys.byId.size + state.longOutcomes.size > 0) yield { $case: "Acl", value: AclObjects.create() };
   for (const objects of state.acl.records()) yield { $case: "Acl", value: objects };
   for (const pool of state.nodePools.changed()) yield { $case: "NodePool", value: pool };
-  for (const job of state.jobs.byKey.values()) yield { $case: "Job", value: jobRecord(job) };
+  const placed = new Map<Job, number>();
+  for (const job of state.jobs.byKey.values()) yield { $case: "Job", value: jobRecord(job, placed) };
   for (const owed of state.owed.byJob.values()) yield { $case: "OwedCopies", value: owed };
   for (const owed of state.queuedWrites.values()) yield { $case: "OwedWrite", value: owed };
   for (const node of state.nodes.nodes) if (node !== undefined) yield { $case: "Node", value: node };
@@ -90,7 +98,7 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   for (const allocation of state.allocations.byId.values()) {
     const { number, isNew } = numbers.of(allocation.Metrics);
     if (isNew) yield { $case: "Metric", value: { Number: number, Metrics: allocation.Metrics } };
-    yield { $case: "Allocation", value: allocationRecord(allocation, number) };
+    yield { $case: "Allocation", value: allocationRecord(allocation, number, placed.get(allocation.Job) ?? 0) };
   }
   for (const kept of state.pieces.entries()) yield { $case: "Piece", value: kept };
   for (const RememberLong of [undefined, true]) {
@@ -104,7 +112,9 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
 function header(state: State): SnapshotHeader {
   return {
     ...SnapshotHeader.create(),
-    Format: SNAPSHOT_FORMAT,
+    Format: state.logVersion === 0 ? 1 : SNAPSHOT_FORMAT,
+    LogVersion: state.logVersion,
+    TableDigests: tableDigests(state),
     Index: state.index,
     Time: state.time,
     Digest: state.digest.value,
@@ -129,12 +139,19 @@ function joined({ deployment, allocations }: DeploymentEntry): string[] {
   return asPlaced ? [] : all.map(({ ID }) => ID);
 }
 
-/** With the versions that allocations still run, also where they are no longer tracked. */
-function jobRecord(job: JobState): JobRecord {
+/** With the versions that allocations still run, also where they are no longer tracked. Numbers go into `placed`. */
+function jobRecord(job: JobState, placed: Map<Job, number>): JobRecord {
   const versions = new Map<number, Job>();
   for (const { Job } of job.allocations) versions.set(Job.Version, Job);
   for (const version of job.versions) versions.set(version.Version, version);
+  const Placed: PlacedJob[] = [];
+  for (const { Job } of job.allocations) {
+    if (placed.has(Job) || versions.get(Job.Version) === Job) continue;
+    const { Version, Status, Stable, ModifyIndex, VersionTag } = Job;
+    placed.set(Job, Placed.push({ Version, Status, Stable, ModifyIndex, VersionTag }));
+  }
   return {
+    Placed,
     Versions: [...versions.values()].sort((a, b) => a.Version - b.Version),
     AllocationsIndex: job.allocationsIndex,
     LastLaunch: job.lastLaunch,
@@ -149,7 +166,7 @@ function jobRecord(job: JobState): JobRecord {
   };
 }
 
-function allocationRecord(allocation: AllocationState, metric: number): AllocationRecord {
+function allocationRecord(allocation: AllocationState, metric: number, placedJob: number): AllocationRecord {
   return {
     ...AllocationRecord.create(),
     ID: allocation.ID,
@@ -177,6 +194,7 @@ function allocationRecord(allocation: AllocationState, metric: number): Allocati
     UnknownSince: allocation.UnknownSince,
     Score: allocation.Score,
     Metric: metric,
+    PlacedJob: placedJob,
     CreateIndex: allocation.CreateIndex,
     ModifyIndex: allocation.ModifyIndex,
     AllocModifyIndex: allocation.AllocModifyIndex,

@@ -11,12 +11,11 @@ import type {
   NodePool,
   Outcome,
   OwedCopies,
-  OwedWrite,
   SchedulerConfiguration,
   ServiceRegistration,
   Variable,
 } from "@steppe/proto";
-import { JobChildrenSummary } from "@steppe/proto";
+import { JobChildrenSummary, OwedWrite } from "@steppe/proto";
 import { jobKey, TABLES, type TableName, variableKey } from "./changes.ts";
 import { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 import { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
@@ -27,6 +26,7 @@ import { AclTable } from "./tables/acl.ts";
 import { type AllocationState, AllocationTable, type Ask, groupOf } from "./tables/allocations.ts";
 import { CommandPieces } from "./tables/command-pieces.ts";
 import { type DeploymentEntry, DeploymentTable } from "./tables/deployments.ts";
+import { DigestedMap } from "./tables/digested-map.ts";
 import { EvaluationTable } from "./tables/evaluations.ts";
 import { Healths } from "./tables/healths.ts";
 import { type JobState, JobTable } from "./tables/jobs.ts";
@@ -52,6 +52,8 @@ export class State {
   /** Index and log time (unix nanoseconds) of the last applied entry. */
   index = 0;
   time = 0;
+  /** Every replica that got this far reads this log version; 0 until it is first raised, to 5 or more. */
+  logVersion = 0;
   lease: Lease | undefined = undefined;
   /** Never changed in place. */
   schedulerConfiguration: SchedulerConfiguration = defaultSchedulerConfiguration();
@@ -76,7 +78,7 @@ export class State {
   /** Of writes that other regions may send again much later. */
   readonly longOutcomes: OutcomeTable = new OutcomeTable(REMEMBER_LONG_NS);
   /** By ID, oldest first: what this region keeps for others. Never changed in place. */
-  readonly queuedWrites: Map<string, OwedWrite> = new Map();
+  readonly queuedWrites: DigestedMap<OwedWrite> = new DigestedMap(OwedWrite);
   readonly pieces: CommandPieces = new CommandPieces();
   /** What makes the state small; nothing is told apart by them. */
   readonly taskForms: TaskForms = new TaskForms();

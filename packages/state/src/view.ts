@@ -35,6 +35,8 @@ export interface StateView {
   readonly index: number;
   /** Log time, unix nanoseconds. */
   readonly time: number;
+  /** See `State.logVersion`. */
+  readonly logVersion: number;
   readonly lease: Readonly<Lease> | undefined;
   readonly schedulerConfiguration: Readonly<SchedulerConfiguration>;
   readonly autopilotConfiguration: Readonly<AutopilotConfiguration>;

@@ -6,6 +6,7 @@ import {
   BrokerLeave,
   BrokerTouch,
 } from "@steppe/proto";
+import { LOG_VERSION } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
 import { SUBJECTS } from "../bus.ts";
 import { CpuSlices } from "./cpu-slices.ts";
@@ -131,7 +132,7 @@ export class Worker {
 
   async #dequeue(name: string, signal: AbortSignal): Promise<readonly BrokerDelivery[]> {
     const { types, waitMs, batch: Max } = this.#settings;
-    const asked = { WorkerID: name, Types: [...types], WaitMs: waitMs, Confirms: true, Max };
+    const asked = { WorkerID: name, Types: [...types], WaitMs: waitMs, Confirms: true, Max, LogVersion: LOG_VERSION };
     const request = BrokerDequeueRequest.encode(asked).finish();
     this.#waiting.add(name);
     try {

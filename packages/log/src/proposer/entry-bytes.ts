@@ -1,4 +1,5 @@
 import { Command, Entry } from "@steppe/proto";
+import { VERSION_MARKER } from "./version-marker.ts";
 
 // An entry on the wire is its time and then its commands, each with a tag and a length. So the
 // bytes of an entry are put together from commands that were encoded, once, when they arrived.
@@ -7,9 +8,9 @@ const COMMANDS_TAG = (2 << 3) | 2;
 /** Tag and ten bytes of a 64-bit varint. */
 const TIME_BYTES_MAX = 11;
 
-/** Most bytes that an entry of this one command takes. */
+/** Most bytes that an entry of this one command takes, with room for the version marker. */
 export function entrySizeOf(command: Uint8Array): number {
-  return TIME_BYTES_MAX + framedSizeOf(command);
+  return TIME_BYTES_MAX + framedSizeOf(command) + framedSizeOf(VERSION_MARKER);
 }
 
 /** What a command adds to an entry, bytes. */

@@ -43,6 +43,8 @@ export interface Proposal {
   readonly conflictKey: string | undefined;
   /** It may wait for others to go with. */
   readonly deferrable: boolean;
+  /** Its entry ends with the version marker. */
+  readonly marked: boolean;
   readonly callers: Caller[];
   state: "queued" | "sent" | "stored" | "applied";
   /** Its place among the open ones. */
@@ -77,8 +79,8 @@ export class Proposals {
     return this.#named.get(requestId);
   }
 
-  add(given: Pick<Proposal, "requestId" | "isNamed" | "bytes" | "conflictKey" | "deferrable">): Proposal {
-    const { requestId, isNamed, bytes, conflictKey, deferrable } = given;
+  add(given: Omit<Proposal, "callers" | "state" | "place">): Proposal {
+    const { requestId, isNamed, bytes, conflictKey, deferrable, marked } = given;
     const place = this.#count++;
     const proposal: Proposal = {
       requestId,
@@ -86,6 +88,7 @@ export class Proposals {
       bytes,
       conflictKey,
       deferrable,
+      marked,
       callers: [],
       state: "queued",
       place,
@@ -222,7 +225,10 @@ export class Proposals {
 }
 
 function isBatchOf(commands: readonly Pick<Command, "RequestID">[], batch: Batch): boolean {
-  return batch.length === commands.length && batch.every(({ requestId }, i) => requestId === commands[i]?.RequestID);
+  // The version marker has no request ID.
+  const count =
+    commands.at(-1)?.RequestID === "" && batch.some((it) => it.marked) ? commands.length - 1 : commands.length;
+  return batch.length === count && batch.every(({ requestId }, i) => requestId === commands[i]?.RequestID);
 }
 
 /** The region's log cannot be asked, or told, from here. `obstacle`: what an operator should know of it. */

@@ -20,6 +20,7 @@
  *    process may be cut off alone, and another server take it in time.
  * 8. A command that is too large for an entry is cut into pieces, each an entry. Nothing is done before the last one.
  */
+
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import type { Outcome } from "@steppe/proto";
 import type { Applied, Applier } from "../applier/applier.ts";
@@ -35,6 +36,7 @@ import {
   nextEntryMs,
 } from "./next-entry.ts";
 import { type Batch, type CommandKind, noQuorum, type Proposal, Proposals } from "./proposals.ts";
+import { needsVersionMarker, VERSION_MARKER } from "./version-marker.ts";
 
 export interface ProposeOptions {
   /** Names the request over retries; by default each proposal is a request of its own. */
@@ -212,6 +214,7 @@ class LogProposer implements Proposer {
       bytes,
       conflictKey: conflictKeyOf(kind),
       deferrable: isDeferrable(kind),
+      marked: needsVersionMarker(kind, rememberLong),
     });
     this.#queue.push(proposal);
     this.#go();
@@ -293,6 +296,7 @@ class LogProposer implements Proposer {
     const payloadMax = this.#log.payloadMax;
     if (first === undefined || batch.length > 1 || entrySizeOf(first.bytes) <= payloadMax) {
       const commands = batch.map(({ bytes }) => bytes);
+      if (batch.some(({ marked }) => marked)) commands.push(VERSION_MARKER);
       return await this.#sendEntry(batch, commands);
     }
     const pieces = cutCommand(first.bytes, first.requestId, this.#random.id(), payloadMax);

@@ -79,7 +79,7 @@ export async function readSnapshotFile(
   if (head.readUInt32BE(0) !== MAGIC) throw new SnapshotFileError("is no snapshot of Steppe");
   const format = head.readUInt16BE(4);
   if (format !== SNAPSHOT_FILE_FORMAT) {
-    throw new SnapshotFileError(`has format ${format}; this version reads format ${SNAPSHOT_FILE_FORMAT}`);
+    throw new SnapshotFormatError(`has format ${format}; this version reads format ${SNAPSHOT_FILE_FORMAT}`);
   }
   const body = await pieces.take(head.readUInt32BE(6));
   if (crc32(body) !== head.readUInt32BE(10)) throw new SnapshotFileError("is damaged: its header fails its checksum");
@@ -159,3 +159,6 @@ export async function* readInPieces(files: Files, path: string): AsyncGenerator<
     offset += piece.length;
   }
 }
+
+/** The file is not damaged: a later version wrote it. */
+export class SnapshotFormatError extends SnapshotFileError {}

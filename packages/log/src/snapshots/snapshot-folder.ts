@@ -1,8 +1,16 @@
 import type { Files, Logger } from "@steppe/model";
 import type { LogIdentity } from "../identity.ts";
-import { encodeSnapshotFile, readInPieces, readSnapshotFile, type SnapshotAbout } from "./snapshot-file.ts";
+import {
+  encodeSnapshotFile,
+  readInPieces,
+  readSnapshotFile,
+  type SnapshotAbout,
+  SnapshotFormatError,
+} from "./snapshot-file.ts";
 
 const SUFFIX = ".snapshot";
+/** Other files in the folder are an operator's. */
+const OWN_NAME = /^\d{16}\.snapshot(\.new)?$/;
 /**
  * Written between two syncs. A file system may write all that waits when any file is synced, and the journal is synced
  * before each write is acknowledged: what waits here is kept small, so that nobody waits long for it.
@@ -79,7 +87,7 @@ export class SnapshotFolder {
     ]);
     for (const name of await this.#files.list(this.#folder)) {
       const path = `${this.#folder}/${name}`;
-      if (!keep.has(path)) await this.#files.remove(path);
+      if (OWN_NAME.test(name) && !keep.has(path)) await this.#files.remove(path);
     }
     await this.#files.syncFolder(this.#folder);
   }
@@ -93,6 +101,7 @@ export class SnapshotFolder {
         for await (const _ of records);
         return about;
       } catch (err) {
+        if (err instanceof SnapshotFormatError) throw new Error(`${path}: ${err.message}. Upgrade this server`);
         this.#logger.error({ err, path }, "a snapshot on disk cannot be read; it is passed over");
       }
     }
@@ -107,7 +116,7 @@ export class SnapshotFolder {
 
   async #names(): Promise<string[]> {
     const names = await this.#files.list(this.#folder);
-    return names.filter((name) => name.endsWith(SUFFIX));
+    return names.filter((name) => OWN_NAME.test(name) && name.endsWith(SUFFIX));
   }
 }
 

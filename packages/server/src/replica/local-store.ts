@@ -13,6 +13,15 @@ import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
 import { aboutOf, decodeSnapshotPieces } from "../snapshots/snapshot-state.ts";
+import {
+  acceptsIncomplete,
+  IncompleteSnapshotError,
+  loadCompleteSnapshot,
+  missingBeside,
+  missingFrom,
+  readHead,
+  readOldHead,
+} from "../upgrade/incomplete-snapshots.ts";
 
 export interface LocalStoreOptions {
   readonly files: Files;
@@ -65,6 +74,10 @@ export class LocalStore {
 
   /** The state as of the last entry of the journal. */
   async loadAll(): Promise<State> {
+    const missing = await this.#repair();
+    if (missing !== undefined && !(await this.#isAccepted())) {
+      throw new IncompleteSnapshotError(this.#about?.index ?? 0, missing);
+    }
     const state = await this.loadSnapshot();
     while (state.index < this.journal.last) {
       for (const { index, payload } of await this.journal.read(state.index + 1))
@@ -81,7 +94,8 @@ export class LocalStore {
     const { logger } = this.#options;
     const first = await log.firstIndex();
     const { identity, last } = this.position();
-    if (verdict.kind === "follow" && identity !== undefined && last + 1 >= first) {
+    const goesOn = verdict.kind === "follow" && identity !== undefined && last + 1 >= first;
+    if (goesOn && (await this.#repair(log)) === undefined) {
       if (this.journal.identity === undefined || this.journal.last < last)
         await this.journal.restart(log.identity, last);
       return;
@@ -91,7 +105,7 @@ export class LocalStore {
       const text = "the region's log was rebuilt without entries that this server has; its journal is set aside";
       logger.error({ entries: orphans, last, ...log.identity }, text);
     }
-    const snapshot = await log.loadSnapshot();
+    const snapshot = await loadCompleteSnapshot(log, () => this.#isAccepted(), logger);
     const begins = snapshot?.index ?? 0;
     if (begins + 1 < first) throw new Error(`the log begins at ${first}, and its newest snapshot ends at ${begins}`);
     if (snapshot !== undefined) await this.saveSnapshot(decodeSnapshot(snapshot.data), log.identity);
@@ -100,6 +114,44 @@ export class LocalStore {
     await this.journal.restart(log.identity, begins, mayHoldOthers);
     if (snapshot === undefined) await this.#forgetSnapshots();
     logger.info({ index: begins, ...log.identity }, "begins with the log's own snapshot");
+  }
+
+  /**
+   * Falls back from an incomplete snapshot to the one before it, if that is complete and the journal goes on from it.
+   * Resolves with what is still missing.
+   */
+  async #repair(log?: RegionLog): Promise<string | undefined> {
+    const index = this.#about?.index ?? 0;
+    const missing = await this.#missingFrom(index, log);
+    if (missing === undefined) return undefined;
+    this.#options.logger.warn({ index, missing }, "this server's snapshot is incomplete");
+    const before = this.journal.identity === undefined ? index : await this.#before(index);
+    if (before === index || (await this.#missingFrom(before, log)) !== undefined) return missing;
+    this.#about = before === 0 ? undefined : await this.snapshots.about(before);
+    await this.snapshots.keepOnly(before);
+    return undefined;
+  }
+
+  async #missingFrom(index: number, log: RegionLog | undefined): Promise<string | undefined> {
+    const { journal, snapshots } = this;
+    const own = index === 0 ? undefined : await readOldHead(snapshots.records(index));
+    if (own === undefined) return undefined;
+    const missing = await missingFrom(own, async (take) => {
+      for (let next = journal.first; next <= journal.last; ) {
+        const records = await journal.read(next);
+        if (records.length === 0) return;
+        take(records);
+        next += records.length;
+      }
+    });
+    if (missing !== undefined) return missing;
+    const theirs = await log?.loadSnapshot();
+    const other = theirs && (await readHead([theirs.data]));
+    return other && missingBeside(own.header, other.header);
+  }
+
+  #isAccepted(): Promise<boolean> {
+    return acceptsIncomplete(this.#options.files, this.#options.folder);
   }
 
   /** Saves a state whole, in one go: before it is served. */

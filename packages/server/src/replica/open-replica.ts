@@ -9,13 +9,20 @@ import {
   type ReplicatedLog,
 } from "@steppe/log";
 import { type Clock, type Logger, MILLISECOND, type Random } from "@steppe/model";
-import { type apply, type Changes, decodeSnapshot, State } from "@steppe/state";
+import { type apply, type Changes, decodeSnapshot, LOG_VERSION, State } from "@steppe/state";
 import { Watches } from "@steppe/watch";
 import type { AgentConfig } from "../config/index.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredApply, meteredProposer, meterPlans } from "../metrics/metered.ts";
-import { LOG_VERSION } from "../version.ts";
+import {
+  acceptsIncomplete,
+  IncompleteSnapshotError,
+  loadCompleteSnapshot,
+  missingFromVariables,
+} from "../upgrade/incomplete-snapshots.ts";
+import { OldWorkers } from "../upgrade/old-workers.ts";
 import type { LocalDisk, OpenRegion, RegionConnection } from "./open-region.ts";
+import { serverFolder } from "./operator-files.ts";
 import type { Replica } from "./replica.ts";
 
 export interface ReplicaNeeds {
@@ -40,6 +47,7 @@ export interface ReplicaNeeds {
 export interface OpenedReplica {
   readonly replica: Replica;
   readonly bus: RegionBus;
+  readonly oldWorkers: OldWorkers;
   /** Where a server keeps its own. */
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
@@ -57,7 +65,17 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
   const { clock, random, logger, meter = NO_METER } = needs;
   const applied = meteredApply(needs.apply, meter, clock);
   const { log, bus, kind, local, replace, watchReports, logPosition, closeTransport } = await needs.openRegion(needs);
-  const state = local?.store === undefined ? await loadState(log, logger) : await local.store.loadSnapshot();
+  const disconnect = async () => {
+    await bus.close();
+    await log.close();
+    await closeTransport();
+  };
+  const isAccepted = async () =>
+    local !== undefined && (await acceptsIncomplete(local.files, serverFolder(needs.config.dataDir)));
+  const state = await (local?.store?.loadSnapshot() ?? loadState(log, isAccepted, logger)).catch(async (error) => {
+    await disconnect();
+    throw error;
+  });
   const applier = createApplier({
     log,
     machine: {
@@ -89,22 +107,29 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
   const close = async () => {
     await proposer.close();
     await applier.close();
-    await bus.close();
-    await log.close();
-    await closeTransport();
+    await disconnect();
   };
   return {
     replica: { log, state, view: state, applier, proposer, freshness, watches, close },
     bus,
     local,
-    replace,
+    oldWorkers: new OldWorkers(bus, clock),
+    replace: replace && (async (restored) => replace(await complete(restored, isAccepted))),
     logPosition,
     settings: { kind, payloadMax: log.payloadMax },
   };
 }
 
-async function loadState(log: ReplicatedLog, logger: Logger): Promise<State> {
-  const snapshot = await log.loadSnapshot();
+/** For the state in an operator's snapshot. */
+async function complete(state: State, isAccepted: () => Promise<boolean>): Promise<State> {
+  if (state.logVersion > 0) return state;
+  const missing = missingFromVariables(state.variables.byKey.values(), state.rootKeys.byId.size);
+  if (missing === undefined || (await isAccepted())) return state;
+  throw new IncompleteSnapshotError(state.index, missing);
+}
+
+async function loadState(log: ReplicatedLog, isAccepted: () => Promise<boolean>, logger: Logger): Promise<State> {
+  const snapshot = await loadCompleteSnapshot(log, isAccepted, logger);
   if (snapshot === undefined) return new State();
   const state = decodeSnapshot(snapshot.data);
   if (state.index !== snapshot.index) {

@@ -3,8 +3,10 @@ import { type Clock, type Logger, pause } from "@steppe/model";
 import { decodeSnapshot, encodeSnapshot } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 import type { LocalDisk } from "../replica/open-region.ts";
+import { serverFolder } from "../replica/operator-files.ts";
 import type { Replica } from "../replica/replica.ts";
 import { catchUp } from "../services/read.ts";
+import { acceptsIncomplete, hasTableDigests, loadCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
 import { behind, isSnapshotDue, isUrgent, type SnapshotLimits } from "./snapshot-due.ts";
 import { aboutOf } from "./snapshot-state.ts";
 
@@ -178,13 +180,21 @@ class SnapshotMaker {
 
   async #look(): Promise<void> {
     if (this.#looked) return;
-    const { store, snapshots, identity } = this.#local;
-    const newest = store === undefined ? await snapshots.newest() : store.about;
+    const { store, identity } = this.#local;
+    const newest = store === undefined ? await this.#newestChecked() : store.about;
     this.#about = newest !== undefined && isOf(newest, identity) ? newest : undefined;
     // Without a journal, the log may have been cut since by another server.
     const index = this.#about?.index ?? 0;
     if (store === undefined && index + 1 < (await this.#needs.replica.log.firstIndex())) await this.#downloadFromLog();
     this.#looked = true;
+  }
+
+  /** The replica did not start from this file, so one without table digests may be incomplete. */
+  async #newestChecked(): Promise<SnapshotAbout | undefined> {
+    const { snapshots } = this.#local;
+    const about = await snapshots.newest();
+    const head = about && (await readHead(snapshots.records(about.index)));
+    return head !== undefined && hasTableDigests(head.header) ? about : undefined;
   }
 
   async make(urgent: boolean, signal: AbortSignal): Promise<Snapshot> {
@@ -210,11 +220,13 @@ class SnapshotMaker {
   }
 
   async #downloadFromLog(): Promise<void> {
-    const found = await this.#needs.replica.log.loadSnapshot();
+    const { replica, config, logger } = this.#needs;
+    const { files, identity, snapshots } = this.#local;
+    const isAccepted = () => acceptsIncomplete(files, serverFolder(config.dataDir));
+    const found = await loadCompleteSnapshot(replica.log, isAccepted, logger);
     if (found === undefined) return;
-    const { identity, snapshots } = this.#local;
     // An operator may be given this very file.
-    const about = aboutOf(decodeSnapshot(found.data), this.#needs.config.region, identity);
+    const about = aboutOf(decodeSnapshot(found.data), config.region, identity);
     await snapshots.save(about, [found.data]);
     this.#about = about;
   }

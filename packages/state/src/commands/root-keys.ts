@@ -3,8 +3,8 @@ import type { State } from "../state.ts";
 import { done, type Step } from "../step.ts";
 
 /**
- * Refuses nothing and leaves the digest alone: replicas of earlier versions take it for a barrier. What cannot be done
- * (any more) is left out.
+ * Refuses nothing: what can no longer be done is left out. Old logs must replay alike, so it leaves the rolling digest
+ * alone; the table digests cover what it writes.
  */
 export function changeKeys(state: State, step: Step, { Put, Rekey, Remove, Reseal }: ChangeKeys): Outcome {
   const { rootKeys, variables, indexes } = state;

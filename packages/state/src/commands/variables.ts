@@ -56,6 +56,9 @@ function acquire(
   return done(step);
 }
 
+/** A later time would not fit an int64, and the variable could be neither hashed nor put into a snapshot. */
+const TIME_MAX = 2 ** 63 - 1024;
+
 /** Takes back the locks that have run out in log time. */
 export function expireVariableLocks(state: State, step: Step, { Term, Locks }: ExpireVariableLocks): Outcome {
   if (termPassed(state, Term)) return refuse(step, "stale-term", `term ${Term} has passed`);
@@ -63,7 +66,7 @@ export function expireVariableLocks(state: State, step: Step, { Term, Locks }: E
   for (const { Namespace, Path, LockID } of Locks) {
     const held = state.variables.get(Namespace, Path);
     if (held?.Lock === undefined || held.Lock.ID !== LockID || held.Lock.Expires > step.time) continue;
-    state.putVariable(step, unlocked(held, step, step.time + held.Lock.LockDelay));
+    state.putVariable(step, unlocked(held, step, Math.min(step.time + held.Lock.LockDelay, TIME_MAX)));
     removed += 1;
   }
   return done(step, { Removed: removed });

@@ -1,25 +1,26 @@
 import {
-  type AclAuthMethod,
-  type AclBindingRule,
+  AclAuthMethod,
+  AclBindingRule,
   type AclNames,
   AclObjects,
-  type AclPolicy,
-  type AclRole,
-  type AclToken,
-  type OneTimeToken,
+  AclPolicy,
+  AclRole,
+  AclToken,
+  OneTimeToken,
 } from "@steppe/proto";
+import { DigestedMap } from "./digested-map.ts";
 
 /** Whoever may do something, and what. Objects are never changed in place. */
 export class AclTable {
-  readonly policies: Map<string, AclPolicy> = new Map();
+  readonly policies: DigestedMap<AclPolicy> = new DigestedMap(AclPolicy);
   /** By accessor ID. */
-  readonly tokens: Map<string, AclToken> = new Map();
+  readonly tokens: DigestedMap<AclToken> = new DigestedMap(AclToken);
   readonly tokenOfSecret: Map<string, AclToken> = new Map();
-  readonly roles: Map<string, AclRole> = new Map();
-  readonly authMethods: Map<string, AclAuthMethod> = new Map();
-  readonly bindingRules: Map<string, AclBindingRule> = new Map();
+  readonly roles: DigestedMap<AclRole> = new DigestedMap(AclRole);
+  readonly authMethods: DigestedMap<AclAuthMethod> = new DigestedMap(AclAuthMethod);
+  readonly bindingRules: DigestedMap<AclBindingRule> = new DigestedMap(AclBindingRule);
   /** By their secrets. */
-  readonly oneTimeTokens: Map<string, OneTimeToken> = new Map();
+  readonly oneTimeTokens: DigestedMap<OneTimeToken> = new DigestedMap(OneTimeToken);
   /** Index of the first management token; 0 = there was none yet. */
   bootstrapIndex = 0;
 

@@ -1,10 +1,11 @@
 import { Namespace } from "@steppe/proto";
+import { DigestedMap } from "./digested-map.ts";
 
 export const DEFAULT_NAMESPACE = "default";
 
 /** Namespaces by name. Objects are never changed in place. */
 export class NamespaceTable {
-  readonly byName: Map<string, Namespace> = new Map([[DEFAULT_NAMESPACE, BUILT_IN]]);
+  readonly byName: DigestedMap<Namespace> = new DigestedMap(Namespace, [[DEFAULT_NAMESPACE, BUILT_IN]]);
 
   get(name: string): Namespace | undefined {
     return this.byName.get(name);

@@ -1,4 +1,5 @@
 import { NodePool } from "@steppe/proto";
+import { DigestedMap } from "./digested-map.ts";
 
 /** All nodes are in it. */
 const ALL_NODES = "all";
@@ -7,7 +8,10 @@ const DEFAULT_POOL = "default";
 
 /** Node pools by name. Objects are never changed in place. */
 export class NodePoolTable {
-  readonly byName: Map<string, NodePool> = new Map(BUILT_IN.map((pool) => [pool.Name, pool]));
+  readonly byName: DigestedMap<NodePool> = new DigestedMap(
+    NodePool,
+    BUILT_IN.map((pool) => [pool.Name, pool]),
+  );
 
   get(name: string): NodePool | undefined {
     return this.byName.get(name);

@@ -1,9 +1,10 @@
-import type { OwedCopies } from "@steppe/proto";
+import { OwedCopies } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
+import { DigestedMap } from "./digested-map.ts";
 
 /** What this region owes others, by job. Objects are never changed in place. */
 export class OwedCopiesTable {
-  readonly byJob: Map<JobKey, OwedCopies> = new Map();
+  readonly byJob: DigestedMap<OwedCopies, JobKey> = new DigestedMap(OwedCopies);
 
   get(namespace: string, jobId: string): OwedCopies | undefined {
     return this.byJob.get(jobKey(namespace, jobId));

@@ -1,9 +1,10 @@
-import type { Variable } from "@steppe/proto";
+import { Variable } from "@steppe/proto";
 import { variableKey } from "../changes.ts";
+import { DigestedMap } from "./digested-map.ts";
 
 /** Variables by namespace and path. Objects are never changed in place. */
 export class VariableTable {
-  readonly byKey: Map<string, Variable> = new Map();
+  readonly byKey: DigestedMap<Variable> = new DigestedMap(Variable);
 
   /** Those that somebody holds. */
   readonly locked: Map<string, Variable> = new Map();

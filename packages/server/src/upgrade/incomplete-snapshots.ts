@@ -1,0 +1,143 @@
+// A server of log version 1 that followed a log of version 3 or 4 dropped root keys and ciphertext without noticing,
+// and its snapshots lack them. They have no table digests, so the loss has to be inferred.
+import type { LogRecord, ReplicatedLog } from "@steppe/log";
+import { type Files, type Logger, SteppeError } from "@steppe/model";
+import { Entry, type SnapshotHeader, type Variable } from "@steppe/proto";
+import { SnapshotRecords } from "@steppe/state";
+
+/** An operator creates this file in a server's folder when no complete copy is left. */
+const ACCEPT_FILE = "accept-incomplete-snapshot";
+
+export async function acceptsIncomplete(files: Files, serverFolder: string): Promise<boolean> {
+  return (await files.size(`${serverFolder}/${ACCEPT_FILE}`)) !== undefined;
+}
+
+export class IncompleteSnapshotError extends SteppeError {
+  constructor(index: number, missing: string) {
+    super(
+      "invalid",
+      `the snapshot at index ${index} lacks ${missing}: it comes from a server too old to keep encrypted variables. ` +
+        "Upgrade a server that has the complete state and let it lead, or use a complete snapshot. " +
+        `To go on without what is missing, create the file server/${ACCEPT_FILE} in the data directory`,
+    );
+  }
+}
+
+/** The first records of a snapshot. */
+export interface SnapshotHead {
+  readonly header: SnapshotHeader;
+  readonly variables: readonly Variable[];
+}
+
+/** Undefined from format 2 on, which servers that drop data can neither read nor write. */
+export async function readOldHead(
+  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): Promise<SnapshotHead | undefined> {
+  const head = await readHead(pieces);
+  return head?.header.Format === 1 ? head : undefined;
+}
+
+export async function readHead(
+  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): Promise<SnapshotHead | undefined> {
+  const records = new SnapshotRecords();
+  const variables: Variable[] = [];
+  let header: SnapshotHeader | undefined;
+  for await (const piece of pieces) {
+    for (const { Kind } of records.read(piece)) {
+      if (Kind?.$case === "Header") header = Kind.value;
+      else if (Kind?.$case === "Variable") variables.push(Kind.value);
+      else if (Kind?.$case !== "Namespace") return header && { header, variables };
+    }
+  }
+  return undefined;
+}
+
+/** Versions that write them have checked the snapshot that they started from. */
+export function hasTableDigests({ TableDigests }: SnapshotHeader): boolean {
+  return Object.keys(TableDigests).length > 0;
+}
+
+/** Hands over the entries that a log or journal still holds, in order. */
+export type ReadEntries = (take: (records: readonly LogRecord[]) => void) => Promise<void>;
+
+/** What a snapshot of format 1 lacks, going by its variables and by the entries around it. */
+export async function missingFrom({ header, variables }: SnapshotHead, read: ReadEntries): Promise<string | undefined> {
+  if (hasTableDigests(header)) return undefined;
+  return missingFromVariables(variables, header.Keys.length) ?? (await missingKeys(header, read));
+}
+
+export function missingFromVariables(variables: Iterable<Variable>, keyCount: number): string | undefined {
+  for (const { Namespace, Path, Items, Sealed } of variables) {
+    const items = Object.entries(Items);
+    const isBlank = items.length > 0 && items.every(([name, value], n) => name === String(n) && value === "");
+    if (Sealed === undefined && isBlank) return `the values of variable ${Path} in namespace ${Namespace}`;
+    if (Sealed !== undefined && keyCount === 0) return `root key ${Sealed.KeyID}`;
+  }
+  return undefined;
+}
+
+async function missingKeys({ Index, Keys }: SnapshotHeader, read: ReadEntries): Promise<string | undefined> {
+  const expected = new Set<string>();
+  const requests = new Set<string>();
+  let hasKeys = Keys.length > 0;
+  await read((records) => {
+    for (const { index, payload } of records) {
+      for (const { Kind, RequestID } of Entry.decode(payload).Commands) {
+        const sealed = Kind?.$case === "WriteVariable" ? Kind.value.Variable?.Sealed : undefined;
+        if (sealed !== undefined && !hasKeys) expected.add(sealed.KeyID);
+        const change = Kind?.$case === "Barrier" ? Kind.value.Keys : undefined;
+        // A repeated request changed nothing.
+        if (change === undefined || requests.has(RequestID)) continue;
+        requests.add(RequestID);
+        hasKeys ||= change.Put.length > 0;
+        if (index > Index) continue;
+        for (const { KeyID } of change.Put) expected.add(KeyID);
+        for (const id of change.Remove) expected.delete(id);
+      }
+    }
+  });
+  const id = [...expected].find((it) => !Keys.some(({ KeyID }) => KeyID === it));
+  return id && `root key ${id}`;
+}
+
+/** What `own` lacks, going by another snapshot of the same log. */
+export function missingBeside(own: SnapshotHeader, other: SnapshotHeader): string | undefined {
+  // A key of an older snapshot may have been removed since, but never the last one.
+  if (other.Index < own.Index && own.Keys.length > 0) return undefined;
+  const key = other.Keys.find((it) => it.CreateIndex <= own.Index && !own.Keys.some(({ KeyID }) => KeyID === it.KeyID));
+  return key && `root key ${key.KeyID}`;
+}
+
+/**
+ * The log's snapshot; undefined if the log is to be replayed from its first entry. Throws `IncompleteSnapshotError` if
+ * neither gives the complete state, unless an operator accepts that.
+ */
+export async function loadCompleteSnapshot(
+  log: ReplicatedLog,
+  isAccepted: () => Promise<boolean>,
+  logger: Logger,
+): ReturnType<ReplicatedLog["loadSnapshot"]> {
+  const snapshot = await log.loadSnapshot();
+  if (snapshot === undefined) return undefined;
+  const head = await readOldHead([snapshot.data]);
+  const missing = head && (await missingFrom(head, entriesOf(log, snapshot.index)));
+  if (missing === undefined) return snapshot;
+  logger.warn({ index: snapshot.index, missing }, "the log's snapshot is incomplete");
+  if ((await log.firstIndex()) === 1) return undefined;
+  if (await isAccepted()) return snapshot;
+  throw new IncompleteSnapshotError(snapshot.index, missing);
+}
+
+function entriesOf(log: ReplicatedLog, snapshotIndex: number): ReadEntries {
+  return async (take) => {
+    const [first, last] = [await log.firstIndex(), (await log.lastIndex()) ?? snapshotIndex];
+    if (last < first) return;
+    const done = new AbortController();
+    const deliver = (records: readonly LogRecord[]): void => {
+      take(records);
+      if (records.some(({ index }) => index >= last)) done.abort();
+    };
+    await log.tail(first - 1, deliver, done.signal);
+  };
+}

@@ -1,0 +1,21 @@
+import type { Outcome, RaiseLogVersion } from "@steppe/proto";
+import type { State } from "./state.ts";
+import { done, type Step } from "./step.ts";
+
+/**
+ * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
+ * use the change only once `state.logVersion` has reached it. docs/upgrades.md lists the versions.
+ */
+export const LOG_VERSION = 5;
+
+/** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
+export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {
+  refuseNewerLog(Version);
+  state.logVersion = Math.max(state.logVersion, Version);
+  return done(step);
+}
+
+export function refuseNewerLog(version: number): void {
+  if (version <= LOG_VERSION) return;
+  throw new Error(`the region uses log version ${version}; this version reads up to ${LOG_VERSION}. Upgrade it`);
+}

@@ -1,0 +1,63 @@
+// The rolling digest says which writes a replica has applied, but a snapshot hands it on whether or not it holds their
+// results. These digests say what a replica holds now.
+import { AutopilotConfiguration, Lease, SchedulerConfiguration } from "@steppe/proto";
+import type { State } from "./state.ts";
+import { DigestedMap, digestOf } from "./tables/digested-map.ts";
+
+type Field = { [Name in keyof State]: State[Name] extends (...args: never[]) => unknown ? never : Name }[keyof State];
+/** A new field of `State` does not compile until it has a digest, or is listed here as holding no data. */
+type Table = Exclude<Field, "digest" | "digests" | "taskForms" | "healths" | "texts" | "parts">;
+
+/**
+ * Tables on the scheduler's path count their rows: hashing each write would slow placement, and the rolling digest
+ * follows their changes. These values are stored and compared between versions, so an empty new table must give 0.
+ */
+export function tableDigests(state: State): Record<Table, number> {
+  const { acl, indexes, lease } = state;
+  const aclTables = Object.values(acl).filter((it) => it instanceof DigestedMap);
+  return {
+    index: state.index >>> 0,
+    time: state.time >>> 0,
+    logVersion: state.logVersion,
+    lease: lease === undefined ? 0 : digestOf(Lease, lease),
+    schedulerConfiguration: digestOf(SchedulerConfiguration, state.schedulerConfiguration),
+    autopilotConfiguration: digestOf(AutopilotConfiguration, state.autopilotConfiguration),
+    indexes: sum([...indexes.last.values(), ...indexes.deleted.values()]),
+    namespaces: state.namespaces.byName.digest,
+    nodePools: state.nodePools.byName.digest,
+    variables: state.variables.byKey.digest,
+    rootKeys: state.rootKeys.byId.digest,
+    acl: sum([acl.bootstrapIndex, ...aclTables.map((it) => it.digest)]),
+    owed: state.owed.byJob.digest,
+    queuedWrites: state.queuedWrites.digest,
+    jobs: state.jobs.byKey.size,
+    evaluations: state.evaluations.byId.size,
+    allocations: state.allocations.byId.size,
+    deployments: state.deployments.byId.size,
+    nodes: state.nodes.size,
+    services: state.services.byId.size,
+    outcomes: state.outcomes.size,
+    longOutcomes: state.longOutcomes.size,
+    pieces: [...state.pieces.entries()].length,
+  };
+}
+
+/** Adds what the replica holds to its rolling digest, which replicas compare. */
+export function foldTableDigests(state: State): void {
+  for (const [table, value] of Object.entries(tableDigests(state))) {
+    if (value === 0) continue;
+    state.digest.text(table);
+    state.digest.word(value);
+  }
+}
+
+/** Names the tables that differ from those of a snapshot's writer. */
+export function differingTables(state: State, written: Readonly<Record<string, number>>): string[] {
+  const [own, theirs] = [new Map(Object.entries(tableDigests(state))), new Map(Object.entries(written))];
+  const tables = new Set([...own.keys(), ...theirs.keys()]);
+  return [...tables].filter((table) => (own.get(table) ?? 0) !== (theirs.get(table) ?? 0));
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => (total + value) >>> 0, 0);
+}
