@@ -41,6 +41,7 @@ export { deriveId, formatId, parseId } from "./ids.ts";
 export { annotateDiff, diffJobs } from "./job-diff.ts";
 export { fromJson, listToJson, toJson } from "./json.ts";
 export { JsonNumber, parseJson } from "./json-numbers.ts";
+export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions } from "./known-regions.ts";
 export { multiError } from "./multi-error.ts";
 export { copyFor, namesRegions, regionsOf } from "./multiregion.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
