@@ -8,7 +8,13 @@ import { JobCache } from "./job-cache.ts";
 import type { Connect } from "./needs.ts";
 import { NodeSession } from "./node-session.ts";
 import { ServerPool } from "./server-pool.ts";
-import { decideMove, type GroupBehaviour, groupBehaviour } from "./simulated/behaviour.ts";
+import {
+  decideMove,
+  type GroupBehaviour,
+  groupBehaviour,
+  type Standing,
+  WITHOUT_TASKS,
+} from "./simulated/behaviour.ts";
 import { simulatedNode } from "./simulated/node.ts";
 import { Sayings } from "./simulated/sayings.ts";
 import { TimerWheel } from "./simulated/timer-wheel.ts";
@@ -128,25 +134,26 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
   const jobs = new JobCache();
   const behaviours = new Map<string, GroupBehaviour>();
 
-  const end = (id: string, nodeId: string, tasks: readonly string[], failed: boolean, startedNs: number) => {
+  const end = (id: string, nodeId: string, standing: Standing, startedNs: number) => {
     counts.ended += 1;
-    const said = sayings.ended(tasks, failed, startedNs, clock.wallNs());
+    const said = sayings.of(standing, clock.wallNs(), startedNs);
     outbox.add({ ID: id, DeploymentID: "", said }, identityOf.get(nodeId));
   };
   const wheel = new TimerWheel<Ending>(clock, (endings) => {
     for (const { id, nodeId, behaviour, startedNs } of endings) {
-      end(id, nodeId, behaviour.tasks, behaviour.failed, startedNs);
+      end(id, nodeId, behaviour.ended, startedNs);
     }
   });
 
   const behaviourOf = (assigned: AssignedAllocation): GroupBehaviour => {
-    const key = `${assigned.Namespace}\0${assigned.JobID}\0${assigned.JobVersion}\0${assigned.TaskGroup}`;
+    const inDeployment = assigned.DeploymentID !== "";
+    const key = `${assigned.Namespace}\0${assigned.JobID}\0${assigned.JobVersion}\0${assigned.TaskGroup}\0${inDeployment}`;
     const known = behaviours.get(key);
     if (known !== undefined) return known;
     const job = jobs.find(assigned);
     if (job === undefined)
       throw new Error(`the stream did not carry version ${assigned.JobVersion} of job ${assigned.JobID}`);
-    const made = groupBehaviour(job, assigned.TaskGroup);
+    const made = groupBehaviour(job, assigned.TaskGroup, inDeployment);
     behaviours.set(key, made);
     return made;
   };
@@ -156,7 +163,7 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
   };
   const tellRunning = (assigned: AssignedAllocation, behaviour: GroupBehaviour) => {
     const { ID, NodeID, DeploymentID } = assigned;
-    outbox.add({ ID, DeploymentID, said: sayings.running(behaviour, clock.wallNs()) }, identityOf.get(NodeID));
+    outbox.add({ ID, DeploymentID, said: sayings.of(behaviour.running, clock.wallNs()) }, identityOf.get(NodeID));
     watchEnd(assigned, behaviour);
   };
   const act = (assigned: AssignedAllocation) => {
@@ -185,8 +192,7 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
         return end(
           assigned.ID,
           assigned.NodeID,
-          jobs.find(assigned) === undefined ? [] : behaviourOf(assigned).tasks,
-          false,
+          jobs.find(assigned) === undefined ? WITHOUT_TASKS : behaviourOf(assigned).stopped,
           0,
         );
       case "none":

@@ -6,6 +6,9 @@ export const usage = `Usage: steppe simulate-nodes -servers ADDRESS -count N [op
   Registers N nodes from one process, keeps them alive by heartbeats and reports their allocations
   running, without running anything. Ends with SIGINT or SIGTERM; the nodes are then missed.
 
+  Task order, status and health follow the node agent's rules. Tasks end as run_for and exit_code in
+  their config say and are not restarted; health is reported at once, as if all checks passed.
+
   -servers ADDRESS       gRPC address (host:port) of a server; repeatable.
   -count N               Nodes. Default 10.
   -cpu MHZ               CPU of each. Default 16000.

@@ -95,6 +95,6 @@ function reasonOf(
 }
 
 /** Main tasks and sidecars; tasks that run to their end, before or after, do not count. */
-function isLasting(lifecycle: { readonly Hook: string; readonly Sidecar: boolean } | undefined): boolean {
+export function isLasting(lifecycle: { readonly Hook: string; readonly Sidecar: boolean } | undefined): boolean {
   return lifecycle === undefined || lifecycle.Hook === "" || (lifecycle.Hook !== "poststop" && lifecycle.Sidecar);
 }

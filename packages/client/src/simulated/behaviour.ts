@@ -1,34 +1,51 @@
 // What a simulated node says of an allocation. Pure.
-import { parseDuration, setOwn } from "@steppe/model";
-import { AllocationUpdate, type AssignedAllocation, type Job, TaskState } from "@steppe/proto";
-import { isTerminal } from "../runner/client-status.ts";
+import { setOwn } from "@steppe/model";
+import { AllocationUpdate, type AssignedAllocation, type Job, TaskGroup, type TaskState } from "@steppe/proto";
+import { clientStatus, isTerminal } from "../runner/client-status.ts";
+import { healthRules } from "../runner/health.ts";
+import { becomesHealthy, type Phase, playThrough } from "./playthrough.ts";
 
-/** How the allocations of one group of one job version behave. */
-export interface GroupBehaviour {
-  readonly tasks: readonly string[];
-  /** Undefined: until stopped. */
-  readonly runForMs: number | undefined;
-  readonly failed: boolean;
-  /** Health is reported along with running. */
-  readonly healthy: boolean;
+/** A report without its times. */
+export interface Standing {
+  readonly states: ReadonlyMap<string, TaskState>;
+  readonly healthy: boolean | undefined;
+  /** The same for standings that make the same report. */
+  readonly key: string;
 }
 
-/** `run_for` and `exit_code` are heeded whatever the driver; restart policies are not. */
-export function groupBehaviour(job: Job, groupName: string): GroupBehaviour {
-  const group = job.TaskGroups.find((candidate) => candidate.Name === groupName);
-  const tasks = group?.Tasks ?? [];
-  const durations = tasks.map((task) => runForMs(task.Config?.run_for)).filter((ms) => ms !== undefined);
+/**
+ * How the allocations of one group of one job version behave. To stay cheap, a node reports each only twice: at once as
+ * it is for most of its life, with the health that it would reach, and at its end.
+ */
+export interface GroupBehaviour {
+  readonly running: Standing;
+  /** Undefined: until stopped. */
+  readonly runForMs: number | undefined;
+  readonly ended: Standing;
+  readonly stopped: Standing;
+}
+
+export const WITHOUT_TASKS: Standing = standing(new Map());
+
+export function groupBehaviour(job: Job, groupName: string, inDeployment: boolean): GroupBehaviour {
+  const group = job.TaskGroups.find(({ Name }) => Name === groupName) ?? TaskGroup.create();
+  const phases = playThrough(job.Type, group);
+  const last = phases.at(-1) as Phase;
+  const runs = ({ states }: Phase) => clientStatus([...states.values()]).status === "running";
+  const lengthMs = ({ fromMs, untilMs }: Phase) => untilMs - fromMs;
+  const [longest = last] = phases.filter(runs).sort((a, b) => lengthMs(b) - lengthMs(a));
+  const rules = healthRules(job.Type, group, inDeployment);
   return {
-    tasks: tasks.map((task) => task.Name),
-    runForMs: durations.length === 0 ? undefined : Math.max(...durations),
-    failed: tasks.some((task) => Number(task.Config?.exit_code ?? 0) !== 0),
-    healthy: job.Type === "service" && group?.Update !== undefined && group.Update.HealthCheck !== "manual",
+    running: standing(longest.states, rules && becomesHealthy(rules, group, phases)),
+    runForMs: runs(last) ? undefined : last.fromMs,
+    ended: standing(last.states),
+    stopped: standing(new Map([...longest.states].map(([name, state]) => [name, { ...state, State: "dead" }]))),
   };
 }
 
-function runForMs(value: unknown): number | undefined {
-  const parsed = typeof value === "string" ? parseDuration(value) : undefined;
-  return parsed === undefined ? undefined : parsed / 1e6;
+function standing(states: Standing["states"], healthy?: boolean): Standing {
+  const tasks = [...states].map(([name, { State, Failed, StartedAt }]) => [name, State, Failed, StartedAt !== 0]);
+  return { states, healthy, key: JSON.stringify([healthy, tasks]) };
 }
 
 export type Move = "run" | "stop" | "resume" | "tell" | "none";
@@ -45,28 +62,16 @@ export function decideMove(assigned: AssignedAllocation): Move {
   return DeploymentID !== "" && DeploymentStatus?.Healthy === undefined ? "tell" : "resume";
 }
 
-/** What is said of an allocation that runs; its ID is for whoever sends it. */
-export function runningUpdate(behaviour: GroupBehaviour, nowNs: number): AllocationUpdate {
-  const update = AllocationUpdate.create({ ClientStatus: "running", ClientDescription: "Tasks are running" });
-  const state = TaskState.create({ State: "running", StartedAt: nowNs });
-  for (const task of behaviour.tasks) setOwn(update.TaskStates, task, state);
-  if (behaviour.healthy) {
-    update.DeploymentStatus = { Healthy: true, Timestamp: nowNs, Canary: false, ModifyIndex: 0 };
+/** The sender adds the allocation's ID. */
+export function updateOf({ states, healthy }: Standing, startedNs: number, nowNs: number): AllocationUpdate {
+  const { status, description } = clientStatus([...states.values()]);
+  const update = AllocationUpdate.create({ ClientStatus: status, ClientDescription: description });
+  for (const [task, state] of states) {
+    const StartedAt = state.StartedAt === 0 ? 0 : startedNs;
+    setOwn(update.TaskStates, task, { ...state, StartedAt, FinishedAt: state.State === "dead" ? nowNs : 0 });
   }
-  return update;
-}
-
-export function endedUpdate(
-  tasks: readonly string[],
-  failed: boolean,
-  startedNs: number,
-  nowNs: number,
-): AllocationUpdate {
-  const update = AllocationUpdate.create({
-    ClientStatus: failed ? "failed" : "complete",
-    ClientDescription: failed ? "Failed tasks" : "All tasks have completed",
-  });
-  const state = TaskState.create({ State: "dead", Failed: failed, StartedAt: startedNs, FinishedAt: nowNs });
-  for (const task of tasks) setOwn(update.TaskStates, task, state);
+  if (healthy !== undefined) {
+    update.DeploymentStatus = { Healthy: healthy, Timestamp: nowNs, Canary: false, ModifyIndex: 0 };
+  }
   return update;
 }
