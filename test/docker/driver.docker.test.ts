@@ -89,6 +89,12 @@ test("docker: output, environment, directories and exit code", async () => {
   expect(readFileSync(join(dir, "t/local/f"), "utf8")).toBe("x\n");
 });
 
+test("docker: output of a terminal, with a logging driver that keeps nothing", async () => {
+  const config = { command: "printf", args: ["one\\ntwo"], tty: true, logging: [{ type: "none" }] };
+  await (await start(contextFor(config))).exited;
+  expect([output(), output("stderr")]).toEqual(["one\r\ntwo", ""]);
+});
+
 test("docker: killed by its memory limit, and says so", async () => {
   const handle = await sh("tail /dev/zero", { resources: { cpuMhz: 100, cores: [], memoryMb: 12, memoryMaxMb: 0 } });
   expect(await handle.exited).toMatchObject({ exitCode: 137, message: "OOM Killed", oomKilled: true });

@@ -19,34 +19,36 @@ export interface FollowOptions {
 const LINE_BYTES = 1024;
 /** Where an output is followed, what is there already comes without such a pause. */
 const QUIET_MS = 200;
+/** One character for each byte: output need not be UTF-8, and must pass unchanged. */
+const BYTES = "latin1";
 
 /** A task's output, piece by piece. With `follow` it ends with the task. */
-export function readOutput(api: Api, output: TaskOutput, options: FollowOptions): AsyncGenerator<string> {
+export function readOutput(api: Api, output: TaskOutput, options: FollowOptions): AsyncGenerator<Buffer> {
   const { allocation, task, type } = output;
   return read(api, `/v1/client/fs/logs/${allocation}`, { task, type }, options);
 }
 
 /** A file of an allocation, likewise. */
-export function readFile(api: Api, allocation: string, path: string, options: FollowOptions): AsyncGenerator<string> {
+export function readFile(api: Api, allocation: string, path: string, options: FollowOptions): AsyncGenerator<Buffer> {
   return read(api, `/v1/client/fs/stream/${allocation}`, { path }, options);
 }
 
-async function* read(api: Api, path: string, what: Query, options: FollowOptions): AsyncGenerator<string> {
+async function* read(api: Api, path: string, what: Query, options: FollowOptions): AsyncGenerator<Buffer> {
   const { follow, lines, bytes } = options;
   const offset = bytes ?? (lines === undefined ? undefined : lines * LINE_BYTES);
   const from = offset === undefined ? {} : { origin: "end", offset };
   const stream = await api.stream(path, { ...what, ...from, follow, plain: true });
-  const pieces: AsyncIterator<string> = stream.setEncoding("utf8")[Symbol.asyncIterator]();
+  const pieces: AsyncIterator<Buffer> = stream[Symbol.asyncIterator]();
   let next = pieces.next();
   if (lines !== undefined) {
     let there = "";
     while (there.length < lines * LINE_BYTES) {
       const piece = await (follow ? Promise.race([next, quiet()]) : next);
       if (piece === undefined || piece.done === true) break;
-      there += piece.value;
+      there += piece.value.toString(BYTES);
       next = pieces.next();
     }
-    yield lastLines(there, lines);
+    yield Buffer.from(lastLines(there, lines), BYTES);
   }
   for (let piece = await next; piece.done !== true; piece = await pieces.next()) yield piece.value;
 }
@@ -65,12 +67,13 @@ function lastLines(text: string, count: number): string {
 }
 
 /** Writes whole lines, each behind its origin, so that those of several tasks can stand between each other. */
-export async function writeLines(pieces: AsyncIterable<string>, prefix: string, out: Writable): Promise<void> {
+export async function writeLines(pieces: AsyncIterable<Buffer>, prefix: string, out: Writable): Promise<void> {
+  const write = (line: string) => out.write(Buffer.concat([Buffer.from(prefix), Buffer.from(`${line}\n`, BYTES)]));
   let rest = "";
   for await (const piece of pieces) {
-    const lines = (rest + piece).split("\n");
+    const lines = (rest + piece.toString(BYTES)).split("\n");
     rest = lines.pop() ?? "";
-    for (const line of lines) out.write(`${prefix}${line}\n`);
+    for (const line of lines) write(line);
   }
-  if (rest !== "") out.write(`${prefix}${rest}\n`);
+  if (rest !== "") write(rest);
 }

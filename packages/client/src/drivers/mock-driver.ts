@@ -1,8 +1,6 @@
 // A driver that runs nothing: it waits and ends as its configuration says. For tests of everything
 // above it. A task without `run_for` ends at once.
 
-import { appendFileSync } from "node:fs";
-import { join } from "node:path";
 import { type Clock, own, parseDuration } from "@steppe/model";
 import {
   type Driver,
@@ -12,6 +10,7 @@ import {
   type TaskContext,
   type TaskHandle,
 } from "./driver.ts";
+import { LogAppender, type LogStream, taskLog } from "./output/log-files.ts";
 
 export interface MockConfig {
   readonly runForMs: number;
@@ -134,7 +133,7 @@ function write(context: TaskContext, config: MockConfig): void {
   append(context, "stderr", config.stderr.text);
 }
 
-function repeat(clock: Clock, context: TaskContext, stream: string, output: MockOutput, signal: AbortSignal): void {
+function repeat(clock: Clock, context: TaskContext, stream: LogStream, output: MockOutput, signal: AbortSignal): void {
   const next = (left: number) => {
     if (left === 0) return;
     after(clock, output.everyMs, signal, () => {
@@ -145,7 +144,12 @@ function repeat(clock: Clock, context: TaskContext, stream: string, output: Mock
   if (output.text !== "") next(output.repeat);
 }
 
-function append(context: TaskContext, stream: string, text: string): void {
+function append(context: TaskContext, stream: LogStream, text: string): void {
   if (text === "" || context.logs.disabled) return;
-  appendFileSync(join(context.logsDir, `${context.taskName}.${stream}.0`), text);
+  const log = new LogAppender(taskLog(context, stream));
+  try {
+    log.append(Buffer.from(text));
+  } finally {
+    log.close();
+  }
 }

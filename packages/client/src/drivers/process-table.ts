@@ -1,5 +1,21 @@
 // Telling a process from a later one with the same number.
 import { readFileSync } from "node:fs";
+import type { HandleState } from "./driver.ts";
+
+/** What `isRunning` and `isOurs` recognise a process by. */
+export function identityOf(pid: number): HandleState {
+  return { pid, startTicks: processStart(pid) ?? "", bootId: bootId() };
+}
+
+export function isRunning(state: HandleState): boolean {
+  return state.bootId === bootId() && processStart(Number(state.pid)) === state.startTicks;
+}
+
+/** The number may be another's by now: after a reboot, or because a process that came later has it. */
+export function isOurs(state: HandleState): boolean {
+  const start = processStart(Number(state.pid));
+  return state.bootId === bootId() && (start === undefined || start === state.startTicks);
+}
 
 /** Clock ticks since boot at which the process started; undefined when there is none, or only its remains. */
 export function processStart(pid: number): string | undefined {

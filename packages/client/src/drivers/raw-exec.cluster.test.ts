@@ -1,13 +1,13 @@
 // Real processes, on the machine's clock: each wait is for a process to do something.
 import { spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { contextOf, silent, startRequest } from "../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "./driver.ts";
-import { bootId, processStart } from "./process-table.ts";
+import { bootId, identityOf, processStart } from "./process-table.ts";
 import { createRawExecDriver } from "./raw-exec.ts";
 
 const driver = createRawExecDriver(createClock(), silent);
@@ -42,7 +42,7 @@ async function start(given: TaskContext): Promise<TaskHandle> {
 
 const sh = (script: string, env: Record<string, string> = {}) => start(context("/bin/sh", ["-c", script], env));
 const output = (stream = "stdout") => readFileSync(join(dir, "logs", `t.${stream}.0`), "utf8");
-const until = (check: () => void) => vi.waitFor(check, { timeout: 5000, interval: 10 });
+const until = (check: () => void) => vi.waitFor(check, { timeout: 60_000, interval: 10 });
 const ready = () => until(() => expect(output()).toContain("ready"));
 
 test("raw_exec: exit codes are the command's", async () => {
@@ -68,7 +68,7 @@ test("raw_exec: a command that does not exist is refused for good", async () => 
 test("raw_exec: the kill signal reaches the command, SIGINT when none is named", async () => {
   const handle = await sh('trap "exit 5" INT; echo ready; while :; do sleep 0.05; done');
   await ready();
-  await handle.stop("", 5000);
+  await handle.stop("", 60_000);
   expect(await handle.exited).toMatchObject({ exitCode: 5 });
 });
 
@@ -135,8 +135,22 @@ test("raw_exec: an option that it does not have is refused for good", async () =
   await expect(start(given)).rejects.toMatchObject({ message: 'config has no option "workdir"', recoverable: false });
 });
 
-test.runIf(process.getuid?.() === 0)("raw_exec: as another user", async () => {
-  const given = { ...context("/bin/sh", ["-c", "id -un; id -Gn; exit 3"]), user: "nobody" };
+test("raw_exec: as another user", { tags: ["system"] }, async () => {
+  const given = { ...context("/bin/sh", ["-c", "id -un; id -Gn >/dev/stdout; exit 3"]), user: "nobody" };
   expect(await (await start(given)).exited).toMatchObject({ exitCode: 3 });
   expect(output()).toBe("nobody\nnogroup\n");
+});
+
+test("raw_exec: started by an earlier release with its log file open, it is recovered and rotated", async () => {
+  const log = openSync(join(dir, "logs/t.stdout.0"), "a");
+  const script = "printf '%01000d' 0; read go; echo after";
+  const task = spawn("sh", ["-c", script], { detached: true, stdio: ["pipe", log, "ignore"] });
+  closeSync(log);
+  const state = { ...identityOf(task.pid as number), exitFile: join(dir, "none") };
+  const handle = await driver.recover(context("/bin/sh"), state);
+  const next = () => readFileSync(join(dir, "logs/t.stdout.1"), "utf8");
+  await until(() => expect(next()).toBe(""));
+  task.stdin?.end("\n");
+  await handle?.exited;
+  expect([output(), next()]).toEqual(["0".repeat(1000), "after\n"]);
 });

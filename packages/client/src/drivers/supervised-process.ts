@@ -5,18 +5,23 @@
 // away learns how a task ended. What a user sends goes to the command, what stops it to the whole group; the shell survives those that it can
 // trap, and passes none on as ignored, because handlers (unlike ignored signals) are reset by exec.
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { constants as osConstants } from "node:os";
 import { join } from "node:path";
-import type { Clock, Logger } from "@steppe/model";
+import { type Clock, type Logger, pause } from "@steppe/model";
 import { DriverError, type ExitResult, type HandleState, type TaskContext, type TaskHandle } from "./driver.ts";
 import { groupUsage } from "./group-usage.ts";
-import { keepRotating, liveLog } from "./log-rotation.ts";
-import { bootId, processStart, signalCommand, signalGroup } from "./process-table.ts";
+import { copyTruncate } from "./output/copy-truncate.ts";
+import { LOG_STREAMS, taskLog } from "./output/log-files.ts";
+import { OutputPipes } from "./output/output-pipes.ts";
+import { identityOf, isOurs, isRunning, signalCommand, signalGroup } from "./process-table.ts";
 
+// Descriptors 3 and 4 are the read ends of the output pipes: while the shell holds them, the death of a log writer is
+// no SIGPIPE for the task. The shell's own remarks ("Killed") stay out of the task's stderr.
 const SUPERVISOR = `trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
 out=$1; shift
-"$@"
+exec 5>&2 2>/dev/null
+(exec "$@" 2>&5 3<&- 4<&- 5>&-)
 code=$?
 echo $code > "$out"
 exit $code`;
@@ -25,6 +30,7 @@ exit $code`;
 const SIGNAL_BASE = 128;
 /** How often a task of an earlier life of the agent, no child of this one, is looked at. */
 const POLL_MS = 250;
+const LOG_CHECK_MS = 1000;
 
 export interface ProcessContext {
   readonly clock: Clock;
@@ -42,8 +48,8 @@ export async function startProcess(
   mkdirSync(context.supervisorDir, { recursive: true });
   rmSync(exitFile, { force: true });
   const child = await spawnSupervised(context, exitFile, joining(context, command), workDir);
-  const pid = child.pid as number;
-  const state: HandleState = { pid, startTicks: processStart(pid) ?? "", bootId: bootId(), exitFile };
+  const output = context.logs.disabled ? "none" : "pipes";
+  const state: HandleState = { ...identityOf(child.pid as number), exitFile, output };
   return handle(processContext, context, state, exitOfChild(child, exitFile));
 }
 
@@ -72,16 +78,14 @@ async function spawnSupervised(
   command: readonly string[],
   workDir: string,
 ): Promise<ChildProcess> {
-  const openLog = (stream: "stdout" | "stderr") =>
-    openSync(context.logs.disabled ? "/dev/null" : liveLog(context.logsDir, context.taskName, stream), "a");
-  const stdout = openLog("stdout");
-  const stderr = openLog("stderr");
+  let pipeEnds: number[] = [];
   try {
+    if (!context.logs.disabled) pipeEnds = await new OutputPipes(context).open();
     const child = spawn("/bin/sh", ["-c", SUPERVISOR, "steppe-task", exitFile, ...command], {
       cwd: workDir,
       env: context.env,
       detached: true,
-      stdio: ["ignore", stdout, stderr],
+      stdio: context.logs.disabled ? "ignore" : ["ignore", ...pipeEnds],
     });
     await new Promise<void>((launched, failed) => child.once("spawn", launched).once("error", failed));
     child.unref();
@@ -89,8 +93,7 @@ async function spawnSupervised(
   } catch (error) {
     throw new DriverError(`failed to launch command: ${(error as Error).message}`, true, { cause: error });
   } finally {
-    closeSync(stdout);
-    closeSync(stderr);
+    for (const end of pipeEnds) closeSync(end);
   }
 }
 
@@ -131,16 +134,6 @@ function readExit(state: HandleState): ExitResult {
   return exitResult(code ?? SIGNAL_BASE + osConstants.signals.SIGKILL);
 }
 
-function isRunning(state: HandleState): boolean {
-  return state.bootId === bootId() && processStart(Number(state.pid)) === state.startTicks;
-}
-
-/** The number may be another's by now: after a reboot, or because a process that came later has it. */
-function isOurs(state: HandleState): boolean {
-  const start = processStart(Number(state.pid));
-  return state.bootId === bootId() && (start === undefined || start === state.startTicks);
-}
-
 function lookFor(state: HandleState): "running" | "ended" | "unknown" {
   if (isRunning(state)) return "running";
   return readExitFile(String(state.exitFile)) === undefined ? "unknown" : "ended";
@@ -166,13 +159,15 @@ function handle(
 ): TaskHandle {
   const over = new AbortController();
   const pgid = Number(state.pid);
-  const exited = ended.then((result) => {
+  const pipes = state.output === "pipes" ? new OutputPipes(context) : undefined;
+  const exited = ended.then(async (result) => {
     over.abort();
     // What the command left behind in its group ends with it.
     if (isOurs(state)) signalGroup(pgid, "SIGKILL");
+    await pipes?.drained(processContext.clock).catch((error) => warnOfLogs(processContext, context, error));
     return result;
   });
-  if (!context.logs.disabled) void keepRotating(processContext.clock, processContext.logger, context, over.signal);
+  if (!context.logs.disabled) void maintainLogs(processContext, context, pipes, over.signal);
   return {
     state,
     exited,
@@ -193,6 +188,29 @@ function handle(
       over.abort();
     },
   };
+}
+
+/** Until the signal aborts. A task without pipes was started by an earlier release. */
+async function maintainLogs(
+  processContext: ProcessContext,
+  context: TaskContext,
+  pipes: OutputPipes | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  for (;;) {
+    await pause(processContext.clock, LOG_CHECK_MS, signal);
+    if (signal.aborted) return;
+    try {
+      if (pipes !== undefined) await pipes.startMissingWriters();
+      else for (const stream of LOG_STREAMS) copyTruncate(taskLog(context, stream));
+    } catch (error) {
+      warnOfLogs(processContext, context, error);
+    }
+  }
+}
+
+function warnOfLogs({ logger }: ProcessContext, { allocId, taskName }: TaskContext, error: unknown): void {
+  logger.warn({ err: error, alloc: allocId, task: taskName }, "cannot maintain the task's log files");
 }
 
 /** SIGINT when the job names none, or none that exists. */

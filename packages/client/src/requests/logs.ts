@@ -1,7 +1,7 @@
 // The output of a task as one text, over all the files that it was rotated into.
-import { open, readdir, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { type FileHandle, open, stat } from "node:fs/promises";
 import { type Clock, pause } from "@steppe/model";
+import { type LogName, logNumbers, logPath, PLAIN_FILE } from "../drivers/output/log-files.ts";
 import type { StreamOptions } from "./files.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
@@ -31,29 +31,48 @@ async function* follow(
   clock: Clock,
   signal: AbortSignal,
 ): AsyncGenerator<Frame, void> {
-  let { number, at } = await placeOf(source, offset, fromEnd);
-  while (!signal.aborted) {
-    // Asked before the files are read: what is written after that is read, too.
-    const ended = source.ended();
-    const numbers = await logNumbers(source);
-    for (const n of numbers.filter((it) => it >= number)) {
-      // What was copied away by a rotation is where it was, under the older number.
-      if (n > number) [number, at] = [n, 0];
-      for await (const frame of fileFrom(source, n, at, signal)) {
-        yield frame;
-        at += frame.Data.length;
+  const log = { dir: source.logsDir, name: `${source.task}.${source.stream}` };
+  let { number, at } = await placeOf(log, offset, fromEnd);
+  // Stays open between polls: a rotation may delete the file before its last bytes are read.
+  let file: FileHandle | undefined;
+  try {
+    while (!signal.aborted) {
+      // Asked before the files are read: what is written after that is read, too.
+      const ended = source.ended();
+      for (const n of [number, ...logNumbers(log).filter((it) => it > number)]) {
+        if (n > number) {
+          await file?.close();
+          [file, number, at] = [undefined, n, 0];
+        }
+        file = await reopen(logPath(log, n), file);
+        for await (const Data of file === undefined ? [] : chunksFrom(file, at, signal)) {
+          yield { File: `alloc/logs/${log.name}.${n}`, Offset: at, Data, FileEvent: "" };
+          at += Data.length;
+        }
       }
+      if (!goesOn || ended) return;
+      await pause(clock, POLL_MS, signal);
     }
-    if (!goesOn || ended) return;
-    await pause(clock, POLL_MS, signal);
+  } finally {
+    await file?.close();
   }
 }
 
+/** Prefers the file that has the name now, since copy-and-truncate rotation puts a copy there. */
+async function reopen(path: string, held: FileHandle | undefined): Promise<FileHandle | undefined> {
+  const named = await open(path, PLAIN_FILE).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT" || error.code === "ELOOP") return undefined;
+    throw error;
+  });
+  if (named !== undefined) await held?.close();
+  return named ?? held;
+}
+
 /** Where to begin: the file and the place in it. */
-async function placeOf(source: LogSource, offset: number, fromEnd: boolean): Promise<{ number: number; at: number }> {
-  const numbers = await logNumbers(source);
+async function placeOf(log: LogName, offset: number, fromEnd: boolean): Promise<{ number: number; at: number }> {
+  const numbers = logNumbers(log);
   const sizes = await Promise.all(
-    numbers.map(async (n) => (await stat(pathOf(source, n)).catch(() => undefined))?.size ?? 0),
+    numbers.map(async (n) => (await stat(logPath(log, n)).catch(() => undefined))?.size ?? 0),
   );
   const total = sizes.reduce((sum, size) => sum + size, 0);
   let left = fromEnd ? Math.max(0, total - offset) : offset;
@@ -65,36 +84,11 @@ async function placeOf(source: LogSource, offset: number, fromEnd: boolean): Pro
   return { number: 0, at: 0 };
 }
 
-async function* fileFrom(source: LogSource, n: number, from: number, signal: AbortSignal): AsyncGenerator<Frame, void> {
-  const handle = await open(pathOf(source, n)).catch(() => undefined);
-  if (handle === undefined) return;
-  try {
-    for (let at = from; !signal.aborted; ) {
-      const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, at);
-      if (bytesRead === 0) return;
-      const Data = buffer.subarray(0, bytesRead);
-      yield { File: `alloc/logs/${fileName(source, n)}`, Offset: at, Data, FileEvent: "" };
-      at += bytesRead;
-    }
-  } finally {
-    await handle.close();
+async function* chunksFrom(file: FileHandle, from: number, signal: AbortSignal): AsyncGenerator<Buffer, void> {
+  for (let at = from; !signal.aborted; ) {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, at);
+    if (bytesRead === 0) return;
+    yield buffer.subarray(0, bytesRead);
+    at += bytesRead;
   }
-}
-
-function fileName({ task, stream }: LogSource, n: number): string {
-  return `${task}.${stream}.${n}`;
-}
-
-function pathOf(source: LogSource, n: number): string {
-  return join(source.logsDir, fileName(source, n));
-}
-
-/** Ascending. */
-async function logNumbers({ logsDir, task, stream }: LogSource): Promise<number[]> {
-  const prefix = `${task}.${stream}.`;
-  const names = await readdir(logsDir).catch(() => []);
-  return names
-    .filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)))
-    .map((name) => Number(name.slice(prefix.length)))
-    .sort((a, b) => a - b);
 }

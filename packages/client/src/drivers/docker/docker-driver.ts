@@ -16,7 +16,6 @@ import {
   type TaskHandle,
   type TaskUsed,
 } from "../driver.ts";
-import { keepRotating } from "../log-rotation.ts";
 import { readOptions } from "../read-options.ts";
 import { containerName, containerOf } from "./container.ts";
 import { removeDangling } from "./dangling.ts";
@@ -25,7 +24,7 @@ import { execInContainer } from "./exec.ts";
 import { watchEngine } from "./health.ts";
 import { Images } from "./images.ts";
 import { DockerNetworks } from "./networks.ts";
-import { followOutput } from "./output.ts";
+import { ContainerOutput } from "./output.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import { type DockerTask, TASK_OPTIONS } from "./task-options.ts";
 
@@ -35,6 +34,8 @@ export interface DockerParts {
   readonly machine: { readonly cpuTotalMhz: number; readonly coreCount: number };
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Where the record of pulled images is kept; without it the record ends with the process. */
+  readonly stateDir?: string;
 }
 
 interface ContainerFacts {
@@ -45,8 +46,8 @@ interface ContainerFacts {
 }
 
 const RETRY_MS = 1000;
-/** How long the last lines of a container that has ended may take. */
-const OUTPUT_END_MS = 5000;
+/** A wait that the engine never answers is sent again after this. */
+const WAIT_MS = 300_000;
 
 export class DockerDriver implements Driver {
   readonly name = "docker";
@@ -80,7 +81,7 @@ export class DockerDriver implements Driver {
       const { options, machine } = this.#parts;
       const body = containerOf(context, task, { options, ...machine });
       const container = await this.#create(context, task, body);
-      await this.#launch(container);
+      await this.#launch(container, this.#output(context, container, task.tty ?? false));
       return this.#handle(context, container, image, task.tty ?? false);
     } catch (error) {
       this.#images.release(image, user);
@@ -133,10 +134,19 @@ export class DockerDriver implements Driver {
     }
   }
 
-  async #launch(container: string): Promise<void> {
+  /** Undefined where logs are not collected. */
+  #output(context: TaskContext, container: string, tty: boolean): ContainerOutput | undefined {
+    const { options, clock, logger } = this.#parts;
+    if (!options.collectLogs || context.logs.disabled) return undefined;
+    return new ContainerOutput({ engine: this.#engine, container, tty, clock, logger }, context);
+  }
+
+  async #launch(container: string, output: ContainerOutput | undefined): Promise<void> {
     try {
+      await output?.attach();
       await this.#engine.post(`/containers/${container}/start`);
     } catch (error) {
+      output?.discard();
       await this.#remove(container);
       throw failure(`Failed to start container ${container}`, error);
     }
@@ -152,8 +162,7 @@ export class DockerDriver implements Driver {
   }
 
   #handle(context: TaskContext, container: string, image: string, tty: boolean): TaskHandle {
-    const { options, clock, logger } = this.#parts;
-    const engine = this.#engine;
+    const { options } = this.#parts;
     const count = (change: number) => {
       const tasks = (this.#allocations.get(context.allocId) ?? 0) + change;
       if (tasks > 0) this.#allocations.set(context.allocId, tasks);
@@ -161,15 +170,12 @@ export class DockerDriver implements Driver {
     };
     count(1);
     const left = new AbortController();
-    const over = new AbortController();
-    const collects = options.collectLogs && !context.logs.disabled;
-    const output = collects
-      ? followOutput({ engine, container, tty, clock, logger }, context, left.signal)
-      : Promise.resolve();
-    if (collects) void keepRotating(clock, logger, context, AbortSignal.any([left.signal, over.signal]));
+    const output = this.#output(context, container, tty);
+    output?.follow(left.signal);
     const exited = this.#untilEnd(container, left.signal).then(async (result) => {
-      await Promise.race([output, clock.after(OUTPUT_END_MS, left.signal).catch(() => undefined)]);
-      over.abort();
+      await output?.drained();
+      // The next agent copies the rest, so the end must not go on record yet.
+      if (left.signal.aborted) return new Promise<never>(() => {});
       return result;
     });
     return {
@@ -187,6 +193,7 @@ export class DockerDriver implements Driver {
       detach: () => left.abort(),
       discard: () => {
         left.abort();
+        output?.discard();
         count(-1);
         this.#images.release(image, containerName(context));
         if (!options.gc.containers) return;
@@ -200,10 +207,7 @@ export class DockerDriver implements Driver {
   async #untilEnd(container: string, left: AbortSignal): Promise<ExitResult> {
     for (;;) {
       try {
-        const answer = await this.#engine.stream("POST", `/containers/${container}/wait`, { signal: left });
-        for await (const _ of answer) {
-          // It answers when the container has ended.
-        }
+        await this.#engine.post(`/containers/${container}/wait`, { signal: left, timeoutMs: WAIT_MS });
         const { State } = await this.#engine.get<ContainerFacts>(`/containers/${container}/json`);
         if (!State.Running) return exitOf(State);
       } catch (error) {

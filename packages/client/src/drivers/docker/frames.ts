@@ -5,21 +5,29 @@ export interface Frame {
   readonly data: Buffer;
 }
 
-const HEAD_BYTES = 8;
+export const HEAD_BYTES = 8;
 const STDERR = 2;
+/** Stream 3 carries the engine's own errors, which are no output of the container. */
+const ENGINE_ERROR = 3;
+const FRAME_BYTES_MAX = 16 * 2 ** 20;
 
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  /** The frames that are whole with this piece. */
+  /** The frames that are whole with this piece. Throws for bytes that are not frames. */
   read(piece: Buffer): Frame[] {
     const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
     const frames: Frame[] = [];
     let at = 0;
     while (bytes.length - at >= HEAD_BYTES) {
-      const end = at + HEAD_BYTES + bytes.readUInt32BE(at + 4);
+      const [stream, length] = [bytes.readUInt8(at), bytes.readUInt32BE(at + 4)];
+      if (stream > ENGINE_ERROR || length > FRAME_BYTES_MAX) {
+        throw new Error(`the Docker engine sent a malformed output frame (stream ${stream}, ${length} bytes)`);
+      }
+      const end = at + HEAD_BYTES + length;
       if (end > bytes.length) break;
-      frames.push({ stream: bytes[at] === STDERR ? "stderr" : "stdout", data: bytes.subarray(at + HEAD_BYTES, end) });
+      const data = bytes.subarray(at + HEAD_BYTES, end);
+      if (stream !== ENGINE_ERROR) frames.push({ stream: stream === STDERR ? "stderr" : "stdout", data });
       at = end;
     }
     this.#rest = bytes.subarray(at);

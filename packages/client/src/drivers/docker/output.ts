@@ -1,19 +1,34 @@
-// Brings a container's output from the engine into the allocation's log files, where all tasks have theirs.
+// Brings a container's output into the allocation's log files, where all tasks have theirs.
 //
-// The engine keeps some MB, so an agent that was away goes on where it stopped: the time of the last line that was
-// written is kept in a file beside them. Each frame of the engine is one line, with its time before it.
-import { closeSync, openSync, writeSync } from "node:fs";
+// The engine's own log is not exact: it replaces bytes that are not UTF-8, holds a line back until it ends, and
+// rotates away under a burst. So each stream is attached before the container starts, and the connection is handed to
+// a log writer that outlives the agent:
+//
+//   engine -> log writer -> spool -> agent -> log files
+//
+// The engine's log is the fallback where there is no such connection, or it has broken.
+import { mkdirSync, statSync } from "node:fs";
+import type { Socket } from "node:net";
 import { join } from "node:path";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { readIfThere } from "../../durable-files.ts";
 import type { TaskContext } from "../driver.ts";
-import { liveLog } from "../log-rotation.ts";
+import { LOG_STREAMS, type LogFiles, type LogStream, logNumbers, logPath, taskLog } from "../output/log-files.ts";
+import { LogWriter } from "../output/log-writer.ts";
 import { type Engine, EngineError } from "./engine.ts";
-import { FrameReader } from "./frames.ts";
+import { CheckpointedLog, type Cursor } from "./output-checkpoint.ts";
+import { copyEngineLog, readStamp } from "./output-engine-log.ts";
+import { copySpool, readRange, spoolFiles } from "./output-spool.ts";
 
-/** "2026-01-02T03:04:05.000000006Z" */
-const TIME_LENGTH = 30;
 const RETRY_MS = 1000;
+/** The container is gone, or its logging driver cannot be read. */
+const REFUSALS = [400, 403, 404, 409, 501];
+/** How long the output of a container that has ended may make no progress before the rest is given up. */
+const STALL_MS = 10_000;
+/** How far the engine's time for an event may be from the time at which the writer saw it. */
+const SKEW_MS = 250;
+/** How much of the log's end is searched for records that the engine's log repeats. */
+const OVERLAP_BYTES = 2 ** 20;
 
 export interface OutputSource {
   readonly engine: Engine;
@@ -23,83 +38,161 @@ export interface OutputSource {
   readonly logger: Logger;
 }
 
-/** Resolves when the container has ended and its output is written, or the signal aborts. Never rejects. */
-export async function followOutput(source: OutputSource, context: TaskContext, signal: AbortSignal): Promise<void> {
-  const { container, clock, logger } = source;
-  const files = new OutputFiles(context);
-  try {
+interface Channel {
+  readonly stream: LogStream;
+  readonly files: LogFiles;
+  readonly spool: LogFiles;
+  readonly writer: LogWriter;
+}
+
+interface ContainerState {
+  readonly Running: boolean;
+  readonly FinishedAt: string;
+}
+
+export class ContainerOutput {
+  readonly #source: OutputSource;
+  readonly #prefix: string;
+  readonly #channels: readonly Channel[];
+  readonly #logs: Partial<Record<LogStream, CheckpointedLog>> = {};
+  readonly #copied = new AbortController();
+
+  constructor(source: OutputSource, context: TaskContext) {
+    this.#source = source;
+    this.#prefix = join(context.supervisorDir, `${context.taskName}.${context.attempt}`);
+    this.#channels = LOG_STREAMS.map((stream) => {
+      const files = taskLog(context, stream);
+      const writer = new LogWriter(`${this.#prefix}.${stream}.spool`);
+      return { stream, files, writer, spool: spoolFiles(writer, files) };
+    });
+  }
+
+  /** Before the container starts. */
+  async attach(): Promise<void> {
+    const { engine, container, logger } = this.#source;
+    this.discard();
+    // A TLS session cannot be handed to another process, and a remote engine's clock is not the spool's.
+    if (!engine.isLocal) return;
+    try {
+      for (const { stream, writer, spool } of this.#channels.filter((it) => this.#isUsed(it))) {
+        const socket = await engine.attach(`/containers/${container}/attach?stream=1&${stream}=1`, {});
+        await writer.start(socket as Socket, spool).finally(() => socket.destroy());
+      }
+    } catch (error) {
+      logger.warn({ err: error, container }, "cannot attach to the container; reading the engine's log instead");
+      this.discard();
+    }
+  }
+
+  /** Copies until the container has ended and its output is written, or the signal aborts. */
+  follow(signal: AbortSignal): void {
+    void Promise.all(this.#channels.map((it) => this.#keepCopying(it, signal))).then(() => this.#copied.abort());
+  }
+
+  /** After the container has ended: resolves when `follow` is done, however long a backlog takes, or has stalled. */
+  async drained(): Promise<void> {
+    const { clock, logger, container } = this.#source;
+    const progress = () => JSON.stringify(LOG_STREAMS.map((stream) => this.#logs[stream]?.cursor));
+    for (let before = ""; before !== progress(); ) {
+      before = progress();
+      await pause(clock, STALL_MS, this.#copied.signal);
+      if (this.#copied.signal.aborted) return;
+    }
+    logger.warn({ container }, "gave up waiting for the container's last output");
+  }
+
+  /** Removes the writers and their spools. */
+  discard(): void {
+    try {
+      for (const { writer } of this.#channels) writer.remove();
+    } catch (error) {
+      this.#source.logger.warn({ err: error, container: this.#source.container }, "output spool not removed");
+    }
+  }
+
+  /** A terminal has one stream. */
+  #isUsed({ stream }: Channel): boolean {
+    return stream === "stdout" || !this.#source.tty;
+  }
+
+  async #keepCopying(channel: Channel, signal: AbortSignal): Promise<void> {
+    const { container, clock, logger } = this.#source;
     while (!signal.aborted) {
       try {
-        await copy(source, files, signal);
-        return;
+        return await this.#copy(channel, signal);
       } catch (error) {
         if (signal.aborted) return;
-        // The engine restarts: the container may go on meanwhile.
-        const passes = error instanceof EngineError ? error.status === 0 : true;
-        logger.warn(
-          { err: error, container },
-          passes ? "output of a container interrupted" : "no output of a container",
-        );
-        if (!passes) return;
+        // An engine that restarts, or a full disk, may pass. A refusal does not.
+        if (error instanceof EngineError && REFUSALS.includes(error.status)) {
+          return logger.warn({ err: error, container }, "the engine refuses the container's output");
+        }
+        logger.warn({ err: error, container }, "container output interrupted; retrying");
         await pause(clock, RETRY_MS, signal);
       }
     }
-  } finally {
-    files.close();
-  }
-}
-
-async function copy({ engine, container, tty }: OutputSource, files: OutputFiles, signal: AbortSignal): Promise<void> {
-  const query = { follow: true, stdout: true, stderr: true, timestamps: !tty, since: sinceOf(files.position) };
-  const answer = await engine.stream("GET", `/containers/${container}/logs`, { query, signal });
-  const frames = new FrameReader();
-  for await (const piece of answer as AsyncIterable<Buffer>) {
-    if (tty) files.write("stdout", [piece], new Date().toISOString().replace("Z", "000000Z"));
-    else files.writeLines(frames.read(piece));
-  }
-}
-
-/** Seconds and nanoseconds, as the engine wants them. */
-function sinceOf(position: string): string {
-  if (position === "") return "0";
-  return `${Date.parse(`${position.slice(0, 19)}Z`) / 1000}.${position.slice(20, 29)}`;
-}
-
-class OutputFiles {
-  readonly #files: Readonly<Record<"stdout" | "stderr", number>>;
-  readonly #positionFile: number;
-  position: string;
-
-  constructor({ logsDir, taskName, supervisorDir, attempt }: TaskContext) {
-    const open = (stream: "stdout" | "stderr") => openSync(liveLog(logsDir, taskName, stream), "a");
-    this.#files = { stdout: open("stdout"), stderr: open("stderr") };
-    const path = join(supervisorDir, `${taskName}.${attempt}.output`);
-    this.position = readIfThere(path) ?? "";
-    this.#positionFile = openSync(path, this.position === "" ? "w" : "r+");
   }
 
-  writeLines(frames: readonly { readonly stream: "stdout" | "stderr"; readonly data: Buffer }[]): void {
-    const lines = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
-    let newest = this.position;
-    for (const { stream, data } of frames) {
-      const time = data.toString("latin1", 0, TIME_LENGTH);
-      // Asked from a time on, the engine tells the line of that time again.
-      if (time <= this.position) continue;
-      if (time > newest) newest = time;
-      lines[stream].push(data.subarray(TIME_LENGTH + 1));
+  async #copy(channel: Channel, signal: AbortSignal): Promise<void> {
+    const { stream, files, writer } = channel;
+    mkdirSync(writer.dir, { recursive: true, mode: 0o700 });
+    const log = new CheckpointedLog(files, join(writer.dir, "checkpoint"), this.#initialCursor(channel));
+    this.#logs[stream] = log;
+    try {
+      if (!this.#isUsed(channel)) return;
+      // The first output needs a checkpoint before it, too.
+      log.append([], log.cursor);
+      if (log.cursor.kind === "spool") {
+        await copySpool(this.#source, channel, log, signal);
+        const { Running, FinishedAt } = await this.#state(signal);
+        if (!Running && (writer.finishedAtMs ?? 0) + SKEW_MS >= Date.parse(FinishedAt)) return;
+        const { logger, container } = this.#source;
+        logger.warn({ container, stream }, "no longer attached to the container; reading the engine's log instead");
+        log.append([], { kind: "engine", timeNs: String(toNs(detachedAtMs(channel))), count: 0 });
+      }
+      await this.#copyFromEngine(channel, log, signal);
+    } finally {
+      log.close();
     }
-    this.write("stderr", lines.stderr, newest);
-    this.write("stdout", lines.stdout, newest);
   }
 
-  write(stream: "stdout" | "stderr", pieces: readonly Buffer[], time: string): void {
-    if (pieces.length === 0) return;
-    writeSync(this.#files[stream], Buffer.concat(pieces));
-    this.position = time;
-    writeSync(this.#positionFile, time, 0);
+  /** A followed log can end early, so the last request is made after the container has ended. */
+  async #copyFromEngine(channel: Channel, log: CheckpointedLog, signal: AbortSignal): Promise<void> {
+    const { stream, files } = channel;
+    const overlapEndNs = toNs(detachedAtMs(channel) + SKEW_MS);
+    let tail: Buffer | undefined;
+    const isRepeat = (timeNs: bigint, data: Buffer) => {
+      if (timeNs > overlapEndNs) return false;
+      tail ??= readRange(logPath(files, logNumbers(files).at(-1) ?? 0), -OVERLAP_BYTES, OVERLAP_BYTES);
+      return tail.includes(data);
+    };
+    for (let isFirst = true; ; isFirst = false) {
+      const { Running: follow } = await this.#state(signal);
+      if (follow && !isFirst) await pause(this.#source.clock, RETRY_MS, signal);
+      await copyEngineLog(this.#source, { stream, follow, isRepeat }, log, signal);
+      if (!follow) return;
+    }
   }
 
-  close(): void {
-    for (const file of [this.#files.stdout, this.#files.stderr, this.#positionFile]) closeSync(file);
+  #initialCursor({ spool }: Channel): Cursor {
+    if (logNumbers(spool).length > 0) return { kind: "spool", offset: 0, frameLeft: 0 };
+    // An earlier release stored the time of the last line that it copied.
+    const stamp = readStamp(Buffer.from(readIfThere(`${this.#prefix}.output`) ?? ""));
+    if (stamp === undefined) return { kind: "engine", timeNs: "0", count: 0 };
+    return { kind: "engine", timeNs: String(stamp.timeNs), count: Number.MAX_SAFE_INTEGER };
   }
+
+  async #state(signal: AbortSignal): Promise<ContainerState> {
+    const { engine, container } = this.#source;
+    return (await engine.get<{ readonly State: ContainerState }>(`/containers/${container}/json`, { signal })).State;
+  }
+}
+
+/** The last time at which the writer is known to have been attached; 0 if there was none. */
+function detachedAtMs({ writer, spool }: Channel): number {
+  const newest = logNumbers(spool).at(-1);
+  return writer.finishedAtMs ?? (newest === undefined ? 0 : statSync(logPath(spool, newest)).mtimeMs);
+}
+
+function toNs(ms: number): bigint {
+  return BigInt(Math.floor(ms)) * 1_000_000n;
 }

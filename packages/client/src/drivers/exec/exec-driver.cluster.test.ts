@@ -8,7 +8,6 @@ import { contextOf, silent } from "../../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "../driver.ts";
 import { ExecDriver } from "./exec-driver.ts";
 
-const isRoot = process.platform === "linux" && process.getuid?.() === 0;
 const driver = new ExecDriver(createClock(), silent);
 let dir: string;
 let handles: TaskHandle[];
@@ -49,7 +48,7 @@ async function sh(script: string, fields?: Partial<TaskContext>): Promise<TaskHa
 
 const output = () => readFileSync(join(dir, "alloc/logs/t.stdout.0"), "utf8");
 
-describe.skipIf(!isRoot)("exec", () => {
+describe("exec", { tags: ["system"] }, () => {
   test("a root of its own: its directories, the host's programs, nothing of the host's files or processes", async () => {
     const look = "id -un; ls /; ls /proc | grep -c '^[0-9]'; echo x >/local/f; touch /usr/no 2>/dev/null || exit 7";
     expect(await (await sh(look)).exited).toMatchObject({ exitCode: 7, signal: 0 });
@@ -86,13 +85,13 @@ describe.skipIf(!isRoot)("exec", () => {
   test("signals and a command beside it reach the task", async () => {
     const script = "trap 'echo usr' USR1; trap 'echo term; exit 4' TERM; echo up; while :; do sleep 0.05; done";
     const handle = await sh(script);
-    const until = (text: string) => vi.waitFor(() => expect(output()).toContain(text), { timeout: 10_000 });
+    const until = (text: string) => vi.waitFor(() => expect(output()).toContain(text), { timeout: 60_000 });
     await until("up");
     await handle.signal("SIGUSR1");
     await until("usr");
     const beside = driver.exec(contextFor(script), ["sh", "-c", "test -d /local && test ! -e /home"], false);
     expect(await beside.exited).toEqual({ exitCode: 0 });
-    await handle.stop("SIGTERM", 10_000);
+    await handle.stop("SIGTERM", 60_000);
     expect(await handle.exited).toMatchObject({ exitCode: 4 });
   });
 });

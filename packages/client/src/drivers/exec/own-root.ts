@@ -41,7 +41,8 @@ done
 mounts=$1; shift
 while [ "$mounts" -gt 0 ]; do
   mounts=$((mounts - 1)); from=$1; to=$2; mode=$3; shift 3
-  if [ -d "$from" ]; then mkdir -p "$root$to"; else mkdir -p "$root$(dirname "$to")"; : >"$root$to"; fi
+  if [ -d "$from" ]; then mkdir -p "$root$to"; else mkdir -p "$root$(dirname "$to")"; fi
+  [ -e "$root$to" ] || [ -L "$root$to" ] || : >"$root$to"
   mount --bind "$from" "$root$to"
   mount -o "remount,bind,nodev,nosuid,$mode" "$root$to"
 done
@@ -63,7 +64,9 @@ cd "$work"
 group=$(id -g "$user")
 trap : HUP INT QUIT TERM USR1 USR2 ALRM
 set +e
-setpriv --reuid="$user" --regid="$group" --init-groups --inh-caps="$caps" --bounding-set="$caps" -- /bin/sh ${ENVIRONMENT} "$@"
+# Keeps this shell's own remarks ("Killed") out of the task's stderr.
+exec 3>&2 2>/dev/null
+(exec setpriv --reuid="$user" --regid="$group" --init-groups --inh-caps="$caps" --bounding-set="$caps" -- /bin/sh ${ENVIRONMENT} "$@" 2>&3 3>&-)
 exit $?`;
 
 /** A command beside the task's, as the same user. Arguments: the user, then the command. */

@@ -11,9 +11,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { liveLog, rotateLog } from "./log-rotation.ts";
+import { copyTruncate } from "./copy-truncate.ts";
 
-const limits = { disabled: false, filesMax: 2, fileBytesMax: 10 };
+const limits = { filesMax: 2, fileBytesMax: 10 };
 let dir: string;
 
 beforeEach(() => {
@@ -24,10 +24,10 @@ afterEach(() => rmSync(dir, { recursive: true }));
 const content = () => Object.fromEntries(readdirSync(dir).map((file) => [file, readFileSync(join(dir, file), "utf8")]));
 
 test("log rotation: a writer that keeps its file open goes on in the newest one", () => {
-  const writer = openSync(liveLog(dir, "t", "stdout"), "a");
+  const writer = openSync(join(dir, "t.stdout.0"), "a");
   for (const line of ["first-line\n", "second-line\n", "third-line\n"]) {
     writeSync(writer, line);
-    rotateLog(dir, "t", "stdout", limits);
+    copyTruncate({ dir, name: "t.stdout", ...limits });
   }
   writeSync(writer, "end\n");
   closeSync(writer);
@@ -35,8 +35,8 @@ test("log rotation: a writer that keeps its file open goes on in the newest one"
 });
 
 test("log rotation: below the limit, or another task's file: left alone", () => {
-  appendFileSync(liveLog(dir, "t", "stdout"), "short\n");
-  appendFileSync(liveLog(dir, "t.stdout", "stdout"), "a line of another task\n");
-  rotateLog(dir, "t", "stdout", limits);
+  appendFileSync(join(dir, "t.stdout.0"), "short\n");
+  appendFileSync(join(dir, "t.stdout.stdout.0"), "a line of another task\n");
+  copyTruncate({ dir, name: "t.stdout", ...limits });
   expect(content()).toEqual({ "t.stdout.0": "short\n", "t.stdout.stdout.0": "a line of another task\n" });
 });

@@ -1,0 +1,81 @@
+// Appends a container's output to its log files exactly once, although the agent may be killed at any moment.
+//
+// After each append, a checkpoint records the position in the source together with the end of the log. Whatever the
+// log holds beyond the checkpoint was written just before a crash, and is skipped when the source repeats it.
+import { closeSync, constants, openSync, readFileSync, writeSync } from "node:fs";
+import { LogAppender, type LogFiles } from "../output/log-files.ts";
+
+export interface SpoolCursor {
+  readonly kind: "spool";
+  /** Counted from the first byte that was ever spooled. */
+  readonly offset: number;
+  /** Payload bytes until the next frame header. */
+  readonly frameLeft: number;
+}
+
+export interface EngineCursor {
+  readonly kind: "engine";
+  /** Of the last record that was copied: nanoseconds since 1970, in decimal. */
+  readonly timeNs: string;
+  /** How many records with that time were copied. */
+  readonly count: number;
+}
+
+export type Cursor = SpoolCursor | EngineCursor;
+
+interface Checkpoint {
+  readonly cursor: Cursor;
+  readonly number: number;
+  readonly size: number;
+}
+
+/** Padded to one length, so that a single write replaces it. */
+const CHECKPOINT_BYTES = 160;
+
+export class CheckpointedLog {
+  readonly #log: LogAppender;
+  readonly #fd: number;
+  #skipBytes = 0;
+  /** Where the source goes on. */
+  cursor: Cursor;
+
+  constructor(files: LogFiles, path: string, initial: Cursor) {
+    const saved = readCheckpoint(path);
+    this.cursor = saved?.cursor ?? initial;
+    this.#log = new LogAppender(files);
+    try {
+      this.#fd = openSync(path, constants.O_WRONLY | constants.O_CREAT);
+    } catch (error) {
+      this.#log.close();
+      throw error;
+    }
+    if (saved === undefined) return;
+    const beyond = (this.#log.number - saved.number) * files.fileBytesMax + this.#log.size - saved.size;
+    this.#skipBytes = Math.max(0, beyond);
+  }
+
+  /** `cursor` is the position behind the pieces. After a failure, close this log and open it again. */
+  append(pieces: readonly Buffer[], cursor: Cursor): void {
+    const data = Buffer.concat(pieces);
+    this.#log.append(data.subarray(this.#skipBytes));
+    this.#skipBytes = Math.max(0, this.#skipBytes - data.length);
+    this.cursor = cursor;
+    const checkpoint: Checkpoint = { cursor, number: this.#log.number, size: this.#log.size - this.#skipBytes };
+    writeSync(this.#fd, JSON.stringify(checkpoint).padEnd(CHECKPOINT_BYTES), 0);
+  }
+
+  close(): void {
+    this.#log.close();
+    closeSync(this.#fd);
+  }
+}
+
+function readCheckpoint(path: string): Checkpoint | undefined {
+  try {
+    return JSON.parse(readFileSync(path, "utf8")) as Checkpoint;
+  } catch (error) {
+    // Never written, or lost with the machine's power.
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,115 @@
+// One attached stream of a container, as the engine sent it. A log writer fills the spool whether or not an agent
+// runs; the agent strips the frame headers, which a shell cannot do, and deletes what it has copied.
+import { closeSync, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
+import { setImmediate } from "node:timers/promises";
+import { pause } from "@steppe/model";
+import { type LogFiles, logNumbers, logPath, removeLogsBefore } from "../output/log-files.ts";
+import type { LogWriter } from "../output/log-writer.ts";
+import { HEAD_BYTES } from "./frames.ts";
+import type { OutputSource } from "./output.ts";
+import type { CheckpointedLog, SpoolCursor } from "./output-checkpoint.ts";
+
+const SEGMENT_BYTES = 2 ** 20;
+/** Engines send at most 32 KiB in a frame. */
+const FRAME_BYTES_MAX = 2 ** 20;
+/** For what the file system does not report, such as the death of the writer. */
+const POLL_MS = 500;
+/** Lets a busy container's lines gather, so that they cost the agent one copy together. */
+const BATCH_MS = 20;
+
+/** Twice what the log retains: that covers the headers of frames of eight bytes or more. */
+export function spoolFiles(writer: LogWriter, log: LogFiles): LogFiles {
+  const filesMax = Math.ceil((2 * log.filesMax * log.fileBytesMax) / SEGMENT_BYTES) + 1;
+  return { dir: writer.dir, name: "spool", filesMax, fileBytesMax: SEGMENT_BYTES };
+}
+
+/** Resolves when the writer has ended and all that it wrote is in the log, or the signal aborts. */
+export async function copySpool(
+  source: OutputSource,
+  { writer, spool }: { readonly writer: LogWriter; readonly spool: LogFiles },
+  log: CheckpointedLog,
+  signal: AbortSignal,
+): Promise<void> {
+  let changed = new AbortController();
+  const wake = () => changed.abort();
+  const watcher = tryToWatch(spool.dir, wake);
+  signal.addEventListener("abort", wake);
+  try {
+    while (!signal.aborted) {
+      changed = new AbortController();
+      // Asked first: a writer that has ended adds nothing behind the last read.
+      const isLast = !writer.isWriting;
+      while (!signal.aborted && copyNext(source, spool, log)) await setImmediate();
+      if (isLast) return;
+      await pause(source.clock, BATCH_MS, signal);
+      await pause(source.clock, POLL_MS, changed.signal);
+    }
+  } finally {
+    signal.removeEventListener("abort", wake);
+    watcher?.close();
+  }
+}
+
+/** Returns whether there was anything. */
+function copyNext({ tty, logger, container }: OutputSource, spool: LogFiles, log: CheckpointedLog): boolean {
+  const { offset, frameLeft } = log.cursor as SpoolCursor;
+  const number = Math.floor(offset / SEGMENT_BYTES);
+  let bytes = readRange(logPath(spool, number), offset % SEGMENT_BYTES, SEGMENT_BYTES);
+  if (bytes.length < HEAD_BYTES && offset + bytes.length === (number + 1) * SEGMENT_BYTES) {
+    bytes = Buffer.concat([bytes, readRange(logPath(spool, number + 1), 0, HEAD_BYTES)]);
+  }
+  const { pieces, used, left } = tty ? { pieces: [bytes], used: bytes.length, left: 0 } : unframe(bytes, frameLeft);
+  if (used > 0) {
+    log.append(pieces, { kind: "spool", offset: offset + used, frameLeft: left });
+    removeLogsBefore(spool, number);
+    return true;
+  }
+  const oldest = logNumbers(spool)[0] ?? 0;
+  if (oldest <= number) return false;
+  logger.warn({ container }, "container wrote more than its logs retain; skipping the oldest output");
+  log.append([], { kind: "spool", offset: oldest * SEGMENT_BYTES, frameLeft: 0 });
+  return true;
+}
+
+/** An incomplete header is not used. Behind a gap in the spool, bytes are skipped up to the next header. */
+function unframe(bytes: Buffer, frameLeft: number): { pieces: Buffer[]; used: number; left: number } {
+  const pieces: Buffer[] = [];
+  let [used, left] = [0, frameLeft];
+  while (bytes.length - used >= (left > 0 ? 1 : HEAD_BYTES)) {
+    if (left > 0) {
+      const piece = bytes.subarray(used, used + left);
+      pieces.push(piece);
+      used += piece.length;
+      left -= piece.length;
+      continue;
+    }
+    const [stream, length] = [bytes.readUInt32LE(used), bytes.readUInt32BE(used + 4)];
+    const isHeader = (stream === 1 || stream === 2) && length <= FRAME_BYTES_MAX;
+    used += isHeader ? HEAD_BYTES : 1;
+    left = isHeader ? length : 0;
+  }
+  return { pieces, used, left };
+}
+
+/** At most `length` bytes; a negative `from` counts from the end. Empty if the file is gone. */
+export function readRange(path: string, from: number, length: number): Buffer {
+  const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  const start = from < 0 ? Math.max(0, size + from) : from;
+  const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, size - start)));
+  if (bytes.length === 0) return bytes;
+  const fd = openSync(path, "r");
+  try {
+    return bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, start));
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function tryToWatch(dir: string, changed: () => void): FSWatcher | undefined {
+  try {
+    return watch(dir, { persistent: false }, changed).on("error", changed);
+  } catch {
+    // The system has no watches left: polling is slower, but loses nothing.
+    return undefined;
+  }
+}

@@ -1,0 +1,80 @@
+// What a real engine cannot be made to do on demand: other time formats, replies cut anywhere, a crash between writes.
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createClock } from "@steppe/runtime";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { contextOf, silent } from "../../testing/fixtures.ts";
+import { logNumbers, logPath } from "../output/log-files.ts";
+import type { Engine } from "./engine.ts";
+import { ContainerOutput } from "./output.ts";
+
+const MIB = 2 ** 20;
+let dir: string;
+
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), "steppe-output-"));
+});
+afterEach(() => rmSync(dir, { recursive: true }));
+
+function frame(text: string): Buffer {
+  const head = Buffer.from([1, 0, 0, 0, 0, 0, 0, 0]);
+  head.writeUInt32BE(text.length, 4);
+  return Buffer.concat([head, Buffer.from(text)]);
+}
+
+/** One life of an agent, with an engine whose log has these records. Returns the task's stdout. */
+async function copy(records: readonly string[], tty = false): Promise<string> {
+  const reply = Buffer.concat(records.map((record) => (tty ? Buffer.from(record) : frame(record))));
+  const engine = {
+    get: async () => ({ State: { Running: false, FinishedAt: "2020-01-01T00:00:00Z" } }),
+    stream: async () => [...reply].map((byte) => Buffer.of(byte)),
+  } as unknown as Engine;
+  const context = contextOf(dir, { logs: { disabled: false, filesMax: 2, fileBytesMax: MIB } });
+  const output = new ContainerOutput({ engine, container: "c", tty, clock: createClock(), logger: silent }, context);
+  output.follow(new AbortController().signal);
+  await output.drained();
+  const log = { dir, name: "t.stdout" };
+  return Buffer.concat(logNumbers(log).map((n) => readFileSync(logPath(log, n)))).toString();
+}
+
+test.each([
+  ["Docker", "2026-01-02T03:04:05.000000006Z", "2026-01-02T03:04:05.000000007Z"],
+  ["Podman", "2026-01-02T03:04:05Z", "2026-01-02T03:04:06Z"],
+  ["Podman in a time zone", "2026-10-25T02:59:59+02:00", "2026-10-25T02:00:00.5+01:00"],
+])("engine log with the times of %s: resumed behind each record, each arrives once", async (_, early, late) => {
+  const texts = ["a\n", "a\n", " long", " line\n", "\n", "end"];
+  const records = texts.map((text, i) => `${i < 4 ? early : late} ${text}`);
+  for (let n = 0; n <= texts.length; n += 1) expect(await copy(records.slice(0, n))).toBe(texts.slice(0, n).join(""));
+});
+
+test.each([false, true])("engine log, terminal %s: pieces of a line, and a clock that steps back", async (tty) => {
+  const records = ["2026-01-02T03:04:05Z a", "2026-01-02T03:04:05Z b\r\n", "2026-01-02T03:04:01Z c"];
+  expect(await copy(records, tty)).toBe("ab\r\nc");
+});
+
+test("output that was written just before a crash is not repeated", async () => {
+  const records = ["one\n", "two\n", "three\n"].map((text) => `2026-01-02T03:04:05Z ${text}`);
+  await copy(records.slice(0, 1));
+  appendFileSync(join(dir, "t.stdout.0"), "two\nth");
+  await copy(records.slice(0, 2));
+  expect(await copy(records)).toBe("one\ntwo\nthree\n");
+});
+
+test("a container of an earlier release goes on behind the time that it stored", async () => {
+  const time = "2026-01-02T03:04:05.000000006Z";
+  writeFileSync(join(dir, "t.0.output"), time);
+  writeFileSync(join(dir, "t.stdout.0"), "one\n");
+  expect(await copy([`${time} one\n`, "2026-01-02T03:04:05.000000007Z two\n"])).toBe("one\ntwo\n");
+});
+
+test.each([0, 1, 7, 8, 9])("spool: a frame that begins %i bytes before the end of a segment", async (before) => {
+  const first = "x".repeat(MIB - 8 - before);
+  const spooled = Buffer.concat([frame(first), frame("second")]);
+  const spool = join(dir, "t.0.stdout.spool");
+  mkdirSync(spool);
+  writeFileSync(join(spool, "spool.0"), spooled.subarray(0, MIB));
+  writeFileSync(join(spool, "spool.1"), spooled.subarray(MIB));
+  writeFileSync(join(spool, "done"), "");
+  expect((await copy([])).slice(first.length - 1)).toBe("xsecond");
+});

@@ -1,0 +1,122 @@
+// A process that copies its input into rotating files, by the rules of log-files.ts, and outlives the agent.
+//
+// It is a shell around dd, because a Node process for each task would cost fifty times the memory. With `bs=`, dd
+// writes each read at once and never reads ahead, so it delays nothing and can stop at any byte. Only POSIX options
+// are used: the script has to run on GNU, busybox and macOS.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import type { Socket } from "node:net";
+import { uptime } from "node:os";
+import { join, resolve } from "node:path";
+import { readIfThere } from "../../durable-files.ts";
+import type { HandleState } from "../driver.ts";
+import { identityOf, isOurs, isRunning, signalGroup } from "../process-table.ts";
+import { LogAppender, type LogFiles } from "./log-files.ts";
+
+// Runs in the directory of the files, with the newest one open as descriptor 3.
+//
+// - dd counts reads, however short. Blocks shrink with the room that is left, so that one dd serves hundreds of reads
+//   and still cannot overshoot.
+// - A new file gets its first byte in the writer's own directory and is then moved into place. That keeps the old file
+//   until there is more output, and never follows a link that a task has put there.
+// - Output that cannot be written (a full disk) is dropped, so that the task does not hang.
+export const LOG_WRITER_SCRIPT = `own=$1 name=$2 n=$3 files=$4 limit=$5
+set -f
+copy() {
+  report=$(exec dd bs="$1" count="$2" 2>&1 >&3)
+  status=$?
+  case $report in "0+0 records in"*) true >"$own/done"; exit 0 ;; esac
+  return $status
+}
+drop() { copy 65536 16 3>/dev/null || sleep 1; }
+while :; do
+  set -- $(ls -dln "./$name.$n")
+  case $1 in -*) room=$((limit - $5)) ;; *) room=0 ;; esac
+  if [ "$room" -gt 0 ]; then
+    block=$((room >= 4194304 ? 16384 : room >= 256 ? room / 256 : 1))
+    copy "$block" $((room / block)) || drop
+    continue
+  fi
+  next=$own/next/$name.$((n + 1))
+  true >"$next" || { drop; continue; }
+  exec 3>>"$next"
+  copy 1 1
+  n=$((n + 1))
+  rm -f "./$name.$((n - files))"
+  mv -f "$next" . || drop
+done`;
+
+/** For the system's tools. The locale fixes the wording of dd's report. */
+export const TOOL_ENV = { PATH: `/usr/bin:/bin:${process.env.PATH || "/sbin"}`, LC_ALL: "C" } as const;
+
+/** All its state is in its directory, where the next agent finds it. */
+export class LogWriter {
+  readonly dir: string;
+
+  constructor(dir: string) {
+    this.dir = resolve(dir);
+  }
+
+  /** Replaces a process that is still there. The caller closes its own copy of the input. */
+  async start(input: number | Socket, files: LogFiles): Promise<void> {
+    this.#kill();
+    mkdirSync(join(this.dir, "next"), { recursive: true, mode: 0o700 });
+    const newest = new LogAppender(files);
+    try {
+      const args = [this.dir, files.name, newest.number, files.filesMax, files.fileBytesMax].map(String);
+      // In a session of its own: signals for the task or the agent must not reach it.
+      const child = spawn("/bin/sh", ["-c", LOG_WRITER_SCRIPT, "steppe-log", ...args], {
+        cwd: files.dir,
+        env: TOOL_ENV,
+        detached: true,
+        stdio: [input, "ignore", "ignore", newest.fd],
+      });
+      await once(child, "spawn");
+      child.unref();
+      this.#record(child.pid as number);
+    } finally {
+      newest.close();
+    }
+  }
+
+  /** When it reached the end of its input with everything written; undefined if it has not. */
+  get finishedAtMs(): number | undefined {
+    return statSync(join(this.dir, "done"), { throwIfNoEntry: false })?.mtimeMs;
+  }
+
+  get isWriting(): boolean {
+    const identity = this.#identity();
+    return identity !== undefined && isRunning(identity);
+  }
+
+  remove(): void {
+    this.#kill();
+    rmSync(this.dir, { recursive: true, force: true, maxRetries: 2 });
+  }
+
+  #kill(): void {
+    const identity = this.#identity();
+    if (identity !== undefined && isOurs(identity)) signalGroup(Number(identity.pid), "SIGKILL");
+  }
+
+  #record(pid: number): void {
+    const { startTicks, bootId } = identityOf(pid);
+    try {
+      writeFileSync(join(this.dir, "pid"), [pid, startTicks, bootId, Date.now()].join(" "));
+    } catch (error) {
+      // Without the record, a second writer would be started on the same input.
+      signalGroup(pid, "SIGKILL");
+      throw error;
+    }
+  }
+
+  /** Undefined if it never started, or has finished. */
+  #identity(): HandleState | undefined {
+    const [pid = "", startTicks = "", bootId = "", startedAtMs] = (readIfThere(join(this.dir, "pid")) ?? "").split(" ");
+    if (startedAtMs === undefined || this.finishedAtMs !== undefined) return undefined;
+    // Where there is no boot ID, only the time shows that the number is from before a reboot.
+    if (bootId === "" && Number(startedAtMs) < Date.now() - uptime() * 1000) return undefined;
+    return { pid, startTicks, bootId };
+  }
+}
