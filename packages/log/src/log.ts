@@ -14,6 +14,9 @@ import type { Report } from "./settle/decide.ts";
  * - Records are immutable: neither side may change a payload after handing it over.
  */
 export interface ReplicatedLog {
+  /** When its stream was created, in RFC 3339; the same for all its readers. Absent for a log that is no stream. */
+  readonly created?: string | undefined;
+
   /** Largest payload that `append` takes, bytes. */
   readonly payloadMax: number;
 

@@ -173,7 +173,8 @@ describe("directory, leaving and forgetting", () => {
     expect(statusOf(directory, "eu-1.eu", 71 * HOUR_MS)).toBe("failed");
     directory.merge([eu1({ Status: "failed" })], 73 * HOUR_MS);
     expect(statusOf(directory, "eu-1.eu", 73 * HOUR_MS)).toBeUndefined();
-    expect(directory.knows("eu", 73 * HOUR_MS)).toBe(false);
+    expect(directory.missing("eu", 73 * HOUR_MS)).toEqual([]);
+    expect(directory.knows("eu")).toBe(true);
     directory.merge([eu1({ Heartbeat: 11 })], 74 * HOUR_MS);
     expect(statusOf(directory, "eu-1.eu", 74 * HOUR_MS)).toBe("alive");
   });

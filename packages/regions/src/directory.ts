@@ -10,8 +10,12 @@
 //    a newer incarnation.
 // 6. The dead are shown for `reapAfterMs` and remembered unseen for as long again, so that another
 //    server's list does not bring them back.
+// 7. Servers that name one region but follow different logs never count together: see `member-logs.ts`.
+// 8. A region stays known, with or without servers, until an operator removes it. A live server adds it again.
+import { formatRegionVersions, isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { joinAddress } from "./address.ts";
+import { compareClaims, excludes, logOf, logTag, type MemberLog, ofOneLog, rivalKey } from "./member-logs.ts";
 
 export const ALIVE = "alive";
 export const FAILED = "failed";
@@ -31,8 +35,16 @@ export interface Directory {
   beat(): void;
   /** Marks this server as left, for good. */
   leave(): void;
-  /** Takes in what another server, or the region's NATS, says. */
+  /** Publishes which log this server follows. Until then every server that names its region counts. */
+  follow(log: MemberLog): void;
+  /** Takes in what another server says. */
   merge(members: readonly Member[], nowMs: number): void;
+  /** Takes in servers that were heard on the region's NATS, which proves that they share its log. */
+  mergePeers(members: readonly Member[], nowMs: number): void;
+  /** Takes in a `regions` tag, such as the one stored before a restart. */
+  mergeRegions(tag: string | undefined, nowMs: number): void;
+  /** Forgets another region and its servers. */
+  removeRegion(region: string, nowMs: number): void;
   /**
    * An operator says that a server that is not alive will not come back: it has left. With `prune` it is not even
    * shown. One that lives, or is unknown, is left alone.
@@ -44,10 +56,14 @@ export interface Directory {
   heard(name: string, nowMs: number): void;
   /** All members as judged here, the own record first, then by name. */
   members(nowMs: number): Member[];
+  /** Like `members`, with those that do not count as part of the region that they name. */
+  heardOf(nowMs: number): Member[];
+  /** Servers that keep running under a region's name without counting as part of it. */
+  rivals(nowMs: number): Member[];
   /** Sorted names of regions with at least one live server, the own included. */
   regions(nowMs: number): string[];
-  /** Some server of that region is remembered, dead or alive. */
-  knows(region: string, nowMs: number): boolean;
+  /** The region was heard of, and not removed since. */
+  knows(region: string): boolean;
   /** In order of preference: live ones, then suspects. The rest is not worth trying. */
   servers(region: string, nowMs: number): RegionServer[];
   /** Those not alive that may come back: worth a probe. */
@@ -60,6 +76,8 @@ export interface DirectoryOptions {
   readonly failAfterMs?: number;
   /** Default 72 h, as operators of Nomad know it. */
   readonly reapAfterMs?: number;
+  /** Called when a region is added or removed. */
+  onRegionsChanged?(): void;
 }
 
 interface Entry {
@@ -70,7 +88,14 @@ interface Entry {
   /** When it was first seen to be gone; for reaping. */
   goneMs: number;
   suspect: boolean;
+  /** When this incarnation was first heard of. */
+  readonly sinceMs: number;
+  /** It was heard on this region's NATS. */
+  isPeer: boolean;
 }
+
+/** A server that shares this one's NATS is heard there within this time, and a rebuilt log is found. */
+const RIVAL_AFTER_MS = 3_000;
 
 /** The smallest step that a double still shows at today's nanoseconds is 256. */
 const INCARNATION_STEP_NS = 1024;
@@ -79,6 +104,13 @@ export function createDirectory(options: DirectoryOptions): Directory {
   const { failAfterMs = 5_000, reapAfterMs = 72 * 3_600_000 } = options;
   let self: Member = { ...options.self, Status: ALIVE };
   const entries = new Map<string, Entry>();
+  const versions = new Map([[self.Region, 1]]);
+  /** A running server with this one's name and another log. */
+  let namesake: { readonly member: Member; readonly seenMs: number } | undefined;
+  const setTag = (name: string, value: string) => {
+    if ((self.Tags[name] ?? "") !== value) self = { ...self, Tags: { ...self.Tags, [name]: value } };
+  };
+  setTag("regions", formatRegionVersions(versions));
 
   const alive = (entry: Entry, nowMs: number) =>
     entry.member.Status !== LEFT && !entry.suspect && nowMs - entry.movedMs < failAfterMs;
@@ -88,8 +120,13 @@ export function createDirectory(options: DirectoryOptions): Directory {
     alive(entry, nowMs) ? 0 : nowMs - Math.max(entry.goneMs, entry.movedMs);
   const shown = (entry: Entry, nowMs: number) => goneForMs(entry, nowMs) < reapAfterMs;
 
-  function mergeSelf(member: Member): void {
+  function mergeSelf(member: Member, nowMs: number): void {
     const outlived = member.Incarnation > self.Incarnation;
+    if (outlived && member.Status === ALIVE && (member.Tags.log ?? self.Tags.log) !== self.Tags.log) {
+      namesake = { member, seenMs: nowMs };
+      // If both kept claiming the name, other regions would alternate between two logs.
+      if (compareClaims(member, self) < 0) return;
+    }
     const buried = member.Incarnation === self.Incarnation && member.Status === LEFT && self.Status !== LEFT;
     const ahead = member.Incarnation === self.Incarnation && member.Heartbeat > self.Heartbeat;
     if (outlived || buried || ahead) self = { ...self, Incarnation: member.Incarnation + INCARNATION_STEP_NS };
@@ -101,9 +138,11 @@ export function createDirectory(options: DirectoryOptions): Directory {
     if (!newer && member.Incarnation < known.member.Incarnation) return;
     const moved = member.Status === ALIVE && (newer || member.Heartbeat > known.member.Heartbeat);
     if (newer) {
+      if (known !== undefined && shown(known, nowMs) && excludes(known.member, member)) return;
+      const isPeer = known?.isPeer === true && known.member.Tags.log === member.Tags.log;
       const movedMs = moved ? nowMs : Number.NEGATIVE_INFINITY;
       const address = joinAddress(member.Address, member.GrpcPort);
-      entries.set(member.Name, { member, address, movedMs, goneMs: nowMs, suspect: false });
+      entries.set(member.Name, { member, address, movedMs, goneMs: nowMs, suspect: false, sinceMs: nowMs, isPeer });
       return;
     }
     if (known.member.Status === LEFT) return;
@@ -120,8 +159,77 @@ export function createDirectory(options: DirectoryOptions): Directory {
     for (const [name, entry] of entries) if (goneForMs(entry, nowMs) >= 2 * reapAfterMs) entries.delete(name);
   }
 
-  function* of(region: string, nowMs: number): Generator<Entry> {
-    for (const entry of entries.values()) if (entry.member.Region === region && shown(entry, nowMs)) yield entry;
+  function merge(members: readonly Member[], nowMs: number): void {
+    for (const member of members) {
+      if (member.Name === self.Name) mergeSelf(member, nowMs);
+      else mergeOther(member, nowMs);
+      mergeRegions(member.Tags.regions, nowMs);
+    }
+    for (const entry of entries.values()) {
+      const version = versions.get(entry.member.Region) ?? 0;
+      const isAdded = version === 0 || (!isKnownVersion(version) && alive(entry, nowMs));
+      if (isAdded) setVersion(entry.member.Region, version + 1, nowMs);
+    }
+    forget(nowMs);
+    publishRivals(nowMs);
+  }
+
+  function mergeRegions(tag: string | undefined, nowMs: number): void {
+    if (tag === self.Tags.regions) return;
+    for (const [region, version] of parseRegionVersions(tag)) {
+      if (version <= (versions.get(region) ?? 0)) continue;
+      setVersion(region, region === self.Region && !isKnownVersion(version) ? version + 1 : version, nowMs);
+    }
+  }
+
+  function setVersion(region: string, version: number, nowMs: number): void {
+    // A step of two or more hides a removal that this server missed.
+    const wasRemoved = region !== self.Region && version - (versions.get(region) ?? version) > 1;
+    versions.set(region, version);
+    for (const entry of naming(region, nowMs)) {
+      if (!isKnownVersion(version) || (wasRemoved && !alive(entry, nowMs))) hide(entry, nowMs);
+    }
+    setTag("regions", formatRegionVersions(versions));
+    options.onRegionsChanged?.();
+  }
+
+  /** It is remembered for a while, so that another server's list does not bring it back. */
+  function hide(entry: Entry, nowMs: number): void {
+    entry.goneMs = nowMs - reapAfterMs - 1;
+    entry.movedMs = Number.NEGATIVE_INFINITY;
+  }
+
+  const allShown = (nowMs: number) => [...entries.values()].filter((entry) => shown(entry, nowMs));
+  const naming = (region: string, nowMs: number) => allShown(nowMs).filter(({ member }) => member.Region === region);
+  const allCounted = (nowMs: number) => [...versions.keys()].flatMap((region) => counted(region, nowMs));
+  const keepsRunning = ({ member, movedMs, sinceMs }: Entry) =>
+    movedMs - sinceMs > (logOf(member).embedded ? 0 : RIVAL_AFTER_MS);
+
+  /** The servers that count as that region. */
+  function counted(region: string, nowMs: number): readonly Entry[] {
+    const servers = naming(region, nowMs);
+    if (region === self.Region) return servers.filter((entry) => sharesOwnLog(entry, nowMs));
+    return ofOneLog(servers, (entry) => alive(entry, nowMs));
+  }
+
+  function sharesOwnLog(entry: Entry, nowMs: number): boolean {
+    const { member, isPeer } = entry;
+    if (isPeer || self.Tags.log === undefined || member.Tags.log === self.Tags.log) return true;
+    const [own, its] = [logOf(self), logOf(member)];
+    if (own.embedded || its.embedded || alive(entry, nowMs) || keepsRunning(entry)) return false;
+    // A server that is down can prove nothing. It may have missed an upgrade or a rebuild, and come back.
+    return member.Tags.log === undefined || its.epoch < own.epoch;
+  }
+
+  function publishRivals(nowMs: number): void {
+    const rivals = naming(self.Region, nowMs).filter((entry) => keepsRunning(entry) && !sharesOwnLog(entry, nowMs));
+    const keys = [...rivals, ...(namesake ? [namesake] : [])].map(({ member }) => rivalKey(member));
+    setTag("rivals", [...new Set(keys)].join(" "));
+  }
+
+  function listed(others: Entry[], nowMs: number): Member[] {
+    others.sort((a, b) => (a.member.Name < b.member.Name ? -1 : 1));
+    return [self, ...others.map((entry) => ({ ...entry.member, Status: status(entry, nowMs) }))];
   }
 
   const asServer = (entry: Entry, nowMs: number): RegionServer => ({
@@ -138,20 +246,27 @@ export function createDirectory(options: DirectoryOptions): Directory {
     leave() {
       self = { ...self, Status: LEFT, Heartbeat: self.Heartbeat + 1 };
     },
-    merge(members, nowMs) {
-      for (const member of members) {
-        if (member.Name === self.Name) mergeSelf(member);
-        else mergeOther(member, nowMs);
+    follow: (log) => setTag("log", logTag(log)),
+    merge,
+    mergePeers(members, nowMs) {
+      merge(members, nowMs);
+      for (const { Name, Incarnation } of members) {
+        const entry = entries.get(Name);
+        if (entry?.member.Incarnation === Incarnation) entry.isPeer = true;
       }
-      forget(nowMs);
+      publishRivals(nowMs);
+    },
+    mergeRegions,
+    removeRegion(region, nowMs) {
+      const version = versions.get(region) ?? 0;
+      if (isKnownVersion(version)) setVersion(region, version + 1, nowMs);
     },
     forceLeave(name, prune, nowMs) {
       const entry = entries.get(name);
       if (entry === undefined || alive(entry, nowMs)) return;
       entry.member = { ...entry.member, Status: LEFT };
-      // Hidden, yet remembered for a while, so that another server's list does not bring it back.
-      entry.goneMs = prune ? nowMs - reapAfterMs : nowMs;
-      if (prune) entry.movedMs = Number.NEGATIVE_INFINITY;
+      entry.goneMs = nowMs;
+      if (prune) hide(entry, nowMs);
     },
     suspect(name) {
       const entry = entries.get(name);
@@ -163,31 +278,34 @@ export function createDirectory(options: DirectoryOptions): Directory {
       entry.suspect = false;
       entry.movedMs = nowMs;
     },
-    members(nowMs) {
-      const others = [...entries.values()].filter((entry) => shown(entry, nowMs));
-      others.sort((a, b) => (a.member.Name < b.member.Name ? -1 : 1));
-      return [self, ...others.map((entry) => ({ ...entry.member, Status: status(entry, nowMs) }))];
+    members: (nowMs) => listed(allCounted(nowMs), nowMs),
+    heardOf: (nowMs) => listed(allShown(nowMs), nowMs),
+    rivals(nowMs) {
+      const members = new Set(allCounted(nowMs));
+      const rivals = allShown(nowMs).filter((it) => !members.has(it) && alive(it, nowMs) && keepsRunning(it));
+      const namesakes = namesake !== undefined && nowMs - namesake.seenMs < failAfterMs ? [namesake] : [];
+      return [...rivals, ...namesakes].map(({ member }) => member);
     },
     regions(nowMs) {
       const names = new Set([self.Region]);
-      for (const entry of entries.values()) if (alive(entry, nowMs)) names.add(entry.member.Region);
+      for (const entry of allCounted(nowMs)) if (alive(entry, nowMs)) names.add(entry.member.Region);
       return [...names].sort();
     },
-    knows: (region, nowMs) => region === self.Region || !of(region, nowMs).next().done,
+    knows: (region) => isKnownVersion(versions.get(region)),
     servers(region, nowMs) {
       const live: RegionServer[] = [];
       const suspects: RegionServer[] = [];
       if (region === self.Region && self.Status !== LEFT) {
         live.push({ name: self.Name, address: joinAddress(self.Address, self.GrpcPort), alive: true });
       }
-      for (const entry of of(region, nowMs)) {
+      for (const entry of counted(region, nowMs)) {
         if (alive(entry, nowMs)) live.push(asServer(entry, nowMs));
         else if (entry.suspect && status(entry, nowMs) !== LEFT) suspects.push(asServer(entry, nowMs));
       }
       return [...live, ...suspects];
     },
     missing(region, nowMs) {
-      const gone = [...of(region, nowMs)].filter((entry) => status(entry, nowMs) === FAILED);
+      const gone = naming(region, nowMs).filter((entry) => status(entry, nowMs) === FAILED);
       return gone.map((entry) => asServer(entry, nowMs));
     },
   };

@@ -85,7 +85,7 @@ export function createRouter(options: RouterOptions): Router {
 
 function viewOf({ directory, clock }: ForwardOptions): RegionView {
   return {
-    knows: (region) => directory.knows(region, clock.monotonicMs()),
+    knows: (region) => directory.knows(region),
     servers: (region) => directory.servers(region, clock.monotonicMs()),
   };
 }

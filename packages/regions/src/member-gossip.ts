@@ -11,6 +11,7 @@ import { type CertificateName, hasRole } from "./certificate-names.ts";
 import type { Channels } from "./channels.ts";
 import { ALIVE, type Directory, LEFT, type RegionServer } from "./directory.ts";
 import { grpcMethods } from "./grpc-definition.ts";
+import { describeRival, followDifferentLogs } from "./member-logs.ts";
 import type { MembershipService } from "./region-services.ts";
 import { TransportFailure } from "./transport-failure.ts";
 
@@ -29,7 +30,7 @@ export interface MemberGossip {
   run(signal: AbortSignal): Promise<void>;
   /** One round; resolves when all asked have answered or failed. */
   round(): Promise<void>;
-  /** Asks these servers now, and from then on as if they had been configured. `error`: who did not answer. */
+  /** Asks these servers now, and from then on as if they had been configured. `error`: who did not answer, or follows another log. */
   join(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
   /** Marks this server as left and tells a server of each region; takes at most a second. */
   leave(): Promise<void>;
@@ -54,7 +55,7 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
     service: {
       exchange: async ({ Members }, { names }) => {
         directory.merge(credible(Members, names, directory.self()), clock.monotonicMs());
-        return { Members: directory.members(clock.monotonicMs()) };
+        return { Members: directory.heardOf(clock.monotonicMs()) };
       },
     },
     round: () => rounds.round(ASK_TIMEOUT_MS),
@@ -87,7 +88,7 @@ class Rounds {
   #options: MemberGossipOptions;
   #join: string[];
   /** The member that answered at a join address. */
-  #joined = new Map<string, string>();
+  #joined = new Map<string, Member>();
   #turn = 0;
   #asking = new Set<string>();
   /** What was last logged of an address. */
@@ -114,9 +115,13 @@ class Rounds {
     const wanted = addresses.map((address) => withPort(address, GRPC_PORT));
     this.#join = [...new Set([...this.#join, ...wanted])];
     const answered = await Promise.all(wanted.map((address) => this.#exchangeAt(address, timeoutMs)));
-    const silent = wanted.filter((_, i) => !answered[i]);
-    const error = silent.map((address) => `Failed to join ${address}: no answer to the member exchange`).join("\n");
-    return { joined: wanted.length - silent.length, error };
+    const failures = wanted.flatMap((address, i) => {
+      if (!answered[i]) return `Failed to join ${address}: no answer to the member exchange`;
+      const answerer = this.#joined.get(address);
+      if (answerer === undefined || !isRival(answerer, this.#options.directory.self())) return [];
+      return `Failed to join ${address}: ${describeRival(answerer)}`;
+    });
+    return { joined: wanted.length - failures.length, error: failures.join("\n") };
   }
 
   /** Asks one live server of each region, even if a question to it is open: this is the last word. */
@@ -152,7 +157,7 @@ class Rounds {
     const { directory, clock } = this.#options;
     const members = directory.members(clock.monotonicMs());
     const live = new Set(members.filter((it) => it.Status === ALIVE).map((it) => it.Name));
-    return this.#join.filter((address) => !live.has(this.#joined.get(address) ?? ""));
+    return this.#join.filter((address) => !live.has(this.#joined.get(address)?.Name ?? ""));
   }
 
   async #ask(target: Target, timeoutMs: number): Promise<void> {
@@ -181,7 +186,7 @@ class Rounds {
   async #exchange({ address, region, server }: Target, timeoutMs: number): Promise<boolean> {
     const { directory, channels, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const request = { Members: directory.members(nowMs) };
+    const request = { Members: directory.heardOf(nowMs) };
     try {
       const channel = channels.to(address, region);
       const { Members } = await channel.unary(EXCHANGE, request, { signal: NEVER, timeoutMs });
@@ -199,7 +204,7 @@ class Rounds {
     directory.merge(members, clock.monotonicMs());
     const [answerer] = members;
     if (answerer === undefined) return;
-    if (this.#join.includes(address)) this.#joined.set(address, answerer.Name);
+    if (this.#join.includes(address)) this.#joined.set(address, answerer);
     // Another server may have taken over the address: that says nothing of the one looked for.
     if (answerer.Name === server?.name && answerer.Status === ALIVE) directory.heard(server.name, clock.monotonicMs());
     this.#note(address, undefined);
@@ -230,6 +235,10 @@ function credible(members: readonly Member[], names: readonly CertificateName[] 
   const [teller] = members;
   if (teller === undefined || !hasRole(names, "server", teller.Region)) return [];
   return members.filter((member) => member.Region !== self.Region || member.Name === self.Name);
+}
+
+function isRival(member: Member, self: Member): boolean {
+  return member.Region === self.Region && followDifferentLogs(member, self);
 }
 
 const NEVER = new AbortController().signal;

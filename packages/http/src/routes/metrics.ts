@@ -1,4 +1,4 @@
-import { type Call, SteppeError } from "@steppe/model";
+import { type Call, knownRegions, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { Gauge, MetricsSnapshot } from "../needs.ts";
@@ -26,7 +26,7 @@ export async function metrics(exchange: HttpExchange): Promise<void> {
 async function metricsOfAll(exchange: HttpExchange): Promise<MetricsSnapshot> {
   const { needs } = exchange;
   await needs.learnMembers(exchange);
-  const known = needs.members().flatMap(({ Region, Status }) => (Status === "left" ? [] : Region));
+  const known = knownRegions(needs.members());
   const regions = [...new Set([needs.region, ...known])].sort();
   const asked = await Promise.allSettled(regions.map((region) => metricsOf(exchange, region)));
   const found = asked.map((result) => {

@@ -154,6 +154,10 @@ class JetStreamLog implements RegionLog {
     });
   }
 
+  get created(): string {
+    return this.#stream.created;
+  }
+
   get payloadMax(): number {
     return this.#payloadLimit() - PAYLOAD_HEADROOM;
   }

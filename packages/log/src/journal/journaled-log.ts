@@ -42,6 +42,7 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
   };
 
   return {
+    created: log.created,
     get payloadMax() {
       return log.payloadMax;
     },

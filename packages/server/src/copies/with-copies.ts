@@ -15,8 +15,7 @@ import type { Copies } from "./copies.ts";
 export interface CopyReaders {
   readonly region: string;
   readonly copies: Copies;
-  /** Those that this server has heard of. */
-  regions(): readonly string[];
+  knows(region: string): boolean;
   /** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
   accessOf(token: string): Promise<Access | undefined>;
 }
@@ -34,8 +33,8 @@ export function withCopies(router: Router, readers: CopyReaders): Router {
     route(region, forwarded = false) {
       const services = router.route(region, forwarded);
       if (forwarded || region === "" || region === readers.region) return services;
-      // Users may name any region.
-      if (!known.has(region) && !readers.regions().includes(region)) return services;
+      // Users may name any region, and the copy of one that was removed is not served.
+      if (!readers.knows(region)) return services;
       const made = known.get(region) ?? copied(router, region, readers);
       known.set(region, made);
       return made;

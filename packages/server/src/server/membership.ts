@@ -1,7 +1,8 @@
 // Which servers there are, in this region and in others, and how they are asked.
 
+import { crc32 } from "node:zlib";
 import { type OtherServers, type RegionBus, reportOf } from "@steppe/log";
-import { type Clock, type Logger, pause, type Random } from "@steppe/model";
+import { type Clock, knownRegions, type Logger, pause, type Random } from "@steppe/model";
 import { Member, MemberList } from "@steppe/proto";
 import {
   askHeld,
@@ -10,13 +11,16 @@ import {
   createForward,
   createMemberGossip,
   type Directory,
+  describeRival,
   type Forward,
   joinAddress,
   LEFT,
   type MemberGossip,
 } from "@steppe/regions";
 import type { AgentConfig } from "../config/index.ts";
+import type { OpenedReplica } from "../replica/open-replica.ts";
 import { API_VERSION, LOG_VERSION, STEPPE_VERSION } from "../version.ts";
+import { membershipFile } from "./membership-file.ts";
 
 export interface MembershipParts {
   readonly config: AgentConfig;
@@ -44,13 +48,44 @@ export class Membership implements OtherServers {
   readonly #parts: MembershipParts;
   /** Since when this server hears the others of its region. */
   #heardSinceMs = Number.POSITIVE_INFINITY;
+  /** Writes the known regions to this server's disk, if they changed. */
+  #store: (() => Promise<void>) | undefined;
+  #storing: Promise<void> = Promise.resolve();
+  #reportedRivals: ReadonlySet<string> = new Set();
 
   constructor(parts: MembershipParts) {
     const { config, clock, random } = parts;
     this.#parts = parts;
-    this.directory = createDirectory({ self: ownMember(config, random.id(), clock.wallNs(), parts.ports) });
+    this.directory = createDirectory({
+      self: ownMember(config, random.id(), clock.wallNs(), parts.ports),
+      onRegionsChanged: () => this.#save(),
+    });
     this.gossip = createMemberGossip({ ...parts, directory: this.directory, join: config.server.join });
     this.forward = createForward({ ...parts, directory: this.directory, self: config });
+  }
+
+  /** Publishes which log this server follows, and loads the regions that it knew. Must end before it serves. */
+  async open({ replica, local, settings }: OpenedReplica): Promise<void> {
+    const { config, clock } = this.#parts;
+    const file = local && membershipFile(local.files, config.dataDir);
+    const stored = await file?.read();
+    const createdMs = stored?.createdMs ?? Math.floor(clock.wallNs() / 1e6);
+    const embedded = settings.kind === "embedded";
+    const { created = "" } = replica.log;
+    this.directory.follow({
+      embedded,
+      epoch: local?.identity.epoch ?? 0,
+      createdMs: embedded ? createdMs : Date.parse(created) || 0,
+      // The name tells apart copies of one data directory.
+      id: crc32(embedded ? this.self.Name : created).toString(16),
+    });
+    this.directory.mergeRegions(stored?.regions, clock.monotonicMs());
+    let written = stored?.regions;
+    this.#store = async () => {
+      const { regions = "" } = this.self.Tags;
+      if (regions !== written) await file?.write({ createdMs, regions });
+      written = regions;
+    };
   }
 
   get self(): Member {
@@ -62,9 +97,9 @@ export class Membership implements OtherServers {
     return this.directory.members(this.#parts.clock.monotonicMs());
   }
 
-  /** All regions with a server that has not left, in order: also those that cannot be reached. */
+  /** All known regions, in order: also those that are stopped or cannot be reached. */
   regions(): string[] {
-    return [...new Set(this.all().flatMap(({ Region, Status }) => (Status === LEFT ? [] : Region)))].sort();
+    return knownRegions([this.self]);
   }
 
   /** gRPC addresses of the region's live servers. */
@@ -78,12 +113,26 @@ export class Membership implements OtherServers {
    * back.
    */
   logVersion(): number {
-    return Math.min(LOG_VERSION, ...this.#others().map(({ Tags }) => Number(Tags.log_version ?? 1)));
+    return Math.min(LOG_VERSION, ...this.possibleReaders().map(({ Tags }) => Number(Tags.log_version ?? 1)));
+  }
+
+  /**
+   * The other servers that may read this region's log. An older version does not say which log it follows, so on NATS
+   * it is included even while it is not heard there.
+   */
+  possibleReaders(): Member[] {
+    const { config, clock } = this.#parts;
+    const others = this.#others();
+    if (config.nats === undefined) return others;
+    const [, ...heard] = this.directory.heardOf(clock.monotonicMs());
+    const older = heard.filter((it) => it.Region === config.region && it.Status !== LEFT && it.Tags.log === undefined);
+    return [...others.filter(({ Tags }) => Tags.log !== undefined), ...older];
   }
 
   /** Shows this server to the others, of its region over `bus`, and hears of them, until the signal aborts. */
   async run(bus: RegionBus, signal: AbortSignal): Promise<void> {
     await Promise.all([this.#keepPresence(bus, signal), this.gossip.run(signal)]);
+    await this.#storing;
   }
 
   known(): { names: readonly string[]; mayBeMore: boolean } {
@@ -111,7 +160,7 @@ export class Membership implements OtherServers {
     this.#heardSinceMs = clock.monotonicMs();
     const take = (payload: Uint8Array) => {
       const others = MemberList.decode(payload).Members.filter((member) => member.Name !== this.self.Name);
-      if (others.length > 0) this.directory.merge(others, clock.monotonicMs());
+      if (others.length > 0) this.directory.mergePeers(others, clock.monotonicMs());
     };
     bus.subscribe(SUBJECT, take, signal);
     while (!signal.aborted) {
@@ -120,8 +169,26 @@ export class Membership implements OtherServers {
       } catch (error) {
         logger.debug({ error }, "cannot show this server to its region now");
       }
+      this.#reportRivals();
+      // Retries a write that failed.
+      this.#save();
       await pause(clock, PERIOD_MS, signal);
     }
+  }
+
+  #save(): void {
+    this.#storing = this.#storing
+      .then(this.#store)
+      .catch((err: unknown) => this.#parts.logger.warn({ err }, "cannot store the known regions; trying again"));
+  }
+
+  #reportRivals(): void {
+    const { clock, logger } = this.#parts;
+    const rivals = this.directory.rivals(clock.monotonicMs());
+    for (const rival of rivals.filter(({ ID }) => !this.#reportedRivals.has(ID))) {
+      logger.warn({ address: joinAddress(rival.Address, rival.GrpcPort), log: rival.Tags.log }, describeRival(rival));
+    }
+    this.#reportedRivals = new Set(rivals.map(({ ID }) => ID));
   }
 }
 

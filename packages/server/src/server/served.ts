@@ -93,9 +93,10 @@ export function createServed(
   const callerOf = async (token: string) => (config.acl.enabled ? await callers.identify(token) : undefined);
   const accessOf = async (token: string) => (await callerOf(token))?.access;
   const regions = () => membership.regions();
-  const readable = copies === undefined ? routed : withCopies(routed, { region, regions, copies, accessOf });
+  const readable =
+    copies === undefined ? routed : withCopies(routed, { region, knows: directory.knows, copies, accessOf });
   const queue = { region, view: replica.view, writer, callerOf, clock, random };
-  const isKnown = (name: string) => keepsWrites() && regions().includes(name);
+  const isKnown = (name: string) => keepsWrites() && directory.knows(name);
   const router = withAllRegions(withQueue(readable, { ...queue, keepsFor: isKnown }), {
     known: regions,
     reachable: () => directory.regions(clock.monotonicMs()),

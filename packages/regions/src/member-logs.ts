@@ -1,0 +1,76 @@
+// Servers are one region only if they follow one log, whatever region name they give. Pure.
+//
+// Two member tags carry the evidence. `log` names the log that a server follows; older versions lack it. `rivals`
+// lists what the server saw running under its region's name with another log.
+import type { Member } from "@steppe/proto";
+
+export interface MemberLog {
+  /** An embedded log has exactly one server. */
+  readonly embedded: boolean;
+  /** Each rebuild or restore on NATS adds one. */
+  readonly epoch: number;
+  /** Unix milliseconds. */
+  readonly createdMs: number;
+  /** Tells apart logs that were created in the same millisecond. */
+  readonly id: string;
+}
+
+export function logTag({ embedded, epoch, createdMs, id }: MemberLog): string {
+  return [embedded ? "embedded" : "nats", epoch, createdMs, id].join("/");
+}
+
+/** A log without a tag is taken to be as old as its server's process. */
+export function logOf({ Tags, Incarnation }: Member): MemberLog {
+  const [kind, epoch = 0, createdMs = Incarnation / 1e6, id = ""] = Tags.log?.split("/") ?? [];
+  return { embedded: kind === "embedded", epoch: Number(epoch), createdMs: Number(createdMs), id };
+}
+
+/** What stands for a member in another's `rivals`. */
+export function rivalKey({ Tags, Name }: Member): string {
+  return Tags.log ?? encodeURIComponent(Name);
+}
+
+/** Negative if `a` has the better claim to the region: a rebuilt log replaces its predecessor, else the older wins. */
+export function compareClaims(a: Member, b: Member): number {
+  const [ofA, ofB] = [logOf(a), logOf(b)];
+  return ofB.epoch - ofA.epoch || ofA.createdMs - ofB.createdMs || Number(ofA.id > ofB.id) - Number(ofA.id < ofB.id);
+}
+
+/** Whether the two are known to follow different logs. */
+export function followDifferentLogs(a: Member, b: Member): boolean {
+  if (a.Tags.log === b.Tags.log) return false;
+  if (a.Tags.log !== undefined && b.Tags.log !== undefined) return true;
+  return logOf(a).embedded || logOf(b).embedded || namesAsRival(a, b) || namesAsRival(b, a);
+}
+
+/** The two ran side by side, so `loser` is no replacement for `winner` and must not take over when that one fails. */
+export function excludes(winner: Member, loser: Member): boolean {
+  return loser.Tags.log !== undefined && namesAsRival(winner, loser) && compareClaims(winner, loser) < 0;
+}
+
+/** Of the servers that give one region's name, those that count as that region. All who know the same choose alike. */
+export function ofOneLog<Server extends { readonly member: Member }>(
+  servers: readonly Server[],
+  isAlive: (server: Server) => boolean,
+): readonly Server[] {
+  if (servers.every(({ member }) => member.Tags.log === servers[0]?.member.Tags.log)) return servers;
+  const candidates = servers
+    .filter((server) => !servers.some(({ member }) => excludes(member, server.member)))
+    .sort((a, b) => Number(isAlive(b)) - Number(isAlive(a)) || compareClaims(a.member, b.member));
+  const chosen: Server[] = [];
+  for (const server of candidates) {
+    if (!chosen.some(({ member }) => followDifferentLogs(member, server.member))) chosen.push(server);
+  }
+  return chosen;
+}
+
+export function describeRival({ Name, Region }: Member): string {
+  return (
+    `server ${Name} names region "${Region}" but follows another log, so it does not count as part of it; ` +
+    "connect all servers of a region to one NATS cluster (the nats block), or give that server a region of its own"
+  );
+}
+
+function namesAsRival({ Tags }: Member, other: Member): boolean {
+  return Tags.rivals?.split(" ").includes(rivalKey(other)) ?? false;
+}

@@ -1,0 +1,44 @@
+// What a server remembers of the federation across restarts.
+import { replaceFile } from "@steppe/log";
+import type { Files } from "@steppe/model";
+import { serverFolder } from "../replica/operator-files.ts";
+
+export const MEMBERSHIP_FORMAT = 1;
+
+export interface StoredMembership {
+  /** When this file was first written, in Unix milliseconds. It dates an embedded log, which has no identity itself. */
+  readonly createdMs: number;
+  /** As in the member tag `regions`. */
+  readonly regions: string;
+}
+
+export interface MembershipFile {
+  /** Undefined before the first write. Rejects when the file is damaged or of a newer format. */
+  read(): Promise<StoredMembership | undefined>;
+  write(stored: StoredMembership): Promise<void>;
+}
+
+export function membershipFile(files: Files, dataDir: string): MembershipFile {
+  const path = `${serverFolder(dataDir)}/membership.json`;
+  return {
+    async read() {
+      if ((await files.size(path)) === undefined) return undefined;
+      const { format, createdMs, regions } = parse(await files.read(path));
+      if (typeof format === "number" && format > MEMBERSHIP_FORMAT) {
+        throw new Error(`${path} has format ${format}, and this version reads ${MEMBERSHIP_FORMAT}: upgrade Steppe`);
+      }
+      if (typeof createdMs === "number" && typeof regions === "string") return { createdMs, regions };
+      throw new Error(`${path} is damaged: delete it, and the server learns the regions again from other servers`);
+    },
+    write: (stored) =>
+      replaceFile(files, path, Buffer.from(`${JSON.stringify({ format: MEMBERSHIP_FORMAT, ...stored })}\n`)),
+  };
+}
+
+function parse(bytes: Uint8Array): Record<string, unknown> {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes)) ?? {};
+  } catch {
+    return {};
+  }
+}
