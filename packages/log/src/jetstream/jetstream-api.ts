@@ -23,6 +23,7 @@ export class JetStreamRefusal extends Error {
 /** https://github.com/nats-io/nats-server/blob/main/server/errors.json */
 export const ERR = {
   accountResources: 10002,
+  noPeers: 10005,
   insufficientResources: 10023,
   memoryResources: 10028,
   notEnabledForAccount: 10039,
@@ -32,6 +33,7 @@ export const ERR = {
   noMessageFound: 10037,
   deleteFailed: 10057,
   streamNotFound: 10059,
+  replicasNotSupported: 10074,
   notEnabled: 10076,
   storeFailed: 10077,
   headerTooLarge: 10097,

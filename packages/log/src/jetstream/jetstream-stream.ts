@@ -1,9 +1,10 @@
 import type { JetStreamManager } from "@nats-io/jetstream";
 import type { Clock, Logger } from "@steppe/model";
 import type { LogIdentity } from "../identity.ts";
+import { ReplicasError } from "../replicas-error.ts";
 import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
 import { type NatsRequests, RequestError } from "./nats-requests.ts";
-import { logStreams, streamConfig } from "./region-logs.ts";
+import { addStream, logStreams, streamConfig } from "./region-logs.ts";
 import { logNames, type RegionNames } from "./region-name.ts";
 
 export interface StreamOptions {
@@ -44,6 +45,7 @@ export async function openStream(
       warnOfOtherReplicas(state, logger, options);
       return { created: state.created, identity: identityOf(state.description, stream) };
     } catch (error) {
+      if (error instanceof ReplicasError) throw error;
       if (error instanceof BadStreamError || clock.monotonicMs() >= deadline)
         throw explain(error, options.names.stream);
       logger.debug({ err: error }, "the stream is not there yet");
@@ -66,7 +68,7 @@ async function findOrCreate(
   }
   // A race with another server is settled by NATS: the later one is told that the name is in use,
   // or that it made the same stream, and looks again.
-  await manager.streams.add(streamConfig(names, { epoch: 0, id: "", base }, replicas));
+  await addStream(manager, streamConfig(names, { epoch: 0, id: "", base }, replicas));
   return { stream, state: await streamState(requests, stream, requestTimeoutMs) };
 }
 

@@ -9,6 +9,7 @@ import {
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Clock } from "@steppe/model";
 import { type LogIdentity, markOf, type RecordMark } from "../identity.ts";
+import { ReplicasError } from "../replicas-error.ts";
 import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
 import { createSnapshotStore, type SnapshotStore } from "./jetstream-snapshots.ts";
 import { identityOf } from "./jetstream-stream.ts";
@@ -80,7 +81,7 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
 
     async create(identity) {
       try {
-        await manager.streams.add(streamConfig(names, identity, replicas));
+        await addStream(manager, streamConfig(names, identity, replicas));
         return true;
       } catch (error) {
         const code = (error as { code?: number }).code;
@@ -140,6 +141,20 @@ export function streamConfig(names: RegionNames, identity: LogIdentity, replicas
     deny_delete: false,
     deny_purge: false,
   };
+}
+
+/** Rejects with the remedy where NATS cannot keep as many replicas as configured. */
+export async function addStream(manager: JetStreamManager, config: ReturnType<typeof streamConfig>): Promise<void> {
+  try {
+    await manager.streams.add(config);
+  } catch (cause) {
+    const { code, message } = cause as { code?: number; message?: string };
+    if (code === ERR.replicasNotSupported) throw new ReplicasError(config.num_replicas);
+    if (code !== ERR.noPeers) throw cause;
+    // Not final: the missing nodes may still be starting.
+    const remedy = `nats.replicas is ${config.num_replicas}: start that many JetStream nodes, or lower it`;
+    throw new Error(`${message}; ${remedy}`, { cause });
+  }
 }
 
 function foundLog(stream: string, { description, firstSeq, lastSeq, sealed }: StreamState): FoundLog {

@@ -18,6 +18,7 @@ import type { Clock, Logger, Random } from "@steppe/model";
 import type { RegionBus } from "../bus/bus.ts";
 import type { LogIdentity } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
+import { ReplicasError } from "../replicas-error.ts";
 import { judge, type LogSight, type Move, nextMove, type Position, type Report, type Verdict } from "./decide.ts";
 import { DOUBT_MS } from "./fence.ts";
 import { decodeReport, encodeReport } from "./others.ts";
@@ -90,6 +91,7 @@ class Settlement {
         const settled = await this.#round();
         if (settled !== undefined) return settled;
       } catch (err) {
+        if (err instanceof ReplicasError) throw err;
         // A NATS cluster without a leader proves nothing.
         this.#doubtSince = undefined;
         this.#wait(`the region's NATS cluster does not answer: ${err instanceof Error ? err.message : String(err)}`);
