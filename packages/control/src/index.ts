@@ -12,8 +12,15 @@ export type { LeaseNeeds, LeaseOptions } from "./lease/needs.ts";
 export { Leadership, type OnGain } from "./lease.ts";
 export { handOut } from "./multiregion/hand-out.ts";
 export { ROLLOUT_TIMING, type RolloutTiming, type RouteTo, type WriteSender } from "./multiregion/needs.ts";
+export {
+  deliverEarlierCopies,
+  isBehindQueuedWrite,
+  pendingWrites,
+  pendingWritesOn,
+  type WriteTarget,
+} from "./multiregion/order.ts";
 export { rolloutStatus } from "./multiregion/own-part.ts";
-export { isRefusal } from "./multiregion/queued-writes.ts";
+export { isRefusal } from "./multiregion/refusals.ts";
 export { type CronTicks, cronError, cronTicks, latestLaunch, nextLaunch } from "./periodic/cron.ts";
 export type { AppliedEntry, OnApplied, Propose, WaitFor } from "./region-log.ts";
 export type { WorkerNeeds, WorkerOptions, WorkerSettings } from "./worker/needs.ts";

@@ -2,9 +2,10 @@ import { regionsOf } from "@steppe/model";
 import { type Deployment, type Job, QueryOptions } from "@steppe/proto";
 import { runningDescription } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
-import { AFTER_BATCH, decideRollout, type Part, partOf, type RolloutStep } from "./decide.ts";
+import { AFTER_BATCH, decideRollout, explainRefusals, type Part, partOf, type RolloutStep } from "./decide.ts";
 import type { RolloutNeeds, RolloutTiming } from "./needs.ts";
 import { batchOutcome } from "./own-part.ts";
+import { refusalOf } from "./refusals.ts";
 
 /**
  * Moves this region's part of rollouts that go over several regions, during one term. It reads how far
@@ -47,20 +48,29 @@ export async function coordinateRollouts(
     if (outcome !== undefined) return await write(deployment, AFTER_BATCH[outcome]);
     const names = regionsOf(job);
     const own = names.indexOf(needs.region);
-    const parts = await Promise.all(names.map((name, at) => (at === own ? "over" : look(name, job, rollout))));
+    const seen = await Promise.all(names.map((name, at) => (at === own ? "over" : look(name, job, rollout))));
+    const copy = { Namespace: job.Namespace, JobID: job.ID, Rollout: rollout };
+    const refusals = names.map((name) => refusalOf(view, copy, name));
+    // A region that keeps refusing the job is not skipped like one that is away.
+    const parts = seen.map((part, at) => (part === "away" && refusals[at] !== undefined ? "failed" : part));
     if (signal.aborted) return;
     const now = view.deployments.get(id)?.deployment;
     if (now === undefined || now.Status !== deployment.Status) return;
     const { MaxParallel = 0, OnFailure = "" } = job.Multiregion?.Strategy ?? {};
+    const step = decideRollout({
+      status: now.Status,
+      maxParallel: MaxParallel,
+      onFailure: OnFailure,
+      before: parts.slice(0, own),
+      after: parts.slice(own + 1),
+    });
     await write(
       now,
-      decideRollout({
-        status: now.Status,
-        maxParallel: MaxParallel,
-        onFailure: OnFailure,
-        before: parts.slice(0, own),
-        after: parts.slice(own + 1),
-      }),
+      explainRefusals(
+        step,
+        now,
+        refusals.flatMap((it) => it ?? []),
+      ),
     );
   }
 
@@ -70,7 +80,7 @@ export async function coordinateRollouts(
       const query = { ...QUERY, Region: name, Namespace };
       const there = await needs.route(name).jobs.rollout({ Query: query, JobID: ID }, call);
       absences.end(name);
-      const key = `${name} ${Namespace}/${ID}`;
+      const key = `${name} ${Namespace}/${ID} ${rollout}`;
       if (there.Rollout < rollout) return absences.at(key);
       absences.end(key);
       return there.Rollout > rollout ? "over" : partOf(there.Status);

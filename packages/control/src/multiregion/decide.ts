@@ -1,4 +1,5 @@
 import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
+import type { Deployment, QueuedWrite } from "@steppe/proto";
 
 /**
  * How far another region is with the same rollout:
@@ -66,6 +67,19 @@ export function decideRollout({ status, maxParallel, onFailure, before, after }:
     default:
       return WAIT;
   }
+}
+
+/** Adds to a deployment that fails or stays blocked why other regions refused its job. */
+export function explainRefusals(
+  step: RolloutStep,
+  deployment: Deployment,
+  refusals: readonly QueuedWrite[],
+): RolloutStep {
+  const reasons = refusals.map((it) => `; region "${it.Region}" refused the job: ${it.StatusDescription}`).join("");
+  if (step.kind === "fail") return { ...step, description: step.description + reasons };
+  if (step.kind !== "wait" || deployment.Status !== "blocked") return step;
+  const description = DEPLOYMENT_DESCRIPTIONS.blocked + reasons;
+  return description === deployment.StatusDescription ? step : { kind: "move", status: "blocked", description };
 }
 
 /** What the status that a region tells of a rollout makes of it for the others. */

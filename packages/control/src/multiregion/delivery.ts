@@ -1,9 +1,11 @@
 import type { OwedCopies } from "@steppe/proto";
 import { isOver } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
-import { handOut } from "./hand-out.ts";
+import { copyRequestId, handOut } from "./hand-out.ts";
 import type { RolloutNeeds, RolloutTiming } from "./needs.ts";
+import { isBehindQueuedWrite } from "./order.ts";
 import { handOverWrite, lateness } from "./queued-writes.ts";
+import { isNotDone, isRefusal, recordAnswer } from "./refusals.ts";
 
 interface Attempt {
   readonly atMs: number;
@@ -15,8 +17,8 @@ type HandOver = () => Promise<void>;
 
 /**
  * Gives other regions what this one owes them, during one term, until they have it: copies of jobs, and writes that were
- * kept for them. What is owed is in the state, so a new leader goes on with it. Each region has a line for either, in which
- * what cannot be given holds up what is behind it and nothing else.
+ * kept for them. What is owed is in the state, so a new leader goes on with it. Each region has a line for either. Writes
+ * keep their order, so an unanswered one holds up those behind it. A copy that fails is retried by itself and holds up nothing.
  */
 export async function deliverOwed(
   term: number,
@@ -30,10 +32,18 @@ export async function deliverOwed(
     if (changes.jobs.size > 0 && view.owed.byJob.size > 0) alarm.ring();
     if (changes.tables.has("queued-writes")) alarm.ring();
   });
-  /** By line: when it is tried next, after the region could not be reached. */
+  /** By line, or by copy: when it is tried next, after a failure. */
   const later = new Map<string, Attempt>();
   const busy = new Set<string>();
+  let reachable: readonly string[] = [];
 
+  const isDue = (key: string) => (later.get(key)?.atMs ?? 0) <= clock.monotonicMs();
+  const postpone = (key: string, err: unknown) => {
+    const delayMs = Math.min((later.get(key)?.delayMs ?? timing.retryMs / 2) * 2, timing.retryMaxMs);
+    later.set(key, { atMs: clock.monotonicMs() + delayMs, delayMs });
+    if (!signal.aborted)
+      needs.logger.warn({ err, owed: key, againMs: delayMs }, "a region did not take what it is owed");
+  };
   const give = async (line: string, all: readonly HandOver[]) => {
     busy.add(line);
     try {
@@ -42,33 +52,45 @@ export async function deliverOwed(
         later.delete(line);
       }
     } catch (error) {
-      const delayMs = Math.min((later.get(line)?.delayMs ?? timing.retryMs / 2) * 2, timing.retryMaxMs);
-      later.set(line, { atMs: clock.monotonicMs() + delayMs, delayMs });
-      if (!signal.aborted)
-        needs.logger.warn({ err: error, owed: line, againMs: delayMs }, "a region did not take what it is owed");
+      postpone(line, error);
     }
     busy.delete(line);
     alarm.ring();
   };
   const giveCopy = async (owed: OwedCopies, region: string) => {
     const { Namespace, JobID, Rollout } = owed;
-    await handOut(owed, region, needs.route, CALL_MS);
+    try {
+      await handOut(owed, region, needs.route, CALL_MS);
+    } catch (error) {
+      if (isNotDone(error) || signal.aborted) throw error;
+      // A refusal is retried too: its cause, such as a missing namespace, may be fixed.
+      postpone(copyKey(owed, region), error);
+      if (isRefusal(error)) await recordAnswer(term, needs, { copy: owed, region, reason: error.message }, signal);
+      return;
+    }
+    await recordAnswer(term, needs, { copy: owed, region }, signal);
     const value = { Term: term, Namespace, JobID, Rollout, Regions: [region] };
     await needs.propose({ $case: "SettleCopies", value }, { signal });
   };
 
   while (!signal.aborted) {
+    const before = reachable;
+    reachable = needs.writes?.regions() ?? [];
+    // Callers may be waiting behind the writes of a region that is back.
+    for (const region of reachable) if (!before.includes(region)) later.delete(`writes of ${region}`);
     const due = new Map<string, HandOver[]>();
     const add = (line: string, handOver: HandOver) => {
-      if (busy.has(line) || (later.get(line)?.atMs ?? 0) > clock.monotonicMs()) return;
+      if (busy.has(line) || !isDue(line)) return;
       due.set(line, [...(due.get(line) ?? []), handOver]);
     };
     for (const owed of view.owed.byJob.values()) {
       if (owed.Rollout / 1e6 + timing.handOverMs > clock.wallNs() / 1e6) continue;
-      for (const region of owed.Regions) add(`jobs of ${region}`, () => giveCopy(owed, region));
+      for (const region of owed.Regions) {
+        if (!isDue(copyKey(owed, region)) || isBehindQueuedWrite(view, owed, region)) continue;
+        add(`jobs of ${region}`, () => giveCopy(owed, region));
+      }
     }
     const open = [...view.queuedWrites.values()].filter(({ Queued }) => !isOver(Queued));
-    const reachable = needs.writes?.regions() ?? [];
     for (const owed of open) {
       const { Region = "" } = owed.Queued ?? {};
       // Attempts are written down, so there are none without need.
@@ -76,10 +98,15 @@ export async function deliverOwed(
         add(`writes of ${Region}`, () => handOverWrite(term, needs, owed, signal));
     }
     for (const [line, all] of due) void give(line, all);
+    for (const [key, { atMs }] of later) if (atMs + timing.retryMaxMs < clock.monotonicMs()) later.delete(key);
     const waitsMs = view.owed.byJob.size + open.length === 0 ? Number.POSITIVE_INFINITY : timing.retryMs;
     await alarm.wait(clock, waitsMs, signal);
   }
   unsubscribe();
+}
+
+function copyKey(owed: OwedCopies, region: string): string {
+  return `${copyRequestId(owed)} of ${region}`;
 }
 
 const CALL_MS = 5_000;

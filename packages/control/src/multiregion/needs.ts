@@ -8,6 +8,8 @@ export type RouteTo = (region: string) => Pick<RegionServices, "jobs">;
 
 /** Writes that this region keeps for others. */
 export interface WriteSender {
+  /** Whether all servers of this region know queued writes. Absent: they do. */
+  isEnabled?(): boolean;
   /** Regions with a live server, as far as is known here. */
   regions(): readonly string[];
   /**
@@ -21,7 +23,7 @@ export interface RolloutNeeds {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: Pick<StateView, "deployments" | "evaluations" | "jobs" | "owed" | "queuedWrites">;
-  /** Writes SettleCopies, MoveQueuedWrite, MoveDeployment and FailDeployment, and nothing else. */
+  /** Writes SettleCopies, QueueWrite, MoveQueuedWrite, MoveDeployment and FailDeployment, and nothing else. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
   readonly route: RouteTo;

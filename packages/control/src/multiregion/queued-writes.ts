@@ -1,20 +1,12 @@
-import { DAY, type ErrorCode, SteppeError } from "@steppe/model";
+import { DAY } from "@steppe/model";
 import type { OwedWrite, QueuedWrite } from "@steppe/proto";
 import type { RolloutNeeds } from "./needs.ts";
-
-/** The other region was not asked, or did nothing. */
-const NOT_DONE: ReadonlySet<ErrorCode> = new Set(["no-path-to-region", "no-leader", "no-quorum"]);
-/** It may have been done, now or later. */
-const UNCLEAR: ReadonlySet<ErrorCode> = new Set(["outcome-unknown", "timeout", "internal"]);
-
-/** Whether an error is the answer to a write, and not a reason to try again. */
-export function isRefusal(error: unknown): error is SteppeError {
-  return error instanceof SteppeError && !NOT_DONE.has(error.code) && !UNCLEAR.has(error.code);
-}
+import { deliverEarlierCopies } from "./order.ts";
+import { isNotDone, isRefusal } from "./refusals.ts";
 
 const CALL_MS = 5_000;
 
-type Needs = Pick<RolloutNeeds, "clock" | "propose" | "writes">;
+type Needs = Pick<RolloutNeeds, "clock" | "propose" | "route" | "view" | "writes">;
 
 /**
  * Brings a write that is kept for another region one step further; rejects when it is to be tried again. That it is
@@ -30,14 +22,14 @@ export async function handOverWrite(term: number, needs: Needs, owed: OwedWrite,
   };
   const tooLate = lateness(owed, needs.clock.wallNs());
   if (tooLate !== undefined) return void (await move(...tooLate));
+  await deliverEarlierCopies(needs.view, owed.Queued as QueuedWrite, needs.route);
   // Somebody may have taken it back meanwhile.
   if (before === "waiting" && !(await move("sent"))) return;
   try {
     await needs.writes?.send(owed, { signal, timeoutMs: CALL_MS });
   } catch (error) {
     if (isRefusal(error)) return void (await move("refused", error.message));
-    const isNotDone = error instanceof SteppeError && NOT_DONE.has(error.code);
-    if (isNotDone && before === "waiting") await move("waiting");
+    if (isNotDone(error) && before === "waiting") await move("waiting");
     throw error;
   }
   await move("done");

@@ -30,6 +30,7 @@ function job(version: string, onFailure = "", base = mockJob()): Job {
 async function world(health: (region: string, version: string | undefined) => boolean) {
   const clusters = new Map(NAMES.map((name) => [name, new TestCluster()]));
   const cut = new Set<string>();
+  const refusing = new Set<string>();
   const of = (name: string) => clusters.get(name) as TestCluster;
   const route = (name: string) => {
     if (cut.has(name)) {
@@ -37,6 +38,7 @@ async function world(health: (region: string, version: string | undefined) => bo
       return { jobs: { takeCopy: gone, rollout: gone } } as unknown as RegionServices;
     }
     const takeCopy = async ({ Owed }: { Owed: OwedCopies }) => {
+      if (refusing.has(name)) throw new SteppeError("refused", "no such namespace");
       const Register = { ...RegisterJob.create(), Job: copyFor(Owed.Job as Job, name) };
       const value = { Register, Rollout: Owed.Rollout, First: false, Owed: undefined };
       await of(name).write({ $case: "RegisterCopy", value });
@@ -109,7 +111,7 @@ async function world(health: (region: string, version: string | undefined) => bo
     const value = { Register, Rollout: of(name).client.clock.wallNs(), First: true, Owed };
     await of(name).write({ $case: "RegisterCopy", value });
   };
-  return { of, cut, pass, statuses, seen, register, loseLeader, allocationsIn, versions, seenLive };
+  return { of, cut, refusing, pass, statuses, seen, register, loseLeader, allocationsIn, versions, seenLive };
 }
 
 describe("a rollout over three regions", () => {
@@ -135,6 +137,35 @@ describe("a rollout over three regions", () => {
     await it.pass(60);
     expect(it.statuses()).toEqual(["successful", "successful", "successful"]);
     expect(it.of("us").client.view.owed.byJob.size).toBe(0);
+  });
+
+  test("a region refuses the job: the deployment says why, and succeeds only once the region accepts it", async () => {
+    const it = await world(() => true);
+    it.refusing.add("eu");
+    await it.register("us", job("a"));
+    await it.pass(30);
+    it.loseLeader("us");
+    await it.pass(60);
+    const { view } = it.of("us").client;
+    expect(view.deployments.latest("default", "web")?.deployment).toMatchObject({
+      Status: "blocked",
+      StatusDescription: expect.stringContaining('region "eu" refused the job: no such namespace'),
+    });
+    it.refusing.clear();
+    await it.pass(60);
+    expect(it.statuses()).toEqual(["successful", "successful", "successful"]);
+    expect([...view.queuedWrites.values()].map(({ Queued }) => Queued?.Status)).toEqual(["done"]);
+  });
+
+  test("a region refuses the job, with fail_all: the deployment fails with the reason", async () => {
+    const it = await world(() => true);
+    it.refusing.add("eu");
+    await it.register("us", job("a", "fail_all"));
+    await it.pass(40);
+    expect(it.of("us").client.view.deployments.latest("default", "web")?.deployment).toMatchObject({
+      Status: "failed",
+      StatusDescription: expect.stringContaining("no such namespace"),
+    });
   });
 
   test("the second region fails: it and the third go back, and no rollback waits for a region", async () => {

@@ -4,6 +4,7 @@ import { NOTHING_HELD, reportMessage } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { type Channels, createRouter, type Implementations, type Router, routedServices } from "@steppe/regions";
 import { Callers } from "../access/callers.ts";
+import { shownTo } from "../access/guard.ts";
 import type { AgentAnswerer } from "../agent/agent-calls.ts";
 import { withAllRegions } from "../all-regions/services.ts";
 import type { AgentConfig } from "../config/index.ts";
@@ -19,6 +20,7 @@ import { createClientCalls } from "../services/client-calls.ts";
 import { createNodeAgents } from "../services/node-agents.ts";
 import { NodeCalls } from "../services/node-calls.ts";
 import { NodeStreams } from "../services/node-streams.ts";
+import { catchUp } from "../services/read.ts";
 import { localServices } from "../services/region.ts";
 import { createServerCalls } from "../services/server-calls.ts";
 import { createWriter } from "../services/write.ts";
@@ -95,13 +97,20 @@ export function createServed(
   const regions = () => membership.regions();
   const readable =
     copies === undefined ? routed : withCopies(routed, { region, knows: directory.knows, copies, accessOf });
-  const queue = { region, view: replica.view, writer, callerOf, clock, random };
-  const isKnown = (name: string) => keepsWrites() && directory.knows(name);
-  const router = withAllRegions(withQueue(readable, { ...queue, keepsFor: isKnown }), {
-    known: regions,
-    reachable: () => directory.regions(clock.monotonicMs()),
+  const reachable = () => directory.regions(clock.monotonicMs());
+  const queueing = withQueue(readable, {
+    region,
+    view: replica.view,
+    writer,
+    callerOf,
     clock,
+    random,
+    keepsFor: (name) => keepsWrites() && directory.knows(name),
+    isReachable: (name) => reachable().includes(name),
+    catchUp: (timeoutMs) => catchUp(replica, false, timeoutMs, clock),
+    asServer: (name) => shownTo(forward(name), config.acl.replicationToken),
   });
+  const router = withAllRegions(queueing, { known: regions, reachable, clock });
 
   const streams = new NodeStreams();
   replica.applier.onDurable(({ changes }) => streams.publish(changes));

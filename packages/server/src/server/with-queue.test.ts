@@ -55,6 +55,9 @@ async function world() {
       clock,
       random: createRandom(),
       keepsFor: (name) => name === "eu",
+      isReachable: () => false,
+      catchUp: async () => undefined,
+      asServer: () => CUT_OFF,
       callerOf: async (secret) => callers.of(secret),
     },
   ).route("eu");

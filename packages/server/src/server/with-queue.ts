@@ -1,4 +1,5 @@
 // Writes for a region that cannot be reached, where the caller lets them wait: taken in here, handed over by the leader.
+import { deliverEarlierCopies, pendingWrites, pendingWritesOn, type RouteTo, type WriteTarget } from "@steppe/control";
 import { type Call, type Clock, DAY, type ErrorCode, type Random, SteppeError } from "@steppe/model";
 import { type OwedWrite, QueuedWrite, WriteOptions } from "@steppe/proto";
 import { type AnyMethod, type AnyStream, mapRegionServices, type RegionServices, type Router } from "@steppe/regions";
@@ -18,12 +19,21 @@ export interface QueueParts {
   readonly random: Random;
   /** Whether there is such a region, and all servers of this one know writes that are kept. */
   keepsFor(region: string): boolean;
+  isReachable(region: string): boolean;
+  /** Brings `view` up to what any server of this region has acknowledged. */
+  catchUp(timeoutMs: number): Promise<void>;
+  /** Other regions, called with this server's own token. */
+  readonly asServer: RouteTo;
   /** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
   callerOf(token: string): Promise<Caller | undefined>;
 }
 
 /** What says that nobody of a region answered. */
 const UNREACHED: ReadonlySet<ErrorCode> = new Set(["no-path-to-region", "no-leader", "timeout", "outcome-unknown"]);
+
+/** How long a write without `queue` waits for queued ones on the same object, and how often it looks. */
+const TURN_TIMEOUT_MS = 5_000;
+const TURN_POLL_MS = 50;
 
 /** A write that waits is answered by the error `queued`: whoever asked for it must not take it for done. */
 export function withQueue(router: Router, parts: QueueParts): Router {
@@ -49,18 +59,32 @@ function queueing(router: Router, region: string, parts: QueueParts): RegionServ
   return mapRegionServices(
     (service, method) => async (request, call) => {
       const { Write } = request as { readonly Write?: WriteOptions };
-      const isKept = Write?.WaitUntil !== undefined && KEPT_WRITES.has(`${service}.${method}`);
-      if (!isKept) return await own<AnyMethod>(service, method)(request, call);
+      const Method = `${service}.${method}`;
+      if (!KEPT_WRITES.has(Method)) return await own<AnyMethod>(service, method)(request, call);
+      const target = { Region: region, Method, Subject: describeTarget(request) };
+      const send = async (sent: object) => {
+        await deliverEarlierCopies(parts.view, target, parts.asServer);
+        return await own<AnyMethod>(service, method)(sent, call);
+      };
+      if (Write?.WaitUntil === undefined) {
+        await awaitTurn(target, parts, call);
+        return await send(request);
+      }
       const RequestID = Write.RequestID || parts.random.id();
-      const WaitUntil = Math.min(Write.WaitUntil ?? 0, parts.clock.wallNs() + DAY);
+      const WaitUntil = Math.min(Write.WaitUntil, parts.clock.wallNs() + DAY);
       const named = { ...request, Write: { ...Write, RequestID, WaitUntil } };
+      const enqueue = (Status: string) => keep({ region, service, method, request: named, Status }, parts, call);
+      // Another server may have queued the write before this one.
+      await parts.catchUp(call.timeoutMs);
+      if (pendingWrites(parts.view, region).length > 0 && parts.keepsFor(region)) {
+        throw new SteppeError("queued", await enqueue("waiting"));
+      }
       try {
-        return await own<AnyMethod>(service, method)(named, call);
+        return await send(named);
       } catch (error) {
         if (!(error instanceof SteppeError) || !UNREACHED.has(error.code) || !parts.keepsFor(region)) throw error;
         const mayBeDone = error.code === "outcome-unknown";
-        const Status = mayBeDone ? "sent" : "waiting";
-        const id = await keep({ region, service, method, request: named, Status }, parts, call).catch((cause) => {
+        const id = await enqueue(mayBeDone ? "sent" : "waiting").catch((cause) => {
           throw mayBeDone ? error : cause;
         });
         throw new SteppeError("queued", id);
@@ -68,6 +92,19 @@ function queueing(router: Router, region: string, parts: QueueParts): RegionServ
     },
     (service, method) => (request, call) => own<AnyStream>(service, method)(request, call),
   );
+}
+
+/** Waits until no queued write can arrive after this one and undo it. */
+async function awaitTurn(target: WriteTarget, { view, clock, isReachable }: QueueParts, call: Call): Promise<void> {
+  const untilMs = clock.monotonicMs() + Math.min(call.timeoutMs, TURN_TIMEOUT_MS);
+  while (pendingWritesOn(view, target).length > 0) {
+    if (!isReachable(target.Region)) throw new SteppeError("no-path-to-region", "No path to region");
+    if (clock.monotonicMs() >= untilMs) {
+      const problem = `an earlier write on "${target.Subject}" is still queued for region "${target.Region}"`;
+      throw new SteppeError("refused", `${problem}; try again, or pass queue=DURATION to go behind it`);
+    }
+    await clock.after(TURN_POLL_MS, call.signal);
+  }
 }
 
 interface Kept {

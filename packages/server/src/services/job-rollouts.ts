@@ -1,4 +1,4 @@
-import { handOut, type RouteTo, rolloutStatus } from "@steppe/control";
+import { handOut, isBehindQueuedWrite, isRefusal, type RouteTo, rolloutStatus } from "@steppe/control";
 import { type Call, copyFor, namesRegions, regionsOf, type Service, SteppeError } from "@steppe/model";
 import {
   type DeregisterJob,
@@ -41,18 +41,29 @@ export interface JobRollouts extends Methods {
 }
 
 export function createJobRollouts(reader: Reader, writer: Writer, region: string, route: RouteTo): JobRollouts {
-  /** Resolves with the regions that did not take it. */
+  /** Resolves with a warning for each region that did not take it. */
   async function handOutAll(given: OwedCopies, Rollout: number, call: Call): Promise<string[]> {
     const owed = { ...given, Rollout };
     const timeoutMs = Math.min(call.timeoutMs, HAND_OUT_MS);
-    const tried = await Promise.allSettled(owed.Regions.map((name) => handOut(owed, name, route, timeoutMs)));
-    const Regions = owed.Regions.filter((_, at) => tried[at]?.status === "fulfilled");
+    const [verb, later] = owed.Job === undefined ? ["stop", "it does"] : ["take", "it gets it"];
+    const give = async (name: string): Promise<string | undefined> => {
+      const notYet = `region "${name}" did not ${verb} the job yet; ${later}`;
+      if (isBehindQueuedWrite(reader.view, owed, name)) return `${notYet} after the writes that are queued for it`;
+      try {
+        return void (await handOut(owed, name, route, timeoutMs));
+      } catch (error) {
+        if (!isRefusal(error)) return `${notYet} as soon as it can be reached`;
+        return `region "${name}" refused to ${verb} the job, and is asked again until it does: ${error.message}`;
+      }
+    };
+    const warnings = await Promise.all(owed.Regions.map(give));
+    const Regions = owed.Regions.filter((_, at) => warnings[at] === undefined);
     const { Namespace, JobID } = owed;
     if (Regions.length > 0) {
       const value = { Term: 0, Namespace, JobID, Rollout, Regions };
       await writer.write(undefined, call, { $case: "SettleCopies", value });
     }
-    return owed.Regions.filter((name) => !Regions.includes(name));
+    return warnings.flatMap((it) => it ?? []);
   }
 
   return {
@@ -71,11 +82,7 @@ export function createJobRollouts(reader: Reader, writer: Writer, region: string
       const Owed = OwedCopies.create({ Namespace, JobID, Regions, Job: named, EvalPriority });
       const value = { Register, Rollout: writer.wallNs(), First: true, Owed };
       const outcome = await writer.write(write, call, { $case: "RegisterCopy", value });
-      const late = await handOutAll(Owed, outcome.Rollout, call);
-      return {
-        outcome,
-        late: late.map((name) => `region "${name}" did not take the job yet; it gets it as soon as it can be reached`),
-      };
+      return { outcome, late: await handOutAll(Owed, outcome.Rollout, call) };
     },
 
     async stop(write, call, Deregister, regions) {
@@ -84,11 +91,7 @@ export function createJobRollouts(reader: Reader, writer: Writer, region: string
       const Owed = OwedCopies.create({ ...fields, Regions: [...regions] });
       const value = { Deregister, Rollout: writer.wallNs(), First: true, Owed };
       const outcome = await writer.write(write, call, { $case: "StopCopy", value });
-      const late = await handOutAll(Owed, outcome.Rollout, call);
-      return {
-        outcome,
-        late: late.map((name) => `region "${name}" did not stop the job yet; it does as soon as it can be reached`),
-      };
+      return { outcome, late: await handOutAll(Owed, outcome.Rollout, call) };
     },
 
     async takeStop(write, call, owed) {
