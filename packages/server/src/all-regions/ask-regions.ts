@@ -104,7 +104,7 @@ async function askOnce<Answer>(
   return { answers, missing };
 }
 
-/** Resolves when a region's part of the answer has changed, can no longer be had, or can be had again. */
+/** Resolves when a region's part of the answer has changed, can no longer be had, can be had again, or is new. */
 async function changed<Answer extends Answered>(
   regions: RegionsAsked,
   { answers, missing }: Answers<Answer>,
@@ -130,7 +130,12 @@ async function changed<Answer extends Answered>(
     do await pause();
     while (!(await answersAgain(Region)));
   };
-  waits.push(...missing.map(back));
+  const joined = async () => {
+    const asked = [...answers.map(({ region }) => region), ...missing.map(({ Region }) => Region)];
+    do await pause();
+    while (regions.known().every((region) => asked.includes(region)));
+  };
+  waits.push(...missing.map(back), joined());
   // Those that lose the race end by the signal.
   for (const wait of waits) wait.catch(() => undefined);
   try {

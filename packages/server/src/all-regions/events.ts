@@ -1,5 +1,5 @@
 import { type Call, own, type Service, SteppeError } from "@steppe/model";
-import { EventBatch, type EventStreamRequest, type EventsDefinition } from "@steppe/proto";
+import { EventBatch, type EventStreamRequest, type EventsDefinition, StatusRequest } from "@steppe/proto";
 import type { RegionsAsked } from "./ask-regions.ts";
 
 /** How soon a region whose stream ended is asked again, and new regions are noticed. */
@@ -11,7 +11,8 @@ const RETRY_MS = 1_000;
  */
 export function createEventsOfAll(regions: RegionsAsked): Service<EventsDefinition> {
   return {
-    async *stream(request, call) {
+    async *stream(asked, call) {
+      const request = { ...asked, Since: regions.clock.wallNs() };
       const done = new AbortController();
       const held: Call = { signal: AbortSignal.any([call.signal, done.signal]), timeoutMs: call.timeoutMs };
       const waiting = new Map<string, Promise<Next>>();
@@ -34,9 +35,15 @@ export function createEventsOfAll(regions: RegionsAsked): Service<EventsDefiniti
           }
           const next = await Promise.race([...waiting.values(), look]);
           if (next === undefined) look = pause();
-          if (next === undefined || next.result.done === true) continue;
-          yield next.result.value;
-          ask(next.region, streams.get(next.region) as AsyncGenerator<EventBatch, void>);
+          else if (next.result.done === true) {
+            waiting.delete(next.region);
+            streams.delete(next.region);
+          } else {
+            yield next.result.value;
+            // To the end of the line, so that a busy region does not hold up the others.
+            waiting.delete(next.region);
+            ask(next.region, streams.get(next.region) as AsyncGenerator<EventBatch, void>);
+          }
         }
       } finally {
         done.abort();
@@ -52,26 +59,36 @@ interface Next {
 }
 
 async function* ofRegion(
-  { route, clock }: RegionsAsked,
+  { route, clock, known }: RegionsAsked,
   region: string,
   request: EventStreamRequest,
   call: Call,
 ): AsyncGenerator<EventBatch, void> {
+  const missing = (Missing: string) => ({ ...EventBatch.create(), Region: region, Missing });
   let index = own(request.Indexes, region) ?? 0;
-  let isTold = false;
-  for (;;) {
+  let reported = "";
+  while (known().includes(region)) {
     try {
       for await (const batch of route(region).events.stream({ ...request, Index: index, Indexes: {} }, call)) {
-        isTold = false;
-        if (batch.Index > 0) index = batch.Index + 1;
+        index = batch.Index > 0 ? batch.Index + 1 : (batch.ResumeIndex ?? index);
+        // Older versions neither say where "now" is nor look back to it.
+        if (index === 0 && request.FromNow && batch.Missing === "") {
+          const summary = route(region).status.summary(StatusRequest.create(), call);
+          index = await summary.then(
+            ({ Index }) => Index + 1,
+            () => 0,
+          );
+          if (reported !== "") yield missing("events from while the region was unreachable may be missing");
+        }
+        reported = "";
         yield { ...batch, Region: region };
       }
     } catch (error) {
       call.signal.throwIfAborted();
       if (!(error instanceof SteppeError)) throw error;
-      // Wrong for this region now and ever: its index is too old, or the caller may not read there.
-      if (!isTold) yield { ...EventBatch.create(), Region: region, Missing: error.message };
-      isTold = true;
+      // The reason may change: a region that is back may no longer have the index, or refuse the caller.
+      if (error.message !== reported) yield missing(error.message);
+      reported = error.message;
     }
     await clock.after(RETRY_MS, call.signal);
   }

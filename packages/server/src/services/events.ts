@@ -1,5 +1,5 @@
 import type { Clock, Service } from "@steppe/model";
-import type { Event, EventsDefinition } from "@steppe/proto";
+import { type Event, EventBatch, type EventsDefinition } from "@steppe/proto";
 import { EventRing, eventStream, topicFilter } from "@steppe/watch";
 import { maySeeEvent } from "../access/needs.ts";
 import { deriveEvents } from "../events/derive-events.ts";
@@ -28,7 +28,7 @@ export function createEvents(
   store?: LocalStore,
 ): Service<EventsDefinition> {
   const turns = new ReadLimiter(REPLAYS_MAX);
-  const ring = new EventRing(applier.appliedIndex, EVENTS_KEPT);
+  const ring = new EventRing(applier.appliedIndex, EVENTS_KEPT, view.time);
   let [readers, leftMs] = [0, Number.NEGATIVE_INFINITY];
   const isRead = () => readers > 0 || clock.monotonicMs() - leftMs < READER_BACK_MS;
   // They tell of the state as the entry left it, and are told when the entry is kept.
@@ -37,8 +37,11 @@ export function createEvents(
     // Nobody listens, and the log has it for whoever comes.
     if (changes.allocations.size >= LARGE_MIN && !isRead()) {
       derived.clear();
-      ring.pass(index);
-    } else derived.set(index, deriveEvents(entry, changes, view));
+      ring.pass(index, view.time);
+    } else {
+      const events = deriveEvents(entry, changes, view);
+      derived.set(index, events && { ...events, time: view.time });
+    }
   });
   applier.onDurable(({ index }) => {
     // One that was applied before the ring began, or that was passed, is not at hand.
@@ -53,13 +56,14 @@ export function createEvents(
     });
   const source = { ring, clock, replay };
   return {
-    async *stream({ Query, Topics, Index, FromNow }, call) {
-      const from = Index === 0 && FromNow ? ring.last + 1 : Index;
+    async *stream({ Query, Topics, Index, FromNow, Since = Number.POSITIVE_INFINITY }, call) {
+      const from = Index === 0 && FromNow ? ring.indexAt(Since) : Index;
+      if (from === undefined) yield EventBatch.create({ Missing: `events before index ${ring.first} may be missing` });
       const isAsked = topicFilter(Topics, namespaceOf(Query));
       const wanted = (event: Event) => isAsked(event) && (call.access === undefined || maySeeEvent(call.access, event));
       readers += 1;
       try {
-        yield* eventStream(source, { from, wanted, signal: call.signal });
+        yield* eventStream(source, { from: from ?? 0, wanted, signal: call.signal });
       } finally {
         readers -= 1;
         leftMs = clock.monotonicMs();

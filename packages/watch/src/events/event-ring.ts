@@ -4,6 +4,8 @@ import type { Event } from "@steppe/proto";
 /** The events of one applied entry. They are made when they are first asked for, and then kept for all readers. */
 export interface EntryEvents {
   readonly index: number;
+  /** Log time, in Unix nanoseconds. */
+  readonly time?: number;
   /** How many there are at most: what the ring's size is counted in. */
   readonly size: number;
   events(): readonly Event[];
@@ -19,10 +21,13 @@ export class EventRing {
   #size = 0;
   #first: number;
   #last: number;
+  /** Log time of the newest entry that is not at hand. */
+  #droppedTime: number;
   readonly #wakes: Set<() => void> = new Set();
 
-  /** `applied`: index of the last entry applied before the first that will be added. `sizeMax`: events kept. */
-  constructor(applied: number, sizeMax: number) {
+  /** `applied`, `time`: of the last entry applied before the first that will be added. `sizeMax`: events kept. */
+  constructor(applied: number, sizeMax: number, time: number = 0) {
+    this.#droppedTime = time;
     this.#first = applied + 1;
     this.#last = applied;
     this.#sizeMax = sizeMax;
@@ -50,9 +55,18 @@ export class EventRing {
   }
 
   /** The entry of that index, and all before it, are not at hand. */
-  pass(index: number): void {
+  pass(index: number, time: number = 0): void {
     while (this.#entries.length > 0) this.#drop();
     this.#first = index + 1;
+    this.#droppedTime = time;
+  }
+
+  /** The index at which the events from that log time on begin; undefined when some may no longer be at hand. */
+  indexAt(time: number): number | undefined {
+    if (this.#droppedTime >= time) return undefined;
+    let at = this.#entries.length;
+    while (at > 0 && (this.#entries.at(at - 1)?.time ?? 0) >= time) at -= 1;
+    return this.#entries.at(at)?.index ?? Math.max(this.#first, this.#last + 1);
   }
 
   /** The first entry with events at or after `index`, which must not be before `first`. */
@@ -80,5 +94,6 @@ export class EventRing {
     const dropped = this.#entries.shift() as EntryEvents;
     this.#size -= dropped.size;
     this.#first = dropped.index + 1;
+    this.#droppedTime = dropped.time ?? 0;
   }
 }

@@ -5,8 +5,6 @@ import type { EntryEvents, EventRing } from "./event-ring.ts";
 /** Without any other word, so often. */
 const HEARTBEAT_MS = 30_000;
 
-const HEARTBEAT = EventBatch.create();
-
 export interface EventSource {
   readonly ring: EventRing;
   /**
@@ -37,7 +35,7 @@ export async function* eventStream(
   // Before the first word, so that the reader is refused rather than cut off.
   const older = next < ring.first ? (await source.replay(next, signal))[Symbol.asyncIterator]() : undefined;
   try {
-    yield HEARTBEAT;
+    yield EventBatch.create({ ResumeIndex: next });
     for (let read = await older?.next(); read !== undefined && read.done !== true; read = await older?.next()) {
       const entry = read.value;
       if (entry.index < next) continue;
@@ -55,7 +53,9 @@ export async function* eventStream(
     if (next < ring.first) throw fellBehind(next, ring.first);
     const entry = ring.from(next);
     if (entry === undefined) {
-      if (await quiet(source, signal)) yield HEARTBEAT;
+      if (!(await quiet(source, signal)) || next < ring.first) continue;
+      // Skips entries without events, which the log may have dropped by the time that the reader resumes.
+      yield EventBatch.create({ ResumeIndex: ring.from(next)?.index ?? Math.max(next, ring.last + 1) });
       continue;
     }
     next = entry.index + 1;
