@@ -27,6 +27,7 @@ const alloc = () => import("./commands/alloc.ts");
 const jobStatus = () => import("./commands/job/status.ts");
 const jobSubmit = () => import("./commands/job/submit.ts");
 const jobChange = () => import("./commands/job/change.ts");
+const region = () => import("./commands/region.ts");
 const jobVersions = () => import("./commands/job/versions.ts");
 
 export const COMMANDS: Readonly<Record<string, Command>> = {
@@ -124,6 +125,8 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   fmt: command("Put job files in order", () => import("./commands/fmt.ts")),
   status: command("Tell all of what has a name or an ID", () => import("./commands/status.ts")),
   "server members": command("List servers of all regions", () => import("./commands/server-members.ts")),
+  "region list": command("List all known regions", async () => (await region()).list),
+  "region remove": command("Forget a region that is gone", async () => (await region()).remove),
   monitor: command("Follow an agent's log", () => import("./commands/monitor.ts")),
   "system gc": command("Take away what has ended", () => import("./commands/system-gc.ts")),
   cluster: command("Run regions on this machine, and break them on purpose", () => import("./commands/cluster.ts")),

@@ -13,6 +13,7 @@ import { eventResources } from "./routes/events.ts";
 import { jobResource } from "./routes/job.ts";
 import { jobStatusesResource, jobsResource } from "./routes/jobs.ts";
 import { keyringResources } from "./routes/keyring.ts";
+import { knownRegionResources } from "./routes/known-regions.ts";
 import { loginResources } from "./routes/logins.ts";
 import { namespaceResources } from "./routes/namespaces.ts";
 import { nodeResources } from "./routes/nodes.ts";
@@ -51,6 +52,7 @@ export const ROUTES: readonly Resource[] = [
   ...resourcesWithoutBacking,
   ...nodeResources,
   ...operatorResources,
+  ...knownRegionResources,
   ...snapshotResources,
   ...scalingResources,
   ...serviceResources,

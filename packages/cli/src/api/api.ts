@@ -4,6 +4,11 @@ import type { Connection } from "./connection.ts";
 
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
+const MISSING_REGIONS = "steppe-missing-regions";
+
+/** A command makes many requests, and is to name missing regions once. */
+let reportedMissing: string | undefined;
+
 /** The agent said no, in its own words. */
 export class ApiError extends Error {
   readonly status: number;
@@ -36,18 +41,18 @@ export class Api {
     return (await this.#json("PUT", path, query, JSON.stringify(body))).value as T;
   }
 
-  /**
-   * A list. With `-region '*'` its rows are those of all regions, each with its own; which ones did not answer is said on
-   * the standard error.
-   */
+  /** A list. With `-region '*'` its rows are those of all regions, each with its own. */
   async list<T extends object>(
     path: string,
     query: Query = {},
   ): Promise<readonly (T & { readonly Region?: string })[]> {
+    return await this.get<T[]>(path, query);
+  }
+
+  /** A list, and the regions that are missing from it, if any. */
+  async partialList<T>(path: string, query: Query): Promise<{ rows: readonly T[]; missing: string | undefined }> {
     const { value, headers } = await this.#json("GET", path, query);
-    const missing = headers["steppe-missing-regions"];
-    if (missing !== undefined) process.stderr.write(`No answer of region ${missing}\n`);
-    return value as T[];
+    return { rows: value as T[], missing: headers[MISSING_REGIONS]?.toString() };
   }
 
   /** Like `put`, with a body as it is read. */
@@ -107,6 +112,11 @@ export class Api {
     });
     const status = response.statusCode ?? 0;
     if (status >= 400) throw new ApiError(status, (await textOf(response)).trim());
+    const missing = response.headers[MISSING_REGIONS]?.toString();
+    if (missing !== undefined && missing !== reportedMissing) {
+      process.stderr.write(`No answer of region ${missing}\n`);
+      reportedMissing = missing;
+    }
     return response;
   }
 }

@@ -16,11 +16,11 @@ export async function findById<T extends { readonly ID: string; readonly Name?: 
 ): Promise<T> {
   // IDs are cut after whole bytes.
   const even = prefix.length % 2 === 1 && !prefix.includes("-") ? prefix.slice(0, -1) : prefix;
-  const found = await api.get<T[]>(list, { ...query, prefix: even });
+  const { rows: found, missing } = await api.partialList<T>(list, { ...query, prefix: even });
   const matching = found.filter(({ ID }) => ID.startsWith(prefix));
   const exact = matching.find(({ ID }) => ID === prefix);
   const [only, another] = exact === undefined ? matching : [exact];
-  if (only === undefined) throw new Error(`no ${kind} has an ID that begins with "${prefix}"`);
+  if (only === undefined) throw notFound(`no ${kind} has an ID that begins with "${prefix}"`, missing);
   if (another === undefined) return only;
   print(
     table(
@@ -31,15 +31,31 @@ export async function findById<T extends { readonly ID: string; readonly Name?: 
   throw new AmbiguousError(`"${prefix}" is the beginning of ${matching.length} ${kind}s' IDs`);
 }
 
+function notFound(text: string, missing: string | undefined): Error {
+  return new Error(missing === undefined ? text : `not found in the regions that answered; it may be in ${missing}`);
+}
+
+interface FoundJob {
+  readonly ID: string;
+  readonly Namespace: string;
+  /** Only with `-region '*'`. */
+  readonly Region?: string | undefined;
+}
+
 /** The job of that name, or the only one whose name begins so. */
-export async function findJob(api: Api, name: string): Promise<{ readonly ID: string; readonly Namespace: string }> {
+export async function findJob(api: Api, name: string): Promise<FoundJob> {
   const { namespace } = api.connection;
-  const found = await api.get<{ ID: string; Namespace: string; Name: string }[]>("/v1/jobs", { prefix: name });
+  const { rows: found, missing } = await api.partialList<FoundJob>("/v1/jobs", { prefix: name });
   const exact = found.filter(({ ID }) => ID === name);
   const matching = exact.length > 0 ? exact : found;
   const [only, another] = matching;
-  if (only === undefined) throw new Error(`no job "${name}"${namespace === "" ? "" : ` in namespace "${namespace}"`}`);
-  if (another === undefined) return { ID: only.ID, Namespace: only.Namespace ?? (namespace || "default") };
+  if (only === undefined)
+    throw notFound(`no job "${name}"${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing);
+  if (another === undefined)
+    return { ID: only.ID, Namespace: only.Namespace ?? (namespace || "default"), Region: only.Region };
+  const regions = new Set(matching.map(({ Region }) => Region));
+  if (regions.size > 1)
+    throw new AmbiguousError(`"${name}" matches jobs in ${[...regions].join(", ")}; choose one with -region`);
   print(
     table(
       ["ID", "Namespace"],

@@ -269,6 +269,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
   "GET /v1/metrics": { summary: "Figures of this agent", params: { format: "`prometheus` for its text format." } },
   "GET /v1/regions": { summary: "Names of regions with a live server" },
+  "GET /v1/operator/regions": { summary: "All known regions, and whether each can be reached" },
+  "DELETE /v1/operator/region/{id}": { summary: "Forget a region that has no live server" },
   "GET /v1/status/leader": { summary: "gRPC address of the server that leads" },
   "GET /v1/status/peers": { summary: "gRPC addresses of the region's servers" },
   "GET /v1/status/summary": { summary: "What a region has, in numbers", answer: "StatusSummaryResponse" },

@@ -10,6 +10,7 @@ const server = (fields: Partial<ServerControls> = {}): Partial<AgentControls> =>
     id: "s1",
     join: async (addresses) => ({ joined: addresses.length, error: "" }),
     forceLeave: () => undefined,
+    removeRegion: () => undefined,
     schedulers: () => ({ count: 1, types: ["service"] }),
     schedulerWorkers: () => [{ name: "s1/0", startedNs: 1_700_000_000e9, isBusy: false }],
     setSchedulers: async () => undefined,

@@ -60,6 +60,7 @@ function controlsOf(server: Server | undefined, clock: Clock): ServerControls | 
     id: directory.self().ID,
     join: (addresses) => exchange.join(addresses),
     forceLeave: (name, prune) => directory.forceLeave(name, prune, clock.monotonicMs()),
+    removeRegion: (name) => directory.removeRegion(name, clock.monotonicMs()),
     schedulers: () => workers.settings,
     schedulerWorkers: () =>
       workers.running.map(({ name, startedNs, worker }) => ({ name, startedNs, isBusy: worker.stats().inHand > 0 })),

@@ -15,6 +15,10 @@ export function Regions() {
     topics: ["Node"],
     everyMs: 2000,
   });
+  const stored = useLoaded("regions", (signal) => get<{ Name: string }[]>("operator/regions", { signal }), {
+    topics: [],
+    everyMs: 2000,
+  });
   useEffect(() => {
     const over = new AbortController();
     followFaults(over.signal);
@@ -22,7 +26,7 @@ export function Regions() {
   }, []);
   const known = (members.value?.Members ?? []).filter(({ Status }) => Status !== "left");
   // Until it is known which there are, those of the last visit.
-  const names = members.value ? known.map(({ Tags }) => Tags.region) : [...regions.value.keys()];
+  const names = stored.value?.map(({ Name }) => Name) ?? [...regions.value.keys()];
   const sorted = [...new Set(names)].sort();
   return (
     <>

@@ -39,8 +39,8 @@ ${AGENT_OPTIONS}`,
     const { api, flags, names } = readApiCommand(args, STATUS_FLAGS);
     const [name] = names;
     if (name === undefined) return await list(api, flags);
-    const { ID, Namespace } = await findJob(api, name);
-    const target = api.with({ namespace: Namespace });
+    const { ID, Namespace, Region = api.connection.region } = await findJob(api, name);
+    const target = api.with({ namespace: Namespace, region: Region });
     const told = await all(target, ID, flags["all-allocs"]);
     const { Summary, Allocations, LatestDeployment, Evaluations } = told;
     if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }])) return 0;
