@@ -14,7 +14,7 @@ import { type Files, type Random, SteppeError } from "@steppe/model";
 import type { State } from "@steppe/state";
 import type { Compact } from "../snapshots/compactor.ts";
 import { refuseOtherRegion } from "./check-folder.ts";
-import { openLocalStore } from "./local-store.ts";
+import { type LocalStore, openLocalStore } from "./local-store.ts";
 import { RESTORE_GAP, type RegionConnection, type RegionNeeds, recordsOf, type UploadSnapshot } from "./open-region.ts";
 import { serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
@@ -35,14 +35,14 @@ export interface LogAccess {
 export async function settleAndFollow(
   needs: RegionNeeds,
   files: Files,
-  connect: () => Promise<LogAccess>,
+  connect: (store: LocalStore) => Promise<LogAccess>,
 ): Promise<RegionConnection> {
   const { config, clock, logger, signal = new AbortController().signal, others = NO_OTHERS } = needs;
   const { region } = config;
   const store = await openLocalStore({ files, folder: serverFolder(config.dataDir), region, logger });
   await refuseOtherRegion(region, store.snapshots, await store.journal.read(store.journal.first));
   const name = `${config.name}.${region}`;
-  const { logs, bus, openLog, kind, compact, upload, close } = await connect();
+  const { logs, bus, openLog, kind, compact, upload, close } = await connect(store);
   const held = async () => {
     // What came over a connection that has ended meanwhile is taken in, or never, before the position is told.
     await clock.after(1);
