@@ -55,7 +55,7 @@ describe("event stream", () => {
     const { add, next } = world();
     add(11);
     add(12, 0);
-    expect(await next()).toEqual(HEARTBEAT);
+    expect(await next()).toEqual({ ...HEARTBEAT, ResumeIndex: 11 });
     expect((await next())?.Index).toBe(11);
     const waiting = next();
     add(13, 2);
@@ -68,7 +68,7 @@ describe("event stream", () => {
     const waiting = next();
     await expect.poll(() => timers.length).toBe(1);
     timers[0]?.();
-    expect(await waiting).toEqual(HEARTBEAT);
+    expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 11 });
   });
 
   test("from an index in the future, waits for it and gives none before", async () => {
@@ -161,4 +161,10 @@ describe("topic filter", () => {
     );
     expect([job, allocation, node].filter(wanted).map(({ Key }) => Key)).toEqual(keys);
   });
+});
+
+test("the ring finds where a point in time begins, unless it has dropped events since then", () => {
+  const ring = new EventRing(10, 2, 100);
+  for (const index of [11, 12, 13]) ring.add(index, { index, time: index * 10, size: 1, events: () => [] });
+  expect([110, 111, 130, 131].map((time) => ring.indexAt(time))).toEqual([undefined, 12, 13, 14]);
 });
