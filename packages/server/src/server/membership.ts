@@ -17,9 +17,10 @@ import {
   LEFT,
   type MemberGossip,
 } from "@steppe/regions";
+import { LOG_VERSION } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
-import { API_VERSION, LOG_VERSION, STEPPE_VERSION } from "../version.ts";
+import { API_VERSION, STEPPE_VERSION } from "../version.ts";
 import { membershipFile } from "./membership-file.ts";
 
 export interface MembershipParts {
