@@ -114,14 +114,14 @@ export class Membership implements OtherServers {
    * back.
    */
   logVersion(): number {
-    return Math.min(LOG_VERSION, ...this.possibleReaders().map(({ Tags }) => Number(Tags.log_version ?? 1)));
+    return Math.min(LOG_VERSION, ...this.#possibleReaders().map(({ Tags }) => Number(Tags.log_version ?? 1)));
   }
 
   /**
    * The other servers that may read this region's log. An older version does not say which log it follows, so on NATS
    * it is included even while it is not heard there.
    */
-  possibleReaders(): Member[] {
+  #possibleReaders(): Member[] {
     const { config, clock } = this.#parts;
     const others = this.#others();
     if (config.nats === undefined) return others;
