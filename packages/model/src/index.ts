@@ -104,7 +104,7 @@ export {
 } from "./time.ts";
 export { decodeUtf8 } from "./utf8.ts";
 export { metaProblems } from "./validate/environment.ts";
-export { idProblems, validateJob, validating } from "./validate/job.ts";
+export { idProblems, limitProblems, validateJob, validating } from "./validate/job.ts";
 export { DEFAULT_LIMITS, type ValidationLimits } from "./validate/limits.ts";
 export { jobWarnings } from "./validate/warnings.ts";
 export { type Constraints, parseConstraints, satisfies, type VersionKind } from "./version.ts";
