@@ -32,7 +32,8 @@ export interface Bearer {
 /**
  * What a caller may do. A rule for exactly the name counts alone; else, of the patterns that match, the one with the
  * most letters besides its stars, and of several such ones the last by the order of its letters. What policies
- * grant by the same pattern is united, and one `deny` among it takes away all.
+ * grant by the same pattern is united, and one `deny` among it takes away all. A denied namespace also hides its
+ * variables from the rules of other namespace patterns.
  */
 export class Access {
   /** May do everything, also what rules deny. */
@@ -79,6 +80,14 @@ export class Access {
     return this.isManagement || includesAny(this.#grantFor(scope, name), []);
   }
 
+  /** Whether there is any capability on any variable of the namespace. */
+  knowsVariablesIn(namespace: string): boolean {
+    const grants = this.#grants.get("variables");
+    const holds = (it: Grant) =>
+      includesAny(it, []) && globMatcher(namespaceIn(it.pattern))(namespace) && !this.#isOverruled(it, namespace);
+    return this.isManagement || [...(grants?.exact.values() ?? []), ...(grants?.globs ?? [])].some(holds);
+  }
+
   /** Throws `permission-denied`, and says what is missing, unless one of the capabilities is there. */
   require(scope: Scope, name: string, ...anyOf: readonly string[]): undefined {
     if (!this.allows(scope, name, ...anyOf)) throw denied(`missing ${anyOf.join(" or ")} ${placeOf(scope, name)}`);
@@ -103,13 +112,26 @@ export class Access {
 
   #grantFor(scope: Scope, name: string): Grant | undefined {
     const grants = this.#grants.get(scope);
-    return grants?.exact.get(name) ?? grants?.globs.find(({ matches }) => matches(name));
+    const grant = grants?.exact.get(name) ?? grants?.globs.find(({ matches }) => matches(name));
+    return scope === "variables" && grant && this.#isOverruled(grant, namespaceIn(name)) ? undefined : grant;
+  }
+
+  /** A rule on variables outlasts a `deny` of the namespace only if it names that namespace, or has the same label. */
+  #isOverruled(variables: Grant, namespace: string): boolean {
+    const label = namespaceIn(variables.pattern);
+    const grant = this.#grantFor("namespace", namespace);
+    return grant?.capabilities.has("deny") === true && label !== namespace && label !== grant.pattern;
   }
 }
 
 /** For a caller without the right; clients look for how the text ends. */
 export function denied(reason = ""): SteppeError {
   return new SteppeError("permission-denied", reason === "" ? "Permission denied" : `${reason}: Permission denied`);
+}
+
+/** The namespace of a `variableName`. */
+function namespaceIn(variable: string): string {
+  return variable.slice(0, variable.indexOf("\0"));
 }
 
 function includesAny(grant: Grant | undefined, anyOf: readonly string[]): boolean {

@@ -4,6 +4,7 @@ import { type CallerAccess, namesRegions, own, type RegionServices, SteppeError 
 import type { Event, EventStreamRequest, Job, SearchRequest, Variable } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import { namespaceOf } from "../services/read.ts";
+import { requireJobRights } from "./job-rights.ts";
 
 /**
  * Throws `permission-denied` where something is missing, and `not-found` for a thing that the caller may not know of.
@@ -81,17 +82,12 @@ const ofDeployment = ofThing(
   (view, it: { readonly DeploymentID: string }) => view.deployments.get(it.DeploymentID)?.deployment,
 );
 
-/** For a job that is sent with the request: rights in its own namespace, and on the volumes of hosts that it mounts. */
+/** For a job that is sent with the request: rights in its own namespace, and on the volumes and plugins that it uses. */
 function ofJob(...anyOf: string[]): Need<InNamespace & { readonly Job?: Job | undefined }> {
   return (access, { Write, Job: job }) => {
-    requireIn(access, job?.Namespace || namespaceOf(Write), anyOf);
-    for (const group of job?.TaskGroups ?? []) {
-      for (const volume of Object.values(group.Volumes)) {
-        if (volume.Type !== "host") continue;
-        const modes = volume.ReadOnly ? ["mount-readonly", "mount-readwrite"] : ["mount-readwrite"];
-        access.require("host_volume", volume.Source, ...modes);
-      }
-    }
+    const Namespace = job?.Namespace || namespaceOf(Write);
+    requireIn(access, Namespace, anyOf);
+    if (job !== undefined) requireJobRights(access, { ...job, Namespace });
   };
 }
 
@@ -122,7 +118,6 @@ const NODE_CALLS: Readonly<Record<string, readonly string[]>> = {
   "fs.read": ["read-fs"],
   "fs.stream": ["read-fs"],
   "fs.logs": ["read-logs", "read-fs"],
-  "alloc.snapshot": ["read-fs"],
   "alloc.stats": ["read-job"],
   "alloc.checks": ["read-job"],
   "alloc.restart": ["alloc-lifecycle"],
@@ -142,12 +137,15 @@ const callNode: Need<{ readonly Method: string; readonly AllocID: string; readon
   view,
 ) => {
   const { Method: method } = request;
+  if (method === "alloc.snapshot") {
+    const migratesIt = request.AllocID !== "" && request.AllocID === access.workload?.previousAllocId;
+    return migratesIt ? undefined : management(access, request, view);
+  }
   const anyOf = own(NODE_CALLS, method);
   if (anyOf === undefined) {
     if (method.startsWith("agent.")) return callAgent(access, method);
     return access.require("node", "", method === "node.stats" || method === "node.metadata" ? "read" : "write");
   }
-  if (method === "alloc.snapshot" && request.AllocID === access.workload?.previousAllocId) return;
   if (ofAllocation(...anyOf)(access, request, view) === "unknown") return "unknown";
   const allocation = view.allocations.get(request.AllocID);
   const group = allocation?.Job.TaskGroups.find(({ Name }) => Name === allocation.TaskGroup);
@@ -163,11 +161,18 @@ function callAgent(access: Access, method: string): undefined {
 
 const search: Need<SearchRequest> = (access, request) => {
   const { Query, Context: context } = request;
+  const namespace = namespaceOf(Query);
   const wanted = own(SEARCHED, context);
-  if (wanted === undefined) return;
-  const [scope, ...anyOf] = wanted;
-  if (scope === "namespace") requireIn(access, namespaceOf(Query), anyOf);
-  else if (!access.allowsSomewhere(scope, ...anyOf)) throw denied(`missing rights to search ${context}`);
+  if (wanted !== undefined) {
+    const [scope, ...anyOf] = wanted;
+    if (scope === "namespace") return requireIn(access, namespace, anyOf);
+    if (!access.allowsSomewhere(scope, ...anyOf)) throw denied(`missing rights to search ${context}`);
+  }
+  if (namespace === "*") return;
+  const isHidden =
+    (context === "vars" && !access.knowsVariablesIn(namespace)) ||
+    (context === "namespaces" && !access.knows("namespace", namespace));
+  if (isHidden) throw denied(`missing rights to search ${context} in namespace "${namespace}"`);
 };
 
 /** What it takes to search in one context only; where all are searched, those without the right are left out. */
@@ -177,7 +182,8 @@ export const SEARCHED: Readonly<Record<string, readonly [Scope, ...string[]]>> =
   evals: ["namespace", "read-job"],
   deployment: ["namespace", "read-job"],
   scaling_policy: ["namespace", "read-job"],
-  volumes: ["namespace", "csi-list-volume", "csi-read-volume", "list-jobs"],
+  volumes: ["namespace", "csi-list-volume", "csi-read-volume", "list-jobs", "read-job"],
+  host_volumes: ["namespace", "host-volume-read"],
   nodes: ["node", "read"],
   node_pools: ["node_pool"],
   vars: ["variables"],

@@ -59,6 +59,7 @@ const MANAGEMENT = [
   "GET /v1/acl/role/{id}",
   "GET /v1/acl/token/{id}",
   "GET /v1/acl/tokens",
+  "GET /v1/client/allocation/{id}/snapshot",
   "GET /v1/event/stream",
   "PUT /v1/acl/auth-method",
   "PUT /v1/acl/auth-method/{id}",

@@ -81,7 +81,7 @@ const RULES = fc
       'node { policy = "write" }',
       'node_pool "*" { policy = "write" }',
       'operator { policy = "read" }',
-      'namespace "*" { policy = "write" }\nnamespace "def*" { policy = "deny" }',
+      `namespace "*" {\npolicy = "write"\n${VARIABLES}\n}\nnamespace "def*" { policy = "deny" }`,
     ]),
   )
   .map(([label, rights, others]) => [`namespace "${label}" {\n${rights}\n${VARIABLES}\n}`, ...others].join("\n"));
@@ -96,6 +96,27 @@ test("no answer tells of another namespace", async () => {
   };
   await fc.assert(fc.asyncProperty(RULES, holds), { seed: 25, numRuns: 30 });
 }, 60_000);
+
+const ALL_BUT_DEFAULT = `namespace "*" {\npolicy = "write"\n${VARIABLES}\n}\nnamespace "default" { policy = "deny" }`;
+
+test.each(["jobs", "allocs", "evals", "deployment", "scaling_policy", "vars", "namespaces", "volumes", "host_volumes"])(
+  "a search for %s is refused in a denied namespace only",
+  async (Context) => {
+    const token = await tokenFor("search", ALL_BUT_DEFAULT);
+    for (const path of ["/v1/search", "/v1/search/fuzzy"]) {
+      const statusIn = async (namespace: string) =>
+        (await as(token, "PUT", `${path}?namespace=${namespace}`, { Text: "the", Context })).status;
+      expect(await Promise.all(["default", "mine", "*"].map(statusIn))).toEqual([403, 200, 200]);
+    }
+  },
+);
+
+test.each([
+  `namespace "*" { policy = "deny" }\nnamespace "def*" {\n${VARIABLES}\n}`,
+  `namespace "def*" {\npolicy = "deny"\n${VARIABLES}\n}`,
+])("a rule on variables that is as specific as a deny holds: %s", async (rules) => {
+  expect(await as(await tokenFor("specific", rules), "GET", "/v1/var/the-variable")).toMatchObject({ status: 200 });
+});
 
 test.each([
   ["mine", ["Job", "Evaluation", "Allocation", "Deployment", "Service", "Node", "Variable"]],

@@ -1,4 +1,4 @@
-import { matchesGlob, quote, quoteList, SteppeError } from "@steppe/model";
+import { matchesGlob, quote, quoteList } from "@steppe/model";
 import type { Job, Namespace, NamespaceCapabilities } from "@steppe/proto";
 import { missingPlace, type StateView } from "@steppe/state";
 
@@ -8,15 +8,12 @@ export function defaultPool(view: StateView, namespace: string): string {
 }
 
 /**
- * Whether the job may be where it says: its namespace and pool exist, and the namespace's rules
- * allow what it uses. Throws in the API's words. `job` is canonical.
+ * Why the job may not be where it says, in the API's words: its namespace or pool does not exist, or the namespace's
+ * rules forbid what it uses. `job` is canonical.
  */
-export function checkPlace(view: StateView, job: Job): void {
-  const missing = missingPlace(view, job);
-  if (missing !== undefined) throw new SteppeError("refused", missing);
+export function placeProblem(view: StateView, job: Job): string | undefined {
   const namespace = view.namespaces.get(job.Namespace);
-  const reason = namespace && (forbiddenUse(namespace, job) ?? forbiddenPool(namespace, job));
-  if (reason !== undefined) throw new SteppeError("refused", reason);
+  return missingPlace(view, job) ?? (namespace && (forbiddenUse(namespace, job) ?? forbiddenPool(namespace, job)));
 }
 
 function forbiddenUse({ Name, Capabilities }: Namespace, job: Job): string | undefined {

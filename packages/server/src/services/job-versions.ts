@@ -3,7 +3,7 @@ import type { Job, JobDiff, JobsDefinition, JobVersionsRequest } from "@steppe/p
 import { jobKey } from "@steppe/state";
 import { foundAt, namespaceOf, type Reader } from "./read.ts";
 import { inSlices } from "./slices.ts";
-import { registerReply, type Writer } from "./write.ts";
+import { refuseIfRejecting, registerReply, type Writer } from "./write.ts";
 
 type Methods = "versions" | "revert" | "stable" | "tag" | "submission";
 
@@ -61,6 +61,7 @@ export function createJobVersions(
     },
 
     async revert(request, call) {
+      refuseIfRejecting(reader.view, call);
       if (request.JobID === "") throw new SteppeError("refused", "missing job ID for revert");
       const { JobID, JobVersion, EnforcePriorVersion } = request;
       const value = { Namespace: namespaceOf(request.Write), JobID, JobVersion, EnforcePriorVersion };

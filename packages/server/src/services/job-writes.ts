@@ -23,7 +23,7 @@ import {
   type WriteOptions,
 } from "@steppe/proto";
 import { formatByteSize } from "../config/byte-size.ts";
-import { checkPlace, defaultPool } from "./job-place.ts";
+import { defaultPool, placeProblem } from "./job-place.ts";
 import type { JobRollouts } from "./job-rollouts.ts";
 import { constrainToNeighbours, type Neighbours } from "./neighbours.ts";
 import { notDoneYet } from "./not-done-yet.ts";
@@ -95,6 +95,8 @@ export function createJobWrites(
     /** Checked as any registration: this region may have no such node pool. */
     async takeCopy({ Write, Owed }, call) {
       if (Owed?.Job === undefined) return rollouts.takeStop(Write, call, Owed);
+      // The management token is the other server's, not the submitter's: it earns no exemption.
+      refuseIfRejecting(view, {});
       const job = rollouts.here(Owed.Job);
       const Warnings = await inSlices(admit(job, Write), clock);
       const value = { ...RegisterJob.create(), Job: job, EvalPriority: Owed.EvalPriority, CheckPlace: true };
@@ -190,11 +192,14 @@ export function createJobWrites(
     }
     job.Namespace = namespace;
     if (job.Dispatched) throw new SteppeError("refused", "job can't be submitted with 'Dispatched' set");
+    // A child has its parent's identity, variables and policies, so only a launch or a dispatch makes one.
+    job.ParentID &&= view.jobs.get(namespace, job.ID)?.job.ParentID ?? "";
     job.NodePool ||= defaultPool(view, namespace);
     yield* canonicalizing(job, limits.defaults);
     const errors = yield* validating(job, limits.validation);
     if (errors.length > 0) throw new SteppeError("refused", multiError(errors));
-    checkPlace(view, job);
+    const problem = placeProblem(view, job);
+    if (problem !== undefined) throw new SteppeError("refused", problem);
     return yield* warningsOf(job, limits.neighbours);
   }
 }

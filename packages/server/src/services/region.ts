@@ -14,6 +14,7 @@ import { createAllocations } from "./allocations.ts";
 import { createDeployments } from "./deployments.ts";
 import { createEvaluations } from "./evaluations.ts";
 import { createEvents } from "./events.ts";
+import { admittingWriter } from "./job-admission.ts";
 import { createJobReads } from "./job-reads.ts";
 import { createJobRollouts } from "./job-rollouts.ts";
 import { createJobScaling } from "./job-scaling.ts";
@@ -63,7 +64,7 @@ export interface RegionParts {
 export function localServices({
   config,
   replica,
-  writer,
+  writer: logWriter,
   keys,
   clock,
   random,
@@ -95,6 +96,8 @@ export function localServices({
     },
   };
   const { view } = replica;
+  const upToDate = (timeoutMs: number) => catchUp(replica, false, timeoutMs, clock);
+  const writer = admittingWriter(logWriter, { config, view }, upToDate);
   const callers = new Callers(view, clock, keys?.identities);
   const asServer = (name: string) => shownTo(route(name), config.acl.replicationToken);
   const services: RegionServices = {
@@ -159,7 +162,6 @@ export function localServices({
             random,
           }),
   };
-  const upToDate = (timeoutMs: number) => catchUp(replica, false, timeoutMs, clock);
   const checked = config.acl.enabled
     ? guarded(withSharedPlaces(services, { config, view, route }), { callers, view, clock, catchUp: upToDate })
     : services;

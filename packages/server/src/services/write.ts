@@ -7,7 +7,7 @@ import type { Replica } from "../replica/replica.ts";
 const REJECTED = "Job registration, dispatch, and scale are disabled by the scheduler configuration";
 
 /** While jobs are shed as load, only management tokens get through. Throws `permission-denied`. */
-export function refuseIfRejecting(view: StateView, { access }: Call): void {
+export function refuseIfRejecting(view: StateView, { access }: Pick<Call, "access">): void {
   if (access?.isManagement) return;
   if (view.schedulerConfiguration.RejectJobRegistration) throw new SteppeError("permission-denied", REJECTED);
 }
