@@ -52,12 +52,7 @@ test("agent: restarted, takes up a process that runs on and learns how one ended
   const job = rawJob(
     'echo $$ > "$NOMAD_TASK_DIR/pid"; [ "$NOMAD_ALLOC_INDEX" = 0 ] && exec sleep 300; sleep 0.3; exit 6',
   );
-  server.streams[0]?.push({
-    Full: true,
-    Index: 10,
-    Jobs: [job],
-    Allocations: [assignedTo(job, 0), assignedTo(job, 1)],
-  });
+  server.assign(job, [assignedTo(job, 0), assignedTo(job, 1)]);
   const pidOf = (n: number) =>
     Number(readFileSync(join(dir, "alloc", assignedTo(job, n).ID, "main/local/pid"), "utf8"));
   await until(() =>

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
+import type { AssignedAllocation, Job } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createAgent, type NodeAgent } from "./agent.ts";
@@ -48,16 +48,23 @@ async function startAgent(config: Partial<ClientConfig> = {}): Promise<NodeAgent
 const longRunning = (job: Partial<Job> = {}) => jobOf([{ Config: { run_for: "1h" } }], job);
 const status = (n = 0) => server.updates.get(assignedTo(longRunning(), n).ID)?.ClientStatus;
 
-async function push(message: Partial<NodeAllocations>): Promise<void> {
-  server.streams.at(-1)?.push(message);
+async function assign(job: Job, allocations: readonly AssignedAllocation[]): Promise<void> {
+  server.assign(job, allocations);
   await settle();
   await clock.advance(200);
 }
 
-async function pushRunning(job = longRunning(), index = 10): Promise<AssignedAllocation> {
+async function assignOne(job = longRunning()): Promise<AssignedAllocation> {
   const assigned = assignedTo(job);
-  await push({ Full: true, Index: index, Jobs: [job], Allocations: [assigned] });
+  await assign(job, [assigned]);
   return assigned;
+}
+
+/** The agent hears nothing of what happens `meanwhile`. */
+async function reconnect(meanwhile: () => void = () => {}): Promise<void> {
+  server.streams.at(-1)?.fail(new Error("reset"));
+  meanwhile();
+  await clock.advance(1000);
 }
 
 test("agent: registers what the machine has, with an identity that outlives it", async () => {
@@ -84,7 +91,7 @@ test("agent: heartbeats before half the TTL is over; told that it is unknown, re
   const agent = await startAgent();
   await clock.advance(5000);
   expect(server.heartbeats).toEqual([[agent.nodeId]]);
-  server.unknown = [agent.nodeId];
+  server.nodes.clear();
   await clock.advance(5000);
   expect(server.registered).toHaveLength(2);
 });
@@ -105,36 +112,57 @@ test("agent: a server fails, registration and heartbeats go to the other", async
 
 test("agent: runs what is assigned, reports it, stops it", async () => {
   await startAgent();
-  const assigned = await pushRunning();
+  const assigned = await assignOne();
   expect(status()).toBe("running");
-  await push({ Index: 11, Allocations: [{ ...assigned, DesiredStatus: "stop", AllocModifyIndex: 11 }] });
+  await assign(longRunning(), [{ ...assigned, DesiredStatus: "stop" }]);
   expect(status()).toBe("complete");
 });
 
 test("agent: complete list without an allocation, stopped and forgotten", async () => {
   const agent = await startAgent();
-  await pushRunning();
-  await push({ Full: true, Index: 12 });
+  const { ID } = await assignOne();
+  await reconnect(() => server.remove(ID));
   expect(agent.stats()).toMatchObject({ running: 0, terminal: 0, unacknowledged: 0 });
 });
 
 test("agent: complete list that is older than what it saw, nothing is stopped", async () => {
   const agent = await startAgent();
-  await pushRunning(longRunning(), 50);
-  server.streams.at(-1)?.fail(new Error("reset"));
-  await clock.advance(1000);
-  expect(server.streams).toHaveLength(2);
-  await push({ Full: true, Index: 49 });
+  const { ID } = await assignOne();
+  await reconnect(() => {
+    server.remove(ID);
+    server.index = 1;
+  });
   expect(agent.stats().running).toBe(1);
   await clock.advance(10_000);
   expect(server.streams.length).toBeGreaterThan(2);
 });
 
+test("agent: an allocation that was given up for lost meanwhile is stopped, and keeps its files", async () => {
+  const agent = await startAgent();
+  const assigned = await assignOne();
+  await reconnect(() => server.assign(longRunning(), [{ ...assigned, DesiredStatus: "stop", ClientStatus: "lost" }]));
+  expect(agent.stats()).toMatchObject({ running: 0, terminal: 1 });
+  expect(existsSync(join(dir, "alloc", assigned.ID))).toBe(true);
+});
+
+test("agent: ended allocations outlast a reconnection, and the surplus goes at the next collection", async () => {
+  const agent = await startAgent({ gcMaxAllocs: 2, diskLimits: { everyMs: 60_000, usedMax: 100, inodesMax: 100 } });
+  const job = jobOf([{ Config: { run_for: "1s" } }], { Type: "batch" });
+  await assign(
+    job,
+    [0, 1, 2, 3].map((n) => assignedTo(job, n)),
+  );
+  await clock.advance(2000);
+  await reconnect();
+  await clock.advance(60_000);
+  expect(agent.stats().terminal).toBe(2);
+});
+
 test("agent: in-place update, the task runs on under the new job version", async () => {
   const agent = await startAgent();
-  const assigned = await pushRunning();
+  const assigned = await assignOne();
   const next = longRunning({ Version: 1 });
-  await push({ Index: 11, Jobs: [next], Allocations: [{ ...assigned, JobVersion: 1, AllocModifyIndex: 11 }] });
+  await assign(next, [assigned]);
   expect(agent.stats().running).toBe(1);
   expect(server.updates.get(assigned.ID)?.TaskStates.main?.Restarts).toBe(0);
 });
@@ -142,9 +170,9 @@ test("agent: in-place update, the task runs on under the new job version", async
 test("agent: a replacement on the same node waits for its predecessor to end", async () => {
   await startAgent();
   const job = jobOf([{ Config: { run_for: "1h", kill_after: "3s" } }]);
-  const first = await pushRunning(job);
+  const first = await assignOne(job);
   const second = assignedTo(job, 1, { PreviousAllocation: first.ID });
-  await push({ Index: 11, Allocations: [{ ...first, DesiredStatus: "stop", AllocModifyIndex: 11 }, second] });
+  await assign(job, [{ ...first, DesiredStatus: "stop" }, second]);
   expect(status(1)).toBeUndefined();
   await clock.advance(4000);
   expect([status(0), status(1)]).toEqual(["complete", "running"]);
@@ -153,27 +181,29 @@ test("agent: a replacement on the same node waits for its predecessor to end", a
 test("agent: more terminal allocations than are kept, the oldest go", async () => {
   const agent = await startAgent({ gcMaxAllocs: 2 });
   const job = jobOf([{ Config: { run_for: "1s" } }], { Type: "batch" });
-  const batch = (n: number) => push({ Index: 10 + n, Jobs: [job], Allocations: [assignedTo(job, n)] });
+  const batch = (n: number) => assign(job, [assignedTo(job, n)]);
   for (let n = 0; n < 5; n++) {
     await batch(n);
     await clock.advance(2000);
   }
   expect([0, 1, 2, 3, 4].map((n) => status(n))).toEqual(Array(5).fill("complete"));
   expect(agent.stats().terminal).toBeLessThanOrEqual(3);
-  await push({ Index: 20, Allocations: [assignedTo(job, 0, { ClientStatus: "running" })] });
+  // A server that has not heard of the end lists it as running.
+  server.remove(assignedTo(job, 0).ID);
+  await assign(job, [assignedTo(job, 0, { ClientStatus: "running" })]);
   expect(agent.stats().running).toBe(0);
 });
 
 test("agent: an allocation whose group its job lacks is reported failed", async () => {
   await startAgent();
   const job = longRunning();
-  await push({ Full: true, Index: 10, Jobs: [job], Allocations: [assignedTo(job, 0, { TaskGroup: "none" })] });
+  await assign(job, [assignedTo(job, 0, { TaskGroup: "none" })]);
   expect(status()).toBe("failed");
 });
 
 test("agent: stopped with killTasksOnStop, tasks end and the servers are told", async () => {
   const agent = await startAgent({ killTasksOnStop: true });
-  await pushRunning();
+  await assignOne();
   const stopping = agent.stop();
   await clock.advance(1000);
   await stopping;
@@ -183,7 +213,7 @@ test("agent: stopped with killTasksOnStop, tasks end and the servers are told", 
 
 test("agent: stopped, nothing of it is left waiting", async () => {
   const agent = await startAgent();
-  await pushRunning();
+  await assignOne();
   await agent.stop();
   expect(status()).toBe("running");
   expect(clock.pending()).toBe(0);
@@ -193,8 +223,8 @@ test("agent: cut off for longer than a group allows, stops its allocations and n
   const agent = await startAgent();
   const Disconnect = { LostAfter: undefined, StopOnClientAfter: 30e9, Replace: true, Reconcile: "best_score" };
   const cautious = jobOf([{ Config: { run_for: "1h" } }], { ID: "cautious" }, { Disconnect });
-  const others = [assignedTo(cautious, 0), assignedTo(longRunning(), 1)];
-  await push({ Full: true, Index: 10, Jobs: [cautious, longRunning()], Allocations: others });
+  await assign(cautious, [assignedTo(cautious, 0)]);
+  await assign(longRunning(), [assignedTo(longRunning(), 1)]);
   expect(agent.stats()).toMatchObject({ running: 2, terminal: 0 });
   server.intercept = () => {
     throw new Error("unreachable");

@@ -13,6 +13,7 @@ import {
   type NodeAllocations,
   type NodeIdentity,
 } from "@steppe/proto";
+import { unmountSecrets } from "@steppe/runtime/remove-tree";
 import { decideChanges, type LocalAllocation } from "./assignments.ts";
 import { probeNetwork } from "./checks/probe.ts";
 import { type ClientConfig, type CompiledConfig, compileConfig } from "./config.ts";
@@ -151,6 +152,7 @@ class Agent implements NodeAgent {
       region: this.#config.region,
       allocDir: this.#config.allocDir,
       hostEnv: this.#config.hostEnv,
+      secretsTmpfs: this.#config.secretsTmpfs,
       networks: { own, cni: own && new CniNetworks(cni, own) },
       maxKillTimeoutMs: this.#config.maxKillTimeoutMs,
       drivers: createDrivers({
@@ -217,6 +219,7 @@ class Agent implements NodeAgent {
     );
     await this.#session.start();
     void this.#stopWhenCutOff();
+    void this.#collectPeriodically();
     void this.#requests.run();
     const { allocDir, diskLimits } = this.#config;
     void keepDiskFree(
@@ -300,6 +303,7 @@ class Agent implements NodeAgent {
     const changes = decideChanges(message, this.#local());
     for (const id of message.HurriedIDs) this.#runners.get(id)?.hurry();
     await this.#each(changes.forget, (id) => void this.#forget(id));
+    await this.#each(changes.unlisted, (id) => void this.#runners.get(id)?.stop());
     await this.#each(changes.stop, (assigned) => this.#stopRunner(assigned));
     await this.#each(changes.update, (assigned) => {
       this.#runners.get(assigned.ID)?.update(assigned, this.#jobOf(assigned));
@@ -342,7 +346,10 @@ class Agent implements NodeAgent {
     try {
       const runner = new AllocRunner(assigned, job, this.#runnerParts);
       this.#runners.set(assigned.ID, runner);
-      void runner.ended.then(() => this.#collectGarbage());
+      void runner.ended.then(() => {
+        if (this.#config.secretsTmpfs) this.#queueRemoval(runner, () => unmountSecrets(runner.root));
+        this.#collectGarbage();
+      });
       return runner;
     } catch (error) {
       this.#parts.logger.error({ err: error, alloc: assigned.ID }, "allocation cannot be run");
@@ -399,7 +406,11 @@ class Agent implements NodeAgent {
   }
 
   #removeFiles(runner: AllocRunner): void {
-    this.#removals = this.#removals.then(() => runner.removeFiles()).catch((error) => this.#lost(runner, error));
+    this.#queueRemoval(runner, () => runner.removeFiles());
+  }
+
+  #queueRemoval(runner: AllocRunner, remove: () => Promise<void>): void {
+    this.#removals = this.#removals.then(remove).catch((error) => this.#lost(runner, error));
   }
 
   #lost(runner: AllocRunner, error: unknown): void {
@@ -430,6 +441,14 @@ class Agent implements NodeAgent {
     this.#removeEnded(oldest);
     await this.#removals;
     return true;
+  }
+
+  /** Allocations that end together, or are found at a start, can only go later, once the servers know of their end. */
+  async #collectPeriodically(): Promise<void> {
+    while (!this.#stopped) {
+      await pause(this.#parts.clock, this.#config.diskLimits.everyMs, this.#closing.signal);
+      this.#collectGarbage();
+    }
   }
 
   /** Terminal allocations stay for those who want to read their logs, up to a number. */

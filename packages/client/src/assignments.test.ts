@@ -30,9 +30,13 @@ test("assignments: known, newer: updated; told to stop: stopped; older than acte
 });
 
 test("assignments: complete list without it: forgotten; a change without it: kept", () => {
-  expect(decideChanges(message({ Full: true }), local()).forget).toEqual([one]);
+  expect(decideChanges(message({ Full: true, ListsEnded: true }), local()).forget).toEqual([one]);
   expect(decideChanges(message({}), local()).forget).toEqual([]);
   expect(decideChanges(message({ RemovedIDs: [one] }), local()).forget).toEqual([one]);
+});
+
+test("assignments: missing from a list without ended allocations, as older servers send: stopped, not forgotten", () => {
+  expect(decideChanges(message({ Full: true }), local())).toMatchObject({ unlisted: [one], forget: [] });
 });
 
 test("assignments: complete list with another status than here: told again", () => {

@@ -15,7 +15,9 @@ export interface Changes {
   readonly start: readonly AssignedAllocation[];
   readonly update: readonly AssignedAllocation[];
   readonly stop: readonly AssignedAllocation[];
-  /** Stop, and forget. */
+  /** Missing from a list that leaves out ended allocations: stop, but keep the files. */
+  readonly unlisted: readonly string[];
+  /** The servers no longer have them: stop, and remove the files. */
   readonly forget: readonly string[];
   /** The servers' view is behind: tell again. */
   readonly tell: readonly string[];
@@ -34,19 +36,21 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
       continue;
     }
     // Unknown to the servers: they had given the node up for a time, and wait to hear of it.
-    const isAsked = message.Full || assigned.ClientStatus === "unknown";
+    const isAsked = (message.Full && !isTerminal(assigned.ClientStatus)) || assigned.ClientStatus === "unknown";
     if (isAsked && here.clientStatus !== assigned.ClientStatus) tell.push(here.id);
     if (here.terminal || assigned.AllocModifyIndex < here.index) continue;
     if (!run) stop.push(assigned);
     else if (assigned.AllocModifyIndex > here.index) update.push(assigned);
   }
-  return { start, update, stop, tell, forget: forgotten(message, local) };
+  return { start, update, stop, tell, ...missingFrom(message, local) };
 }
 
-function forgotten(message: NodeAllocations, local: ReadonlyMap<string, LocalAllocation>): string[] {
-  const forget = message.RemovedIDs.filter((id) => local.has(id));
-  if (!message.Full) return forget;
+function missingFrom(
+  message: NodeAllocations,
+  local: ReadonlyMap<string, LocalAllocation>,
+): Pick<Changes, "unlisted" | "forget"> {
+  if (!message.Full) return { unlisted: [], forget: message.RemovedIDs.filter((id) => local.has(id)) };
   const listed = new Set(message.Allocations.map((assigned) => assigned.ID));
-  const unlisted = [...local.keys()].filter((id) => !listed.has(id));
-  return [...new Set([...forget, ...unlisted])];
+  const missing = [...local.keys()].filter((id) => !listed.has(id));
+  return message.ListsEnded ? { unlisted: [], forget: missing } : { unlisted: missing, forget: [] };
 }

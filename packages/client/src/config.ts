@@ -51,6 +51,8 @@ export interface ClientConfig {
   readonly hostEnv?: Variables;
   /** Whether `stop` ends the tasks too, as `-dev` does; default false: they run on, for the next life of the agent. */
   readonly killTasksOnStop?: boolean;
+  /** Whether to mount a tmpfs on each task's `secrets/`, which takes root on Linux; default false. */
+  readonly secretsTmpfs?: boolean;
   /** No task may take longer to end by itself; default 30 s. */
   readonly maxKillTimeoutMs?: number;
   /** Whose address tasks are reached at; default: the first that others can reach. */
@@ -147,6 +149,7 @@ export function compileConfig(config: ClientConfig, hostname: string): CompiledC
     driverOptions: config.driverOptions ?? {},
     hostEnv: config.hostEnv ?? {},
     killTasksOnStop: config.killTasksOnStop ?? false,
+    secretsTmpfs: config.secretsTmpfs ?? false,
     maxKillTimeoutMs: config.maxKillTimeoutMs ?? 30_000,
     networkInterface: config.networkInterface ?? "",
     gcMaxAllocs: config.gcMaxAllocs ?? 50,

@@ -1,5 +1,5 @@
 import { deriveId } from "@steppe/model";
-import type { NodeAllocations } from "@steppe/proto";
+import type { AssignedAllocation, Job } from "@steppe/proto";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type SimulatedNodes, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";
 import { assignedTo, jobOf, seededRandom, silent } from "./testing/fixtures.ts";
@@ -33,8 +33,8 @@ async function start(options: Partial<SimulateOptions> = {}): Promise<void> {
   await settle();
 }
 
-async function push(message: Partial<NodeAllocations>): Promise<void> {
-  server.streams[0]?.push(message);
+async function assign(job: Job, allocations: readonly AssignedAllocation[]): Promise<void> {
+  server.assign(job, allocations);
   await settle();
   await clock.advance(50);
 }
@@ -67,11 +67,11 @@ test("simulated nodes: many, on few streams", async () => {
 
 test("simulated nodes: pending is told running and healthy at once, stopped is told complete", async () => {
   await start();
-  await push({ Full: true, Index: 10, Jobs: [service], Allocations: [assignedTo(service)] });
+  await assign(service, [assignedTo(service)]);
   const update = server.updates.get(assignedTo(service).ID);
   expect(update).toMatchObject({ ClientStatus: "running", DeploymentStatus: { Healthy: true } });
   expect(update?.TaskStates.main?.State).toBe("running");
-  await push({ Index: 11, Allocations: [assignedTo(service, 0, { DesiredStatus: "stop", ClientStatus: "running" })] });
+  await assign(service, [assignedTo(service, 0, { DesiredStatus: "stop", ClientStatus: "running" })]);
   expect(status()).toBe("complete");
 });
 
@@ -81,7 +81,7 @@ test("simulated nodes: a deployment waits to hear of what runs, it is told; it k
   const known = { Healthy: true, Timestamp: 1, Canary: false, ModifyIndex: 1 };
   const waiting = assignedTo(service, 0, part);
   const done = assignedTo(service, 1, { ...part, DeploymentStatus: known });
-  await push({ Full: true, Index: 10, Jobs: [service], Allocations: [waiting, done] });
+  await assign(service, [waiting, done]);
   expect(server.updates.get(waiting.ID)).toMatchObject({ DeploymentID: "d", DeploymentStatus: { Healthy: true } });
   expect(status(1)).toBeUndefined();
 });
@@ -89,7 +89,7 @@ test("simulated nodes: a deployment waits to hear of what runs, it is told; it k
 test("simulated nodes: run_for and exit_code are heeded, also for what ran before a reconnection", async () => {
   await start();
   const running = assignedTo(batch, 1, { ClientStatus: "running" });
-  await push({ Full: true, Index: 10, Jobs: [batch], Allocations: [assignedTo(batch, 0), running] });
+  await assign(batch, [assignedTo(batch, 0), running]);
   await clock.advance(9800);
   expect([status(0), status(1)]).toEqual(["running", undefined]);
   await clock.advance(400);
@@ -99,7 +99,7 @@ test("simulated nodes: run_for and exit_code are heeded, also for what ran befor
 test("simulated nodes: a burst goes out in batches of a thousand, nothing is kept of it", async () => {
   await start();
   const many = Array.from({ length: 5000 }, (_, n) => assignedTo(service, n));
-  await push({ Full: true, Index: 10, Jobs: [service], Allocations: many });
+  await assign(service, many);
   await clock.advance(1000);
   expect(Math.max(...server.reported)).toBe(1000);
   expect(server.updates.size).toBe(5000);

@@ -14,6 +14,7 @@ let outbox: StatusOutbox<AllocationUpdate>;
 beforeEach(() => {
   clock = createStepClock();
   server = createServerDouble();
+  server.nodes.set("n", "s");
   const random = seededRandom();
   outbox = new StatusOutbox(
     new ServerPool(["a", "b"], server.connect, clock, random),
@@ -96,6 +97,7 @@ test("outbox: flushed resolves only when everything is acknowledged", async () =
 
 test("outbox of many nodes: a batch names those that it is about, also when it is sent again", async () => {
   const nodes = ["n1", "n2", "n3"].map((NodeID) => ({ NodeID, SecretID: `secret of ${NodeID}` }));
+  for (const { NodeID, SecretID } of nodes) server.nodes.set(NodeID, SecretID);
   const random = seededRandom();
   const pool = new ServerPool(["a", "b"], server.connect, clock, random);
   const many = new StatusOutbox(pool, nodes, oneByOne, AGENT_OUTBOX, clock, random, silent);

@@ -56,7 +56,7 @@ export async function startHolder(folder: string, args: readonly string[]): Prom
   });
   const failure = await new Promise<string>((resolve) => {
     child.once("message", (message) => resolve(String(message)));
-    child.once("exit", () => resolve(readFileSync(join(folder, "log"), "utf8").trim() || "it ended without a word"));
+    child.once("close", () => resolve(readFileSync(join(folder, "log"), "utf8").trim() || "it ended without a word"));
   });
   if (failure !== "") throw new Error(failure);
   child.disconnect();

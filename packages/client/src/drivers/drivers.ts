@@ -20,7 +20,7 @@ export interface DriverParts {
 const MAKERS: Readonly<Record<CompiledConfig["drivers"][number], (parts: DriverParts) => Driver>> = {
   docker: ({ config, nodeId, machine, clock, logger }) => {
     const options = compileDockerOptions(config.driverOptions.docker ?? {}, config.hostEnv);
-    return new DockerDriver({ options, nodeId, machine, clock, logger });
+    return new DockerDriver({ options, nodeId, machine, clock, logger, stateDir: config.stateDir });
   },
   exec: ({ clock, logger }) => new ExecDriver(clock, logger),
   java: ({ clock, logger }) => new JavaDriver(clock, logger),

@@ -15,6 +15,7 @@ import {
   type TaskGroup,
   type TaskState,
 } from "@steppe/proto";
+import { removeTree } from "@steppe/runtime/remove-tree";
 import { AllocationChecks, type CheckResult } from "../checks/allocation-checks.ts";
 import { type CheckPlan, nodeAddress, type PlacedService, plansOf, servicesIn } from "../checks/check-plan.ts";
 import type { NetworkProbe, Probe } from "../checks/probe.ts";
@@ -47,6 +48,7 @@ export interface AllocRunnerParts {
   readonly region: string;
   readonly allocDir: string;
   readonly hostEnv: Variables;
+  readonly secretsTmpfs?: boolean;
   readonly maxKillTimeoutMs: number;
   readonly drivers: ReadonlyMap<string, Driver>;
   readonly networks: HostMakers;
@@ -277,7 +279,9 @@ export class AllocRunner {
   }
 
   async removeFiles(): Promise<void> {
-    await this.#dir.remove();
+    const mounts = await removeTree(this.root);
+    if (mounts.length > 0)
+      this.#parts.logger.warn({ mounts }, "mounts in the allocation's directory were left in place");
     this.#parts.store.remove(this.id);
   }
 

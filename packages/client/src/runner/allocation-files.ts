@@ -1,6 +1,5 @@
 // Where an allocation keeps its files.
-import { chmodSync, chownSync, mkdirSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { closeSync, constants, fchmodSync, fchownSync, lstatSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
 import type { Filesystem } from "../drivers/driver.ts";
 import { userNamed } from "../users.ts";
@@ -51,18 +50,20 @@ export class AllocationDir {
     const owner = filesystem === "host" && user !== "" ? userNamed(user) : undefined;
     for (const dir of ["local", "tmp", "secrets"]) {
       const path = join(this.task(task), dir);
-      makeDir(path, filesystem !== "host" ? 0o777 : dir === "secrets" ? 0o700 : 0o755);
-      if (owner !== undefined) chownSync(path, owner.uid, owner.gid);
+      makeDir(path, filesystem !== "host" ? 0o777 : dir === "secrets" ? 0o700 : 0o755, owner);
     }
-  }
-
-  async remove(): Promise<void> {
-    await rm(this.root, { recursive: true, force: true });
   }
 }
 
-/** The process's umask has no say. */
-function makeDir(path: string, mode: number): void {
+/** The process's umask has no say. A task may have put a link in the directory's place; its target is left alone. */
+function makeDir(path: string, mode: number, owner?: { readonly uid: number; readonly gid: number }): void {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return;
   mkdirSync(path, { recursive: true });
-  chmodSync(path, mode);
+  const dir = openSync(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
+  try {
+    fchmodSync(dir, mode);
+    if (owner !== undefined) fchownSync(dir, owner.uid, owner.gid);
+  } finally {
+    closeSync(dir);
+  }
 }

@@ -3,6 +3,7 @@ import type { Clock, Logger, Random } from "@steppe/model";
 import type { AssignedAllocation, Node, Task } from "@steppe/proto";
 import { artifactStep } from "../artifacts/artifact-step.ts";
 import type { ConsulRegistry } from "../consul/registry.ts";
+import { driverOf } from "../drivers/driver.ts";
 import type { RegionReads } from "../template/queries.ts";
 import { templateStep } from "../template/template-step.ts";
 import type { VaultApi } from "../vault/vault-api.ts";
@@ -11,6 +12,7 @@ import { volumeStep } from "../volumes/host-volumes.ts";
 import { dispatchPayloadStep } from "./dispatch-payload.ts";
 import { identityStep, type SignIdentity, shownIdentities } from "./identity-step.ts";
 import type { PrestartStep } from "./prestart.ts";
+import { SecretsStep } from "./secrets-step.ts";
 import { type ServeTask, TaskApiStep } from "./task-api-step.ts";
 import type { TaskPlace } from "./task-context.ts";
 
@@ -19,6 +21,7 @@ export interface StepParts {
   /** Undefined: none is configured. */
   readonly consul?: ConsulRegistry | undefined;
   readonly vault?: VaultApi | undefined;
+  readonly secretsTmpfs?: boolean;
   readonly sign: SignIdentity;
   /** Undefined: tasks have no socket for the API. */
   readonly serveTask?: ServeTask | undefined;
@@ -31,6 +34,9 @@ export interface StepParts {
 export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): PrestartStep[] {
   const { job, group, node, dir, drivers, assigned } = place;
   const steps: PrestartStep[] = [];
+  const secrets = new SecretsStep(task, driverOf(task, drivers)?.filesystem, parts.logger);
+  // A mock task has no process, and load tests start thousands of them.
+  if (parts.secretsTmpfs && task.Driver !== "mock_driver") steps.push(secrets);
   if (task.DispatchPayload !== undefined)
     steps.push(dispatchPayloadStep(job, task, join(dir.task(task.Name), "local")));
   const identities = shownIdentities(task);
@@ -43,7 +49,7 @@ export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): Prestar
   if (task.VolumeMounts.length > 0) {
     steps.push(volumeStep({ task, group, node, driver: drivers.get(task.Driver), index: assigned.NameIndex }));
   }
-  if (task.Artifacts.length > 0) steps.push(artifactStep(task, parts.clock));
+  if (task.Artifacts.length > 0) steps.push(artifactStep(task, parts.clock, (path) => secrets.wasEmptied(path)));
   const vault = vaultStepOf(task, assigned.ID, parts);
   if (vault !== undefined) steps.push(vault);
   if (task.Templates.length > 0) {

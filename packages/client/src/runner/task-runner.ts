@@ -80,6 +80,8 @@ export class TaskRunner {
   #attempt = 0;
   #kill: KillRequest | undefined;
   #detached = false;
+  /** The steps that run beside a recovered task. A restart waits for them, as they may be restoring its secrets. */
+  #recovery: Promise<void> | undefined;
   /** It ends because a user wants it started again, or because its checks fail. */
   #restartAsked: "user" | "failing" | undefined;
 
@@ -130,7 +132,7 @@ export class TaskRunner {
         : await this.#parts.driver?.recover(this.#context(this.#attempt - 1), snapshot.handle);
     if (handle !== undefined) {
       this.#become({ kind: "running", handle });
-      void this.#prepareBeside();
+      this.#recovery = this.#prepareBeside();
       void this.#guard(this.#onward(handle));
       return;
     }
@@ -316,6 +318,7 @@ export class TaskRunner {
     const task = this.task;
     try {
       if (driver === undefined) throw new DriverError(`driver ${JSON.stringify(task.Driver)} not found`, false);
+      if (this.#recovery !== undefined) await this.#recovery;
       await this.#prepare(false);
       if (this.#killed.signal.aborted) return "killed";
       const note = (message: string) => this.#note(happen.driverMessage(message));

@@ -1,133 +1,204 @@
-// A region of one server, driven by hand: it notes what nodes say and streams what a test pushes.
-import { reportedIds } from "@steppe/model";
+// A region of one server without a log or a scheduler, for tests in virtual time. Tests say what is assigned; the
+// messages follow from that. server/src/services/node-agent-contract.test.ts holds it to the real server.
+import { reportedIds, SteppeError } from "@steppe/model";
 import {
   AllocationUpdate,
+  type AssignedAllocation,
+  type Job,
   type Node,
   NodeAllocations,
   NodeHeartbeatResponse,
+  type NodeIdentity,
   NodeRegisterResponse,
   type NodeUpdateAllocationsRequest,
-  NodeUpdateAllocationsResponse,
 } from "@steppe/proto";
 import type { Connect, NodeAgentServer } from "../needs.ts";
+import { isTerminal } from "../runner/client-status.ts";
 
-/** One open allocation stream. */
+const TTL_NS = 10e9;
+const BATCH_MAX = 1000;
+
+interface Placed {
+  readonly job: Job;
+  readonly assigned: AssignedAllocation;
+}
+
+/** One allocation stream. */
 export interface AgentDouble {
   readonly nodeIds: readonly string[];
-  push(message: Partial<NodeAllocations>): void;
   /** Ends the stream as a lost connection does. */
   fail(error: Error): void;
 }
 
-export interface ServerDouble {
-  readonly connect: Connect;
-  readonly registered: Node[];
-  readonly heartbeats: string[][];
-  /** Every request, also those that were failed. */
-  readonly requests: NodeUpdateAllocationsRequest[];
-  /** By report of many allocations: how many. */
-  readonly reported: number[];
-  /** The newest acknowledged update by allocation. */
-  readonly updates: Map<string, AllocationUpdate>;
-  readonly streams: AgentDouble[];
-  /** Told in the next heartbeat's answer. */
-  unknown: string[];
-  ttlNs: number;
-  /** Called before each call is answered; throws to have it fail. */
-  intercept: (method: keyof NodeAgentServer, address: string) => void;
-}
-
 export function createServerDouble(): ServerDouble {
-  const double: ServerDouble = {
-    connect: (address) => serverAt(double, address),
-    registered: [],
-    heartbeats: [],
-    requests: [],
-    reported: [],
-    updates: new Map(),
-    streams: [],
-    unknown: [],
-    ttlNs: 10e9,
-    intercept: () => {},
-  };
-  return double;
+  return new ServerDouble();
 }
 
-function serverAt(double: ServerDouble, address: string): NodeAgentServer {
-  return {
-    register: async (request) => {
-      double.intercept("register", address);
-      double.registered.push(...request.Nodes);
-      return NodeRegisterResponse.create({ Index: 1, HeartbeatTTL: double.ttlNs, Servers: [] });
+export class ServerDouble {
+  readonly registered: Node[] = [];
+  readonly heartbeats: string[][] = [];
+  /** Every request, also those that were failed. */
+  readonly requests: NodeUpdateAllocationsRequest[] = [];
+  /** By report of many allocations: how many. */
+  readonly reported: number[] = [];
+  /** The newest acknowledged update by allocation. */
+  readonly updates: Map<string, AllocationUpdate> = new Map();
+  /** The secrets of the nodes that it knows, by node ID. */
+  readonly nodes: Map<string, string> = new Map();
+  /** Of the last write. Set it back for a server that lags behind. */
+  index = 0;
+  /** Called before each call is answered; throws to have it fail. */
+  intercept: (method: keyof NodeAgentServer, address: string) => void = () => {};
+  readonly #streams: Stream[] = [];
+  readonly #placed: Map<string, Placed> = new Map();
+
+  /** All that were ever opened. */
+  get streams(): readonly AgentDouble[] {
+    return this.#streams;
+  }
+
+  /** Places or changes allocations, as a plan does. Those that name no node go to the first. */
+  assign(job: Job, allocations: readonly AssignedAllocation[]): void {
+    const AllocModifyIndex = ++this.index;
+    const placed = allocations.map((given): Placed => {
+      const NodeID = given.NodeID || (this.registered[0]?.ID ?? "");
+      const reported = this.#placed.get(given.ID)?.assigned.ClientStatus ?? given.ClientStatus;
+      const ClientStatus = given.ClientStatus === "pending" || isTerminal(reported) ? reported : given.ClientStatus;
+      return { job, assigned: { ...given, NodeID, ClientStatus, JobVersion: job.Version, AllocModifyIndex } };
+    });
+    for (const it of placed) this.#placed.set(it.assigned.ID, it);
+    for (const stream of this.#streams) {
+      const own = stream.own(placed);
+      while (own.length > 0) stream.send({ Index: this.index }, own.splice(0, BATCH_MAX));
+    }
+  }
+
+  /** As a purge or garbage collection does. */
+  remove(id: string): void {
+    const nodeId = this.#placed.get(id)?.assigned.NodeID ?? "";
+    const message = { Index: ++this.index, RemovedIDs: [id] };
+    this.#placed.delete(id);
+    for (const stream of this.#streams) if (stream.nodeIds.includes(nodeId)) stream.send(message, []);
+  }
+
+  readonly connect: Connect = (address) => ({
+    register: async ({ Nodes }) => {
+      this.intercept("register", address);
+      this.registered.push(...Nodes);
+      for (const { ID, SecretID } of Nodes) this.nodes.set(ID, SecretID);
+      return NodeRegisterResponse.create({ Index: ++this.index, HeartbeatTTL: TTL_NS });
     },
-    heartbeat: async (request) => {
-      double.intercept("heartbeat", address);
-      double.heartbeats.push(request.Nodes.map((node) => node.NodeID));
-      return NodeHeartbeatResponse.create({ HeartbeatTTL: double.ttlNs, UnknownNodeIDs: double.unknown.splice(0) });
+    heartbeat: async ({ Nodes }) => {
+      this.intercept("heartbeat", address);
+      this.#authenticate(Nodes.filter(({ NodeID }) => this.nodes.has(NodeID)));
+      const ids = Nodes.map(({ NodeID }) => NodeID);
+      this.heartbeats.push(ids);
+      const UnknownNodeIDs = ids.filter((id) => !this.nodes.has(id));
+      return NodeHeartbeatResponse.create({ HeartbeatTTL: TTL_NS, UnknownNodeIDs });
     },
     updateAllocations: async (request) => {
-      double.requests.push(request);
-      double.intercept("updateAllocations", address);
-      for (const update of request.Updates) double.updates.set(update.ID, update);
-      return NodeUpdateAllocationsResponse.create({ Index: 1 });
+      this.requests.push(request);
+      this.intercept("updateAllocations", address);
+      return this.#update(request.Nodes, request.Updates);
     },
-    reportAllocations: async ({ Reports }) => {
-      double.intercept("reportAllocations", address);
-      double.reported.push(Reports.flatMap(({ Of }) => Of.flatMap((it) => [...reportedIds(it.AllocIDs)])).length);
-      for (const { Update, Of } of Reports) {
-        for (const { DeploymentID, AllocIDs } of Of) {
-          for (const ID of reportedIds(AllocIDs)) {
-            double.updates.set(ID, { ...AllocationUpdate.create(Update), ID, DeploymentID });
-          }
-        }
-      }
-      return NodeUpdateAllocationsResponse.create({ Index: 1 });
+    reportAllocations: async ({ Nodes, Reports }) => {
+      this.intercept("reportAllocations", address);
+      const updates = Reports.flatMap(({ Update, Of }) =>
+        Of.flatMap(({ DeploymentID, AllocIDs }) =>
+          [...reportedIds(AllocIDs)].map((ID) => ({ ...AllocationUpdate.create(Update), ID, DeploymentID })),
+        ),
+      );
+      this.reported.push(updates.length);
+      return this.#update(Nodes, updates);
     },
     async *takeRequests(_request, signal) {
       await new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
     },
-    signIdentity: async ({ TaskName, IdentityName }) => {
-      double.intercept("signIdentity", address);
-      return { JWT: `${TaskName}/${IdentityName}`, TTL: 0 };
+    signIdentity: async () => {
+      throw new SteppeError("refused", "this region has no keyring");
     },
     answer: async () => ({ Gone: true }),
-    watchAllocations: (request, signal) => {
-      double.intercept("watchAllocations", address);
-      const stream = openStream(
-        request.Nodes.map((node) => node.NodeID),
-        signal,
-      );
-      double.streams.push(stream.double);
-      return stream.messages;
-    },
-  };
-}
+    watchAllocations: ({ Nodes }, signal) => this.#watch(Nodes, address, signal),
+  });
 
-function openStream(nodeIds: string[], signal: AbortSignal) {
-  const queue: NodeAllocations[] = [];
-  let failure: Error | undefined;
-  let wake = Promise.withResolvers<void>();
-  signal.addEventListener("abort", () => wake.resolve(), { once: true });
-  const double: AgentDouble = {
-    nodeIds,
-    push: (message) => {
-      queue.push(NodeAllocations.create(message));
-      wake.resolve();
-    },
-    fail: (error) => {
-      failure = error;
-      wake.resolve();
-    },
-  };
-  async function* messages(): AsyncGenerator<NodeAllocations> {
-    for (;;) {
-      for (let next = queue.shift(); next !== undefined; next = queue.shift()) yield next;
-      if (failure !== undefined) throw failure;
-      if (signal.aborted) return;
-      await wake.promise;
-      wake = Promise.withResolvers<void>();
-      if (signal.aborted) return;
+  async *#watch(nodes: readonly NodeIdentity[], address: string, signal: AbortSignal): AsyncGenerator<NodeAllocations> {
+    this.intercept("watchAllocations", address);
+    this.#authenticate(nodes);
+    const stream = new Stream(nodes.map(({ NodeID }) => NodeID));
+    this.#streams.push(stream);
+    const own = stream.own([...this.#placed.values()]);
+    const live = own.filter(({ assigned }) => !isTerminal(assigned.ClientStatus));
+    const ended = own.filter(({ assigned }) => isTerminal(assigned.ClientStatus));
+    const Allocations = ended.slice(-BATCH_MAX).map(({ assigned }) => ({ ...assigned, DesiredStatus: "stop" }));
+    stream.send({ Index: this.index, Full: true, ListsEnded: ended.length <= BATCH_MAX, Allocations }, live);
+    yield* stream.messages(signal);
+  }
+
+  #update(nodes: readonly NodeIdentity[], updates: readonly AllocationUpdate[]): { Index: number } {
+    this.#authenticate(nodes);
+    for (const { ID } of updates) {
+      const owner = this.#placed.get(ID)?.assigned.NodeID;
+      if (owner === undefined || nodes.some(({ NodeID }) => NodeID === owner)) continue;
+      throw new SteppeError("permission-denied", `allocation ${ID} is not on a node that this update is from`);
+    }
+    for (const update of updates) {
+      this.updates.set(update.ID, update);
+      const assigned = this.#placed.get(update.ID)?.assigned;
+      if (assigned === undefined || assigned.ClientStatus === "lost") continue;
+      if (isTerminal(update.ClientStatus) || !isTerminal(assigned.ClientStatus))
+        assigned.ClientStatus = update.ClientStatus;
+    }
+    return { Index: ++this.index };
+  }
+
+  #authenticate(nodes: readonly NodeIdentity[]): void {
+    for (const { NodeID, SecretID } of nodes) {
+      const secret = this.nodes.get(NodeID);
+      if (secret === undefined) throw new SteppeError("not-found", "node not found");
+      if (secret !== SecretID) throw new SteppeError("permission-denied", "node secret ID does not match");
     }
   }
-  return { double, messages: messages() };
+}
+
+class Stream implements AgentDouble {
+  readonly nodeIds: readonly string[];
+  readonly #queue: NodeAllocations[] = [];
+  readonly #sentJobs: Set<Job> = new Set();
+  #failure: Error | undefined;
+  #wake: () => void = () => {};
+
+  constructor(nodeIds: readonly string[]) {
+    this.nodeIds = nodeIds;
+  }
+
+  own(placed: readonly Placed[]): Placed[] {
+    return placed.filter(({ assigned }) => this.nodeIds.includes(assigned.NodeID));
+  }
+
+  /** Adds `placed` to the message, with the jobs that are new on this stream. */
+  send(message: Partial<NodeAllocations>, placed: readonly Placed[]): void {
+    const Jobs = [...new Set(placed.map(({ job }) => job))].filter((job) => !this.#sentJobs.has(job));
+    for (const job of Jobs) this.#sentJobs.add(job);
+    const Allocations = [...placed.map(({ assigned }) => ({ ...assigned })), ...(message.Allocations ?? [])];
+    this.#queue.push(NodeAllocations.create({ ...message, Jobs, Allocations }));
+    this.#wake();
+  }
+
+  fail(error: Error): void {
+    this.#failure = error;
+    this.#wake();
+  }
+
+  async *messages(signal: AbortSignal): AsyncGenerator<NodeAllocations> {
+    signal.addEventListener("abort", () => this.#wake(), { once: true });
+    while (!signal.aborted) {
+      if (this.#failure !== undefined) throw this.#failure;
+      const next = this.#queue.shift();
+      if (next !== undefined) yield next;
+      else
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+    }
+  }
 }

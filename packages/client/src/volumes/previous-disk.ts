@@ -1,7 +1,7 @@
 // What an allocation with a sticky disk takes over of the one that it replaces: `alloc/data`, and `local` of each task.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { RegionServices } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
@@ -39,8 +39,11 @@ export async function takeDisk(
   }
 }
 
+/** Not those that a task replaced with a link: the files behind it are not the allocation's to move. */
 function keptFolders({ root, tasks }: DiskPlace): string[] {
-  return ["alloc/data", ...tasks.map((task) => `${task}/local`)].filter((folder) => existsSync(join(root, folder)));
+  const isOwn = (folder: string): boolean =>
+    existsSync(join(root, folder)) && realpathSync(join(root, folder)) === join(realpathSync(root), folder);
+  return ["alloc/data", ...tasks.map((task) => `${task}/local`)].filter(isOwn);
 }
 
 /** From an allocation of the same node, which has ended. */

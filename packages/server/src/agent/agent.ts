@@ -1,6 +1,6 @@
 // An agent process: a server, a node agent, or both, behind one HTTP API.
 
-import { chmod, mkdir, mkdtemp, rm } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,6 +26,7 @@ import {
   type TlsIdentity,
 } from "@steppe/regions";
 import { createClock, createFiles, createRandom } from "@steppe/runtime";
+import { removeTree } from "@steppe/runtime/remove-tree";
 import { apply } from "@steppe/state";
 import { accessOf } from "../access/callers.ts";
 import { type AgentConfig, formatEndpoint } from "../config/index.ts";
@@ -191,7 +192,7 @@ export async function startAgent(
     await regions.close();
     await running.jobFiles.close();
     channels.close();
-    if (temporary !== undefined) await rm(temporary, { recursive: true, force: true });
+    if (temporary !== undefined) await removeTree(temporary);
   }
 }
 

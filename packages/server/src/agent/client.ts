@@ -89,6 +89,8 @@ function clientParams(config: AgentConfig, servers: readonly string[], httpAddre
     hostEnv: hostEnvironment(),
     // What -dev started is gone with it, as with Nomad.
     killTasksOnStop: config.dev,
+    secretsTmpfs:
+      process.platform === "linux" && process.geteuid?.() === 0 && process.env.STEPPE_SECRETS_TMPFS !== "off",
     gcMaxAllocs: client.gc.maxAllocs,
     diskLimits: {
       everyMs: client.gc.intervalMs,

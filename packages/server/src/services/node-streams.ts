@@ -50,12 +50,17 @@ export class NodeStream {
     });
   }
 
-  /** Allocations that ended on the node are left out: the agent stops and forgets what is not listed. */
+  /** Agents keep the files of the ended allocations that are listed. Those need no job, as nothing of them starts. */
   #full(nodeIds: readonly string[]): NodeAllocations {
-    const live = nodeIds.flatMap((id) => [...this.#view.nodes.allocationsOf(id)].filter((it) => !it.clientTerminal));
+    const all = nodeIds.flatMap((id) => [...this.#view.nodes.allocationsOf(id)]);
+    const live = all.filter((it) => !it.clientTerminal);
+    const ended = all.filter((it) => it.clientTerminal).sort((a, b) => b.ModifyIndex - a.ModifyIndex);
     this.#changed.clear();
     this.#removed.clear();
-    return this.#message(live, new Map(), true);
+    const message = this.#message(live, new Map(), true);
+    // One that was given up for lost may still run on its node.
+    for (const it of ended.slice(0, BATCH_MAX)) message.Allocations.push({ ...assigned(it), DesiredStatus: "stop" });
+    return { ...message, ListsEnded: ended.length <= BATCH_MAX };
   }
 
   #next(): NodeAllocations {
@@ -84,6 +89,7 @@ export class NodeStream {
     return {
       Index: this.#view.index,
       Full: full,
+      ListsEnded: undefined,
       Allocations: allocations.map(assigned),
       Jobs: jobs,
       RemovedIDs: [...removed.keys()],
