@@ -197,7 +197,9 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "cors.max_age": ["How long a browser may remember this.", time(DEFAULTS.corsMaxAgeMs)],
 
   "keyring.NAME.key":
-    "With the name `aead`: encrypts the [keyring](access-control.md#the-keyring), 32 bytes in base64. Unset: servers keep one in `data_dir`.",
+    "With the name `aead`: encrypts the [keyring](keyring.md), 32 bytes in base64. Unset: servers keep one in `data_dir`.",
+  "keyring.NAME.name":
+    "Tells several `aead` blocks apart, as when [changing the key](keyring.md#changing-the-wrapping-key).",
   "keyring.NAME.active": ["`false`: the key opens what it encrypted, and is replaced.", "true"],
   "ui.enabled": ["Serves the [web page](ui.md).", "true"],
   "ui.label.text": "Shown on it beside the name, so that nobody takes one cluster for another.",

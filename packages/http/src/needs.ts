@@ -48,7 +48,13 @@ export interface SnapshotService {
   /** A file, in pieces, with the state as it is now. */
   save(): AsyncIterable<Uint8Array>;
   /** Replaces the state by that of a file, and resolves with its new index. Throws `invalid` for a damaged file. */
-  restore(file: AsyncIterable<Uint8Array>): Promise<number>;
+  restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
+}
+
+export interface Restored {
+  readonly Index: number;
+  /** Empty: none. */
+  readonly Warnings: string;
 }
 
 export interface AgentInformation {

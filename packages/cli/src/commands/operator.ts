@@ -1,6 +1,8 @@
+import { randomUUID } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
+import type { KeyringStatus, RootKeyMeta } from "@steppe/proto";
 import { askForRebuild, inspectLog, inspectSnapshot } from "@steppe/server";
 import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
 import { type CommandLine, readFlags, UsageError } from "../command-line.ts";
@@ -8,6 +10,8 @@ import { type CommandLine, readFlags, UsageError } from "../command-line.ts";
 export const usage = `Usage: steppe operator snapshot save [-stale] [options] [FILE]
        steppe operator snapshot restore [options] FILE
        steppe operator snapshot inspect FILE
+       steppe operator keyring status [options]
+       steppe operator keyring reset [options]
        steppe operator log status -data-dir PATH
        steppe operator log rebuild -data-dir PATH
 
@@ -16,6 +20,11 @@ export const usage = `Usage: steppe operator snapshot save [-stale] [options] [F
   snapshot restore     Replaces the region's state by the one in FILE, under a larger index than any
                        before. What was written since the snapshot is gone.
   snapshot inspect     Tells what is in FILE, and whether it is whole.
+
+  keyring status       Tells whether variables can be written, and lists those that cannot be read.
+                       Exits with 1 when something is wrong.
+  keyring reset        Begins a new keyring when the wrapping key is lost. Deletes nothing: old
+                       variables can be read again if that key is found.
 
   log status           Tells which log the server of this data directory follows, or why it follows
                        none, and how far its journal goes. On the server's machine.
@@ -33,6 +42,10 @@ export async function run([noun, verb, ...args]: CommandLine): Promise<number> {
       return await restore(args);
     case "snapshot inspect":
       return await inspect(args);
+    case "keyring status":
+      return await keyringStatus(args);
+    case "keyring reset":
+      return await resetKeyring(args);
     case "log status":
       return await status(dataDirOf(args));
     case "log rebuild":
@@ -41,7 +54,7 @@ export async function run([noun, verb, ...args]: CommandLine): Promise<number> {
       return 0;
     default:
       throw new UsageError(
-        'say "snapshot save", "snapshot restore", "snapshot inspect", "log status" or "log rebuild"',
+        'say "snapshot save", "snapshot restore", "snapshot inspect", "keyring status", "keyring reset", "log status" or "log rebuild"',
       );
   }
 }
@@ -55,11 +68,12 @@ async function save(args: CommandLine): Promise<number> {
     .replace(/[-:]|\..*/g, "")
     .replace("T", "-");
   const [file = `steppe-state-${now}.snap`] = names;
-  const temporary = `${file}.new`;
+  // A file that is there already is the user's, and would keep its mode.
+  const temporary = `${file}.${randomUUID().slice(0, 8)}.new`;
   try {
     await pipeline(
       await api.stream(SNAPSHOT, { stale: flags.stale || undefined }),
-      createWriteStream(temporary, { mode: 0o600, flush: true }),
+      createWriteStream(temporary, { flags: "wx", mode: 0o600, flush: true }),
     );
     const { about, bytes } = await inspectSnapshot(temporary);
     await rename(temporary, file);
@@ -75,8 +89,9 @@ async function restore(args: CommandLine): Promise<number> {
   const [file] = names;
   if (file === undefined) throw new UsageError("FILE is needed");
   await inspectSnapshot(file);
-  const { Index } = await api.upload<{ Index: number }>(SNAPSHOT, createReadStream(file));
+  const { Index, Warnings } = await api.upload<{ Index: number; Warnings?: string }>(SNAPSHOT, createReadStream(file));
   process.stdout.write(`restored ${file}; the region goes on at index ${Index}\n`);
+  if (Warnings !== undefined) process.stderr.write(`Warning: ${Warnings}\n`);
   return 0;
 }
 
@@ -94,6 +109,25 @@ async function inspect([file]: CommandLine): Promise<number> {
     ...Object.entries(counts),
   ];
   print(rows);
+  return 0;
+}
+
+const KEYRING = "/v1/operator/keyring";
+
+async function keyringStatus(args: CommandLine): Promise<number> {
+  const { api } = readApiCommand(args, {});
+  const { Problem, UnreadableVariables } = await api.get<KeyringStatus>(`${KEYRING}/status`);
+  process.stdout.write(`${Problem || "all variables can be read and written"}\n`);
+  const rows = UnreadableVariables.map(({ Namespace, Path }) => [Namespace, Path] as const);
+  if (rows.length > 0) print([["Namespace", "Path"], ...rows]);
+  return Problem === "" ? 0 : 1;
+}
+
+async function resetKeyring(args: CommandLine): Promise<number> {
+  const { api } = readApiCommand(args, {});
+  const { Key } = await api.put<{ Key: RootKeyMeta }>(`${KEYRING}/reset`);
+  process.stdout.write(`began a new keyring with root key ${Key.KeyID}; back up its wrapping key\n`);
+  process.stdout.write("`steppe operator keyring status` lists the variables to overwrite or delete\n");
   return 0;
 }
 
@@ -118,6 +152,6 @@ async function status(dataDir: string): Promise<number> {
 }
 
 function print(rows: readonly (readonly [string, string | number])[]): void {
-  const width = Math.max(...rows.map(([name]) => name.length));
+  const width = rows.reduce((widest, [name]) => Math.max(widest, name.length), 0);
   for (const [name, value] of rows) process.stdout.write(`${name.padEnd(width)}  ${value}\n`);
 }

@@ -1,5 +1,5 @@
 import { fromJson, listToJson, parseDuration, SteppeError, toJson } from "@steppe/model";
-import type { NodeIntroductionRequest } from "@steppe/proto";
+import type { KeyringRotateRequest, NodeIntroductionRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
 import { parseObject } from "../request/body.ts";
 import { boolParam } from "../request/params.ts";
@@ -11,6 +11,8 @@ const META = "RootKeyMeta";
 export const keyringResources: readonly Resource[] = [
   fixed("/v1/operator/keyring/keys", { GET: list }),
   fixed("/v1/operator/keyring/rotate", put(rotate)),
+  fixed("/v1/operator/keyring/status", { GET: status }),
+  fixed("/v1/operator/keyring/reset", put(reset)),
   { path: "/v1/operator/keyring/key/", suffixes: [{ suffix: "", methods: { DELETE: remove } }] },
   fixed("/v1/acl/identity/client-introduction-token", put(introduce)),
   // For those who meet identities that are signed here: nothing of it is secret.
@@ -25,13 +27,28 @@ async function list(exchange: HttpExchange): Promise<void> {
   return exchange.json(listToJson(META, Keys));
 }
 
+async function status(exchange: HttpExchange): Promise<void> {
+  const Query = readOptions(exchange);
+  const { Status, Meta } = await exchange.services(Query).keyring.list({ Query }, exchange);
+  if (Status === undefined) throw new SteppeError("unserved", "the server reports no keyring status: upgrade it");
+  exchange.meta(Meta);
+  return exchange.json(JSON.stringify(Status));
+}
+
 async function rotate(exchange: HttpExchange): Promise<void> {
   const { full, publish_time: publish = "0" } = exchange.params;
   if (!/^\d+$/.test(publish || "0"))
     throw new SteppeError("refused", `invalid publish_time: ${JSON.stringify(publish)}`);
+  return await addKey(exchange, { Full: full !== undefined, PublishTime: Number(publish), Reset: false });
+}
+
+function reset(exchange: HttpExchange): Promise<void> {
+  return addKey(exchange, { Full: false, PublishTime: 0, Reset: true });
+}
+
+async function addKey(exchange: HttpExchange, how: Omit<KeyringRotateRequest, "Write">): Promise<void> {
   const Write = writeOptions(exchange);
-  const request = { Write, Full: full !== undefined, PublishTime: Number(publish) };
-  const { Key, Index } = await exchange.services(Write).keyring.rotate(request, exchange);
+  const { Key, Index } = await exchange.services(Write).keyring.rotate({ ...how, Write }, exchange);
   exchange.header("X-Nomad-Index", String(Index));
   return exchange.json(`{"Key":${toJson(META, Key ?? {})},"Index":${Index}}`);
 }

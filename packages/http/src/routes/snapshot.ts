@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type Call, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import type { RegionServices, SnapshotService } from "../needs.ts";
+import type { RegionServices, Restored, SnapshotService } from "../needs.ts";
 import { dataOf } from "../reply/pieces.ts";
 import { readOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
@@ -59,8 +59,10 @@ async function restore(exchange: HttpExchange): Promise<void> {
   if (door !== undefined && (await exchange.callerAccess())?.isManagement === false) {
     throw new SteppeError("permission-denied", "Permission denied");
   }
-  const index = await (door === undefined ? restoreElsewhere(exchange) : door.restore(exchange.bodyPieces()));
-  return exchange.json(`{"Index":${index}}`);
+  const { Index, Warnings } = await (door === undefined
+    ? restoreElsewhere(exchange)
+    : door.restore(exchange.bodyPieces()));
+  return exchange.json(JSON.stringify({ Index, Warnings: Warnings || undefined }));
 }
 
 /** Undefined where another region, or on an agent that is no server another server, is to be asked. */
@@ -75,7 +77,7 @@ function saveElsewhere(exchange: HttpExchange, Query: QueryOptions): AsyncIterab
 }
 
 /** Sends the body piece by piece to one server of the region: the one that took the first piece. */
-async function restoreElsewhere(exchange: HttpExchange): Promise<number> {
+async function restoreElsewhere(exchange: HttpExchange): Promise<Restored> {
   // Each piece is held until the server has room for it, and the last one until the state is replaced.
   const Query = { ...readOptions(exchange), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
   const { serverCalls } = exchange.services(Query);
@@ -86,7 +88,7 @@ async function restoreElsewhere(exchange: HttpExchange): Promise<number> {
   }
   if (Offset === 0) throw new SteppeError("invalid", "Request body is empty");
   const end = { Server: taken.Server, UploadID: taken.UploadID, Query, Offset, Data: new Uint8Array(0), End: true };
-  return (await serverCalls.restore(end, exchange)).Index;
+  return await serverCalls.restore(end, exchange);
 }
 
 type Piece = Parameters<RegionServices["serverCalls"]["restore"]>[0];

@@ -19,7 +19,9 @@ export function serverHealth(server: Server | undefined, clock: Clock): { ok: bo
   if (log.silenceMs() > SILENCE_MAX_MS) return { ok: false, message: "no word from the log" };
   if (view.lease === undefined || view.lease.Expires < clock.wallNs())
     return { ok: false, message: "No cluster leader" };
-  return { ok: true, message: "ok" };
+  // Single unreadable variables are no reason for a load balancer to drop every server of the region.
+  const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
+  return { ok: Writable, message: Problem || "ok" };
 }
 
 /** By section, all values as text, as clients of /v1/agent/self expect. */
@@ -58,7 +60,8 @@ export function readings(server: Server | undefined, client: NodeAgent | undefin
   ];
 }
 
-function serverReadings({ opened, leadership, duties, workers }: Server): Reading[] {
+function serverReadings({ opened, leadership, duties, workers, keys }: Server): Reading[] {
+  const { Writable = true, UnreadableVariables = [] } = keys?.monitor.status() ?? {};
   const { view, watches, log } = opened.replica;
   return [
     ...brokerReadings(duties.duties.brokerStats()),
@@ -75,6 +78,8 @@ function serverReadings({ opened, leadership, duties, workers }: Server): Readin
     { name: "steppe.log.silence_ms", value: log.silenceMs() },
     { name: "steppe.lease.held", value: leadership.term === undefined ? 0 : 1 },
     { name: "steppe.lease.term", value: view.lease?.Term ?? 0 },
+    { name: "steppe.keyring.writable", value: Writable ? 1 : 0 },
+    { name: "steppe.keyring.unreadable_variables", value: UnreadableVariables.length },
     { name: "steppe.blocking_queries", value: watches.waiting },
   ];
 }

@@ -89,8 +89,8 @@ export interface ConfiguredKey {
 
 /** Keys that the servers of a region keep: they sign identities and encrypt variables. */
 export interface KeyringConfig {
-  /** Encrypts the others where they are kept, 32 bytes. Undefined: one that servers make and keep under `dataDir`. */
-  readonly wrappingKey: ConfiguredKey | undefined;
+  /** The last active one wraps the root keys. Without one, servers make their own and keep it under `dataDir`. */
+  readonly wrappingKeys: readonly ConfiguredKey[];
   /** A key is used for so long. Default 30 days. */
   readonly rotationMs: number;
   /** Keys this old that nothing needs are removed. Default 1 h. */

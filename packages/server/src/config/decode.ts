@@ -10,7 +10,7 @@ import {
   type Value,
 } from "@steppe/jobspec";
 import { MILLISECOND, own, parseDuration, setOwn } from "@steppe/model";
-import { type FileOptions, OPTIONS, type Scalar, type Table } from "./options.ts";
+import { type FileOptions, OPTIONS, type Option, type Scalar, type Table } from "./options.ts";
 import { mergeTree, type Origin, type Settings } from "./settings.ts";
 
 type Tree = Record<string, unknown>;
@@ -54,7 +54,7 @@ class Decoder {
         const value = this.#scalar(reader, written, option, path);
         if (value !== undefined) setOwn(result, name, value);
       } else if ("block" in option) setOwn(result, name, this.#block(reader, written, option.block, path));
-      else if ("labelled" in option) setOwn(result, name, this.#labelled(reader, written, option.labelled, path));
+      else if ("labelled" in option) setOwn(result, name, this.#labelled(reader, written, option, path));
       else this.#warn(at, `option ${path} is not needed and is ignored: ${option.notNeeded}`);
     }
     return result;
@@ -98,11 +98,19 @@ class Decoder {
       .reduce((earlier, later) => ({ ...mergeTree(earlier, later, table) }), {});
   }
 
-  #labelled(reader: BodyReader, name: string, table: Table, path: string): Tree {
-    const blocks = reader.blocks(name, 1).map(({ labels: [label = ""], body, at }) => {
+  #labelled(reader: BodyReader, name: string, option: Extract<Option, { labelled: Table }>, path: string): Tree {
+    const { labelled: table, namedBy } = option;
+    const blocks = new Map<string, Tree>();
+    for (const { labels, body, at } of reader.blocks(name, 1)) {
+      let [label = ""] = labels;
+      if (namedBy !== undefined) {
+        const given = this.#scalar(new BodyReader(body), namedBy, "string", `${path}.${label}.${namedBy}`);
+        if (given !== undefined) label += `.${given}`;
+        if (blocks.has(label)) label += `.${blocks.size + 1}`;
+      }
       this.origins.set(`${path}.${label}`, at);
-      return [label, this.table(body, table, `${path}.${label}.`)] as const;
-    });
+      blocks.set(label, this.table(body, table, `${path}.${label}.`));
+    }
     return Object.fromEntries(blocks);
   }
 

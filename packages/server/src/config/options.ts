@@ -18,7 +18,8 @@ export type Option =
   | typeof FREE
   | NotNeeded
   | { readonly block: Table }
-  | { readonly labelled: Table };
+  /** `namedBy`: blocks may share a label, and are told apart by that option or else by position, as `label.name`. */
+  | { readonly labelled: Table; readonly namedBy?: string };
 
 export interface Table {
   readonly [name: string]: Option;
@@ -314,10 +315,11 @@ const ACL = {
   role_ttl: NO_AGENT_CACHE,
 } as const satisfies Table;
 /** External services that wrap keys are not spoken to: their options are named in a warning. */
-const KEY_SERVICE_OPTIONS = `name region access_key secret_key session_token kms_key_id endpoint tenant_id client_id
+const KEY_SERVICE_OPTIONS = `region access_key secret_key session_token kms_key_id endpoint tenant_id client_id
   client_secret environment vault_name key_name resource credentials project key_ring crypto_key address token
   disable_renewal mount_path namespace tls_ca_cert tls_client_cert tls_client_key tls_server_name tls_skip_verify`;
 const KEYRING = {
+  name: "string",
   active: "bool",
   key: "string",
   ...(unsupported(...KEY_SERVICE_OPTIONS.split(/\s+/)) as object),
@@ -365,7 +367,7 @@ export const OPTIONS = {
   nats: { block: NATS },
   telemetry: { block: TELEMETRY },
   acl: { block: ACL },
-  keyring: { labelled: KEYRING },
+  keyring: { labelled: KEYRING, namedBy: "name" },
   federation: { block: FEDERATION },
   tls: { block: TLS },
   limits: { block: LIMITS },

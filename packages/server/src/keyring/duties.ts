@@ -5,8 +5,8 @@ import { type Clock, isTerminalAllocation, type Logger, pause, type Random } fro
 import { ChangeKeys, type ResealedVariable, type RootKey } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import type { KeyringConfig } from "../config/index.ts";
-import { type Keyring, newRootKey, rewrapped } from "./keyring.ts";
-import type { WrappingKeys } from "./wrapping-keys.ts";
+import { type Keyring, type KeyringPeers, newRootKey, rewrapped } from "./keyring.ts";
+import type { WrappingKey, WrappingKeys } from "./wrapping-keys.ts";
 
 export interface KeyringDutyNeeds {
   readonly config: KeyringConfig;
@@ -17,21 +17,30 @@ export interface KeyringDutyNeeds {
   readonly random: Random;
   readonly logger: Logger;
   readonly propose: Propose;
-  /** The region's other servers; undefined while not all are known, or one is of a version that keeps no keys. */
-  others(): readonly string[] | undefined;
+  readonly peers: KeyringPeers;
 }
 
 const FIRST_EVERY_MS = 250;
-const EVERY_MS = 10_000;
+const EVERY_MS = 1_000;
+/** Looking through variables and allocations costs more: it is done after a change of keys, and otherwise so often. */
+const SWEEP_EVERY_MS = 10_000;
 /** Of encrypted variables in one command, which has to fit beside others in an entry of the log. */
 const RESEAL_BYTES_MAX = 200_000;
 
 export async function keepKeys(needs: KeyringDutyNeeds, signal: AbortSignal): Promise<void> {
-  const { view, clock, logger } = needs;
+  const { view, peers, clock, logger } = needs;
+  let swept = { index: -1, ms: 0 };
   while (!signal.aborted) {
     try {
-      const others = needs.others();
-      if (others !== undefined) for await (const change of changes(needs, others)) await write(needs, change, signal);
+      const current = peers.supportKeys() ? await chooseWrappingKey(needs) : undefined;
+      if (current !== undefined) {
+        for await (const change of renewals(needs, current)) await write(needs, change, signal);
+        const now = { index: view.indexes.changedAt("root-keys"), ms: clock.monotonicMs() };
+        if (now.index !== swept.index || now.ms - swept.ms >= SWEEP_EVERY_MS) {
+          swept = now;
+          for await (const change of sweep(needs)) await write(needs, change, signal);
+        }
+      }
     } catch (err) {
       if (signal.aborted) return;
       logger.warn({ err }, "the keyring was not looked after; trying again");
@@ -45,25 +54,56 @@ async function write({ propose }: KeyringDutyNeeds, change: Partial<ChangeKeys>,
   await propose({ $case: "Barrier", value: { Keys: ChangeKeys.create(change) } }, { signal });
 }
 
-async function* changes(needs: KeyringDutyNeeds, others: readonly string[]): AsyncGenerator<Partial<ChangeKeys>> {
-  const { view, wrapping, clock, random } = needs;
+/**
+ * The preferred key once the other servers have it, for all variables would be lost with its only holder; until then
+ * the one in use. Undefined when there is neither, or the one in use is lost: only an operator may give that up.
+ */
+async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyNeeds): Promise<WrappingKey | undefined> {
+  const others = peers.names();
   const { active } = view.rootKeys;
-  const current = await wrapping.current(active?.WrappedBy);
-  // Did only this server have it, all variables would be lost with this server.
-  if (current.name !== active?.WrappedBy && !wrapping.areHolders(others, current.name)) return;
+  const inUse = active && wrapping.held(active.WrappedBy);
+  if (others === undefined || (active !== undefined && inUse === undefined)) return undefined;
+  const next = await wrapping.preferred(inUse?.name);
+  // With no key that outlasts a restart, waiting for dead or unconfigured servers is the greater risk.
+  const isShared =
+    inUse !== undefined && wrapping.isStored(inUse.name)
+      ? others.all.every((server) => wrapping.isStoredBy(server, next.name))
+      : wrapping.areHolders(others.alive, next.name);
+  return isShared ? next : inUse;
+}
+
+/** New root keys, and existing ones under the current wrapping key. */
+async function* renewals(needs: KeyringDutyNeeds, current: WrappingKey): AsyncGenerator<Partial<ChangeKeys>> {
+  const { view, wrapping, clock, random, logger } = needs;
+  const { active } = view.rootKeys;
   if (active === undefined) yield { Put: [await newRootKey(current, clock, random)] };
   else {
-    const Put = rotation(needs, active, clock.wallNs());
-    if (Put === "new") yield { Put: [await newRootKey(current, clock, random, publishTimeOf(needs, active))] };
-    else if (Put !== undefined) yield { Put: [Put] };
+    const next = rotation(needs, active, clock.wallNs());
+    if (next === "new") yield { Put: [await newRootKey(current, clock, random, publishTimeOf(needs, active))] };
+    else if (next !== undefined) yield isUsable(needs, next) ? { Put: [next] } : { Remove: [next.KeyID] };
   }
-  for (const key of [...view.rootKeys.byId.values()].filter((it) => it.WrappedBy !== current.name)) {
-    yield { Put: [rewrapped(key, await wrapping.find(key.WrappedBy), current)] };
+  let count = 0;
+  for (const key of view.rootKeys.byId.values()) {
+    const from = wrapping.held(key.WrappedBy);
+    if (from === undefined || from.name === current.name) continue;
+    yield { Put: [rewrapped(key, from, current)] };
+    count += 1;
   }
-  yield* resealing(needs);
-  const isLeft = [...view.rootKeys.byId.values()].filter(({ State }) => State === "rekeying");
+  if (count > 0) logger.info({ count, key: current.name }, "root keys were rewrapped");
+}
+
+function isUsable({ wrapping }: KeyringDutyNeeds, { WrappedBy }: RootKey): boolean {
+  return wrapping.held(WrappedBy) !== undefined;
+}
+
+/** Variables leave the keys that are being retired, and unused keys go. */
+async function* sweep(needs: KeyringDutyNeeds): AsyncGenerator<Partial<ChangeKeys>> {
+  const { view } = needs;
+  const rekeying = () => [...view.rootKeys.byId.values()].filter(({ State }) => State === "rekeying");
+  yield* resealing(needs, new Set(rekeying().flatMap((key) => (isUsable(needs, key) ? key.KeyID : []))));
+  const isLeft = rekeying().filter((key) => !encryptsVariables(view, key));
   if (isLeft.length > 0) yield { Put: isLeft.map((key) => ({ ...key, State: "inactive" })) };
-  const Remove = [...view.rootKeys.byId.values()].filter((key) => isUnused(needs, key)).map(({ KeyID }) => KeyID);
+  const Remove = [...view.rootKeys.byId.values()].filter((key) => isGarbage(needs, key)).map(({ KeyID }) => KeyID);
   if (Remove.length > 0) yield { Remove };
 }
 
@@ -79,13 +119,15 @@ function publishTimeOf({ config }: KeyringDutyNeeds, active: RootKey): number {
 }
 
 /** Variables of times before there were keys, and those whose key is to be left. */
-async function* resealing({ view, keyring }: KeyringDutyNeeds): AsyncGenerator<Partial<ChangeKeys>> {
-  const isLeft = (id: string) => view.rootKeys.get(id)?.State === "rekeying";
+async function* resealing(
+  { view, keyring }: KeyringDutyNeeds,
+  retired: ReadonlySet<string>,
+): AsyncGenerator<Partial<ChangeKeys>> {
   let Reseal: ResealedVariable[] = [];
   let bytes = 0;
   for (const variable of [...view.variables.byKey.values()]) {
     const { Namespace, Path, ModifyIndex, Sealed: before, Items } = variable;
-    if (before === undefined ? Object.keys(Items).length === 0 : !isLeft(before.KeyID)) continue;
+    if (before === undefined ? Object.keys(Items).length === 0 : !retired.has(before.KeyID)) continue;
     const { Sealed } = await keyring.sealed(await keyring.opened(variable));
     Reseal.push({ Namespace, Path, ModifyIndex, Sealed });
     bytes += Sealed?.Data.length ?? 0;
@@ -97,16 +139,19 @@ async function* resealing({ view, keyring }: KeyringDutyNeeds): AsyncGenerator<P
   if (Reseal.length > 0) yield { Reseal };
 }
 
-/** No variable is encrypted by it, and every allocation that may have an identity of its is gone. */
-function isUnused(
-  { config, view, clock }: KeyringDutyNeeds,
-  { KeyID, State, CreateTime, ModifyIndex }: RootKey,
-): boolean {
-  if (State !== "inactive" || CreateTime > clock.wallNs() - config.gcMs * 1e6 || isInUse(view, KeyID)) return false;
-  return [...view.allocations.byId.values()].every((it) => it.CreateIndex > ModifyIndex || isTerminalAllocation(it));
+function isGarbage({ config, view, clock }: KeyringDutyNeeds, key: RootKey): boolean {
+  return key.State === "inactive" && key.CreateTime <= clock.wallNs() - config.gcMs * 1e6 && !isInUse(view, key);
 }
 
-/** Whether variables are encrypted by it. */
-export function isInUse(view: StateView, keyId: string): boolean {
-  return [...view.variables.byKey.values()].some(({ Sealed }) => Sealed?.KeyID === keyId);
+/** Whether it encrypts a variable, or may have signed an identity of a live allocation. */
+export function isInUse(view: StateView, key: RootKey): boolean {
+  if (key.State === "prepublished") return false;
+  if (encryptsVariables(view, key)) return true;
+  return [...view.allocations.byId.values()].some(
+    (it) => it.CreateIndex <= key.ModifyIndex && !isTerminalAllocation(it),
+  );
+}
+
+export function encryptsVariables(view: StateView, { KeyID }: RootKey): boolean {
+  return [...view.variables.byKey.values()].some(({ Sealed }) => Sealed?.KeyID === KeyID);
 }

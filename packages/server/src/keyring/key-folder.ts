@@ -7,6 +7,7 @@ export interface KeyFolder {
   read(): Promise<ReadonlyMap<string, Uint8Array>>;
   /** Durably. */
   keep(name: string, key: Uint8Array): Promise<void>;
+  remove(name: string): Promise<void>;
 }
 
 const SUFFIX = ".key";
@@ -25,6 +26,10 @@ export function keyFolder(files: Files, dataDir: string): KeyFolder {
     async keep(name, key) {
       await files.makeFolder(folder);
       await replaceFile(files, `${folder}/${name}${SUFFIX}`, Buffer.from(`${Buffer.from(key).toString("base64")}\n`));
+    },
+    async remove(name) {
+      await files.remove(`${folder}/${name}${SUFFIX}`);
+      await files.syncFolder(folder);
     },
   };
 }

@@ -1,5 +1,6 @@
 import { createLocalBus } from "@steppe/log";
 import { silentLogger, toJson } from "@steppe/model";
+import { WriteVariable } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
 import { decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
@@ -14,8 +15,9 @@ const state = () => region.replica.state;
 
 beforeAll(async () => {
   region = await openHttpRegion({ keyring: true });
-  // Before there are keys.
-  await region.call("PUT", "/v1/var/old", { Items: { user: "ann", word: "in the clear" } });
+  // As a version without a keyring wrote it.
+  const old = { Namespace: "default", Path: "old", Items: { user: "ann", word: "in the clear" } };
+  await region.replica.proposer.propose({ $case: "WriteVariable", value: WriteVariable.create({ Variable: old }) }, {});
   await vi.waitFor(() => expect(state().rootKeys.active).toBeDefined(), { timeout: 5_000 });
 });
 afterAll(() => region.close());
@@ -84,20 +86,20 @@ function twoServers() {
   const closing = new AbortController();
   onTestFinished(() => closing.abort());
   const folders = [memoryKeyFolder(), memoryKeyFolder()] as const;
-  const shared = { configured: undefined, bus, clock, logger: silentLogger };
+  const shared = { configured: [], isAlone: false, bus, clock, logger: silentLogger };
   const [a, b] = folders.map((folder, n) => new WrappingKeys({ ...shared, self: `server-${n}`, folder }));
   return { a: a as WrappingKeys, b: b as WrappingKeys, ofB: folders[1], clock, signal: closing.signal };
 }
 
 test("a wrapping key of one server, is soon on the disk of the other, and is known to be (2 servers)", async () => {
   const { a, b, ofB, signal } = twoServers();
-  const key = await a.current(undefined);
+  const key = await a.preferred();
   expect(a.areHolders(["server-1"], key.name)).toBe(false);
   void a.run(signal);
   void b.run(signal);
   await vi.waitFor(() => expect(a.areHolders(["server-1"], key.name)).toBe(true), { timeout: 5_000 });
   expect([...(await ofB.read())]).toEqual([[key.name, key.key]]);
-  expect(await b.current(key.name)).toEqual(key);
+  expect(await b.preferred(key.name)).toEqual(key);
 });
 
 test("a wrapping key that another server lacks, is not used yet: its loss would be that of all variables", async () => {
@@ -105,17 +107,36 @@ test("a wrapping key that another server lacks, is not used yet: its loss would 
   const view = new State();
   const used = Promise.withResolvers<readonly string[]>();
   let asked = 0;
-  const others = () => {
+  const names = () => {
     asked += 1;
     if (asked === 3) void b.run(signal);
-    return ["server-1"];
+    return { all: ["server-1"], alive: ["server-1"] };
   };
+  const peers = { names, supportKeys: () => true };
   const propose = async () => used.resolve([...(await ofB.read()).keys()]) as never;
-  const keyring = new Keyring({ view, wrapping: a });
+  const keyring = new Keyring({ view, wrapping: a, peers, clock });
   const config = { rotationMs: 1e9, gcMs: 1e9 } as KeyringDutyNeeds["config"];
   const random = createRandom();
   void a.run(signal);
-  void keepKeys({ config, view, keyring, wrapping: a, clock, random, logger: silentLogger, propose, others }, signal);
-  expect(await used.promise).toEqual([(await a.current(undefined)).name]);
+  void keepKeys({ config, view, keyring, wrapping: a, clock, random, logger: silentLogger, propose, peers }, signal);
+  expect(await used.promise).toEqual([(await a.preferred()).name]);
   expect(asked).toBeGreaterThanOrEqual(3);
+});
+
+test("a configured key that an earlier version wrote to disk, is removed from there", async () => {
+  const clock = createClock();
+  const folder = memoryKeyFolder();
+  const parts = {
+    self: "a",
+    folder,
+    isAlone: true,
+    bus: createLocalBus(clock, silentLogger),
+    clock,
+    logger: silentLogger,
+  };
+  const { name, key } = await new WrappingKeys({ ...parts, configured: [] }).preferred();
+  const configured = new WrappingKeys({ ...parts, configured: [{ key, active: true }] });
+  await configured.load();
+  expect([...(await folder.read())]).toEqual([]);
+  expect(configured.held(name)).toMatchObject({ key });
 });

@@ -7,6 +7,7 @@ import type { RootKey, Variable } from "@steppe/proto";
 import { blanks, type StateView } from "@steppe/state";
 import type { Identities } from "./identities.ts";
 import { seal, unseal } from "./seal.ts";
+import { explainMissing, type KeyringMonitor } from "./status.ts";
 import type { WrappingKey, WrappingKeys } from "./wrapping-keys.ts";
 
 /** A root key, unwrapped. */
@@ -16,12 +17,25 @@ export interface OpenKey {
   readonly signing: KeyObject;
 }
 
+/** The region's other servers. */
+export interface KeyringPeers {
+  /** False while one of them is of a version without a keyring. */
+  supportKeys(): boolean;
+  /** Undefined until they have had time to be heard. */
+  names(): { readonly all: readonly string[]; readonly alive: readonly string[] } | undefined;
+}
+
 export interface KeyringParts {
   readonly view: StateView;
   readonly wrapping: WrappingKeys;
+  readonly peers: KeyringPeers;
+  readonly clock: Clock;
 }
 
 const ENCRYPTION_BYTES = 32;
+/** How long a request waits for keys to be made and shared: in a new region that takes about 4 s. */
+const WAIT_MS = 15_000;
+const POLL_MS = 25;
 
 /** How the services of variables use it. */
 export type VariableCipher = Pick<Keyring, "sealed" | "opened">;
@@ -37,6 +51,8 @@ export interface RegionKeys {
   readonly identities: Identities;
   readonly keyring: Keyring;
   readonly wrapping: WrappingKeys;
+  readonly peers: KeyringPeers;
+  readonly monitor: KeyringMonitor;
 }
 
 export class Keyring {
@@ -55,14 +71,41 @@ export class Keyring {
 
   /** Rejects with `refused` when the key is gone, or no server at hand can unwrap it. */
   async open(id: string): Promise<OpenKey> {
-    const known = this.#open.get(id);
-    if (known !== undefined) return known;
-    const { view, wrapping } = this.#parts;
-    const key = view.rootKeys.get(id);
+    const key = this.#parts.view.rootKeys.get(id);
     if (key === undefined) throw new SteppeError("refused", `the root key ${id} was removed`);
-    const opened = unwrap(key, await wrapping.find(key.WrappedBy));
+    const opened = this.#open.get(id) ?? unwrap(key, await this.wrappingKeyOf(key));
     this.#open.set(id, opened);
     return opened;
+  }
+
+  /** Rejects with `refused`, and the remedy, when no server at hand has it. */
+  async wrappingKeyOf({ WrappedBy, State }: RootKey): Promise<WrappingKey> {
+    const found = await this.#parts.wrapping.find(WrappedBy);
+    if (found === undefined) throw new SteppeError("refused", explainMissing([WrappedBy], State === "active"));
+    return found;
+  }
+
+  /** A wrapping key that all live servers have, to replace the lost one of this key. Rejects when that is not lost. */
+  async replacementFor({ WrappedBy }: RootKey): Promise<WrappingKey> {
+    const { wrapping, peers } = this.#parts;
+    if ((await wrapping.find(WrappedBy)) !== undefined) {
+      throw new SteppeError("refused", "the keyring needs no reset: its active key is usable. To replace it, rotate");
+    }
+    const next = await wrapping.preferred();
+    await this.#waitFor("not all live servers have the new wrapping key yet", () => {
+      const names = peers.names();
+      return names !== undefined && wrapping.areHolders(names.alive, next.name);
+    });
+    return next;
+  }
+
+  async #waitFor(failure: string, isDone: () => boolean, signal?: AbortSignal): Promise<void> {
+    const { clock } = this.#parts;
+    const endMs = clock.monotonicMs() + WAIT_MS;
+    while (!isDone()) {
+      if (clock.monotonicMs() > endMs) throw new SteppeError("no-quorum", `${failure}; try again`);
+      await clock.after(POLL_MS, signal);
+    }
   }
 
   /** Text that comes back from elsewhere, and that nobody there can read or change. Rejects with `refused` without keys. */
@@ -83,11 +126,15 @@ export class Keyring {
     }
   }
 
-  /** A variable as the log keeps it: as it is until the region has keys. */
-  async sealed(variable: Variable): Promise<Variable> {
-    const key = await this.active();
+  /** A variable as the log keeps it. Waits for the region's first key, unless an old server prevents there being one. */
+  async sealed(variable: Variable, signal?: AbortSignal): Promise<Variable> {
+    const { view, peers } = this.#parts;
     const count = Object.keys(variable.Items).length;
-    if (key === undefined || count === 0) return variable;
+    if (count === 0) return variable;
+    const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();
+    await this.#waitFor("the region has no key to encrypt variables yet", isDecided, signal);
+    const key = await this.active();
+    if (key === undefined) return variable;
     const Data = seal(key.encryption, Buffer.from(JSON.stringify(variable.Items)), placeOf(variable));
     return { ...variable, Items: blanks(count), Sealed: { KeyID: key.id, Data } };
   }

@@ -5,6 +5,7 @@
 //    the end of a server, and of its disk, takes no key with it.
 // 2. What travels is encrypted for the one that asks, so that reading NATS's traffic is not enough.
 // 3. A key is named by its hash, so a wrong answer is told from the right one.
+// 4. A configured key is never written to disk. A server that gets it from another keeps it in memory only.
 import {
   createHash,
   createPrivateKey,
@@ -15,7 +16,7 @@ import {
   randomBytes,
 } from "node:crypto";
 import type { RegionBus } from "@steppe/log";
-import { type Clock, type Logger, pause, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, pause, timer } from "@steppe/model";
 import { WrappingKeyLetter } from "@steppe/proto";
 import type { ConfiguredKey } from "../config/index.ts";
 import type { KeyFolder } from "./key-folder.ts";
@@ -26,11 +27,22 @@ export interface WrappingKey {
   readonly key: Uint8Array;
 }
 
+/** Where a server has a key; see `WrappingKeyLetter.Source`. */
+const ON_DISK = "";
+const IN_CONFIG = "config";
+const IN_MEMORY = "memory";
+
+interface HeldKey extends WrappingKey {
+  readonly source: string;
+}
+
 export interface WrappingKeyParts {
   /** Name of this server. */
   readonly self: string;
   readonly folder: KeyFolder;
-  readonly configured: ConfiguredKey | undefined;
+  readonly configured: readonly ConfiguredKey[];
+  /** There can be no other server to ask. */
+  readonly isAlone: boolean;
   readonly bus: RegionBus;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -46,59 +58,89 @@ const KEY_BYTES = 32;
 
 export class WrappingKeys {
   readonly #parts: WrappingKeyParts;
-  readonly #known: Promise<Map<string, Uint8Array>>;
-  /** Waiting for one. */
-  readonly #wanted = new Map<string, PromiseWithResolvers<WrappingKey>>();
-  /** Other servers, by the key that they have. */
-  readonly #holders = new Map<string, Set<string>>();
+  readonly #known = new Map<string, HeldKey>();
+  /** Keys that are asked for. Each promise resolves when the key has come, or was waited for long enough. */
+  readonly #wanted = new Map<string, PromiseWithResolvers<void>>();
+  /** By key, the other servers that have it, and where. */
+  readonly #holders = new Map<string, Map<string, string>>();
+  /** Key files that were reported as damaged. */
+  readonly #damaged = new Set<string>();
   /** Of this process, for what it is given. */
   readonly #own = generateKeyPairSync("x25519");
   readonly #to = this.#own.publicKey.export({ format: "der", type: "spki" });
 
   constructor(parts: WrappingKeyParts) {
     this.#parts = parts;
-    const { configured } = parts;
-    this.#known = parts.folder.read().then((kept) => {
-      const known = new Map(kept);
-      if (configured !== undefined) known.set(nameOf(configured.key), configured.key);
-      return known;
-    });
+    for (const { key } of parts.configured) this.#known.set(nameOf(key), { name: nameOf(key), key, source: IN_CONFIG });
   }
 
-  /** The one that new root keys are to be wrapped by. `last`: names the one of the newest so far. */
-  async current(last: string | undefined): Promise<WrappingKey> {
-    const { configured } = this.#parts;
-    const given = configured && { name: nameOf(configured.key), key: configured.key };
-    if (given !== undefined && configured?.active === true) return given;
-    if (last !== undefined && last !== given?.name) return await this.find(last);
-    const known = await this.#known;
-    const [kept] = [...known].filter(([name]) => name !== given?.name).map(([name, key]) => ({ name, key }));
+  /** Reads the key files. Call it before anything else; it is repeated while a key is missing. */
+  async load(): Promise<void> {
+    const { folder, logger } = this.#parts;
+    for (const [file, key] of await folder.read()) {
+      const name = nameOf(key);
+      if (name !== file) {
+        const text = "a file in server/keyring is ignored: it is damaged, renamed or written by a newer version";
+        if (!this.#damaged.has(file)) logger.error({ file: `${file}.key` }, text);
+        this.#damaged.add(file);
+      } else if (this.#known.get(name)?.source === IN_CONFIG) {
+        await folder.remove(name);
+        logger.info({ key: name }, "removed the copy of a configured wrapping key from server/keyring");
+      } else this.#add({ name, key, source: ON_DISK });
+    }
+  }
+
+  /** Undefined when this server lacks it now. */
+  held(name: string): WrappingKey | undefined {
+    return this.#known.get(name);
+  }
+
+  /** The one that root keys should be wrapped by. `last`: names the one in use. */
+  async preferred(last = ""): Promise<WrappingKey> {
+    const configured = this.#parts.configured.findLast(({ active }) => active);
+    if (configured !== undefined) return { name: nameOf(configured.key), key: configured.key };
+    const inUse = this.#known.get(last);
+    if (inUse !== undefined && inUse.source !== IN_CONFIG && this.isStored(last)) return inUse;
+    const kept = [...this.#known.values()].find(({ source }) => source === ON_DISK);
     if (kept !== undefined) return kept;
     const made = randomBytes(KEY_BYTES);
-    return await this.#keep({ name: nameOf(made), key: made });
+    return await this.#keep({ name: nameOf(made), key: made, source: ON_DISK });
   }
 
-  async #keep(key: WrappingKey): Promise<WrappingKey> {
-    await this.#parts.folder.keep(key.name, key.key);
-    (await this.#known).set(key.name, key.key);
-    this.#send(HELD, { Name: key.name, Holder: this.#parts.self });
+  async #keep(key: HeldKey): Promise<WrappingKey> {
+    if (key.source === ON_DISK) await this.#parts.folder.keep(key.name, key.key);
+    this.#add(key);
+    this.#announce(key);
     return key;
   }
 
-  /** Rejects with `refused` when no server at hand has it. */
-  async find(name: string): Promise<WrappingKey> {
-    const key = (await this.#known).get(name);
-    if (key !== undefined) return { name, key };
-    const found = this.#wanted.get(name) ?? Promise.withResolvers<WrappingKey>();
-    this.#wanted.set(name, found);
+  #add(key: HeldKey): void {
+    this.#known.set(key.name, key);
+    this.#wanted.get(key.name)?.resolve();
+    this.#wanted.delete(key.name);
+  }
+
+  /** Asks the other servers if need be; undefined when none has it. Only the first request for a key is waited for. */
+  async find(name: string): Promise<WrappingKey | undefined> {
+    if (!this.#known.has(name) && !this.#wanted.has(name)) await this.#request(name);
+    await this.#wanted.get(name)?.promise;
+    return this.#known.get(name);
+  }
+
+  async #request(name: string): Promise<void> {
+    const { clock, isAlone } = this.#parts;
+    const answered = Promise.withResolvers<void>();
+    this.#wanted.set(name, answered);
     this.#send(WANTED, { Name: name, To: this.#to });
-    const done = new AbortController();
-    const late = this.#parts.clock.after(WAIT_MS, done.signal).catch(() => undefined);
-    const given = (await Promise.race([found.promise, late])) ?? undefined;
-    done.abort();
-    if (given !== undefined) return given;
-    const text = `no server at hand has the key ${name}, which the region's keyring is encrypted by`;
-    throw new SteppeError("refused", text);
+    await this.#reload();
+    const cancel = timer(clock, isAlone ? 0 : WAIT_MS, answered.resolve);
+    await answered.promise;
+    cancel();
+  }
+
+  /** An operator may have put a key file back. */
+  async #reload(): Promise<void> {
+    await this.load().catch((err: unknown) => this.#parts.logger.warn({ err }, "cannot read the key files"));
   }
 
   /** Whether all these servers have it, as far as they were heard. */
@@ -106,21 +148,42 @@ export class WrappingKeys {
     return servers.every((server) => this.#holders.get(name)?.has(server));
   }
 
+  /** Whether that server would still have it after a restart. */
+  isStoredBy(server: string, name: string): boolean {
+    const source = server === this.#parts.self ? this.#known.get(name)?.source : this.#holders.get(name)?.get(server);
+    return source !== undefined && source !== IN_MEMORY;
+  }
+
+  /** Whether any server would. */
+  isStored(name: string): boolean {
+    return [this.#parts.self, ...(this.#holders.get(name)?.keys() ?? [])].some((it) => this.isStoredBy(it, name));
+  }
+
   /** Gives others what they lack, and takes what is lacking here, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { self, bus, clock, logger } = this.#parts;
+    const { bus, clock, logger } = this.#parts;
     const on = (subject: string, take: (letter: WrappingKeyLetter) => Promise<void>) => {
       const failed = (err: unknown) => void logger.warn({ err }, "a letter about the keyring was not taken");
       bus.subscribe(subject, (bytes) => void take(WrappingKeyLetter.decode(bytes)).catch(failed), signal);
     };
     on(HELD, (letter) => this.#hear(letter));
     on(WANTED, (letter) => this.#answer(letter));
-    on(GIVEN, (letter) => this.#take(letter));
+    // One at a time: several servers answer, and each answer would write the same file.
+    let taken = Promise.resolve();
+    on(GIVEN, (letter) => {
+      taken = taken.catch(() => undefined).then(() => this.#take(letter));
+      return taken;
+    });
     while (!signal.aborted) {
-      for (const Name of (await this.#known).keys()) this.#send(HELD, { Name, Holder: self });
+      if (this.#wanted.size > 0) await this.#reload();
+      for (const key of this.#known.values()) this.#announce(key);
       for (const Name of this.#wanted.keys()) this.#send(WANTED, { Name, To: this.#to });
       await pause(clock, TELL_EVERY_MS, signal);
     }
+  }
+
+  #announce({ name, source }: HeldKey): void {
+    this.#send(HELD, { Name: name, Holder: this.#parts.self, Source: source });
   }
 
   #send(subject: string, letter: Partial<WrappingKeyLetter>): void {
@@ -132,29 +195,26 @@ export class WrappingKeys {
     }
   }
 
-  async #hear({ Name, Holder }: WrappingKeyLetter): Promise<void> {
-    const holders = this.#holders.get(Name) ?? new Set();
-    this.#holders.set(Name, holders.add(Holder));
-    // Should nobody answer, it is asked for again.
-    if (!this.#wanted.has(Name)) await this.find(Name).catch(() => undefined);
+  async #hear({ Name, Holder, Source }: WrappingKeyLetter): Promise<void> {
+    const holders = this.#holders.get(Name) ?? new Map<string, string>();
+    this.#holders.set(Name, holders.set(Holder, Source));
+    await this.find(Name);
   }
 
   async #answer({ Name, To }: WrappingKeyLetter): Promise<void> {
-    const key = (await this.#known).get(Name);
-    if (key === undefined) return;
+    const held = this.#known.get(Name);
+    if (held === undefined) return;
     const own = generateKeyPairSync("x25519");
     const From = own.publicKey.export({ format: "der", type: "spki" });
     const shared = sharedKey(own.privateKey.export({ format: "der", type: "pkcs8" }), To);
-    this.#send(GIVEN, { Name, To, From, Key: seal(shared, key, Name) });
+    this.#send(GIVEN, { Name, To, From, Key: seal(shared, held.key, Name), Source: held.source });
   }
 
-  async #take({ Name, To, From, Key }: WrappingKeyLetter): Promise<void> {
-    const waiting = this.#wanted.get(Name);
-    if (waiting === undefined || !this.#to.equals(To)) return;
+  async #take({ Name, To, From, Key, Source }: WrappingKeyLetter): Promise<void> {
+    if (!this.#wanted.has(Name) || !this.#to.equals(To)) return;
     const key = unseal(sharedKey(this.#own.privateKey.export({ format: "der", type: "pkcs8" }), From), Key, Name);
     if (nameOf(key) !== Name) throw new Error(`another key than ${Name} was given`);
-    waiting.resolve(await this.#keep({ name: Name, key }));
-    this.#wanted.delete(Name);
+    await this.#keep({ name: Name, key, source: Source === ON_DISK ? ON_DISK : IN_MEMORY });
   }
 }
 

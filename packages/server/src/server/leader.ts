@@ -5,7 +5,7 @@ import type { Clock, Logger, Random, RegionServices } from "@steppe/model";
 import { runAclDuties } from "../access/duties.ts";
 import { shownTo } from "../access/guard.ts";
 import { type AgentConfig, formatEndpoint } from "../config/index.ts";
-import { type KeyringDutyNeeds, keepKeys } from "../keyring/duties.ts";
+import { keepKeys } from "../keyring/duties.ts";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -40,15 +40,10 @@ export function createLeader(
 ): Leader {
   const { config, clock, random, logger } = parts;
   const { replica, bus, local, replace } = opened;
-  const others = () => {
-    if (opened.settings.kind === "embedded") return [];
-    const { names, mayBeMore } = membership.known();
-    return membership.logVersion() >= 3 && !mayBeMore ? names : undefined;
-  };
   const shared = { config, replica, clock, random, logger };
   const regions = () => membership.directory.regions(clock.monotonicMs());
   const links = { bus, route: membership.forward, regions };
-  const duties = leaderDuties({ ...shared, ...links, keys: keys && { ...keys, others } });
+  const duties = leaderDuties({ ...shared, ...links, keys });
   const { Name, Address, GrpcPort, HttpPort } = membership.self;
   const leadership = new Leadership(
     {
@@ -73,7 +68,7 @@ export function createLeader(
   const leads = () => leadership.term !== undefined;
   const snapshots = keepSnapshots({ config, replica, local, clock, logger, leads });
   const { region } = config;
-  const snapshotService = createSnapshotService({ region, snapshots, local, replace, onReplaced: parts.onFatal });
+  const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, onReplaced: parts.onFatal });
   return { leadership, duties, snapshots, snapshotService };
 }
 
@@ -87,7 +82,7 @@ interface DutyParts {
   route(region: string): RegionServices;
   /** With a live server. */
   regions(): readonly string[];
-  readonly keys: (RegionKeys & Pick<KeyringDutyNeeds, "others">) | undefined;
+  readonly keys: RegionKeys | undefined;
 }
 
 /** The duties of `packages/control`. */

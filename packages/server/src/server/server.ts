@@ -8,10 +8,9 @@ import type { AgentAnswerer } from "../agent/agent-calls.ts";
 import { type AgentConfig, formatEndpoint } from "../config/index.ts";
 import type { Copies } from "../copies/copies.ts";
 import type { Packing } from "../copies/packing.ts";
-import { Identities } from "../keyring/identities.ts";
 import type { KeyFolder } from "../keyring/key-folder.ts";
-import { Keyring, type RegionKeys } from "../keyring/keyring.ts";
-import { WrappingKeys } from "../keyring/wrapping-keys.ts";
+import type { RegionKeys } from "../keyring/keyring.ts";
+import { keyringPeers, NO_PEERS, openKeyring } from "../keyring/open-keyring.ts";
 import type { Meter } from "../metrics/figures.ts";
 import type { OpenRegion } from "../replica/open-region.ts";
 import { type OpenedReplica, openReplica } from "../replica/open-replica.ts";
@@ -63,6 +62,7 @@ export interface Server {
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
   readonly workers: Workers;
+  readonly keys: RegionKeys | undefined;
   /** For operators. */
   readonly snapshots: SnapshotService;
   /** gRPC address others reach this server at. */
@@ -85,7 +85,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   // 2. The region's state, loaded from this server's disk and kept current by the log.
   const opened = await openReplica({ ...parts, others: membership, logVersion: () => membership.logVersion() });
   const { replica, bus } = opened;
-  const keys = openKeyring(parts, membership.self.Name, opened);
+  const keys = parts.keyFolder && (await openKeys(parts, parts.keyFolder, membership, opened));
 
   // 3. What the region's leader does, should it be this server.
   const leader = createLeader(parts, membership, opened, keys);
@@ -96,7 +96,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
 
   // 5. It serves, shows itself, stands for election, and schedules.
   const grpc = await parts.listen(implementations);
-  const loops = [snapshots, keys?.wrapping].map((it) => it?.run(stopping.signal));
+  const loops = [snapshots, keys?.wrapping, keys?.monitor].map((it) => it?.run(stopping.signal));
   loops.push(membership.run(bus, stopping.signal));
   leadership.start();
   const workers = startWorkers(
@@ -113,6 +113,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
     leadership,
     duties,
     workers,
+    keys,
     snapshots: leader.snapshotService,
     rpcAddress: formatEndpoint({ host: self.Address, port: self.GrpcPort }),
     handOver: () => leadership.stop(),
@@ -127,15 +128,17 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   };
 }
 
-function openKeyring(
-  { keyFolder: folder, config, clock, random, logger }: ServerParts,
-  self: string,
-  { replica: { view }, bus }: OpenedReplica,
-): RegionKeys | undefined {
-  if (folder === undefined) return undefined;
-  const wrapping = new WrappingKeys({ self, folder, configured: config.keyring.wrappingKey, bus, clock, logger });
-  const keyring = new Keyring({ view, wrapping });
-  const { region } = config;
-  const identities = new Identities({ region, issuer: config.keyring.issuer, view, keyring, clock, random });
-  return { wrapping, keyring, identities };
+async function openKeys(
+  parts: ServerParts,
+  folder: KeyFolder,
+  membership: Membership,
+  { replica, bus, settings }: OpenedReplica,
+): Promise<RegionKeys> {
+  const peers = settings.kind === "embedded" ? NO_PEERS : keyringPeers(membership);
+  try {
+    return await openKeyring({ ...parts, self: membership.self.Name, folder, peers, view: replica.view, bus });
+  } catch (error) {
+    await replica.close();
+    throw error;
+  }
 }

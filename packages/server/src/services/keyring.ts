@@ -1,20 +1,17 @@
 import { createPublicKey } from "node:crypto";
+import { variableName } from "@steppe/access";
 import { type Clock, type Random, type Service, SteppeError } from "@steppe/model";
 import { ChangeKeys, type KeyringDefinition, type QueryOptions, type RootKey, type RootKeyMeta } from "@steppe/proto";
 import type { IntroductionConfig, KeyringConfig } from "../config/index.ts";
-import { isInUse } from "../keyring/duties.ts";
-import type { Identities } from "../keyring/identities.ts";
-import { newRootKey } from "../keyring/keyring.ts";
-import type { WrappingKeys } from "../keyring/wrapping-keys.ts";
+import { encryptsVariables, isInUse } from "../keyring/duties.ts";
+import { newRootKey, type RegionKeys } from "../keyring/keyring.ts";
 import type { Reader } from "./read.ts";
 import type { Writer } from "./write.ts";
 
-export interface KeyringServiceParts {
+export interface KeyringServiceParts extends RegionKeys {
   readonly config: KeyringConfig;
   readonly reader: Reader;
   readonly writer: Writer;
-  readonly wrapping: WrappingKeys;
-  readonly identities: Pick<Identities, "introduce">;
   readonly introduction: IntroductionConfig;
   readonly clock: Clock;
   readonly random: Random;
@@ -25,7 +22,7 @@ const MAX_AGE_MIN_S = 15 * 60;
 
 /** The keys of this region. */
 export function createKeyring(parts: KeyringServiceParts): Service<KeyringDefinition> {
-  const { config, reader, writer, wrapping, identities, introduction, clock, random } = parts;
+  const { config, reader, writer, keyring, identities, monitor, introduction, clock, random } = parts;
   const { rootKeys } = reader.view;
   const read = (query: QueryOptions | undefined, call: Parameters<Reader["read"]>[1]) =>
     reader.read(query, call, { kind: "table", id: "root-keys" }, (view) => {
@@ -36,31 +33,43 @@ export function createKeyring(parts: KeyringServiceParts): Service<KeyringDefini
   return {
     async list({ Query }, call) {
       const { value, meta } = await read(Query, call);
-      return { Keys: value.map(metaOf), Meta: meta };
+      const status = monitor.status();
+      const UnreadableVariables = status.UnreadableVariables.filter(
+        ({ Namespace, Path }) => call.access?.allows("variables", variableName(Namespace, Path), "list") ?? true,
+      );
+      return { Keys: value.map(metaOf), Meta: meta, Status: { ...status, UnreadableVariables } };
     },
 
-    async rotate({ Write, Full, PublishTime }, call) {
+    async rotate({ Write, Full, PublishTime, Reset }, call) {
       if (Full && PublishTime > 0) {
         throw new SteppeError("refused", "keyring cannot be prepublished and full rotated at the same time");
       }
+      await read(undefined, call);
       const { active } = rootKeys;
       if (active === undefined) {
         throw new SteppeError("refused", "the region has no keys yet: it gets them once all its servers are upgraded");
       }
-      const key = await newRootKey(await wrapping.find(active.WrappedBy), clock, random, PublishTime);
-      const Keys = ChangeKeys.create({ Put: [key], Rekey: Full });
+      const by = await (Reset ? keyring.replacementFor(active) : keyring.wrappingKeyOf(active));
+      const key = await newRootKey(by, clock, random, PublishTime);
+      // `Rekey` retires the active key alone, and variables may still be under earlier ones.
+      const earlier = [...rootKeys.byId.values()]
+        .filter((it) => Full && it.State === "inactive" && encryptsVariables(reader.view, it))
+        .map((it) => ({ ...it, State: "rekeying" }));
+      const Keys = ChangeKeys.create({ Put: [...earlier, key], Rekey: Full });
       const { Index } = await writer.write(Write, call, { $case: "Barrier", value: { Keys } });
       return { Key: metaOf(rootKeys.get(key.KeyID) ?? key), Index };
     },
 
     async delete({ Write, KeyID, Force }, call) {
+      // What uses the key may have been written through another server a moment ago.
+      await read(undefined, call);
       const key = rootKeys.get(KeyID);
       if (KeyID === "") throw new SteppeError("refused", "root key ID is required");
       if (key === undefined) throw new SteppeError("refused", "root key not found");
       if (key.State === "active") {
         throw new SteppeError("refused", "active root key cannot be deleted - call rotate first");
       }
-      if (!Force && isInUse(reader.view, KeyID)) throw new SteppeError("refused", "root key in use, cannot delete");
+      if (!Force && isInUse(reader.view, key)) throw new SteppeError("refused", "root key in use, cannot delete");
       const Keys = ChangeKeys.create({ Remove: [KeyID] });
       const { Index } = await writer.write(Write, call, { $case: "Barrier", value: { Keys } });
       return { Index };

@@ -23,7 +23,7 @@ function world() {
       const pieces: Uint8Array[] = [];
       for await (const piece of file) pieces.push(piece);
       files.push(Buffer.concat(pieces).toString());
-      return 42;
+      return { Index: 42, Warnings: "no key" };
     },
   });
   const take = (UploadID: string, Offset: number, text: string, End = false) =>
@@ -34,8 +34,8 @@ function world() {
 test("snapshot upload, pieces in order, are one file; the end tells the index", async () => {
   const { files, take } = world();
   const { UploadID } = await take("", 0, "abc");
-  expect(await take(UploadID, 3, "de")).toEqual({ UploadID, Index: 0 });
-  expect(await take(UploadID, 5, "", true)).toEqual({ UploadID, Index: 42 });
+  expect(await take(UploadID, 3, "de")).toEqual({ UploadID, Index: 0, Warnings: "" });
+  expect(await take(UploadID, 5, "", true)).toEqual({ UploadID, Index: 42, Warnings: "no key" });
   expect(files).toEqual(["abcde"]);
   await expect(take(UploadID, 5, "", true)).rejects.toThrow("is not known");
 });

@@ -5,6 +5,7 @@
 // 3. An upload that stands still is given up: its sender is gone.
 import { type Clock, SteppeError, timer } from "@steppe/model";
 import type { SnapshotPiece } from "@steppe/proto";
+import type { Restored } from "../snapshots/snapshot-service.ts";
 
 const IDLE_MAX_MS = 60_000;
 
@@ -12,7 +13,7 @@ export interface UploadParts {
   readonly clock: Clock;
   id(): string;
   /** Resolves with the index of the state when it was replaced. */
-  restore(file: AsyncIterable<Uint8Array>): Promise<number>;
+  restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
 }
 
 export class SnapshotUploads {
@@ -24,7 +25,7 @@ export class SnapshotUploads {
   }
 
   /** Rejects as `restore` does, and with `refused` for a piece that does not go on where the last one ended. */
-  async take({ UploadID, Offset, Data, End }: SnapshotPiece): Promise<{ UploadID: string; Index: number }> {
+  async take({ UploadID, Offset, Data, End }: SnapshotPiece): Promise<Restored & { UploadID: string }> {
     const [id, upload] = UploadID === "" ? this.#begin() : [UploadID, this.#open.get(UploadID)];
     if (upload === undefined)
       throw new SteppeError("refused", "this upload of a snapshot is not known, or was given up");
@@ -32,8 +33,8 @@ export class SnapshotUploads {
     if (!isNext) upload.fail(new SteppeError("refused", `want offset ${upload.bytes} of the snapshot, not ${Offset}`));
     else if (End) upload.end();
     else upload.push(Data);
-    const Index = await (isNext && !End ? Promise.race([upload.taken(), upload.restored]) : upload.restored);
-    return { UploadID: id, Index: End ? Number(Index) : 0 };
+    await (isNext && !End ? Promise.race([upload.taken(), upload.restored]) : upload.restored);
+    return { UploadID: id, ...(End ? await upload.restored : { Index: 0, Warnings: "" }) };
   }
 
   #begin(): [string, Upload] {
@@ -48,7 +49,7 @@ export class SnapshotUploads {
 
 class Upload {
   bytes = 0;
-  readonly restored: Promise<number>;
+  readonly restored: Promise<Restored>;
   readonly #clock: Clock;
   #piece: Uint8Array | undefined;
   #ended = false;

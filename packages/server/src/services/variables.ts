@@ -52,7 +52,7 @@ export function createVariables(reader: Reader, writer: Writer, cipher: Variable
       const variable = { ...given, Sealed: undefined, Namespace: given.Namespace || namespaceOf(Write) };
       if (!Delete) validate(variable);
       else checkPath(variable.Path);
-      const value = { Variable: await cipher.sealed(variable), Delete, CheckIndex, ModifyIndex };
+      const value = { Variable: await logged(variable, !Delete, call), Delete, CheckIndex, ModifyIndex };
       const { Index, Conflict } = await writer.write(Write, call, { $case: "WriteVariable", value });
       const stored = reader.view.variables.get(variable.Namespace, variable.Path);
       if (Conflict) return { Variable: (await found(stored, call)) ?? { ...variable, Items: {} }, Conflict, Index };
@@ -70,23 +70,57 @@ export function createVariables(reader: Reader, writer: Writer, cipher: Variable
       checkSize(variable);
       if (Operation === "acquire") checkLock(Lock);
       else if (Lock.ID === "") throw new SteppeError("invalid", "missing lock ID");
-      const value = { Variable: await cipher.sealed(variable), Operation, CheckIndex, ModifyIndex };
+      const value = {
+        Variable: await logged(variable, Operation === "acquire", call),
+        Operation,
+        CheckIndex,
+        ModifyIndex,
+      };
       const { Index, Conflict } = await writer.write(Write, call, { $case: "LockVariable", value });
       const stored = reader.view.variables.get(variable.Namespace, variable.Path);
       if (Conflict || stored === undefined) return { Variable: await found(stored, call), Conflict, Index };
       const shown = mayRead(call, stored)
-        ? await cipher.opened(stored)
+        ? await openedOrEmpty(stored)
         : { ...stored, Items: given.Items, Sealed: undefined };
       return { Variable: shown, Conflict, Index };
     },
   };
 
+  /** As it goes into the log. A command that stores no items carries none, and so works without a key. */
+  async function logged(variable: Variable, storesItems: boolean, call: Call): Promise<Variable> {
+    if (!storesItems) return { ...variable, Items: {} };
+    try {
+      return await cipher.sealed(variable, call.signal);
+    } catch (error) {
+      if (!isKeyMissing(error)) throw error;
+      // The keyring may just have been reset through another server.
+      await reader.read(undefined, call, { kind: "table", id: "root-keys" }, (view) =>
+        foundAt(view, "root-keys", undefined, undefined),
+      );
+      return await cipher.sealed(variable, call.signal);
+    }
+  }
+
+  /** A lost key must not hide the outcome of a write: the caller needs its lock ID, or the index that it ran into. */
+  async function openedOrEmpty(stored: Variable): Promise<Variable> {
+    try {
+      return await cipher.opened(stored);
+    } catch (error) {
+      if (!isKeyMissing(error)) throw error;
+      return { ...stored, Items: {}, Sealed: undefined };
+    }
+  }
+
   /** What a write ran into. Its items are for those who may read them, and for nobody while it is locked. */
   async function found(stored: Variable | undefined, call: Call): Promise<Variable | undefined> {
     if (stored === undefined) return undefined;
-    if (stored.Lock === undefined && mayRead(call, stored)) return await cipher.opened(stored);
+    if (stored.Lock === undefined && mayRead(call, stored)) return await openedOrEmpty(stored);
     return { ...stored, Items: {}, Sealed: undefined, Lock: shownLock(stored, call) };
   }
+}
+
+function isKeyMissing(error: unknown): boolean {
+  return error instanceof SteppeError && error.code === "refused";
 }
 
 function mayRead({ access }: Call, { Namespace, Path }: Variable): boolean {

@@ -1,9 +1,13 @@
 import { LogGapError, readInPieces, readSnapshotFile, SnapshotFileError } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
+import type { SnapshotPieceTaken } from "@steppe/proto";
 import type { State } from "@steppe/state";
+import type { RegionKeys } from "../keyring/keyring.ts";
 import type { LocalDisk, RegionConnection } from "../replica/open-region.ts";
 import { decodeSnapshotPieces } from "./snapshot-state.ts";
 import type { SnapshotKeeper } from "./snapshots.ts";
+
+export type Restored = Pick<SnapshotPieceTaken, "Index" | "Warnings">;
 
 /** Snapshots in an operator's hands, as files. */
 export interface SnapshotService {
@@ -14,7 +18,7 @@ export interface SnapshotService {
    * it; the servers and workers of the region then start again on it. Throws `invalid` and changes
    * nothing when the file is damaged or another region's.
    */
-  restore(file: AsyncIterable<Uint8Array>): Promise<number>;
+  restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
 }
 
 export interface DoorNeeds {
@@ -22,11 +26,19 @@ export interface DoorNeeds {
   readonly snapshots: SnapshotKeeper;
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
+  readonly keys: RegionKeys | undefined;
   /** This server has to start again. */
   onReplaced(error: Error): void;
 }
 
-export function createSnapshotService({ region, snapshots, local, replace, onReplaced }: DoorNeeds): SnapshotService {
+export function createSnapshotService({
+  region,
+  snapshots,
+  local,
+  replace,
+  keys,
+  onReplaced,
+}: DoorNeeds): SnapshotService {
   return {
     async *save() {
       if (local === undefined) throw new SteppeError("refused", "this server keeps no snapshots");
@@ -41,9 +53,12 @@ export function createSnapshotService({ region, snapshots, local, replace, onRep
 
     async restore(file) {
       if (replace === undefined) throw new SteppeError("refused", "the log of this server cannot be replaced");
-      const index = await replace(await decode(file, region));
+      const state = await decode(file, region);
+      // No reason to refuse: the rest of the state is of use without the key, which can still be put back afterwards.
+      const Warnings = (await keys?.monitor.problemOf(state)) ?? "";
+      const Index = await replace(state);
       onReplaced(new LogGapError("the region's state was restored from a snapshot"));
-      return index;
+      return { Index, Warnings };
     },
   };
 }

@@ -6,10 +6,9 @@ import { apply } from "@steppe/state";
 import { type AgentConfig, devConfig } from "../config/index.ts";
 import { createFeed } from "../copies/feed.ts";
 import { keepKeys } from "../keyring/duties.ts";
-import { Identities } from "../keyring/identities.ts";
 import type { KeyFolder } from "../keyring/key-folder.ts";
-import { Keyring, type RegionKeys } from "../keyring/keyring.ts";
-import { WrappingKeys } from "../keyring/wrapping-keys.ts";
+import type { RegionKeys } from "../keyring/keyring.ts";
+import { NO_PEERS, openKeyring } from "../keyring/open-keyring.ts";
 import { openReplica } from "../replica/open-replica.ts";
 import type { Replica } from "../replica/replica.ts";
 import { proposeTo } from "../server/leader.ts";
@@ -53,7 +52,9 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   const { replica } = await openReplica({ config, openRegion, apply, clock, random, logger, onFatal });
   const writer = createWriter(replica, clock);
   const closing = new AbortController();
-  const keys = options.keyring ? keysOf({ config, replica, bus, clock, random, logger }, closing.signal) : undefined;
+  const keys = options.keyring
+    ? await keysOf({ config, replica, bus, clock, random, logger }, closing.signal)
+    : undefined;
   const services: RegionServices = localServices({
     config,
     replica,
@@ -81,10 +82,14 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
 /** A folder for keys that is gone with its test. */
 export function memoryKeyFolder(): KeyFolder {
   const kept = new Map<string, Uint8Array>();
-  return { read: async () => kept, keep: async (name, key) => void kept.set(name, key) };
+  return {
+    read: async () => kept,
+    keep: async (name, key) => void kept.set(name, key),
+    remove: async (name) => void kept.delete(name),
+  };
 }
 
-function keysOf(
+async function keysOf(
   parts: Pick<LocalRegion, "config" | "replica"> & {
     readonly bus: RegionBus;
     readonly clock: Clock;
@@ -92,15 +97,13 @@ function keysOf(
     readonly logger: Logger;
   },
   signal: AbortSignal,
-): RegionKeys {
+): Promise<RegionKeys> {
   const { config, replica } = parts;
-  const wrapping = new WrappingKeys({ ...parts, self: "test", folder: memoryKeyFolder(), configured: undefined });
-  const keyring = new Keyring({ ...parts, view: replica.view, wrapping });
-  const own = { config: config.keyring, view: replica.view, others: () => [], propose: proposeTo(replica) };
-  void keepKeys({ ...parts, ...own, wrapping, keyring }, signal);
-  const issuer = "https://steppe.test";
-  const identities = new Identities({ ...parts, region: config.region, issuer, view: replica.view, keyring });
-  return { wrapping, keyring, identities };
+  const keyring = { ...config.keyring, issuer: "https://steppe.test" };
+  const own = { self: "test", folder: memoryKeyFolder(), peers: NO_PEERS, view: replica.view };
+  const keys = await openKeyring({ ...parts, ...own, config: { ...config, keyring } });
+  void keepKeys({ ...parts, ...own, ...keys, config: keyring, propose: proposeTo(replica) }, signal);
+  return keys;
 }
 
 /** There is no server, only what one has. */

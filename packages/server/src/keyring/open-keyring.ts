@@ -1,0 +1,46 @@
+import type { RegionBus } from "@steppe/log";
+import type { Clock, Logger, Random } from "@steppe/model";
+import type { StateView } from "@steppe/state";
+import type { AgentConfig } from "../config/index.ts";
+import type { Membership } from "../server/membership.ts";
+import { Identities } from "./identities.ts";
+import type { KeyFolder } from "./key-folder.ts";
+import { Keyring, type KeyringPeers, type RegionKeys } from "./keyring.ts";
+import { KeyringMonitor } from "./status.ts";
+import { WrappingKeys } from "./wrapping-keys.ts";
+
+export interface KeyringNeeds {
+  readonly config: Pick<AgentConfig, "region" | "keyring">;
+  /** Name of this server. */
+  readonly self: string;
+  readonly folder: KeyFolder;
+  readonly peers: KeyringPeers;
+  readonly view: StateView;
+  readonly bus: RegionBus;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** Of a server on the embedded log. */
+export const NO_PEERS: KeyringPeers = { supportKeys: () => true, names: () => ({ all: [], alive: [] }) };
+
+export function keyringPeers(membership: Membership): KeyringPeers {
+  return {
+    supportKeys: () => membership.logVersion() >= 3,
+    names() {
+      const { names, mayBeMore } = membership.known();
+      const alive = membership.all().filter(({ Name, Status }) => Status === "alive" && names.includes(Name));
+      return mayBeMore ? undefined : { all: names, alive: alive.map(({ Name }) => Name) };
+    },
+  };
+}
+
+export async function openKeyring(needs: KeyringNeeds): Promise<RegionKeys> {
+  const { config, peers } = needs;
+  const wrapping = new WrappingKeys({ ...needs, configured: config.keyring.wrappingKeys, isAlone: peers === NO_PEERS });
+  await wrapping.load();
+  const keyring = new Keyring({ ...needs, wrapping });
+  const identities = new Identities({ ...needs, region: config.region, issuer: config.keyring.issuer, keyring });
+  return { wrapping, keyring, identities, peers, monitor: new KeyringMonitor({ ...needs, wrapping }) };
+}

@@ -1,0 +1,100 @@
+// Which variables a server cannot read or write, and why: for health, the log, restores and operators.
+import { type Clock, type Logger, pause } from "@steppe/model";
+import type { KeyringStatus, RootKey, UnreadableVariable } from "@steppe/proto";
+import type { StateView } from "@steppe/state";
+import type { WrappingKeys } from "./wrapping-keys.ts";
+
+export interface MonitorParts {
+  readonly view: StateView;
+  readonly wrapping: WrappingKeys;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const CHECK_EVERY_MS = 1_000;
+
+export class KeyringMonitor {
+  readonly #parts: MonitorParts;
+  #last: { readonly inputs: string; readonly status: KeyringStatus } | undefined;
+
+  constructor(parts: MonitorParts) {
+    this.#parts = parts;
+  }
+
+  /** Cheap enough for health checks: while all is well, only a change of keys has the variables looked through. */
+  status(): KeyringStatus {
+    const { view, wrapping } = this.#parts;
+    const variables = this.#last?.status.Problem ? view.indexes.changedAt("variables") : 0;
+    const inputs = [view.indexes.changedAt("root-keys"), lockedKeys(view, wrapping).length, variables].join();
+    if (this.#last?.inputs !== inputs) this.#last = { inputs, status: statusOf(view, wrapping) };
+    return this.#last.status;
+  }
+
+  /** What would be wrong if this were the region's state; empty when nothing would. */
+  async problemOf(state: StateView): Promise<string> {
+    await this.#fetchKeys(state);
+    return statusOf(state, this.#parts.wrapping).Problem;
+  }
+
+  /** Logs each change, until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { view, clock, logger } = this.#parts;
+    let logged = "";
+    const log = (): void => {
+      const { Problem } = this.status();
+      if (signal.aborted || Problem === logged) return;
+      logged = Problem;
+      if (Problem === "") logger.info({}, "all variables can be read and written again");
+      else logger.error({}, Problem);
+    };
+    while (!signal.aborted) {
+      // Not awaited: a shutdown must not wait for a key that nobody has.
+      void this.#fetchKeys(view).then(log);
+      await pause(clock, CHECK_EVERY_MS, signal);
+    }
+  }
+
+  async #fetchKeys(view: StateView): Promise<void> {
+    const { wrapping } = this.#parts;
+    await Promise.all(lockedKeys(view, wrapping).map(({ WrappedBy }) => wrapping.find(WrappedBy)));
+  }
+}
+
+/** Root keys that this server cannot unwrap. */
+function lockedKeys(view: StateView, wrapping: WrappingKeys): RootKey[] {
+  return [...view.rootKeys.byId.values()].filter(({ WrappedBy }) => wrapping.held(WrappedBy) === undefined);
+}
+
+function statusOf(view: StateView, wrapping: WrappingKeys): KeyringStatus {
+  const locked = new Map(lockedKeys(view, wrapping).map(({ KeyID, WrappedBy }) => [KeyID, WrappedBy]));
+  const unreadable: UnreadableVariable[] = [];
+  for (const { Namespace, Path, Sealed } of view.variables.byKey.values()) {
+    if (Sealed === undefined) continue;
+    const { KeyID } = Sealed;
+    if (locked.has(KeyID) || view.rootKeys.get(KeyID) === undefined) unreadable.push({ Namespace, Path, KeyID });
+  }
+  const active = view.rootKeys.active?.KeyID ?? "";
+  const missing = [...new Set([active, ...unreadable.map(({ KeyID }) => KeyID)].flatMap((id) => locked.get(id) ?? []))];
+  const Writable = !locked.has(active);
+  const Problem = describeProblem(Writable, unreadable.length, missing);
+  return { Writable, Problem, MissingWrappingKeys: missing, UnreadableVariables: unreadable };
+}
+
+function describeProblem(isWritable: boolean, unreadable: number, missing: readonly string[]): string {
+  if (!isWritable)
+    return `variables cannot be read or written, nor identities signed: ${explainMissing(missing, true)}`;
+  if (unreadable === 0) return "";
+  const why = missing.length > 0 ? explainMissing(missing, false) : `a root key was removed; ${REPLACE}`;
+  return `${unreadable} ${unreadable === 1 ? "variable" : "variables"} cannot be read: ${why}`;
+}
+
+const REPLACE = "overwrite or delete the variables that `steppe operator keyring status` lists";
+
+/** Cause and remedy. `isActive`: the active root key needs one of them. */
+export function explainMissing(names: readonly string[], isActive: boolean): string {
+  const giveUp = isActive ? "begin a new keyring with `steppe operator keyring reset`" : REPLACE;
+  return (
+    `no reachable server has the wrapping key ${names.join(", ")}. Put its file back into <data_dir>/server/keyring, ` +
+    `or name it in a keyring "aead" block. If it is lost, ${giveUp}`
+  );
+}
