@@ -53,7 +53,7 @@ export function agentPart(
     env: { NODE_COMPILE_CACHE: join(cacheFolder(), "compile"), ...env },
     command,
     async args() {
-      await writeFile(file, `${JSON.stringify(configOf(place, context()), null, 2)}\n`);
+      await writeFile(file, `${JSON.stringify(configOf(place, context()), null, 2)}\n`, { mode: 0o600 });
       return [...first, role === "worker" ? "worker" : "agent", "-config", file];
     },
     isReady: ({ msg }) => msg === started,

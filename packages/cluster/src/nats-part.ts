@@ -1,3 +1,4 @@
+import { chmod } from "node:fs/promises";
 import { join } from "node:path";
 import type { Door } from "./network.ts";
 import type { LogLine } from "./process.ts";
@@ -33,7 +34,11 @@ export function natsPart(binary: string, { id, region, folder, env, door, cluste
     folder,
     env,
     command: binary,
-    args: async () => args,
+    async args() {
+      // The log holds tokens, and the modes that nats-server gives its files depend on its version.
+      await chmod(folder, 0o700);
+      return args;
+    },
     isReady: ({ msg }) => msg.endsWith("Server is ready"),
     openings,
   };

@@ -25,7 +25,10 @@ export function createFiles(): Files {
   return {
     makeFolder: (path) =>
       attempt("make folder", path, async () => {
-        const first = await mkdir(path, { recursive: true });
+        // Only the folder itself is private: tasks of other users have to pass through the data directory above it.
+        const above = await mkdir(dirname(path), { recursive: true });
+        const made = await mkdir(path, { recursive: true, mode: 0o700 });
+        const first = above ?? made;
         if (first === undefined) return;
         // Each new folder is an entry of the one above it.
         for (let folder = path; folder.length >= first.length; folder = dirname(folder))

@@ -1,6 +1,16 @@
 // What of the allocations outlives the agent: one SQLite file, in which a write takes microseconds. It need not
 // survive a loss of power, which ends the tasks themselves, so nothing waits for the disk.
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import type { Logger } from "@steppe/model";
@@ -21,6 +31,13 @@ export interface StoredAllocation {
   readonly job: Job;
 }
 
+/** Of the node's whole state folder. 0 is the same, from before it had a number. */
+const FORMAT = 1;
+
+const ORPHANS = "tasks that still run are not taken up again: end them, or restart the machine";
+
+class NewerFormatError extends Error {}
+
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS snapshots (id TEXT PRIMARY KEY, snapshot TEXT NOT NULL) STRICT;
   CREATE TABLE IF NOT EXISTS jobs (id TEXT PRIMARY KEY, job BLOB NOT NULL) STRICT;
@@ -33,7 +50,11 @@ export class AllocationStore {
 
   constructor(stateDir: string, logger: Logger) {
     mkdirSync(stateDir, { recursive: true, mode: 0o700 });
-    this.#db = open(join(stateDir, "allocations.db"), logger);
+    const path = join(stateDir, "allocations.db");
+    if (isLost(stateDir, path)) logger.error({ path }, `the allocations' state is missing or empty; ${ORPHANS}`);
+    // The folder is left as it is: it may be the operator's, with the allocations' directories below it.
+    for (const suffix of ["", "-wal", "-shm", ".damaged"]) makePrivate(path + suffix, logger);
+    this.#db = open(path, logger);
     this.#writeJob = this.#db.prepare("INSERT OR REPLACE INTO jobs (id, job) VALUES (?, ?)");
     this.#write = this.#db.prepare("INSERT OR REPLACE INTO snapshots (id, snapshot) VALUES (?, ?)");
     this.#takeOverFiles(join(stateDir, "allocations"), logger);
@@ -73,7 +94,7 @@ export class AllocationStore {
   /** Versions before 0.2 kept two files an allocation. */
   #takeOverFiles(dir: string, logger: Logger): void {
     if (!existsSync(dir)) return;
-    for (const file of readdirSync(dir).filter((name) => name.endsWith(".json"))) {
+    for (const file of readdirSync(dir).filter((name) => /^[0-9a-f-]{36}\.json$/.test(name))) {
       const id = file.slice(0, -".json".length);
       const job = readIfThere(join(dir, `${id}.job`));
       const snapshot = readIfThere(join(dir, file));
@@ -83,8 +104,9 @@ export class AllocationStore {
       }
       this.#writeJob.run(id, Buffer.from(job, "base64"));
       this.#write.run(id, snapshot);
+      for (const name of [file, `${id}.job`]) rmSync(join(dir, name));
     }
-    rmSync(dir, { recursive: true });
+    if (readdirSync(dir).length === 0) rmdirSync(dir);
   }
 }
 
@@ -94,13 +116,28 @@ function stored(text: string, job: Uint8Array): StoredAllocation {
   return { snapshot: { ...snapshot, assigned }, job: Job.decode(job) };
 }
 
+/** A node gets its ID after its database, or after the folder that earlier versions had in its place. */
+function isLost(stateDir: string, path: string): boolean {
+  if (!existsSync(join(stateDir, "client-id")) || existsSync(join(stateDir, "allocations"))) return false;
+  return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0;
+}
+
+/** Jobs have secrets in their environments and templates. */
+function makePrivate(path: string, logger: Logger): void {
+  try {
+    if (existsSync(path)) chmodSync(path, 0o600);
+  } catch (err) {
+    logger.warn({ err, path }, "other users may be able to read this node's jobs: make its user the owner");
+  }
+}
+
 /** A file that a loss of power damaged is put aside: no task that it tells of runs any more. */
 function open(path: string, logger: Logger): DatabaseSync {
   try {
     return openSound(path);
   } catch (error) {
-    if (!existsSync(path)) throw error;
-    logger.error({ err: error, path }, "the allocations' state is damaged; it is put aside as .damaged");
+    if (error instanceof NewerFormatError || !existsSync(path)) throw error;
+    logger.error({ err: error, path }, `the allocations' state is damaged; it is put aside as .damaged; ${ORPHANS}`);
     renameSync(path, `${path}.damaged`);
     for (const suffix of ["-wal", "-shm"]) rmSync(path + suffix, { force: true });
     return openSound(path);
@@ -108,9 +145,16 @@ function open(path: string, logger: Logger): DatabaseSync {
 }
 
 function openSound(path: string): DatabaseSync {
+  if (!existsSync(path)) writeFileSync(path, "", { flag: "a", mode: 0o600 });
   const db = new DatabaseSync(path);
   try {
-    db.exec(`PRAGMA journal_mode=WAL; PRAGMA synchronous=OFF; ${SCHEMA}`);
+    const format = Number(db.prepare("PRAGMA user_version").get()?.user_version);
+    if (format > FORMAT) {
+      throw new NewerFormatError(
+        `${path} has format ${format}; this version reads format ${FORMAT}. Run the version that wrote it, or a later one`,
+      );
+    }
+    db.exec(`PRAGMA journal_mode=WAL; PRAGMA synchronous=OFF; PRAGMA user_version=${FORMAT}; ${SCHEMA}`);
     const [check] = db.prepare("PRAGMA quick_check(1)").all();
     if (check?.quick_check !== "ok") throw new Error(String(check?.quick_check));
     return db;

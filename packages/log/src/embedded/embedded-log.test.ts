@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 import { silentLogger } from "@steppe/model";
-import { canMount, smallDisk } from "@steppe/runtime/internal";
+import { smallDisk } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { recordsIn } from "../journal/read-journal.ts";
 import { LogGapError, type LogRecord } from "../log.ts";
@@ -272,7 +272,7 @@ describe("embedded log", () => {
   });
 });
 
-describe.runIf(canMount)("embedded log on a disk of 1 MiB", () => {
+describe("embedded log on a disk of 1 MiB", { tags: ["system"] }, () => {
   test("that fills up, refuses for certain and takes records again once there is room", async () => {
     using disk = smallDisk(1024);
     const filler = join(disk.folder, "filler");
@@ -317,4 +317,23 @@ describe.runIf(canMount)("embedded log on a disk of 1 MiB", () => {
     expect(await again.lastIndex()).toBe(101);
     expect(await again.loadSnapshot()).toEqual({ index: 100, data: payload(7) });
   });
+});
+
+test("an operator's copy of a snapshot beside the log, is left alone", async () => {
+  const folder = await temporaryFolder();
+  for (const name of ["log.db.snapshot-7", "log.db.snapshot-7.bak"]) await writeFile(join(folder, name), "");
+  await (await openIn(folder)).close();
+  expect(await snapshotsIn(folder)).toEqual(["log.db.snapshot-7.bak"]);
+});
+
+test("a process that exits without closing the log, leaves one that opens", async () => {
+  const folder = await temporaryFolder();
+  const script = `import(${JSON.stringify(join(import.meta.dirname, "embedded-log.ts"))})
+    .then(({ openEmbeddedLog }) => openEmbeddedLog({ path: process.argv[1], logger: console }))
+    .then((log) => log.append(new Uint8Array(1)))
+    .then(() => process.exit(1))`;
+  await once(spawn(process.execPath, ["-e", script, join(folder, "log.db")]), "exit");
+  const log = await openIn(folder);
+  expect(await log.lastIndex()).toBe(1);
+  await log.close();
 });

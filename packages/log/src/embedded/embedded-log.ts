@@ -25,6 +25,7 @@ import type {
   ToThread,
 } from "./embedded-protocol.ts";
 import { RecentRecords } from "./recent-records.ts";
+import { expectWal, refuseLostWal, releaseWal } from "./wal-guard.ts";
 
 export interface EmbeddedLogOptions {
   /** The file; made when it is absent, its folder is not. One process at a time may have it open. */
@@ -34,6 +35,8 @@ export interface EmbeddedLogOptions {
   readonly payloadMax?: number;
   /** Index before the first record of a new log. Default 0; ignored when the log exists. */
   readonly base?: number;
+  /** There was a log before: a file without one is damaged. Default false. */
+  readonly mustExist?: boolean;
 }
 
 const PAYLOAD_MAX = 1024 * 1024;
@@ -68,15 +71,17 @@ export interface EmbeddedLog extends ReplicatedLog {
  * log, or is open in another process.
  */
 export async function openEmbeddedLog(options: EmbeddedLogOptions): Promise<EmbeddedLog> {
+  refuseLostWal(options.path);
   // Sources run as TypeScript, builds as JavaScript; the thread's file has the extension of this one.
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-  const data: ThreadOptions = { path: options.path, base: options.base ?? 0 };
+  const data: ThreadOptions = { path: options.path, base: options.base ?? 0, mustExist: options.mustExist ?? false };
   const thread = new Worker(new URL(`./embedded-thread.${extension}`, import.meta.url), {
     workerData: data,
     name: "log",
     execArgv: ["--disable-warning=ExperimentalWarning"],
   });
   const { bounds, snapshot } = await opened(thread);
+  expectWal(options.path);
   // One that was not made the snapshot before a crash, or no longer was.
   await removeFiles(options.path, snapshot);
   return new SqliteLog(thread, bounds, snapshot, options);
@@ -309,6 +314,7 @@ class SqliteLog implements EmbeddedLog {
 
   async close(): Promise<void> {
     if (this.#ended !== undefined) return;
+    releaseWal(this.#path);
     const closed = this.#call({ name: "close" });
     this.#ended = new Error("the log is closed");
     await closed;
@@ -368,6 +374,7 @@ class SqliteLog implements EmbeddedLog {
   #threadDied(error: Error): void {
     if (this.#ended === undefined) {
       this.#ended = error;
+      releaseWal(this.#path);
       this.#logger.error({ err: error }, "the log's thread died");
     }
     for (const append of this.#appends.splice(0))
@@ -388,7 +395,8 @@ async function removeFiles(path: string, head: SnapshotHead | undefined): Promis
   const [folder, all] = [dirname(path), `${basename(path)}.snapshot-`];
   const kept = head?.isFile === true ? basename(fileOf(path, head.snapshot)) : undefined;
   for (const name of await readdir(folder))
-    if (name.startsWith(all) && name !== kept) await rm(join(folder, name), { force: true });
+    if (name.startsWith(all) && /^\d+$/.test(name.slice(all.length)) && name !== kept)
+      await rm(join(folder, name), { force: true });
 }
 
 async function* recordsAt(file: string): AsyncGenerator<Uint8Array> {

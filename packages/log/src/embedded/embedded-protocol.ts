@@ -73,4 +73,5 @@ export interface ThreadOptions {
   readonly path: string;
   /** First index of a new log, less one. Ignored when the log exists. */
   readonly base: number;
+  readonly mustExist: boolean;
 }

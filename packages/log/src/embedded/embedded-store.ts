@@ -1,8 +1,9 @@
+import { existsSync, writeFileSync } from "node:fs";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { sizeOf, writeRecord } from "../journal/segment.ts";
 import type { LogRecord } from "../log.ts";
-import type { Copied, LogBounds, SnapshotHead } from "./embedded-protocol.ts";
+import type { Copied, LogBounds, SnapshotHead, ThreadOptions } from "./embedded-protocol.ts";
 
 /** Files of this kind are ours: "STPL". */
 const APPLICATION_ID = 0x5354504c;
@@ -45,9 +46,10 @@ export class EmbeddedStore {
   readonly #select: StatementSync;
   readonly #insertChunk: StatementSync;
 
-  constructor(path: string, base: number) {
+  constructor(options: ThreadOptions) {
+    const { path } = options;
     this.#path = path;
-    this.#db = openDatabase(path, base);
+    this.#db = openDatabase(options);
     try {
       this.#insert = this.#db.prepare("INSERT INTO records (idx, crc, payload) VALUES (?, ?, ?)");
       this.#select = this.#db.prepare("SELECT idx, crc, payload FROM records WHERE idx >= ? ORDER BY idx");
@@ -218,9 +220,12 @@ export class EmbeddedStore {
   }
 }
 
-function openDatabase(path: string, base: number): DatabaseSync {
+function openDatabase(options: ThreadOptions): DatabaseSync {
+  const { path } = options;
   let db: DatabaseSync | undefined;
   try {
+    // It holds tokens. SQLite would let everybody read it, and gives its write-ahead log the same mode.
+    if (!existsSync(path)) writeFileSync(path, "", { flag: "a", mode: 0o600 });
     db = new DatabaseSync(path, { timeout: 0 });
     // Exclusive before WAL: then no other process can open the file, and no shared memory is used.
     db.exec("PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL");
@@ -228,7 +233,7 @@ function openDatabase(path: string, base: number): DatabaseSync {
     db.exec("PRAGMA wal_autocheckpoint=256; PRAGMA cache_size=-16384");
     // Takes the lock now rather than at the first write.
     db.exec("BEGIN IMMEDIATE");
-    prepareSchema(db, path, base);
+    prepareSchema(db, options);
     db.exec("COMMIT");
     return db;
   } catch (error) {
@@ -237,10 +242,14 @@ function openDatabase(path: string, base: number): DatabaseSync {
   }
 }
 
-function prepareSchema(db: DatabaseSync, path: string, base: number): void {
+function prepareSchema(db: DatabaseSync, { path, base, mustExist }: ThreadOptions): void {
   const pragma = (name: string) => Object.values(db.prepare(`PRAGMA ${name}`).get() ?? {})[0];
   const tables = db.prepare("SELECT COUNT(*) AS n FROM sqlite_schema").get()?.n;
   if (tables === 0) {
+    if (mustExist)
+      throw new Error(
+        `the log at ${path} is damaged: it is empty. Put it and ${path}-wal back, or move their folder away to begin again`,
+      );
     db.exec(SCHEMA);
     db.exec(`PRAGMA application_id=${APPLICATION_ID}; PRAGMA user_version=${FORMAT}`);
     db.prepare("INSERT INTO meta (key, value) VALUES ('base', ?), ('dropped', ?)").run(base, base);
@@ -249,7 +258,8 @@ function prepareSchema(db: DatabaseSync, path: string, base: number): void {
   if (pragma("application_id") !== APPLICATION_ID) throw new Error(`${path} is not a log of Steppe`);
   const format = Number(pragma("user_version"));
   if (format > FORMAT) throw new Error(`the log at ${path} has format ${format}; this version reads ${FORMAT}`);
-  if (format < FORMAT) db.exec(`PRAGMA user_version=${FORMAT}`);
+  // Also when it is the same: the write-ahead log of an open database must not be empty (see wal-guard.ts).
+  db.exec(`PRAGMA user_version=${FORMAT}`);
 }
 
 function explain(error: unknown, path: string): Error {
@@ -258,7 +268,7 @@ function explain(error: unknown, path: string): Error {
   if (code === NOT_A_DATABASE || code === CORRUPT) {
     return new Error(`the log at ${path} is damaged: ${(error as Error).message}`, { cause: error });
   }
-  if (code !== undefined)
+  if (code !== undefined || (error instanceof Error && "syscall" in error))
     return new Error(`cannot open the log at ${path}: ${(error as Error).message}`, { cause: error });
   return error instanceof Error ? error : new Error(String(error));
 }

@@ -14,13 +14,12 @@ import { EmbeddedStore, StoreError } from "./embedded-store.ts";
 /** Rows that one transaction of a truncation drops, so that appends never wait long behind it. */
 const TRUNCATE_ROWS = 2000;
 
-const { path, base } = workerData as ThreadOptions;
 const port = parentPort as MessagePort;
 
 function main(): void {
   let store: EmbeddedStore;
   try {
-    store = new EmbeddedStore(path, base);
+    store = new EmbeddedStore(workerData as ThreadOptions);
   } catch (error) {
     send({ kind: "open-failed", message: textOf(error) });
     port.close();

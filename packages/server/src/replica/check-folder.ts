@@ -1,16 +1,45 @@
 // What a server's folder must be before it is served: this region's, and whole.
-import type { ReplicatedLog, SnapshotFolder } from "@steppe/log";
+import type { FoundLog, ReplicatedLog, SnapshotFolder } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { Entry } from "@steppe/proto";
+
+/** The smallest page of SQLite. It takes a shorter file for a new one, and deletes the write-ahead log beside it. */
+const DATABASE_BYTES_MIN = 512;
+
+/**
+ * Whether a server without a journal has had a log. Every version makes the snapshots' folder once the log is durable
+ * and before it serves, so a crash during the first start leaves none. A keyring alone is how a restore begins.
+ */
+export async function hadLog(files: Files, folder: string): Promise<boolean> {
+  return (await files.list(folder)).some((name) => name === "snapshots" || name.startsWith("log.db.snapshot-"));
+}
 
 /** Throws when a log that there was is gone: to begin again would drop all that the region had, without a word. */
 export async function refuseLostLog(files: Files, folder: string): Promise<void> {
   const path = `${folder}/log.db`;
-  if (((await files.size(path)) ?? 0) > 0) return;
-  const names = [...(await files.list(folder)), ...(await files.list(`${folder}/snapshots`))];
-  if (!names.some((name) => /snapshot-|\.snapshot$/.test(name))) return;
+  if (((await files.size(path)) ?? 0) >= DATABASE_BYTES_MIN || !(await hadLog(files, folder))) return;
+  const remedy = (await files.list(folder)).includes("journal") ? "configure its NATS again" : "put the file back";
   throw new Error(
-    `${path} is missing or empty, but snapshots of it are there: put the file back, or move ${folder} away to begin again`,
+    `${path} is missing or empty, but this server has run before: ${remedy}, or move ${folder} away to begin again`,
+  );
+}
+
+export async function hasEmbeddedLog(files: Files, folder: string): Promise<boolean> {
+  return (await files.size(`${folder}/log.db`)) !== undefined;
+}
+
+/** Throws when NATS has no log of the region. For a server that has followed a log and has no journal to rebuild it from. */
+export async function refuseLostStream(logs: readonly FoundLog[], files: Files, folder: string): Promise<void> {
+  if (logs.length > 0) return;
+  if (await hasEmbeddedLog(files, folder)) {
+    throw new Error(
+      `the region's log is in ${folder}/log.db, not in NATS. To move it: start without the nats block and save a ` +
+        `snapshot; move all but "keyring" out of ${folder}; start with NATS and restore the snapshot`,
+    );
+  }
+  throw new Error(
+    `the region's log is not in NATS, and this server, which has run before, has no journal of it: put the data back, ` +
+      `have another server rebuild the log, or move ${folder} away to begin again`,
   );
 }
 

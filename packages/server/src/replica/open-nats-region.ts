@@ -4,14 +4,22 @@ import { createFiles } from "@steppe/runtime";
 import type { AgentConfig, NatsConfig, NatsTlsConfig } from "../config/index.ts";
 import { compact, upload } from "../snapshots/compactor.ts";
 import { sourceOf } from "../snapshots/entry-source.ts";
+import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
 import { openDisk, type RegionConnection, type RegionNeeds, type UploadSnapshot } from "./open-region.ts";
+import { readLogStatus, serverFolder } from "./operator-files.ts";
 import { settleAndFollow } from "./settle-and-follow.ts";
 
+const RETRY_MS = 1000;
+
 /** Workers, and servers that keep no journal. */
-export async function openTrusted({ config, clock, logger }: RegionNeeds): Promise<RegionConnection> {
+export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection> {
+  const { config, clock, logger } = needs;
   const { region } = config;
   const nats = natsOf(config);
   const connection = await connectNats({ ...natsOptions(nats), name: `${config.name}.${region}`, logger });
+  if (config.server.enabled && (await hadLog(createFiles(), serverFolder(config.dataDir)))) {
+    await requireStream(connection, needs);
+  }
   // A worker waits for the servers to make the region's log, for as long as they take.
   const create = config.server.enabled;
   const wait = create ? {} : { openTimeoutMs: Number.POSITIVE_INFINITY };
@@ -38,8 +46,9 @@ export async function openJournaled(needs: RegionNeeds): Promise<RegionConnectio
   const { config, clock, logger } = needs;
   const { region } = config;
   const nats = natsOf(config);
-  return await settleAndFollow(needs, createFiles(), async () => {
+  return await settleAndFollow(needs, createFiles(), async (store) => {
     const connection = await connectNats({ ...natsOptions(nats), name: `${config.name}.${region}`, logger });
+    if (store.position().identity === undefined && (await hasFollowed(config))) await requireStream(connection, needs);
     return {
       logs: await openRegionLogs({ connection, region, replicas: nats.replicas, clock }),
       bus: createNatsBus(connection, region, { clock, logger }),
@@ -50,6 +59,37 @@ export async function openJournaled(needs: RegionNeeds): Promise<RegionConnectio
       close: () => connection.close(),
     };
   });
+}
+
+async function hasFollowed({ dataDir }: AgentConfig): Promise<boolean> {
+  if (await hasEmbeddedLog(createFiles(), serverFolder(dataDir))) return true;
+  // The file is replaced atomically: one that cannot be read was damaged with the journal.
+  return await readLogStatus(createFiles(), dataDir).then(
+    (it) => it?.status === "following",
+    () => true,
+  );
+}
+
+/** Closes the connection when it throws. */
+async function requireStream(
+  connection: Awaited<ReturnType<typeof connectNats>>,
+  { config, clock, logger, signal }: RegionNeeds,
+): Promise<void> {
+  const logs = await openRegionLogs({ connection, region: config.region, replicas: natsOf(config).replicas, clock });
+  try {
+    for (;;) {
+      const found = await logs
+        .list()
+        .catch((err: unknown) => void logger.warn({ err }, "waiting for NATS to list its logs"));
+      if (found !== undefined) return await refuseLostStream(found, createFiles(), serverFolder(config.dataDir));
+      await clock.after(RETRY_MS, signal);
+    }
+  } catch (error) {
+    await connection.close();
+    throw error;
+  } finally {
+    logs.close();
+  }
 }
 
 function natsOf({ nats }: AgentConfig): NonNullable<AgentConfig["nats"]> {

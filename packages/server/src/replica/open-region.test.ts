@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@steppe/model";
@@ -60,6 +60,24 @@ describe("RegionOpener, on a log in this process", () => {
     if (state === "empty") await writeFile(join(folder, "log.db"), "");
     const regions = new RegionOpener(config, silentLogger);
     await expect(regions.open({ ...needs, config })).rejects.toThrow(/log\.db is missing or empty/);
+  });
+
+  test.each([0, 1, 100, 4096, "nothing"] as const)(
+    "a log without snapshots is cut to %s, is refused each time",
+    async (size) => {
+      const regions = new RegionOpener(config, silentLogger);
+      await close(await regions.open({ ...needs, config }));
+      const path = join(config.dataDir, "server/log.db");
+      await (size === "nothing" ? rm(path) : truncate(path, size));
+      for (const _ of [1, 2])
+        await expect(regions.open({ ...needs, config })).rejects.toThrow(/missing or empty|damaged/);
+    },
+  );
+
+  test("the first start crashed with an empty log, beside a keyring for a restore: it starts", async () => {
+    await mkdir(join(config.dataDir, "server/keyring"), { recursive: true });
+    await writeFile(join(config.dataDir, "server/log.db"), "");
+    await close(await new RegionOpener(config, silentLogger).open({ ...needs, config }));
   });
 
   test("the log cannot be opened, is told to who opens the region", async () => {

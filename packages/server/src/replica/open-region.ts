@@ -16,10 +16,11 @@ import { encodeSnapshot, type State } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 import { type Compact, compact } from "../snapshots/compactor.ts";
 import type { EntrySource } from "../snapshots/entry-source.ts";
-import { oldestRecords, refuseLostLog, refuseOtherRegion } from "./check-folder.ts";
+import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion } from "./check-folder.ts";
 import { refuseExpectedPeers } from "./check-replicas.ts";
 import type { LocalStore } from "./local-store.ts";
 import { serverFolder } from "./operator-files.ts";
+import { makePrivateFolder } from "./private-folder.ts";
 
 /** A process's ends of its region's log and bus. */
 export interface RegionConnection {
@@ -93,6 +94,7 @@ export type OpenRegion = (needs: RegionNeeds) => Promise<RegionConnection>;
 export const openRegion: OpenRegion = async (needs) => {
   const { config } = needs;
   if (config.nats === undefined) return await openEmbedded(needs);
+  if (config.server.enabled) await makePrivateFolder(createFiles(), serverFolder(config.dataDir), needs.logger);
   // A process without NATS need not load what speaks to it.
   const { openJournaled, openTrusted } = await import("./open-nats-region.ts");
   return config.server.enabled && config.server.durability === "journal"
@@ -152,10 +154,10 @@ export class RegionOpener {
 async function beginLog(config: AgentConfig, logger: Logger): Promise<EmbeddedLog> {
   const folder = serverFolder(config.dataDir);
   const files = createFiles();
-  await files.makeFolder(folder);
+  await makePrivateFolder(files, folder, logger);
   await refuseLostLog(files, folder);
   await refuseExpectedPeers(config, files, logger);
-  return await openEmbeddedLog({ path: `${folder}/log.db`, logger });
+  return await openEmbeddedLog({ path: `${folder}/log.db`, mustExist: await hadLog(files, folder), logger });
 }
 
 const FIRST_LOG: LogIdentity = { epoch: 0, id: "", base: 0 };
