@@ -2,6 +2,7 @@ import type { RegionBus } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { StateView } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
+import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { Membership } from "../server/membership.ts";
 import { Identities } from "./identities.ts";
 import type { KeyFolder } from "./key-folder.ts";
@@ -25,10 +26,13 @@ export interface KeyringNeeds {
 /** Of a server on the embedded log. */
 export const NO_PEERS: KeyringPeers = { supportKeys: () => true, names: () => ({ all: [], alive: [] }) };
 
-export function keyringPeers(membership: Membership): KeyringPeers {
+export function keyringPeers(membership: Membership, { oldWorkers, replica }: OpenedReplica): KeyringPeers {
+  // A worker of log version 1 stops at the first key.
+  const hasKeys = (): boolean => replica.view.rootKeys.active !== undefined;
   return {
-    supportKeys: () => membership.logVersion() >= 3,
+    supportKeys: () => membership.logVersion() >= 3 && (hasKeys() || oldWorkers.running === undefined),
     names() {
+      if (!hasKeys() && !oldWorkers.allHeard) return undefined;
       const { names, mayBeMore } = membership.known();
       const alive = membership.all().filter(({ Name, Status }) => Status === "alive" && names.includes(Name));
       return mayBeMore ? undefined : { all: names, alive: alive.map(({ Name }) => Name) };

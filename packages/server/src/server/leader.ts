@@ -9,8 +9,10 @@ import { keepKeys } from "../keyring/duties.ts";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { Replica } from "../replica/replica.ts";
+import { admittingProposer } from "../services/job-admission.ts";
 import { createSnapshotService, type SnapshotService } from "../snapshots/snapshot-service.ts";
 import { keepSnapshots, type SnapshotKeeper } from "../snapshots/snapshots.ts";
+import { finishUpgrade } from "../upgrade/finish-upgrade.ts";
 import type { Membership } from "./membership.ts";
 import { sendWrite } from "./with-queue.ts";
 
@@ -39,13 +41,14 @@ export function createLeader(
   keys: RegionKeys | undefined,
 ): Leader {
   const { config, clock, random, logger } = parts;
-  const { replica, bus, local, replace } = opened;
+  const { replica, local, replace } = opened;
   const shared = { config, replica, clock, random, logger };
   const regions = () => membership.directory.regions(clock.monotonicMs());
-  const links = { bus, route: membership.forward, regions };
+  const keepsWrites = () => membership.logVersion() >= 4;
+  const links = { bus: opened.oldWorkers.brokerBus, route: membership.forward, regions, keepsWrites };
   const duties = leaderDuties({ ...shared, ...links, keys });
   const { Name, Address, GrpcPort, HttpPort } = membership.self;
-  const leadership = new Leadership(
+  const leadership: Leadership = new Leadership(
     {
       holder: Name,
       address: formatEndpoint({ host: Address, port: GrpcPort }),
@@ -63,10 +66,13 @@ export function createLeader(
       propose: proposeTo(replica),
       onApplied: onAppliedOf(replica),
     },
-    duties.run,
+    async (term, signal) => {
+      const upgrade = { opened, membership, snapshots, clock, logger };
+      await Promise.all([duties.run(term, signal), finishUpgrade(upgrade, term, signal)]);
+    },
   );
   const leads = () => leadership.term !== undefined;
-  const snapshots = keepSnapshots({ config, replica, local, clock, logger, leads });
+  const snapshots: SnapshotKeeper = keepSnapshots({ config, replica, local, clock, logger, leads });
   const { region } = config;
   const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, onReplaced: parts.onFatal });
   return { leadership, duties, snapshots, snapshotService };
@@ -82,6 +88,8 @@ interface DutyParts {
   route(region: string): RegionServices;
   /** With a live server. */
   regions(): readonly string[];
+  /** Whether all servers of the region know queued writes. */
+  keepsWrites(): boolean;
   readonly keys: RegionKeys | undefined;
 }
 
@@ -92,7 +100,8 @@ export interface ServerDuties {
   run(term: number, signal: AbortSignal): Promise<void>;
 }
 
-function leaderDuties({ config, replica, bus, clock, random, logger, route, regions, keys }: DutyParts): ServerDuties {
+function leaderDuties(parts: DutyParts): ServerDuties {
+  const { config, replica, bus, clock, random, logger, route, regions, keepsWrites, keys } = parts;
   const { server } = config;
   const timing = {
     ttlMinMs: server.minHeartbeatTtlMs,
@@ -108,12 +117,13 @@ function leaderDuties({ config, replica, bus, clock, random, logger, route, regi
       logger,
       bus,
       view: replica.view,
-      propose: proposeTo(replica),
+      propose: admittingProposer(proposeTo(replica), { config, view: replica.view }, logger),
       onApplied: onAppliedOf(replica),
       route: asServer,
       region: config.region,
       writes: {
         regions,
+        isEnabled: keepsWrites,
         send: (owed, call) => sendWrite(owed, asServer, replica.view, call),
       },
     },

@@ -85,6 +85,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   // 2. The region's state, loaded from this server's disk and kept current by the log.
   const opened = await openReplica({ ...parts, others: membership, logVersion: () => membership.logVersion() });
   const { replica, bus } = opened;
+  await membership.open(opened);
   const keys = parts.keyFolder && (await openKeys(parts, parts.keyFolder, membership, opened));
 
   // 3. What the region's leader does, should it be this server.
@@ -132,9 +133,10 @@ async function openKeys(
   parts: ServerParts,
   folder: KeyFolder,
   membership: Membership,
-  { replica, bus, settings }: OpenedReplica,
+  opened: OpenedReplica,
 ): Promise<RegionKeys> {
-  const peers = settings.kind === "embedded" ? NO_PEERS : keyringPeers(membership);
+  const { replica, bus, settings } = opened;
+  const peers = settings.kind === "embedded" ? NO_PEERS : keyringPeers(membership, opened);
   try {
     return await openKeyring({ ...parts, self: membership.self.Name, folder, peers, view: replica.view, bus });
   } catch (error) {
