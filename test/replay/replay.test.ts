@@ -2,7 +2,7 @@
 // log is replayed from its beginning and from each of its snapshots. Catches: a command whose effect
 // changed, a field that moved, a snapshot format that is no longer read or is read with a loss.
 import { Entry } from "@steppe/proto";
-import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
+import { apply, decodeSnapshot, encodeSnapshot, State, tableDigests } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { type Recording, read, recordedCommits } from "./recording.ts";
 
@@ -16,13 +16,6 @@ function replay(state: State, { entries }: Recording): number | undefined {
     if (state.digest.value !== digest) return state.index;
   }
   return undefined;
-}
-
-/** How many things of each kind there are. */
-function sizesOf({ jobs, evaluations, allocations, deployments, nodes, outcomes }: State) {
-  const maps = { jobs: jobs.byKey, nodes: nodes.slotOf, allocations: allocations.byId, outcomes };
-  const all = { ...maps, evaluations: evaluations.byId, deployments: deployments.byId };
-  return Object.fromEntries(Object.entries(all).map(([name, { size }]) => [name, size]));
 }
 
 describe.each(recordedCommits())("written by %s", (commit) => {
@@ -43,9 +36,9 @@ describe.each(recordedCommits())("written by %s", (commit) => {
       const restored = decodeSnapshot(recording.snapshots.get(index) as Uint8Array);
       expect(restored.index).toBe(index);
       expect(replay(restored, recording)).toBeUndefined();
-      expect(sizesOf(restored)).toEqual(sizesOf(whole));
+      expect(tableDigests(restored)).toEqual(tableDigests(whole));
       const again = decodeSnapshot(Buffer.concat([...encodeSnapshot(restored)]));
-      expect(sizesOf(again)).toEqual(sizesOf(whole));
+      expect(tableDigests(again)).toEqual(tableDigests(whole));
     },
   );
 

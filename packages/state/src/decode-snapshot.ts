@@ -287,6 +287,7 @@ class Restore {
   #originOf({ TaskGroup, EvalID, Metric, CreateIndex, CreateTime }: AllocationRecord): Origin {
     const last = this.#origin;
     const Metrics = this.#metrics.get(Metric);
+    if (Metric !== 0 && !this.#metrics.has(Metric)) throw new Error(`snapshot lacks the metrics numbered ${Metric}`);
     const isSame =
       last?.EvalID === EvalID &&
       last.TaskGroup === TaskGroup &&

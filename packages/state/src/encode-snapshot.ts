@@ -152,7 +152,8 @@ function jobRecord(job: JobState, placed: Map<Job, number>): JobRecord {
   }
   return {
     Placed,
-    Versions: [...versions.values()].sort((a, b) => a.Version - b.Version),
+    // The tracked ones last: one with a tag may be older than one that is no longer tracked.
+    Versions: [...[...versions.values()].filter((it) => !job.versions.includes(it)), ...job.versions],
     AllocationsIndex: job.allocationsIndex,
     LastLaunch: job.lastLaunch,
     Summary: job.summary,

@@ -1,2 +1,3 @@
 // For tests of this and other packages.
 export { Ledger, planFor } from "./testing/ledger.ts";
+export { rewriteSnapshot } from "./testing/rewrite-snapshot.ts";
