@@ -100,6 +100,8 @@ export class Engine {
     limit.addEventListener("abort", giveUp);
     return new Promise<Duplex>((resolve, reject) => {
       request.once("upgrade", (_, socket, head) => {
+        // Node has removed its own listener, and a reset before the caller reads must not end the agent.
+        socket.on("error", () => undefined);
         if (head.length > 0) socket.unshift(head);
         resolve(socket);
       });

@@ -26,8 +26,9 @@ export function execInContainer(
   const connected = created.then(({ Id }) => engine.attach(`/exec/${Id}/start`, { Detach: false, Tty: tty }));
   const follow = async (): Promise<{ exitCode: number }> => {
     try {
-      const { Id } = await created;
-      await relay(await connected, tty, (stream, data) => tell(stream, data));
+      // Together: when the first rejects so does the second, and an unhandled rejection ends the agent.
+      const [{ Id }, socket] = await Promise.all([created, connected]);
+      await relay(socket, tty, (stream, data) => tell(stream, data));
       const { ExitCode } = await engine.get<{ readonly ExitCode: number | null }>(`/exec/${Id}/json`);
       return { exitCode: ExitCode ?? NOT_RUN };
     } catch (error) {
@@ -73,7 +74,6 @@ async function setSize(engine: Engine, id: string, rows: number, columns: number
 
 async function relay(socket: Duplex, tty: boolean, tell: Parameters<ExecProcess["output"]>[0]): Promise<void> {
   const frames = new FrameReader();
-  socket.on("error", () => undefined);
   for await (const piece of socket as AsyncIterable<Buffer>) {
     if (tty) tell("stdout", piece);
     else for (const { stream, data } of frames.read(piece)) tell(stream, data);

@@ -28,6 +28,7 @@ const SHAPES: readonly (readonly [call: RegExp, shape: is.Shape<unknown>])[] = [
   [/^GET \/containers\/.+\/json$/, CONTAINER],
   [/^GET \/containers\/.+\/stats$/, STATS],
   [/^GET \/exec\/.+\/json$/, EXEC],
+  [/^POST \/containers\/.+\/wait$/, is.object({ StatusCode: is.number })],
   [/^POST \/containers\/(create|.+\/exec)$/, is.object({ Id: is.id })],
 ];
 
