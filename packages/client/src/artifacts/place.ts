@@ -1,6 +1,7 @@
 // What was fetched, from the folder that nobody sees to where the task finds it.
-import { cpSync, lstatSync, readdirSync, readlinkSync, renameSync, rmSync, type Stats } from "node:fs";
+import { cpSync, lstatSync, readdirSync, readlinkSync, renameSync, type Stats } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { isInside, withFolder } from "../inside-dir.ts";
 
 /** Throws when a link below `folder` leads out of it: the agent, or another task, could follow it. */
@@ -24,7 +25,7 @@ export function moveInto(from: string, root: string, to: string): void {
         moveInto(source, root, join(to, name));
         continue;
       }
-      rmSync(target, { recursive: true, force: true });
+      removeTreeSync(target);
       move(source, target);
     }
   });
