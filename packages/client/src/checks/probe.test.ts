@@ -81,7 +81,12 @@ describe("probe", () => {
       {
         // A service "ill" is NOT_SERVING, which is 2.
         Check: (call: { request: Buffer }, reply: (error: null, answer: Buffer) => void) =>
-          reply(null, Buffer.from([0x08, call.request.includes("ill") ? 2 : 1])),
+          reply(
+            null,
+            call.request.includes("huge")
+              ? Buffer.alloc(2 ** 20)
+              : Buffer.from([0x08, call.request.includes("ill") ? 2 : 1]),
+          ),
       },
     );
     const port = await new Promise<number>((bound, failed) =>
@@ -92,6 +97,7 @@ describe("probe", () => {
     const ask = (service: string) =>
       probeNetwork({ kind: "grpc", host: "127.0.0.1", port, tls: false, verify: true, service }, 5000, never);
     expect([await ask(""), await ask("ill")]).toMatchObject([{ ok: true }, { ok: false, output: "not serving" }]);
+    expect(await ask("huge")).toMatchObject({ ok: false, output: expect.stringContaining("larger than") });
     grpc.forceShutdown();
   });
 });

@@ -39,7 +39,7 @@ let env: Readonly<Record<string, string>>;
 beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), "steppe-neighbours-"));
   consul = await startConsulDouble("consul-token");
-  vault = await startVaultDouble("agent-token");
+  vault = await startVaultDouble("agent-token", "main/vault_default");
   const api = new ConsulApi({ ...consul.place, token: "consul-token", namespace: "" });
   registry = new ConsulRegistry(api, "n", clock, silent);
   registry.start();
@@ -141,7 +141,7 @@ test("Consul: what an earlier life of the agent left is taken back, and others' 
 });
 
 test("Vault: the task has a token with its policies, which is kept alive, and its templates read with it", async () => {
-  vault.secrets.set("db", { password: "one" });
+  vault.putSecret("db", { password: "one" });
   vault.leaseSeconds = 1;
   await run({
     Vault: Vault.create({ Policies: ["db"], ChangeMode: "noop" }),

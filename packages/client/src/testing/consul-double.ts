@@ -1,8 +1,9 @@
-// Consul's HTTP API as its documentation tells it, as far as a node agent asks it.
+// A stand-in for Consul, held to the real one by test/outside/consul-contract.ts.
 import { type JsonBody, type JsonReply, type JsonRequest, type JsonServer, startJsonServer } from "./json-server.ts";
 
 export interface Registered extends JsonBody {
   readonly Name: string;
+  readonly Tags?: readonly string[];
   readonly Checks: readonly (JsonBody & { readonly CheckID: string })[];
 }
 
@@ -57,10 +58,16 @@ export async function startConsulDouble(token: string): Promise<ConsulDouble> {
     const [key, service] = [rest("/v1/kv/"), rest("/v1/health/service/")];
     if (key !== undefined) {
       const found = [...keys].filter(([name]) => (query.has("recurse") ? name.startsWith(key) : name === key));
-      const pairs = found.map(([Key, value]) => ({ Key, Value: Buffer.from(value).toString("base64") }));
+      found.sort(([a], [b]) => (a < b ? -1 : 1));
+      const pairs = found.map(([Key, value]) => ({ Key, Value: Buffer.from(value).toString("base64") || null }));
       return read(pairs.length > 0 ? pairs : undefined, pairs.length > 0, request);
     }
-    const entries = [...services.values()].filter((it) => it.Name === service);
+    const all = [...services.values()];
+    if (request.path === "/v1/catalog/services") {
+      return read(Object.fromEntries(all.map(({ Name, Tags = [] }) => [Name, Tags])), true, request);
+    }
+    const tag = query.get("tag");
+    const entries = all.filter(({ Name, Tags }) => Name === service && (tag === null || Tags?.includes(tag)));
     const Node = { ID: "c", Node: "consul-1", Address: "10.1.1.1", Datacenter: "dc1" };
     const shown = entries.map(({ Name: Service, Checks, ...it }) => ({
       Node,
