@@ -48,7 +48,7 @@ x-nats: &nats
   depends_on: { certificates: { condition: service_completed_successfully } }
 
 services:
-  # Makes what is missing under deploy/certificates and ends. Root, to give each role's folder to its user.
+  # Makes what is missing under deploy/certificates and ends. Root, to give each role's key to its user.
   certificates:
     <<: *steppe
     restart: "no"
@@ -56,7 +56,7 @@ services:
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
     entrypoint: ["/bin/sh", "/etc/steppe/certificates.sh", /certificates]
     command: []
-    environment: { STEPPE_TLS: "${STEPPE_TLS:-on}" }
+    environment: { STEPPE_TLS: "${STEPPE_TLS:-on}", HOST_FOLDER: "${STEPPE_CERTIFICATES:-./certificates}" }
     healthcheck: { disable: true }
     volumes:
       - ./certificates.sh:/etc/steppe/certificates.sh:ro

@@ -2,7 +2,7 @@
 # Runs steppe. STEPPE_LOCAL_CONFIG, JSON as an agent's file has it, is read after all other files.
 set -eu
 if [ -n "${STEPPE_LOCAL_CONFIG:-}" ]; then
-  printf '%s' "$STEPPE_LOCAL_CONFIG" >/tmp/local.json
+  (umask 077 && printf '%s' "$STEPPE_LOCAL_CONFIG" >/tmp/local.json)
   set -- "$@" -config /tmp/local.json
 fi
 # For tests (test/docker): a wall clock that jumps. The file tells by how much, like "+90"; the library is in

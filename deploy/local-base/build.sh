@@ -17,6 +17,9 @@ busybox=$(command -v busybox) || { echo "busybox is not installed: apt-get insta
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# What this script's tags point at now.
+replaced=$(for name in "steppe:$tag" "steppe-nats:$tag" 'steppe-local/*'; do docker images -q "$name"; done)
+
 # A root file system with a shell, and a program with its libraries.
 rootfs() {
   fs="$work/$1"
@@ -36,7 +39,7 @@ rootfs() {
 }
 
 base() {
-  printf 'FROM scratch\nLABEL steppe.local-base=\nCOPY . /\nENV PATH=/usr/local/bin:/usr/bin:/bin\nCMD ["/bin/sh"]\n' >"$work/$1.Dockerfile"
+  printf 'FROM scratch\nCOPY . /\nENV PATH=/usr/local/bin:/usr/bin:/bin\nCMD ["/bin/sh"]\n' >"$work/$1.Dockerfile"
   docker build -q -t "steppe-local/$1" -f "$work/$1.Dockerfile" "$work/$1"
 }
 
@@ -62,7 +65,6 @@ if prometheus=$(command -v prometheus) && ! kept steppe-local/prometheus; then
   rootfs prometheus "$prometheus" prometheus
   cat >"$work/prometheus.Dockerfile" <<FILE
 FROM scratch
-LABEL steppe.local-base=
 COPY . /
 ENV PATH=/usr/local/bin:/usr/bin:/bin
 # A new volume takes its owner from here.
@@ -81,6 +83,10 @@ context="$work/context"
 mkdir -p "$context/deploy"
 cp -R bin dist package.json "$context"
 cp deploy/entrypoint.sh deploy/healthcheck.js "$context/deploy"
+# The first stage gets a tag too, so that the next run finds it.
+docker build -q -t steppe-local/build --target build -f deploy/Dockerfile --build-arg NODE_IMAGE=steppe-local/node "$context"
 docker build -q -t "steppe:$tag" -f deploy/Dockerfile --build-arg NODE_IMAGE=steppe-local/node "$context"
-# What a tag pointed at before; images built on a base have its label.
-docker image prune -f --filter label=steppe.local-base >/dev/null
+# Not `prune` by a label: a user's images that are built on these would inherit it. The engine keeps what is in use.
+for image in $replaced; do
+  [ "$(docker image inspect -f '{{len .RepoTags}}' "$image" 2>/dev/null)" != 0 ] || docker rmi "$image" >/dev/null 2>&1 || true
+done

@@ -6,6 +6,7 @@
 # STEPPE_NATS_NODES nodes of the region: 1 or 3
 # STEPPE_TLS        off: clear text and no authentication (only to try upgrades from versions without TLS)
 set -eu
+umask 077
 nodes="${STEPPE_NATS_NODES:-1}"
 if [ "$NODE" -gt "$nodes" ]; then
   echo "node $NODE of $nodes: start the ha profile with --env-file deploy/ha.env" >&2
