@@ -65,7 +65,7 @@ export class DockerDriver implements Driver {
     this.#parts = parts;
     this.#engine = new Engine(options.endpoint, options.tls);
     this.networks = new DockerNetworks(this.#engine, options);
-    this.#images = new Images(this.#engine, options, clock, logger);
+    this.#images = new Images(this.#engine, options, clock, logger, parts.stateDir);
   }
 
   async start(context: TaskContext, request: StartRequest): Promise<TaskHandle> {
