@@ -1,11 +1,12 @@
 // What every driver promises about a task's output, checked through a real agent.
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { call, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
@@ -47,7 +48,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
     for (let n = 0; n < jobCount; n += 1) await call("DELETE", `${agent.http}/v1/job/output-${n}`);
     const isIdle = (list: Json[]) => list.every((it) => it.ClientStatus !== "running");
     await watchUntil(`${agent.http}/v1/allocations`, isIdle, 30_000).finally(() => agent.process.stop(30_000));
-    rmSync(dir, { recursive: true });
+    removeTreeSync(dir);
   });
 
   async function launch(driver: string, config: Json, filesMax: number, restarts: number) {

@@ -75,7 +75,9 @@ export class ContainerOutput {
     if (!engine.isLocal) return;
     try {
       for (const { stream, writer, spool } of this.#channels.filter((it) => this.#isUsed(it))) {
-        const socket = await engine.attach(`/containers/${container}/attach?stream=1&${stream}=1`, {});
+        // Podman attaches every stream that is not turned off by name.
+        const streams = LOG_STREAMS.map((it) => `${it}=${it === stream}`).join("&");
+        const socket = await engine.attach(`/containers/${container}/attach?stream=true&stdin=false&${streams}`, {});
         await writer.start(socket as Socket, spool).finally(() => socket.destroy());
       }
     } catch (error) {
