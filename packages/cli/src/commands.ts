@@ -14,6 +14,7 @@ const command = (summary: string, load: Command["load"]): Command => ({ summary,
 const aclBindingRule = () => import("./commands/acl/binding-rule.ts");
 const aclMethod = () => import("./commands/acl/auth-method.ts");
 const aclPolicy = () => import("./commands/acl/policy.ts");
+const aclReplication = () => import("./commands/acl/replication.ts");
 const aclRole = () => import("./commands/acl/role.ts");
 const aclToken = () => import("./commands/acl/token.ts");
 const deployment = () => import("./commands/deployment.ts");
@@ -111,6 +112,8 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   "acl policy info": command("Tell all of a policy", async () => (await aclPolicy()).info),
   "acl policy self": command("List the policies of the token in use", async () => (await aclPolicy()).self),
   "acl policy delete": command("Delete a policy", async () => (await aclPolicy()).remove),
+  "acl replication status": command("Show the status of ACL replication", async () => (await aclReplication()).status),
+  "acl replication resume": command("Resume paused ACL replication", async () => (await aclReplication()).resume),
   "acl role create": command("Make a role", async () => (await aclRole()).create),
   "acl role list": command("List roles", async () => (await aclRole()).list),
   "acl role info": command("Tell all of a role", async () => (await aclRole()).info),

@@ -143,6 +143,8 @@ const BINDING_RULE: Kind<AclBindingRule> = {
 
 export const aclResources: readonly Resource[] = [
   fixed("/v1/acl/bootstrap", put(bootstrap)),
+  fixed("/v1/acl/replication", { GET: replication }),
+  fixed("/v1/acl/replication/resume", put(resumeReplication)),
   fixed("/v1/acl/policies", { GET: list(POLICY) }),
   fixed("/v1/acl/policy/self", { GET: ownPolicies }),
   below("/v1/acl/policy/", { GET: get(POLICY), ...put(writeSilently), DELETE: remove(POLICY) }),
@@ -250,6 +252,17 @@ async function bootstrap(exchange: HttpExchange): Promise<void> {
   const { Token, Meta } = await acl.bootstrap({ Write: { ...Write, AuthToken: "" }, BootstrapSecret }, exchange);
   exchange.header("X-Nomad-Index", String(Meta?.Index ?? 0));
   return answer(exchange, TOKEN, Token);
+}
+
+async function replication(exchange: HttpExchange): Promise<void> {
+  const Query = readOptions(exchange);
+  const status = await exchange.services(Query).acl.replication({ Query, GlobalOnly: false }, exchange);
+  return exchange.json(toJson("AclReplicationStatus", status));
+}
+
+async function resumeReplication(exchange: HttpExchange): Promise<void> {
+  const { acl, Write } = target(exchange);
+  return exchange.json(toJson("AclReplicationStatus", await acl.resumeReplication({ Write }, exchange)));
 }
 
 async function ownPolicies(exchange: HttpExchange): Promise<void> {

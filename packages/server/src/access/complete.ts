@@ -28,7 +28,7 @@ export interface CompleteParts {
 }
 
 const VALID_NAME = /^[a-zA-Z0-9-]{1,128}$/;
-const VALID_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+export const VALID_ID: RegExp = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const TEXT_MAX = 256;
 
 export function completeObjects(put: AclObjects, parts: CompleteParts): AclObjects {
@@ -39,6 +39,7 @@ export function completeObjects(put: AclObjects, parts: CompleteParts): AclObjec
     AuthMethods: put.AuthMethods.map((it, i) => completeMethod(it, i, parts)),
     BindingRules: put.BindingRules.map((it, i) => completeBinding(it, i, parts)),
     OneTimeTokens: [],
+    Revisions: [],
   };
 }
 

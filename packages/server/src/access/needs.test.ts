@@ -132,6 +132,8 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     oidcAuthUrl: "anybody",
     oidcCompleteAuth: "anybody",
     shared: "management",
+    replication: "management",
+    resumeReplication: "management",
   },
 };
 

@@ -405,5 +405,7 @@ export const NEEDS: Needs = {
     oidcAuthUrl: anybody,
     oidcCompleteAuth: anybody,
     shared: management,
+    replication: management,
+    resumeReplication: management,
   },
 };

@@ -1,12 +1,14 @@
 // Namespaces and node pools ("places") under access control. Policies name them, so they are written where policies are,
 // in the authoritative region, and copied from there.
 //
-// 1. A shared place is known by its `Hash`, which covers its content and the name of the authoritative region.
+// 1. A shared place is known by its `Hash`, which covers its content and the name of the region that was
+//    authoritative when it was written or copied.
 // 2. What a region had before stays its own: no copy replaces it until that name is written again, and none removes it.
 // 3. A copy that is in use outlives its original until it is empty.
 import { createHash } from "node:crypto";
 import { type Call, type RegionServices, SECOND } from "@steppe/model";
 import {
+  type AclRevision,
   type AclSharedResponse,
   type Command,
   Namespace,
@@ -28,16 +30,23 @@ class Places<T extends Place> {
   readonly #codec: Codec<T>;
   readonly #here: ReadonlyMap<string, T>;
   readonly #authoritative: string;
+  readonly #formerRegions: () => ReadonlySet<string>;
 
-  constructor(codec: Codec<T>, here: ReadonlyMap<string, T>, authoritative: string) {
+  constructor(
+    codec: Codec<T>,
+    here: ReadonlyMap<string, T>,
+    authoritative: string,
+    formerRegions: () => ReadonlySet<string>,
+  ) {
     this.#codec = codec;
     this.#here = here;
     this.#authoritative = authoritative;
+    this.#formerRegions = formerRegions;
   }
 
-  asShared(place: T): T {
+  asShared(place: T, region: string = this.#authoritative): T {
     const content = this.#codec.encode({ ...place, Hash: new Uint8Array(0), CreateIndex: 0, ModifyIndex: 0 }).finish();
-    return { ...place, Hash: createHash("sha256").update(`${this.#authoritative}\0`).update(content).digest() };
+    return { ...place, Hash: createHash("sha256").update(`${region}\0`).update(content).digest() };
   }
 
   isOwn(name: string): boolean {
@@ -58,7 +67,8 @@ class Places<T extends Place> {
   }
 
   #isShared(place: T): boolean {
-    return haveSameHash(place, this.asShared(place));
+    const isOf = (region: string) => haveSameHash(place, this.asShared(place, region));
+    return isOf(this.#authoritative) || [...this.#formerRegions()].some(isOf);
   }
 }
 
@@ -66,10 +76,15 @@ export function haveSameHash<T extends { readonly Hash: Uint8Array }>(one: T, ot
   return other !== undefined && Buffer.compare(one.Hash, other.Hash) === 0;
 }
 
-function placesOf(view: StateView, authoritative: string): [Places<Namespace>, Places<NodePool>] {
+function placesOf(
+  view: StateView,
+  authoritative: string,
+  incoming: readonly AclRevision[] = [],
+): [Places<Namespace>, Places<NodePool>] {
+  const former = () => new Set([...view.acl.revisions.values(), ...incoming].map(({ Region }) => Region));
   return [
-    new Places<Namespace>(Namespace, view.namespaces.byName, authoritative),
-    new Places<NodePool>(NodePool, view.nodePools.byName, authoritative),
+    new Places<Namespace>(Namespace, view.namespaces.byName, authoritative, former),
+    new Places<NodePool>(NodePool, view.nodePools.byName, authoritative, former),
   ];
 }
 
@@ -79,7 +94,7 @@ export function* placeCommands(
   there: AclSharedResponse,
   regions: { readonly own: string; readonly authoritative: string },
 ): Generator<NonNullable<Command["Kind"]>> {
-  const [namespaces, pools] = placesOf(view, regions.authoritative);
+  const [namespaces, pools] = placesOf(view, regions.authoritative, there.Objects?.Revisions);
   const NodePools = pools.toPut(there.NodePools);
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
   const Namespaces = namespaces.toPut(there.Namespaces);

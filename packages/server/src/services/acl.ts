@@ -25,9 +25,13 @@ import {
   type WriteOptions,
 } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
+import { checkFirstBootstrap } from "../access/bootstrap.ts";
 import type { Caller, Callers } from "../access/callers.ts";
-import { type CompleteParts, completeObjects, type TokenLifetimes } from "../access/complete.ts";
+import { type CompleteParts, completeObjects, VALID_ID } from "../access/complete.ts";
+import { isShared } from "../access/revisions.ts";
+import type { AclConfig } from "../config/index.ts";
 import type { Keyring } from "../keyring/keyring.ts";
+import { createAclReplication } from "./acl-replication.ts";
 import { createLogins, type LoginParts } from "./logins.ts";
 import { createPager, type Listing } from "./paging.ts";
 import type { Answer, Reader } from "./read.ts";
@@ -40,9 +44,7 @@ export interface AclParts {
   readonly callers: Callers;
   /** Absent: nobody logs in by a browser. */
   readonly keyring: Keyring | undefined;
-  readonly lifetimes: TokenLifetimes;
-  /** Where global things are written. */
-  readonly authoritative: string;
+  readonly config: AclConfig;
   readonly region: string;
   route(region: string): Pick<RegionServices, "acl">;
   /** Of the bootstrap that an operator lets be done again; 0 for none. */
@@ -53,7 +55,6 @@ export interface AclParts {
 
 const SHARED_TABLES = ["acl", "namespaces", "node-pools"] as const;
 const ONE_TIME_TTL = 10 * MINUTE;
-const VALID_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 const BY_NAME = [{ kind: "text", of: (it: { readonly Name: string }) => it.Name }] as const;
 const BY_ID = [{ kind: "text", of: (it: { readonly ID: string }) => it.ID }] as const;
@@ -68,7 +69,8 @@ const TOKENS: Listing<AclToken> = {
 
 /** Access control of this region: its local tokens, and what all regions share. */
 export function createAcl(parts: AclParts): Service<AclDefinition> {
-  const { reader, writer, callers, clock, random, authoritative, region, route } = parts;
+  const { reader, writer, callers, clock, random, config, region, route } = parts;
+  const authoritative = config.authoritativeRegion;
   const { acl } = reader.view;
   const callerOf = (query: QueryOptions | undefined): Caller => callers.of(query?.AuthToken ?? "");
   const elsewhere = () => (authoritative === region ? undefined : route(authoritative).acl);
@@ -84,6 +86,8 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
       return { changedAt: index, index, value: find(view.acl) };
     });
   }
+
+  const catchUp = (call: Call) => read(undefined, call, () => undefined);
 
   /** All of a kind that the caller may know, filtered and paged. Its index is the kind's own, as in the API. */
   async function list<T extends { readonly ModifyIndex: number }>(
@@ -105,7 +109,7 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
 
   const completeParts = (): CompleteParts => ({
     acl,
-    lifetimes: parts.lifetimes,
+    lifetimes: config,
     now: clock.wallNs(),
     id: () => random.id(),
   });
@@ -134,12 +138,16 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
 
   return {
     ...createLogins({ acl, keyring: parts.keyring, clock, give, elsewhere }),
+    ...createAclReplication({ config, region, view: reader.view, route }, writer, catchUp),
 
     async bootstrap({ Write, BootstrapSecret }, call) {
       if (BootstrapSecret !== "" && !VALID_ID.test(BootstrapSecret))
         throw new SteppeError("invalid", "invalid acl token");
       const other = elsewhere();
       if (other !== undefined) return await other.bootstrap({ Write, BootstrapSecret }, call);
+      const resetIndex = await parts.resetIndex();
+      await catchUp(call);
+      checkFirstBootstrap(acl, config.replicationToken, { secret: BootstrapSecret, resetIndex });
       const first = {
         ...FIRST_TOKEN,
         AccessorID: random.id(),
@@ -149,7 +157,7 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
       const { AclWritten, Index } = await change("bootstrap", Write, call, {
         Put: AclObjects.create({ Tokens: [first] }),
         Bootstrap: true,
-        ResetIndex: await parts.resetIndex(),
+        ResetIndex: resetIndex,
       });
       return { Token: AclWritten?.Tokens[0], Meta: written(Index) };
     },
@@ -232,9 +240,11 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
     },
 
     async write({ Write, Put = AclObjects.create(), Remove = AclNames.create() }, call) {
-      const other = isLocal(Put, Remove, reader.view) ? undefined : elsewhere();
+      // Whether a token is global decides where it is deleted.
+      if (Remove.Tokens.some((it) => !acl.tokens.has(it))) await catchUp(call);
+      const other = isShared({ Put, Remove }, reader.view) ? elsewhere() : undefined;
       if (other !== undefined) return await other.write({ Write, Put, Remove }, call);
-      const fields = { Put: completeObjects(Put, completeParts()), Remove };
+      const fields = { Put: completeObjects(Put, completeParts()), Remove: { ...Remove, Revisions: [] } };
       const { AclWritten, Index } = await change("write", Write, call, fields);
       const Tokens = AclWritten?.Tokens.map((it) => withRoleNames(it, reader.view)) ?? [];
       return { Written: AclWritten && { ...AclWritten, Tokens }, Index };
@@ -284,16 +294,9 @@ function sharedOf({ acl, namespaces, nodePools }: StateView): Omit<AclSharedResp
     AuthMethods: [...acl.authMethods.values()],
     BindingRules: [...acl.bindingRules.values()],
     OneTimeTokens: [],
+    Revisions: [...acl.revisions.values()],
   };
   return { Objects, Namespaces: [...namespaces.byName.values()], NodePools: [...nodePools.byName.values()] };
-}
-
-/** Only tokens belong to a region, those that are not global. */
-function isLocal(put: AclObjects, remove: AclNames, { acl }: StateView): boolean {
-  const { Tokens: written, ...others } = put;
-  const { Tokens: removed, OneTimeTokens: _once, ...names } = remove;
-  const isOfAll = [...Object.values(others), ...Object.values(names)].some((list) => list.length > 0);
-  return !isOfAll && !written.some((it) => it.Global) && !removed.some((it) => acl.tokens.get(it)?.Global);
 }
 
 function withRoleNames(token: AclToken, { acl }: StateView): AclToken {

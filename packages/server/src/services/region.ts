@@ -3,6 +3,7 @@ import { type Clock, DEFAULT_LIMITS, type Logger, type Random, SteppeError } fro
 import { mapRegionServices, type RegionServices } from "@steppe/regions";
 import { Callers } from "../access/callers.ts";
 import { guarded, shownTo } from "../access/guard.ts";
+import { recordingRevisions } from "../access/revisions.ts";
 import { withSharedPlaces } from "../access/shared-places.ts";
 import type { AgentConfig } from "../config/index.ts";
 import type { Feed } from "../copies/feed.ts";
@@ -97,7 +98,9 @@ export function localServices({
   };
   const { view } = replica;
   const upToDate = (timeoutMs: number) => catchUp(replica, false, timeoutMs, clock);
-  const writer = admittingWriter(logWriter, { config, view }, upToDate);
+  const admitting = admittingWriter(logWriter, { config, view }, upToDate);
+  const isAuthoritative = config.acl.enabled && config.acl.authoritativeRegion === config.region;
+  const writer = isAuthoritative ? recordingRevisions(admitting, view, config.region, random) : admitting;
   const callers = new Callers(view, clock, keys?.identities);
   const asServer = (name: string) => shownTo(route(name), config.acl.replicationToken);
   const services: RegionServices = {
@@ -140,8 +143,7 @@ export function localServices({
           writer,
           callers,
           keyring: keys?.keyring,
-          lifetimes: config.acl,
-          authoritative: config.acl.authoritativeRegion,
+          config: config.acl,
           region: config.region,
           route,
           resetIndex,

@@ -34,6 +34,7 @@ function namesIn(put: AclObjects, remove: AclNames): string[] {
     ...put.AuthMethods.map((it) => `method ${it.Name}`),
     ...put.BindingRules.map((it) => `rule ${it.ID}`),
     ...put.OneTimeTokens.map((it) => `one-time ${it.OneTimeSecretID}`),
+    ...put.Revisions.map((it) => `revision ${it.ID} ${it.Number}`),
     ...Object.values(remove).flat(),
   ];
 }
@@ -41,6 +42,7 @@ function namesIn(put: AclObjects, remove: AclNames): string[] {
 function stamped({ acl }: State, { index }: Step, put: AclObjects): AclObjects {
   const stamp = <T extends { CreateIndex: number }>(items: readonly T[], known: (item: T) => T | undefined): T[] =>
     items.map((it) => ({ ...it, CreateIndex: known(it)?.CreateIndex ?? index, ModifyIndex: index }));
+  const nextRevision = () => 1 + Math.max(0, ...[...acl.revisions.values()].map((it) => it.Number));
   return {
     Policies: stamp(put.Policies, ({ Name }) => acl.policies.get(Name)),
     Tokens: stamp(put.Tokens, ({ AccessorID }) => acl.tokens.get(AccessorID)),
@@ -48,6 +50,7 @@ function stamped({ acl }: State, { index }: Step, put: AclObjects): AclObjects {
     AuthMethods: stamp(put.AuthMethods, ({ Name }) => acl.authMethods.get(Name)),
     BindingRules: stamp(put.BindingRules, ({ ID }) => acl.bindingRules.get(ID)),
     OneTimeTokens: stamp(put.OneTimeTokens, () => undefined),
+    Revisions: put.Revisions.map((it) => ({ ...it, Number: it.Number || nextRevision() })),
   };
 }
 

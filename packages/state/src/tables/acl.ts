@@ -4,6 +4,7 @@ import {
   type AclNames,
   AclObjects,
   AclPolicy,
+  AclRevision,
   AclRole,
   AclToken,
   OneTimeToken,
@@ -21,10 +22,12 @@ export class AclTable {
   readonly bindingRules: DigestedMap<AclBindingRule> = new DigestedMap(AclBindingRule);
   /** By their secrets. */
   readonly oneTimeTokens: DigestedMap<OneTimeToken> = new DigestedMap(OneTimeToken);
+  /** The history of what all regions share, by ID. */
+  readonly revisions: DigestedMap<AclRevision> = new DigestedMap(AclRevision);
   /** Index of the first management token; 0 = there was none yet. */
   bootstrapIndex = 0;
 
-  put({ Policies, Tokens, Roles, AuthMethods, BindingRules, OneTimeTokens }: AclObjects): void {
+  put({ Policies, Tokens, Roles, AuthMethods, BindingRules, OneTimeTokens, Revisions }: AclObjects): void {
     for (const it of Policies) this.policies.set(it.Name, it);
     for (const it of Tokens) {
       this.#forgetSecret(it.AccessorID);
@@ -35,6 +38,7 @@ export class AclTable {
     for (const it of AuthMethods) this.authMethods.set(it.Name, it);
     for (const it of BindingRules) this.bindingRules.set(it.ID, it);
     for (const it of OneTimeTokens) this.oneTimeTokens.set(it.OneTimeSecretID, it);
+    for (const it of Revisions) this.revisions.set(it.ID, it);
   }
 
   /** Returns those that were there. */
@@ -47,6 +51,7 @@ export class AclTable {
       AuthMethods: take(this.authMethods, names.AuthMethods),
       BindingRules: take(this.bindingRules, names.BindingRules),
       OneTimeTokens: take(this.oneTimeTokens, names.OneTimeTokens),
+      Revisions: take(this.revisions, names.Revisions),
     };
   }
 
@@ -58,6 +63,7 @@ export class AclTable {
       AuthMethods: [...this.authMethods.values()],
       BindingRules: [...this.bindingRules.values()],
       OneTimeTokens: [...this.oneTimeTokens.values()],
+      Revisions: [...this.revisions.values()],
     };
     if (Object.values(rest).some((list) => list.length > 0)) yield { ...rest, Tokens: [] };
     for (const token of this.tokens.values()) yield AclObjects.create({ Tokens: [token] });

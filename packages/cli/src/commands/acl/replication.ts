@@ -1,0 +1,57 @@
+import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { UsageError } from "../../command-line.ts";
+import type { CommandBody } from "../../commands.ts";
+import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { facts, print, printSection } from "../../output/print.ts";
+
+interface Replication {
+  readonly Region: string;
+  readonly AuthoritativeRegion: string;
+  readonly Status: string;
+  readonly Revision: number;
+  readonly Changes: readonly string[] | null;
+  readonly Error: string;
+}
+
+export const status: CommandBody = {
+  usage: `Usage: steppe acl replication status [options]
+
+  Compares a region's access rules, namespaces and node pools with the authoritative region's.
+  Exits with 2 if replication is paused or failing.
+${FORMAT_OPTIONS}
+${AGENT_OPTIONS}`,
+  async run(args) {
+    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+    const replication = await api.get<Replication>("/v1/acl/replication");
+    if (!(await printFormatted(flags, replication))) printReplication(replication, "Pending Changes");
+    return ["paused", "failing"].includes(replication.Status) ? 2 : 0;
+  },
+};
+
+export const resume: CommandBody = {
+  usage: `Usage: steppe acl replication resume -discard [options]
+
+  Replaces a paused region's access rules, namespaces and node pools with the authoritative region's.
+
+  -discard             Confirms the changes that "steppe acl replication status" lists. They cannot be undone.
+${AGENT_OPTIONS}`,
+  async run(args) {
+    const { api, flags } = readApiCommand(args, { discard: "switch" } as const);
+    if (!flags.discard)
+      throw new UsageError("-discard is needed: resuming deletes what the authoritative region lacks");
+    printReplication(await api.put<Replication>("/v1/acl/replication/resume", {}), "Changes");
+    return 0;
+  },
+};
+
+function printReplication(it: Replication, heading: string): void {
+  print(
+    facts([
+      ["Region", it.Region],
+      ["Authoritative Region", it.AuthoritativeRegion],
+      ["Status", it.Error === "" ? it.Status : `${it.Status}: ${it.Error}`],
+      ["Revision", it.Revision],
+    ]),
+  );
+  if (it.Changes?.length) printSection(heading, it.Changes.join("\n"));
+}

@@ -1,0 +1,57 @@
+// Two regions in this process, replicated step by step. Recovery on real processes is tested in test/cluster.
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { type GuardedRegion, openGuardedRegion } from "../testing/guarded-region.ts";
+import { type HttpRegion, openHttpRegion } from "../testing/http-region.ts";
+import { planReplication, type ReplicationPlan, replicate } from "./replication.ts";
+
+const RAISE = { $case: "RaiseLogVersion", value: { Version: 5 } } as const;
+
+let source: GuardedRegion;
+let copy: HttpRegion;
+
+beforeEach(async () => {
+  source = await openGuardedRegion();
+  copy = await openHttpRegion({ acl: true });
+});
+afterEach(() => Promise.all([source.region.close(), copy.close()]));
+
+function plan(from: HttpRegion, to: HttpRegion, replicationToken = source.management): Promise<ReplicationPlan> {
+  const config = { ...to.config.acl, replicationToken };
+  const parts = { config, region: "eu", view: to.replica.view, route: () => from.services };
+  return planReplication(parts, { signal: new AbortController().signal, timeoutMs: 5_000 });
+}
+
+const synchronize = async () => replicate(await plan(source.region, copy), copy.run);
+
+test("before there are revisions, a rebuilt region is recognized by its tokens", async ({ onTestFinished }) => {
+  await synchronize();
+  await source.put("/v1/acl/policy/new", { Name: "new" });
+  expect(source.region.replica.view.acl.revisions.size).toBe(0);
+  expect(await plan(source.region, copy)).toMatchObject({ losesWrites: false });
+  const rebuilt = await openGuardedRegion();
+  onTestFinished(() => rebuilt.region.close());
+  expect(await plan(rebuilt.region, copy, rebuilt.management)).toMatchObject({ losesWrites: true });
+});
+
+test.each(["acl/policy", "namespace", "node/pool"])(
+  "a promoted region that missed one %s is not followed",
+  async (kind) => {
+    for (const region of [source.region, copy]) await region.run(RAISE);
+    await source.put(`/v1/${kind}/seen`, { Name: "seen" });
+    await synchronize();
+    await source.put(`/v1/${kind}/missed`, { Name: "missed" });
+    expect(await plan(source.region, copy)).toMatchObject({ losesWrites: false });
+    expect(await plan(copy, source.region)).toMatchObject({ losesWrites: true });
+  },
+);
+
+test("a token that is created again under its accessor ID loses its old secret in the copy", async () => {
+  const [AccessorID, old, fresh] = [1, 2, 3].map((n) => `00000000-0000-4000-8000-00000000000${n}`);
+  const token = { AccessorID, Type: "client", Global: true, Policies: ["any"] };
+  await source.put("/v1/acl/token", { ...token, SecretID: old });
+  await synchronize();
+  await source.as(source.management, "DELETE", `/v1/acl/token/${AccessorID}`);
+  await source.put("/v1/acl/token", { ...token, SecretID: fresh });
+  await synchronize();
+  expect([...copy.replica.view.acl.tokenOfSecret.keys()]).toEqual([source.management, fresh]);
+});
