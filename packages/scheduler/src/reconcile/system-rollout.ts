@@ -10,6 +10,8 @@ export class GroupOnNodes {
   readonly served: Set<number> = new Set();
   /** By slot: the running allocation that the next one there replaces. */
   readonly replaced: Map<number, AllocationView> = new Map();
+  /** By slot: the newest allocation that has ended or is being stopped, and has no successor yet. */
+  readonly vacated: Map<number, AllocationView> = new Map();
   /** Those of `replaced` that are tried before the others follow. */
   readonly canaries: Set<number> = new Set();
   /** Run an older version that the new one cannot take over, by slot. */
@@ -41,6 +43,12 @@ export class GroupOnNodes {
   /** Once settled: there is a deployment, or one begins, and it waits for other regions. Nothing is placed. */
   get isHeld(): boolean {
     return this.isPending && (this.begun !== undefined || this.#rollout.status !== "none");
+  }
+
+  /** Its successor names it: the node then starts one after the other, and clients can follow the replacement. */
+  vacate(slot: number, allocation: AllocationView): void {
+    const isNewest = allocation.CreateIndex >= (this.vacated.get(slot)?.CreateIndex ?? 0);
+    if (isNewest && allocation.NextAllocation === "") this.vacated.set(slot, allocation);
   }
 
   isPart({ DeploymentID }: AllocationView): boolean {

@@ -42,6 +42,18 @@ describe("system jobs", () => {
     expect(nodesOf(world, job)).toEqual(["node-0", "node-1", "node-2"]);
   });
 
+  it("a replacement names the last allocation of its node", () => {
+    const { world, job } = running(mockSystemJob, 1);
+    for (let round = 0; round < 2; round++) {
+      const [before] = world.live(job);
+      for (const status of ["down", "ready"]) {
+        world.setStatus(mockNode({}, 0).ID, status);
+        world.settle();
+      }
+      expect(world.live(job).map((it) => it.PreviousAllocation)).toEqual([before?.ID]);
+    }
+  });
+
   it("a node made ineligible: keeps what it has", () => {
     const { world, job } = running();
     world.setEligibility(mockNode({}, 1).ID, "ineligible");

@@ -58,6 +58,8 @@ function compare(pass: Pass, allocation: AllocationView, on: GroupOnNodes | unde
   const belongs = on !== undefined && pass.isFeasible(on.group, allocation.NodeID);
   const { now } = pass.context;
   const bucket = classifySystem({ allocation, evaluation, job, node, updates, now, belongs });
+  if (node !== undefined && (bucket === "drain" || bucket === "ignore"))
+    on?.vacate(view.nodes.slot(node.ID), allocation);
   const reason = STOPPED[bucket];
   if (reason !== undefined) {
     pass.draft.stop(allocation, reason);
@@ -159,7 +161,8 @@ function placeOn(pass: Pass, on: GroupOnNodes, rows: Rows, slot: number, claiman
   rules.add(slot);
   if (before !== undefined) pass.draft.stop(before, STOP.updating);
   const canary = on.canaries.has(slot);
-  rows.add(0, slot, score, { previousId: before?.ID, canary, victims, claims: claimant.take(slot) });
+  const previousId = (before ?? on.vacated.get(slot))?.ID;
+  rows.add(0, slot, score, { previousId, canary, victims, claims: claimant.take(slot) });
   return true;
 }
 
