@@ -1,7 +1,7 @@
 // Writes about one job.
 import type { JobName } from "../address.ts";
-import type { Job } from "./contract.ts";
-import { get, part, put } from "./request.ts";
+import type { Allocation, Job } from "./contract.ts";
+import { ask, get, part, put } from "./request.ts";
 
 /** The text that a version was made from, with the variables given then. */
 export interface Submission {
@@ -39,6 +39,23 @@ export async function startAgain(name: JobName, job: Job): Promise<void> {
 export function stop(name: JobName, purge: boolean): Promise<unknown> {
   const { region, namespace } = name;
   return get(pathOf(name), { method: "DELETE", region, query: { namespace, purge } });
+}
+
+/** Resolves once the allocation's tasks run again. The request alone returns as soon as they have stopped. */
+export async function restartAllocation({ region, namespace }: JobName, id: string): Promise<void> {
+  const read = (index: number) => ask<Allocation>(`allocation/${id}`, { region, query: { namespace, index } });
+  let now = await read(0);
+  const running = Object.entries(now.body.TaskStates ?? {}).filter(([, { State }]) => State === "running");
+  const starts = new Map(running.map(([task, { StartedAt }]) => [task, StartedAt]));
+  const isRestarting = ({ TaskStates }: Allocation) =>
+    Object.entries(TaskStates ?? {}).some(([task, it]) => it.State !== "dead" && it.StartedAt === starts.get(task));
+  await put(`client/allocation/${id}/restart`, { AllTasks: true }, { region });
+  while (isRestarting(now.body)) {
+    now = await read(now.index);
+    if (["failed", "lost", "unknown"].includes(now.body.ClientStatus)) {
+      throw new Error(`Allocation ${id} is ${now.body.ClientStatus} after its restart, so no more are restarted.`);
+    }
+  }
 }
 
 export function scale(name: JobName, group: string, count: number): Promise<unknown> {

@@ -2,7 +2,7 @@ import { useSignal } from "@preact/signals";
 import { address, type JobName, readJobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import type { Deployment, Evaluation, Job as JobFields, JobStatus } from "../api/contract.ts";
-import { dispatch, pathOf, startAgain, stop, targetOf } from "../api/job.ts";
+import { dispatch, pathOf, restartAllocation, startAgain, stop, targetOf } from "../api/job.ts";
 import { get, put } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
@@ -190,9 +190,7 @@ function Buttons({ name, value: { job, status }, reload }: Omit<PartProps, "tab"
   const running = (status.Allocs ?? []).filter(({ ClientStatus }) => ClientStatus === "running");
   const restart = async () => {
     // One after the other, so that not all are away at once.
-    for (const { ID } of running) {
-      await put(`client/allocation/${ID}/restart`, { AllTasks: true }, { region: name.region });
-    }
+    for (const { ID } of running) await restartAllocation(name, ID);
   };
   return (
     <span class="buttons">

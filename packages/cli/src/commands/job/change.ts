@@ -1,10 +1,11 @@
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
-import type { Allocation, AllocListStub, Job } from "@steppe/proto";
+import type { AllocListStub, Job } from "@steppe/proto";
 import type { Api } from "../../api/api.ts";
 import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob, monitorEvaluation } from "../../api/monitor.ts";
+import { CapacityLost, reschedule, restartInPlace } from "../../api/restart-allocation.ts";
 import { assignmentOf, secondsOf, UsageError } from "../../command-line.ts";
 import type { CommandBody } from "../../commands.ts";
 import { allocationTable } from "../../output/allocations.ts";
@@ -120,7 +121,8 @@ type RestartFlags = ReturnType<typeof readApiCommand<typeof RESTART_FLAGS>>["fla
 export const restart: CommandBody = {
   usage: `Usage: steppe job restart [options] JOB
 
-  Restarts the allocations of a job that run, batch by batch.
+  Restarts the allocations of a job that run, batch by batch. A batch begins once the one before runs again.
+  If an allocation does not come back, the command ends and leaves the rest running, even with -yes.
 
   -batch-size N|N%     So many at a time, or so many of a hundred; 1 unless set.
   -batch-wait SPAN|ask Between two batches: as in 30s, or until somebody says so; 0 unless set.
@@ -138,29 +140,33 @@ ${AGENT_OPTIONS}`,
     const { api, flags, names } = readApiCommand(args, RESTART_FLAGS);
     const [name] = names;
     if (name === undefined) throw new UsageError("JOB is needed");
-    const { ID, Namespace } = await findJob(api, name);
+    checkRestartFlags(flags);
+    const { ID, Namespace, Type } = await findJob(api, name);
+    if (flags.reschedule && Type === "sysbatch") throw new UsageError("a sysbatch job cannot be rescheduled");
     const target = api.with({ namespace: Namespace });
     const all = await target.get<AllocListStub[]>(`/v1/job/${encodeURIComponent(ID)}/allocations`);
-    const running = all.filter(
-      (it) => it.ClientStatus === "running" && (flags.group.length === 0 || flags.group.includes(it.TaskGroup)),
-    );
+    const running = all.filter((it) => isToRestart(it, flags));
+    if (running.length === 0 && flags.task.length > 0) {
+      throw new Error(`no running allocation of job "${ID}" has a task named ${flags.task.join(" or ")}`);
+    }
     const size = batchSize(flags["batch-size"] ?? "1", running.length);
     const wait = flags["batch-wait"] ?? "0";
     const waitMs = wait === "ask" ? undefined : secondsOf("batch-wait", wait) * 1000;
-    const say = (text: string) => print(`    ${formatTime(Date.now() * 1e6)}: ${text}`);
     let failed = 0;
     let isWhole = true;
+    let hasLostCapacity = false;
     print(`==> Restarting ${running.length} allocation${running.length === 1 ? "" : "s"} of job "${ID}"`);
     for (let from = 0; from < running.length; from += size) {
-      if (from > 0 && !(await goesOn(isWhole, waitMs, flags))) {
+      if (from > 0 && (hasLostCapacity || !(await goesOn(isWhole, waitMs, flags)))) {
         print(`==> Ended: ${running.length - from} of ${running.length} are as they were`);
         return 1;
       }
       const batch = running.slice(from, from + size).map(async (allocation) => {
         const name = `allocation "${shortId(allocation.ID, flags.verbose)}"`;
         say(`Restarting ${name} of group "${allocation.TaskGroup}"`);
-        await restartAllocation(target, allocation, flags).catch((error: Error) => {
+        await restartAllocation(target, allocation.ID, flags).catch((error: Error) => {
           failed += 1;
+          hasLostCapacity ||= error instanceof CapacityLost;
           say(`Could not restart ${name}: ${error.message}`);
           throw error;
         });
@@ -193,21 +199,29 @@ async function isAgreed(): Promise<boolean> {
   return /^y/i.test(answer);
 }
 
-async function restartAllocation(api: Api, { ID }: AllocListStub, flags: RestartFlags): Promise<void> {
-  if (flags.reschedule) {
-    const query = { no_shutdown_delay: flags["no-shutdown-delay"] };
-    const { EvalID } = await api.put<{ EvalID: string }>(`/v1/allocation/${ID}/stop`, {}, query);
-    await monitorEvaluation(api, EvalID, flags.verbose);
-    return;
+function checkRestartFlags(flags: RestartFlags): void {
+  const { "on-error": onError = "ask" } = flags;
+  if (onError !== "ask" && onError !== "fail") throw new UsageError(`-on-error needs ask or fail, got "${onError}"`);
+  if (flags.task.length > 0 && (flags.reschedule || flags["all-tasks"])) {
+    throw new UsageError("-task cannot be combined with -reschedule or -all-tasks, which restart whole allocations");
   }
-  const tasks = flags.task.length === 0 ? [""] : flags.task;
-  for (const TaskName of tasks) {
-    await api.put(`/v1/client/allocation/${ID}/restart`, { TaskName, AllTasks: flags["all-tasks"] });
-  }
-  // The next batch begins when this one runs again.
-  for await (const it of api.watch<Allocation>(`/v1/allocation/${ID}`)) {
-    if (it.ClientStatus !== "pending") return;
-  }
+}
+
+function isToRestart(allocation: AllocListStub, { group, task }: RestartFlags): boolean {
+  const { ClientStatus, DesiredStatus, TaskGroup, TaskStates } = allocation;
+  if (ClientStatus !== "running" || DesiredStatus !== "run") return false;
+  if (group.length > 0 && !group.includes(TaskGroup)) return false;
+  return task.length === 0 || task.some((name) => Object.hasOwn(TaskStates ?? {}, name));
+}
+
+async function restartAllocation(api: Api, id: string, flags: RestartFlags): Promise<void> {
+  if (!flags.reschedule) return await restartInPlace(api, id, flags.task, flags["all-tasks"]);
+  const next = await reschedule(api, id, flags["no-shutdown-delay"]);
+  say(`Allocation "${shortId(id, flags.verbose)}" replaced by "${shortId(next, flags.verbose)}", which is running`);
+}
+
+function say(text: string): void {
+  print(`    ${formatTime(Date.now() * 1e6)}: ${text}`);
 }
 
 function batchSize(text: string, of: number): number {

@@ -1,0 +1,83 @@
+// Restarts or replaces one allocation, and waits until it serves again: only then is it safe to take the next one down.
+import type { Allocation, Evaluation, TaskState } from "@steppe/proto";
+import { failuresByGroup } from "../output/placement.ts";
+import { shortId } from "../output/print.ts";
+import type { Api } from "./api.ts";
+
+/** An allocation went down and nothing took its place. Restarting more would do the same to the rest of the job. */
+export class CapacityLost extends Error {}
+
+/** Restarts those of `tasks` that the allocation has, or every running task if none is named. */
+export async function restartInPlace(api: Api, id: string, tasks: readonly string[], AllTasks: boolean): Promise<void> {
+  const before = await api.get<Allocation>(`/v1/allocation/${id}`);
+  const states = Object.entries(before.TaskStates ?? {});
+  const restarted = states.filter(([name, { State }]) =>
+    tasks.length === 0 ? State === "running" : tasks.includes(name),
+  );
+  for (const TaskName of tasks.length === 0 ? [""] : restarted.map(([name]) => name)) {
+    await api.put(`/v1/client/allocation/${id}/restart`, { TaskName, AllTasks });
+  }
+  for await (const allocation of api.watch<Allocation>(`/v1/allocation/${id}`)) {
+    if (isBroken(allocation)) throw new CapacityLost(`it is ${allocation.ClientStatus} after the restart`);
+    // The status alone says "running" until the node reports the restart.
+    const isBack = restarted.every(([name, { StartedAt }]) => {
+      const now = stateOf(allocation, name);
+      return now?.State === "dead" || (now?.State === "running" && now.StartedAt !== StartedAt);
+    });
+    if (isBack) return;
+  }
+}
+
+/** Resolves with the ID of the replacement once that runs. A replacement that fails is followed to its own. */
+export async function reschedule(api: Api, id: string, noShutdownDelay: boolean): Promise<string> {
+  await api.put(`/v1/allocation/${id}/stop`, {}, { no_shutdown_delay: noShutdownDelay });
+  let current = id;
+  do current = await replacementOf(api, current);
+  while (!(await comesUp(api, current)));
+  return current;
+}
+
+async function replacementOf(api: Api, id: string): Promise<string> {
+  const read = () => api.get<Allocation>(`/v1/allocation/${id}`);
+  const { JobID, TaskGroup } = await read();
+  let failures: string[] = [];
+  for await (const evaluations of api.watch<Evaluation[]>(`/v1/job/${encodeURIComponent(JobID)}/evaluations`)) {
+    // Read after the evaluations, so that it shows the work of all that have finished.
+    const { NextAllocation, FollowupEvalID } = await read();
+    if (NextAllocation) return NextAllocation;
+    const pending = evaluations.filter(({ Status }) => Status === "pending");
+    if (pending.some((it) => !isDelayed(it) || it.ID === FollowupEvalID)) continue;
+    const newest = evaluations.toSorted((a, b) => b.ModifyIndex - a.ModifyIndex);
+    const failed = newest.find((it) => Object.hasOwn(it.FailedTGAllocs ?? {}, TaskGroup));
+    if (failed !== undefined) failures = failuresByGroup(failed);
+    break;
+  }
+  const advice = `see "steppe job status ${JobID}"`;
+  throw new CapacityLost([`nothing replaces allocation "${shortId(id)}"; ${advice}`, ...failures].join("\n      "));
+}
+
+/** In JSON the time is text, and the year 1 when it is unset. */
+function isDelayed({ WaitUntil }: Evaluation): boolean {
+  return new Date(WaitUntil).getTime() > 0;
+}
+
+/** An allocation counts as running as soon as a prestart task does, so this waits for the main tasks. */
+async function comesUp(api: Api, id: string): Promise<boolean> {
+  for await (const allocation of api.watch<Allocation>(`/v1/allocation/${id}`)) {
+    const { DesiredStatus, Job, TaskGroup } = allocation;
+    if (DesiredStatus !== "run" || isBroken(allocation)) break;
+    const tasks = Job?.TaskGroups.find(({ Name }) => Name === TaskGroup)?.Tasks ?? [];
+    const main = tasks.filter(({ Lifecycle }) => !Lifecycle?.Hook);
+    const haveStarted = main.every(({ Name }) => (stateOf(allocation, Name)?.State ?? "pending") !== "pending");
+    if (haveStarted && allocation.ClientStatus !== "pending") return true;
+  }
+  return false;
+}
+
+function stateOf({ TaskStates }: Allocation, task: string): TaskState | undefined {
+  return new Map(Object.entries(TaskStates ?? {})).get(task);
+}
+
+function isBroken({ ClientStatus }: Allocation): boolean {
+  return ["failed", "lost", "unknown"].includes(ClientStatus);
+}
