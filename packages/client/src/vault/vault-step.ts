@@ -104,8 +104,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
         await clock.after(this.#current.leaseMs / 2, signal);
         const renewed = await this.#patiently(() => this.api.renew(this.token())).catch(() => undefined);
         signal.throwIfAborted();
-        // In the last second of its maximum lifetime, a token is renewed for 0 s, which here does not mean for ever.
-        if (renewed === undefined || renewed.leaseMs === 0) await this.#replace();
+        if (renewed === undefined) await this.#replace();
         else this.#current = renewed;
       }
     } catch (error) {
