@@ -15,7 +15,16 @@
 import { formatRegionVersions, isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { joinAddress } from "./address.ts";
-import { compareClaims, excludes, logOf, logTag, type MemberLog, ofOneLog, rivalKey } from "./member-logs.ts";
+import {
+  compareClaims,
+  excludes,
+  logOf,
+  logTag,
+  type MemberLog,
+  ofOneLog,
+  RIVAL_AFTER_MS,
+  rivalKey,
+} from "./member-logs.ts";
 
 export const ALIVE = "alive";
 export const FAILED = "failed";
@@ -88,14 +97,11 @@ interface Entry {
   /** When it was first seen to be gone; for reaping. */
   goneMs: number;
   suspect: boolean;
-  /** When this incarnation was first heard of. */
+  /** When it was first heard of with this log; if it names none, with this incarnation. */
   readonly sinceMs: number;
   /** It was heard on this region's NATS. */
   isPeer: boolean;
 }
-
-/** A server that shares this one's NATS is heard there within this time, and a rebuilt log is found. */
-const RIVAL_AFTER_MS = 3_000;
 
 /** The smallest step that a double still shows at today's nanoseconds is 256. */
 const INCARNATION_STEP_NS = 1024;
@@ -139,10 +145,12 @@ export function createDirectory(options: DirectoryOptions): Directory {
     const moved = member.Status === ALIVE && (newer || member.Heartbeat > known.member.Heartbeat);
     if (newer) {
       if (known !== undefined && shown(known, nowMs) && excludes(known.member, member)) return;
-      const isPeer = known?.isPeer === true && known.member.Tags.log === member.Tags.log;
+      const before = known?.member.Tags.log === member.Tags.log ? known : undefined;
+      const isPeer = before?.isPeer ?? false;
+      const sinceMs = member.Tags.log === undefined ? nowMs : (before?.sinceMs ?? nowMs);
       const movedMs = moved ? nowMs : Number.NEGATIVE_INFINITY;
       const address = joinAddress(member.Address, member.GrpcPort);
-      entries.set(member.Name, { member, address, movedMs, goneMs: nowMs, suspect: false, sinceMs: nowMs, isPeer });
+      entries.set(member.Name, { member, address, movedMs, goneMs: nowMs, suspect: false, sinceMs, isPeer });
       return;
     }
     if (known.member.Status === LEFT) return;

@@ -56,6 +56,17 @@ test.each([
   expect(eu(us)).toEqual(["b.eu"]);
 });
 
+test("rivals that never hear of each other, as under TLS: the younger does not take over, even by restarting", () => {
+  const [us, a, b] = [server("s.us", nats(0)), server("a.eu", nats(1)), server("b.eu", nats(2))];
+  for (let second = 0; second < 6; second++) {
+    nowMs += 1_000;
+    for (const it of [a, b]) it.beat();
+    us.merge([a.self(), b.self()], nowMs);
+  }
+  gossip(10, [us, server("b.eu", nats(2), 3)]);
+  expect(eu(us)).toEqual([]);
+});
+
 test("two logs under one server name: other regions settle on the older", () => {
   const [us, a, b] = [server("s.us", nats(0)), server("a.eu", embedded(1)), server("a.eu", embedded(2))];
   gossip(5, [us, a, b]);

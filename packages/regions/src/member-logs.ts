@@ -48,14 +48,31 @@ export function excludes(winner: Member, loser: Member): boolean {
   return loser.Tags.log !== undefined && namesAsRival(winner, loser) && compareClaims(winner, loser) < 0;
 }
 
+/** A server that shares a NATS is heard there within this time, and a rebuilt log is found. */
+export const RIVAL_AFTER_MS = 3_000;
+
+/** A member as one observer saw it, by that observer's monotonic clock. */
+interface Observed {
+  readonly member: Member;
+  readonly sinceMs: number;
+  readonly movedMs: number;
+}
+
+/** Like `excludes`, by the observer's own evidence: under TLS, rivals do not learn of each other from other regions. */
+function ranBeside(winner: Observed, loser: Observed): boolean {
+  if (winner.member.Tags.log === undefined || loser.member.Tags.log === undefined) return false;
+  const overlapMs = winner.movedMs - Math.max(winner.sinceMs, loser.sinceMs);
+  return overlapMs > RIVAL_AFTER_MS && compareClaims(winner.member, loser.member) < 0;
+}
+
 /** Of the servers that give one region's name, those that count as that region. All who know the same choose alike. */
-export function ofOneLog<Server extends { readonly member: Member }>(
+export function ofOneLog<Server extends Observed>(
   servers: readonly Server[],
   isAlive: (server: Server) => boolean,
 ): readonly Server[] {
   if (servers.every(({ member }) => member.Tags.log === servers[0]?.member.Tags.log)) return servers;
   const candidates = servers
-    .filter((server) => !servers.some(({ member }) => excludes(member, server.member)))
+    .filter((server) => !servers.some((other) => excludes(other.member, server.member) || ranBeside(other, server)))
     .sort((a, b) => Number(isAlive(b)) - Number(isAlive(a)) || compareClaims(a.member, b.member));
   const chosen: Server[] = [];
   for (const server of candidates) {
