@@ -8,6 +8,8 @@ import { NEEDS, type Need } from "./needs.ts";
 
 /** How soon a stream that carries nothing notices that its token is gone. */
 const RECHECK_MS = 250;
+/** Their requests have query options, but are no reads that could be repeated. */
+const RELAYS: readonly (keyof RegionServices)[] = ["clientCalls", "serverCalls"];
 
 export interface GuardParts {
   readonly callers: Callers;
@@ -31,9 +33,15 @@ export function guarded(services: RegionServices, parts: GuardParts): RegionServ
         const { access, isUnknown } = await checked(parts, need, request, call);
         const answer = await method(request, new CheckedCall(call, access));
         // While a read caught up or blocked, the thing may have come, or the token may have gone.
-        if ("Query" in request && parts.view.indexes.changedAt("acl") !== rulesAt) await admit(parts, need, request);
-        else if (isUnknown) need(access, request, parts.view);
-        return answer;
+        if (!("Query" in request) || parts.view.indexes.changedAt("acl") === rulesAt) {
+          if (isUnknown) need(access, request, parts.view);
+          return answer;
+        }
+        const now = await admit(parts, need, request);
+        if (now.access.isManagement || RELAYS.includes(service)) return answer;
+        // A list was filtered by the earlier rules, and may show what is denied by now.
+        const Query = { ...((request.Query as QueryOptions | undefined) ?? QueryOptions.create()), MinQueryIndex: 0 };
+        return await method({ ...request, Query }, new CheckedCall(call, now.access));
       };
     },
     (service, name) => {

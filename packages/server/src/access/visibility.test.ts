@@ -138,3 +138,12 @@ test.each([
   }
   expect(keys).toEqual([node.ID, "last"]);
 });
+
+test("a blocking list leaves out a namespace that was denied while it waited", async () => {
+  const token = await tokenFor("waiting", `namespace "*" {\n${VARIABLES}\n}`);
+  const waiting = as(token, "GET", `/v1/vars?namespace=*&index=${region.replica.view.index}`);
+  expect((await as(token, "GET", "/v1/vars?namespace=*")).text).toContain("the-variable");
+  await put("/v1/acl/policy/waiting", { Name: "waiting", Rules: ALL_BUT_DEFAULT });
+  await put("/v1/var/later", { Items: { a: "b" } });
+  expect((await waiting).json).toMatchObject([{ Namespace: "mine" }]);
+});
