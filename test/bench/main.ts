@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { access } from "./access.ts";
 import { against } from "./against.ts";
 import { blocking } from "./blocking.ts";
+import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
 import { forward } from "./forward.ts";
@@ -43,6 +44,7 @@ const SCENARIOS: readonly Scenario[] = [
   pauses,
   access,
   copies,
+  containerTimes,
   ...PACKAGE_SCRIPTS,
 ];
 
