@@ -14,6 +14,7 @@ import { c1m, c2m } from "./million.ts";
 import { PACKAGE_SCRIPTS } from "./package-scripts.ts";
 import { packing } from "./packing.ts";
 import { packingServer } from "./packing-server.ts";
+import { page } from "./page.ts";
 import { pauses } from "./pauses.ts";
 import { read } from "./read.ts";
 import { register } from "./register.ts";
@@ -45,6 +46,7 @@ const SCENARIOS: readonly Scenario[] = [
   access,
   copies,
   containerTimes,
+  page,
   ...PACKAGE_SCRIPTS,
 ];
 

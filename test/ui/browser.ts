@@ -1,5 +1,5 @@
 // A cluster whose faults can be made from the web page, and a browser that shows it.
-import { Cluster, type ClusterOptions, Controls, openControls } from "@steppe/cluster";
+import { Cluster, type ClusterOptions, Controls, demoJob, openControls, type Region, until } from "@steppe/cluster";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { findChromium } from "../kit/chromium.ts";
 
@@ -38,4 +38,32 @@ export async function startStage(options: ClusterOptions): Promise<Stage> {
       await cluster.close();
     },
   };
+}
+
+/** Jobs named `batch-N`, which launch nothing by themselves. */
+export async function registerBatchJobs(region: Region, count: number): Promise<void> {
+  const [group] = demoJob("batch").TaskGroups;
+  const job = { Type: "batch", ParameterizedJob: {}, Datacenters: ["dc1"], TaskGroups: [{ ...group, Count: 1 }] };
+  let next = 0;
+  const write = async () => {
+    while (next < count) {
+      const ID = `batch-${next++}`;
+      const { status, text } = await region.request("PUT", `/v1/job/${ID}`, { Job: { ...job, ID } });
+      if (status !== 200) throw new Error(text);
+    }
+  };
+  await Promise.all(Array.from({ length: 32 }, write));
+  await until(
+    `${region.name} has them`,
+    async () => (await region.request("GET", `/v1/job/batch-${count - 1}`)).status === 200,
+  );
+}
+
+/** Opens the list of jobs, and waits for the first of those that `registerBatchJobs` made. */
+export async function showJobs(page: Page): Promise<void> {
+  await page.getByRole("link", { name: "Jobs", exact: true }).click();
+  await page
+    .getByRole("cell", { name: /^batch-/ })
+    .first()
+    .waitFor();
 }

@@ -1,11 +1,9 @@
 // The web page in a real browser, over three regions of real processes.
-import { demoJob, type Region, until } from "@steppe/cluster";
+import { until } from "@steppe/cluster";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Stage, startStage } from "./browser.ts";
-
-/** In all regions together. More: `STEPPE_UI_JOBS=30000`. */
-const JOBS = Number(process.env.STEPPE_UI_JOBS ?? 10_000);
+import { mockTaskJob } from "../kit/jobs.ts";
+import { registerBatchJobs, type Stage, showJobs, startStage } from "./browser.ts";
 
 let stage: Stage;
 beforeAll(async () => {
@@ -92,41 +90,20 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   await page.close();
 });
 
-test(`${JOBS} jobs, one page of rows is shown, and a search asks the servers`, async () => {
+async function pagesAndSearches(jobs: number): Promise<void> {
+  await stage.cluster.region("eu").request("PUT", "/v1/jobs", { Job: mockTaskJob("needle", { count: 0 }) });
   const { regions } = stage.cluster;
-  await Promise.all(regions.map((region) => fill(region, Math.ceil(JOBS / regions.length))));
+  const each = Math.ceil(jobs / regions.length);
+  await Promise.all(regions.map((region) => registerBatchJobs(region, each)));
   const page = await stage.open("us", "#/regions");
   await card(page, "Region eu").getByText("in reach").waitFor();
-  const began = performance.now();
-  await page.getByRole("link", { name: "Jobs", exact: true }).click();
-  await page
-    .getByRole("cell", { name: /^batch-/ })
-    .first()
-    .waitFor();
-  const tookMs = performance.now() - began;
+  await showJobs(page);
   expect(await page.getByRole("row").count()).toBe(26);
-  await page.getByRole("searchbox").fill("hello-again");
+  await page.getByRole("searchbox").fill("needle");
   await page.getByRole("row").nth(2).waitFor({ state: "detached" });
-  expect(await page.getByRole("row").nth(1).textContent()).toContain("hello-again");
-  process.stderr.write(`first rows of ${JOBS} jobs after ${Math.round(tookMs)} ms\n`);
+  expect(await page.getByRole("row").nth(1).textContent()).toContain("needle");
   await page.close();
-});
-
-/** With jobs that launch nothing by themselves. */
-async function fill(region: Region, count: number): Promise<void> {
-  const [group] = demoJob("batch").TaskGroups;
-  const job = { Type: "batch", ParameterizedJob: {}, Datacenters: ["dc1"], TaskGroups: [{ ...group, Count: 1 }] };
-  let next = 0;
-  const write = async () => {
-    while (next < count) {
-      const ID = `batch-${next++}`;
-      const { status, text } = await region.request("PUT", `/v1/job/${ID}`, { Job: { ...job, ID } });
-      if (status !== 200) throw new Error(text);
-    }
-  };
-  await Promise.all(Array.from({ length: 32 }, write));
-  await until(
-    `${region.name} has them`,
-    async () => (await region.request("GET", `/v1/job/batch-${count - 1}`)).status === 200,
-  );
 }
+
+test("300 jobs: one page of rows is shown, and a search asks the servers", () => pagesAndSearches(300));
+test("10,000 jobs: the same", { tags: ["slow"], timeout: 600_000 }, () => pagesAndSearches(10_000));
