@@ -1,7 +1,7 @@
 // For this repository's own tests: a lone agent, and what a cluster is made of.
 export { steppeCommand } from "./command.ts";
 export { composeCommand, SHAPES } from "./compose.ts";
-export { FOLDER_VARIABLE } from "./end-processes.ts";
+export { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
 export { findNatsServer } from "./nats-binary.ts";
 export { type LogLine, Process } from "./process.ts";
 export { ProcessPart } from "./process-part.ts";
