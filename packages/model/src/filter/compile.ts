@@ -7,6 +7,8 @@ import { resolveSelector, type Scope, type Target, unusable, withoutWrapper } fr
 /** What a list's filter is applied to: items that have the fields of a message of the contract. */
 export interface FilterSubject<T> {
   readonly message: string;
+  /** The API embeds the message in what it filters, so a selector may begin with the message's name. */
+  readonly isEmbedded?: boolean;
   /** Of fields that the items do not have as they are, or not cheaply. */
   readonly fields?: Readonly<Record<string, (item: T) => unknown>>;
 }
@@ -19,7 +21,9 @@ type Test = (item: unknown, locals: readonly unknown[]) => boolean;
  * An object on the way that is null, and an index beyond a list, are as a key that a map has not.
  */
 export function compileFilter<T>(expression: string, subject: FilterSubject<T>): (item: T) => boolean {
-  const scope: Scope = { message: subject.message, fields: subject.fields ?? {}, names: [] };
+  const { message, fields = {}, isEmbedded } = subject;
+  const whole: Target = { type: { kind: "message", message }, get: (item) => item };
+  const scope: Scope = { message, fields, names: isEmbedded ? [{ name: message, target: whole }] : [] };
   const test = compile(parseExpression(expression), scope, 0);
   const none: readonly unknown[] = [];
   return (item) => test(item, none);

@@ -9,10 +9,12 @@ export type FieldType =
 
 /** Credentials: one who may list must not find them out by asking what matches. */
 const HIDDEN: ReadonlySet<string> = new Set([
+  "AclAuthMethod.Config",
   "Evaluation.LeaderACL",
   "Job.ConsulToken",
   "Job.VaultToken",
   "Node.SecretID",
+  "VariableLock.ID",
 ]);
 
 const KINDS = {

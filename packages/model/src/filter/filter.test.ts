@@ -178,6 +178,14 @@ describe("filter", () => {
     expect(() => compileFilter("Job.VaultToken == a", { message: "Allocation" })).toThrow(/couldn't find key/);
   });
 
+  test.each([
+    ["AclAuthMethod", "Config.OIDCClientSecret matches `^a`"],
+    ["VariableMetadata", "Lock.ID matches `^a`"],
+    ["VariableMetadata", "VariableMetadata.Lock.ID matches `^a`"],
+  ])("expression on a secret of %s, %s: is refused", (message, expression) => {
+    expect(() => compileFilter(expression, { message, isEmbedded: true })).toThrow(/with name "(Config|ID)"/);
+  });
+
   test("expression, thousands of parentheses or negations: is refused or read, and never exhausts the stack", () => {
     expect(failure("(".repeat(10_000))).toContain("nested deeper than 100 levels");
     expect(passes(`${"not ".repeat(10_001)}ID == example`)).toBe(false);

@@ -52,7 +52,8 @@ export const NAMESPACES: Listing<Namespace> = { subject: { message: "Namespace" 
 export const QUEUED_WRITES: Listing<QueuedWrite> = { subject: { message: "QueuedWrite" }, order: OLDEST_FIRST };
 
 export const VARIABLES: Listing<Variable> = {
-  subject: { message: "Variable" },
+  // Not the items: the right to list is no right to read.
+  subject: { message: "VariableMetadata", isEmbedded: true },
   order: [
     { kind: "text", of: (it) => it.Namespace },
     { kind: "text", of: (it) => it.Path },
