@@ -1,0 +1,61 @@
+import type { Json } from "../../kit/api.ts";
+import { jobFile, QUICK_UPDATE } from "../job-file.ts";
+import type { Scenarios } from "../scenario.ts";
+import type { Session } from "../session.ts";
+
+function ended(s: Session, version: number, region = "east"): Promise<Json> {
+  const isOver = (it: Json) => it?.JobVersion === version && ["successful", "failed"].includes(it.Status);
+  return s.until(`/v1/job/app/deployment?region=${region}`, isOver);
+}
+
+const SYSTEM = { type: "system", job: QUICK_UPDATE };
+const CHANGED = 'env { RELEASE = "second" }';
+
+export const scenarios: Scenarios = {
+  async "system-defaults"(s) {
+    await s.command("job run -", { stdin: jobFile({ type: "system" }), ownCommand: true });
+    s.observe("groups", (await ended(s, 0)).TaskGroups);
+  },
+
+  async "system-canary"(s) {
+    const job = { ...SYSTEM, group: "update { canary = 50 }" };
+    await s.register(jobFile(job));
+    await ended(s, 0);
+    await s.register(jobFile({ ...job, task: CHANGED }));
+    const waiting = await s.until(
+      "/v1/job/app/deployment",
+      (it) => it.JobVersion === 1 && it.TaskGroups.g.HealthyAllocs > 0,
+    );
+    s.observe("waiting", [waiting.StatusDescription, waiting.TaskGroups]);
+    await s.command("job promote -detach app");
+    s.observe("promoted", (await ended(s, 1)).Status);
+    await s.allocations({ complete: 2, running: 2 });
+  },
+
+  async "system-auto-revert"(s) {
+    const job = { ...SYSTEM, group: 'update { auto_revert = true }\nrestart {\nattempts = 0\nmode = "fail"\n}' };
+    await s.register(jobFile(job));
+    await ended(s, 0);
+    await s.register(jobFile(job).replace("/bin/sh", "/no/such/program"));
+    await s.until("/v1/job/app", ({ Version }) => Version === 2);
+    const all: Json[] = await s.api("GET", "/v1/job/app/deployments");
+    s.observe("failed", all.find(({ JobVersion }) => JobVersion === 1).StatusDescription);
+    const isReverted = (it: Json) => it.JobVersion === 2 && it.ClientStatus === "running";
+    await s.until("/v1/job/app/allocations", (it) => it.filter(isReverted).length === 2);
+  },
+
+  async "system-multiregion"(s) {
+    const job = `${QUICK_UPDATE}\nmultiregion {\nstrategy { max_parallel = 1 }\nregion "east" {}\nregion "west" {}\n}`;
+    await s.api("PUT", `/v1/namespace/${s.namespace}?region=west`, { Name: s.namespace });
+    const results: string[] = [];
+    for (const [version, task] of ["", CHANGED].entries()) {
+      const { code } = await s.attempt("job run -", { stdin: jobFile({ type: "system", job, task }) });
+      if (code !== 0) break;
+      for (const region of ["east", "west"]) {
+        const { Status, TaskGroups } = await ended(s, version, region);
+        results.push(`${region} ${Status} on ${TaskGroups.g.HealthyAllocs}`);
+      }
+    }
+    s.observe("deployments", results.join(", "));
+  },
+};

@@ -1,0 +1,182 @@
+// Steppe and Nomad, started in the same shape: region "east" with two node agents and region "west" with one.
+import { execFileSync, spawnSync } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { FOLDER_VARIABLE, Process, steppeCommand } from "@steppe/cluster/internal";
+import { endProcesses } from "../../packages/cluster/src/end-processes.ts";
+import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
+
+export const NOMAD: string = process.env.STEPPE_NOMAD || "nomad";
+/** The list of differences holds for this release. */
+export const NOMAD_VERSION = "1.11.3";
+
+/** No address, token or proxy of whoever runs the tests may reach an agent or a command. */
+export const ENVIRONMENT: NodeJS.ProcessEnv = {
+  ...Object.fromEntries(
+    Object.entries(process.env).map(([name, value]) => [
+      name,
+      /^(NOMAD|STEPPE|VAULT|CONSUL)_|_proxy$/i.test(name) ? undefined : value,
+    ]),
+  ),
+  CHECKPOINT_DISABLE: "1",
+};
+
+const SERVER = { enabled: true, bootstrap_expect: 1, heartbeat_grace: "1m" };
+const CLIENT = {
+  enabled: true,
+  network_interface: "lo",
+  // Every scenario finds room on any machine.
+  cpu_total_compute: 20_000,
+  memory_total_mb: 32_768,
+  // The files of ended allocations stay, however many there are and however full the disk is.
+  gc_max_allocs: 10_000,
+  gc_disk_usage_threshold: 100,
+  gc_inode_usage_threshold: 100,
+};
+const RAW_EXEC = 'plugin "raw_exec" {\nconfig { enabled = true }\n}';
+const START_MS = 90_000;
+
+export type RegionName = "east" | "west";
+
+export interface System {
+  readonly name: "Steppe" | "Nomad";
+  /** Its own command line. */
+  readonly command: readonly string[];
+  readonly folder: string;
+  /** The address of each region's server. */
+  readonly http: Readonly<Record<RegionName, string>>;
+  close(): Promise<void>;
+}
+
+/** The little in which starting the two differs. */
+interface Launcher extends Pick<System, "name" | "command"> {
+  readonly agent: (folder: string, region: string, name: string, blocks: string) => Process;
+  /** The port by which regions join. */
+  readonly joinAt: "rpc" | "serf";
+  /** Further HCL for servers. */
+  readonly server: string;
+}
+
+export async function startSteppe(): Promise<System> {
+  const command = await steppeCommand();
+  return await start({
+    name: "Steppe",
+    command,
+    agent: (...place) => startAgent(command, [], ...place),
+    joinAt: "rpc",
+    // The machine is busy: keep the leader through a stall, and spare the processes that copy other regions.
+    server: `${block("server", { ...SERVER, lease_ttl: "30s" })}${block("federation", { follow: [] })}`,
+  });
+}
+
+export async function startNomad(): Promise<System> {
+  const { stdout, error } = spawnSync(NOMAD, ["version"], { env: ENVIRONMENT, encoding: "utf8" });
+  const found = error?.message ?? stdout.split("\n")[0];
+  if (found !== `Nomad v${NOMAD_VERSION}`) {
+    throw new Error(`the parity tests need Nomad ${NOMAD_VERSION} (got: ${found}); put it on PATH or set STEPPE_NOMAD`);
+  }
+  const server = block("server", SERVER);
+  return await start({ name: "Nomad", command: [NOMAD], agent: nomadAgent, joinAt: "serf", server });
+}
+
+/** The only way to start Nomad, so that it never runs without the settings that keep it offline. */
+export function nomadAgent(folder: string, region: string, name: string, blocks: string): Process {
+  return startAgent([NOMAD], ["-config", join(import.meta.dirname, "nomad-offline.hcl")], folder, region, name, blocks);
+}
+
+function startAgent(
+  [program = "", ...first]: readonly string[],
+  flags: readonly string[],
+  ...[folder, region, name, blocks]: Parameters<Launcher["agent"]>
+): Process {
+  const file = join(folder, `${name}.hcl`);
+  const common = attributes({ name, region, data_dir: join(folder, name), bind_addr: "127.0.0.1" });
+  writeFileSync(file, `${common}\n${block("limits", { http_max_conns_per_client: 0 })}${blocks}\n`);
+  const env = { ...ENVIRONMENT, [FOLDER_VARIABLE]: folder };
+  return new Process(name, program, [...first, "agent", "-config", file, ...flags], { env });
+}
+
+async function start(launcher: Launcher): Promise<System> {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "steppe-parity-")));
+  const agents: Process[] = [];
+  const reap = () => removeFolder(folder);
+  process.once("exit", reap);
+  const close = async () => {
+    await Promise.all(agents.map((agent) => agent.kill()));
+    process.off("exit", reap);
+    reap();
+  };
+  const add = async (region: string, name: string, role: string) => {
+    const ports = { http: await freePort(), rpc: await freePort(), serf: await freePort() };
+    const agent = launcher.agent(folder, region, `${region}-${name}`, `${block("ports", ports)}${role}`);
+    agents.push(agent);
+    await agent.line(({ msg }) => msg.includes("agent started"), START_MS);
+    return ports;
+  };
+  const addRegion = async (region: RegionName, clients: number) => {
+    const ports = await add(region, "server-1", launcher.server);
+    const http = `http://127.0.0.1:${ports.http}`;
+    // A node agent of Nomad that finds no leader waits many seconds before it tries again.
+    await watchUntil(`${http}/v1/nodes`, () => true, START_MS);
+    const client = `${block("client", { ...CLIENT, servers: [`127.0.0.1:${ports.rpc}`] })}${RAW_EXEC}`;
+    await Promise.all(Array.from({ length: clients }, (_, n) => add(region, `client-${n + 1}`, client)));
+    const isReady = (node: Json) => node.Status === "ready" && node.Drivers.raw_exec?.Healthy;
+    await watchUntil<Json[]>(`${http}/v1/nodes`, (nodes) => nodes.filter(isReady).length === clients, START_MS);
+    return { http, joinAt: `127.0.0.1:${ports[launcher.joinAt]}` };
+  };
+  const starting = [addRegion("east", 2), addRegion("west", 1)] as const;
+  try {
+    const [east, west] = await Promise.all(starting);
+    await eventually("the regions reach each other", START_MS, async () => {
+      await call("PUT", `${west.http}/v1/agent/join?address=${east.joinAt}`);
+      for (const url of [`${east.http}/v1/nodes?region=west`, `${west.http}/v1/nodes?region=east`]) {
+        const { status, text } = await call("GET", url);
+        if (status !== 200) throw new Error(text);
+      }
+    });
+    return {
+      name: launcher.name,
+      command: launcher.command,
+      folder,
+      http: { east: east.http, west: west.http },
+      close,
+    };
+  } catch (cause) {
+    await Promise.allSettled(starting);
+    await close();
+    throw new Error(`${launcher.name} did not start`, { cause });
+  }
+}
+
+function block(name: string, values: object): string {
+  return `${name} {\n${attributes(values)}\n}\n`;
+}
+
+function attributes(values: object): string {
+  return Object.entries(values)
+    .map(([name, value]) => `${name} = ${JSON.stringify(value)}`)
+    .join("\n");
+}
+
+/** Nomad cannot listen on port 0. These ports are below those that the kernel and the schedulers hand out. */
+let nextPort = randomInt(10_000, 19_000);
+
+async function freePort(): Promise<number> {
+  const port = nextPort++;
+  return await new Promise((resolve) => {
+    const probe = createServer().once("error", () => resolve(freePort()));
+    probe.listen(port, "127.0.0.1", () => probe.close(() => resolve(port)));
+  });
+}
+
+/** Tasks outlive their agent, and as root an agent mounts a tmpfs for the secrets of each. */
+function removeFolder(folder: string): void {
+  endProcesses(folder);
+  const table = existsSync("/proc/mounts") ? readFileSync("/proc/mounts", "utf8") : "";
+  const mounts = table.split(" ").filter((field) => field.startsWith(`${folder}/`));
+  if (mounts.length > 0) execFileSync("umount", ["--lazy", ...mounts.reverse()]);
+  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+}
