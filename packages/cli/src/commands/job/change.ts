@@ -141,11 +141,13 @@ ${AGENT_OPTIONS}`,
     const [name] = names;
     if (name === undefined) throw new UsageError("JOB is needed");
     checkRestartFlags(flags);
-    const { ID, Namespace, Type } = await findJob(api, name);
-    if (flags.reschedule && Type === "sysbatch") throw new UsageError("a sysbatch job cannot be rescheduled");
+    const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const all = await target.get<AllocListStub[]>(`/v1/job/${encodeURIComponent(ID)}/allocations`);
     const running = all.filter((it) => isToRestart(it, flags));
+    if (flags.reschedule && running.some(({ JobType }) => JobType === "sysbatch")) {
+      throw new UsageError("a sysbatch job cannot be rescheduled; leave out -reschedule to restart its tasks in place");
+    }
     if (running.length === 0 && flags.task.length > 0) {
       throw new Error(`no running allocation of job "${ID}" has a task named ${flags.task.join(" or ")}`);
     }
