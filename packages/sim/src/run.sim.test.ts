@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
+import { oldServerReturns } from "./mutants/mutants.ts";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
 
-/** Seeds of `npm test`; the gate sets more. */
-const SEEDS = Number(process.env.STEPPE_SIM_SEEDS ?? 50);
+/** `npm run sim` runs more. */
+const SEEDS = 50;
 
 test("simulator: one seed run twice, does the same to the last event", { timeout: 300_000 }, async () => {
   const plan = planOf(4);
@@ -48,3 +49,9 @@ test.each([40, 100_000])(
     for (const atMs of copiesBehindAtMs) expect(Math.abs(atMs - 70_000)).toBeLessThan(1000);
   },
 );
+
+test("simulator: an old server that returns during an upgrade stops, and nothing is lost", async () => {
+  const { failures, trace } = await run(oldServerReturns(1));
+  expect(failures).toEqual([]);
+  expect(trace.join("\n")).toMatch(/eu-server1 cannot go on: .* unknown/);
+});

@@ -1,6 +1,8 @@
 /** One run: a world, its faults and its clients follow from the seed; the judges tell what was wrong. */
+
 import { judge, unserved, unsettled } from "./checks/end.ts";
 import { drawFaults, type Fault, Faults } from "./faults/faults.ts";
+import { drawUpgrades } from "./faults/upgrades.ts";
 import { seededRandom } from "./kernel/random.ts";
 import { Workload } from "./workload/workload.ts";
 import { startFollowers } from "./world/follower.ts";
@@ -54,6 +56,10 @@ export function planOf(seed: number): Plan {
   if (random.chance(0.3)) regions.push({ name: "us", servers: 1 + random.below(2), workers: 0, nodes: 2 });
   const durability = random.child("durability").chance(0.6) ? "journal" : "log";
   const calmMs = Math.round(random.between(10_000, 28_000));
+  const faults = drawFaults(random.child("faults"), regions, durability, BEGIN_MS, calmMs);
+  // A lost log beside a server that cannot start is the double fault that nothing is promised for.
+  const isMixed = random.child("mixed").chance(0.35) && !faults.some(({ kind }) => kind === "log-loss");
+  const upgrades = isMixed ? drawUpgrades(random.child("upgrades"), regions, BEGIN_MS, calmMs) : [];
   return {
     seed,
     world: {
@@ -70,7 +76,7 @@ export function planOf(seed: number): Plan {
       drift: random.pick([0, 0.001, 0.02]),
     },
     calmMs,
-    faults: drawFaults(random.child("faults"), regions, durability, BEGIN_MS, calmMs),
+    faults: [...faults, ...upgrades].sort((a, b) => a.atMs - b.atMs),
   };
 }
 

@@ -1,4 +1,5 @@
 /** What must hold once all faults are over and things had time to settle. */
+import { LOG_VERSION } from "@steppe/state";
 import { checkExactlyOnce, describeFaults } from "../checkers/exactly-once.ts";
 import { jobRegister } from "../checkers/job-register.ts";
 import { checkLinearizable } from "../checkers/linearizable.ts";
@@ -13,6 +14,7 @@ export function unsettled(world: World): string[] {
     return [
       ...down,
       ...unserved(region),
+      ...(region.witness.state.logVersion === LOG_VERSION ? [] : [`${region.name} has not raised its log version`]),
       ...queuedWrites(region),
       ...(globalTokens(region) === globalTokens(world.authoritative) ? [] : [`${region.name} has other global tokens`]),
       ...openEvaluations(region),

@@ -11,6 +11,7 @@ import { type Machine, ServerMachine } from "../world/machine.ts";
 import { type Region, type RegionShape, regionOf, type World } from "../world/world.ts";
 import { type LogLoss, loseLog, mayLoseDisk, scheduleBackups } from "./log-loss.ts";
 import { cutOffNatsNode, drawNatsNodeCutOff, type NatsNodeCutOff } from "./nats-node.ts";
+import type { Upgrade } from "./upgrades.ts";
 
 export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: "crash"; readonly machine: string }
@@ -39,6 +40,7 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: "leader-change"; readonly region: string; readonly kept: number; readonly lag: number }
   | NatsNodeCutOff
   | LogLoss
+  | Upgrade
 );
 
 export type FaultKind = Fault["kind"];
@@ -224,6 +226,7 @@ export class Faults {
       world,
       faults.filter((fault) => fault.kind === "log-loss"),
     );
+    for (const fault of faults) if (fault.kind === "upgrade") this.#machine(fault.machine).logVersion = fault.from;
     for (const fault of faults) world.kernel.at(fault.atMs, `fault ${fault.kind}`, () => this.#begin(fault));
   }
 
@@ -255,6 +258,8 @@ export class Faults {
     switch (fault.kind) {
       case "crash":
         return void this.#machine(fault.machine).crash(fault.forMs);
+      case "upgrade":
+        return void this.#machine(fault.machine).upgrade(fault.forMs);
       case "die-at-effect":
         return void this.#machine(fault.machine).life?.dieAtEffect(fault.count);
       case "restart": {

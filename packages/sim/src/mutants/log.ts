@@ -1,6 +1,8 @@
 // Broken ends of the log.
+
 import type { RegionLog } from "@steppe/log";
-import { Entry, SnapshotRecord } from "@steppe/proto";
+import { Entry } from "@steppe/proto";
+import { rewriteSnapshot } from "@steppe/state/internal";
 import type { LogEnd } from "../log/log-end.ts";
 import { wholeSnapshot } from "../log/snapshots.ts";
 
@@ -49,29 +51,12 @@ export function believeAnyNode(real: LogEnd): RegionLog {
 /** Snapshots leave out the evaluations. */
 export function forgetEvaluations(real: RegionLog): RegionLog {
   return instead(real, {
-    saveSnapshot: async (index, data) => real.saveSnapshot(index, withoutEvaluations(await wholeSnapshot(data))),
+    saveSnapshot: async (index, data) =>
+      real.saveSnapshot(
+        index,
+        rewriteSnapshot(await wholeSnapshot(data), ({ $case }) => $case !== "Evaluation"),
+      ),
   });
-}
-
-function withoutEvaluations(data: Uint8Array): Uint8Array {
-  const kept: Uint8Array[] = [];
-  const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
-  for (let at = 0; at < data.length; ) {
-    const end = at + 4 + view.getUint32(at);
-    const record = SnapshotRecord.decode(data.subarray(at + 4, end));
-    if (record.Kind?.$case === "End") kept.push(framed({ Kind: { $case: "End", value: { Records: kept.length } } }));
-    else if (record.Kind?.$case !== "Evaluation") kept.push(data.slice(at, end));
-    at = end;
-  }
-  return Buffer.concat(kept);
-}
-
-function framed(record: SnapshotRecord): Uint8Array {
-  const body = SnapshotRecord.encode(record).finish();
-  const bytes = new Uint8Array(4 + body.length);
-  new DataView(bytes.buffer).setUint32(0, body.length);
-  bytes.set(body, 4);
-  return bytes;
 }
 
 /** Every 200th record reaches this replica empty. */
@@ -88,3 +73,17 @@ export function blankRecords(real: RegionLog): RegionLog {
 }
 
 const BLANK = Entry.encode({ Time: 0, Commands: [] }).finish();
+
+/** Entries lose the commands at which older versions stop. */
+export function admitOldVersions(real: RegionLog): RegionLog {
+  return instead(real, {
+    append: (payload, ...rest) => {
+      const entry = Entry.decode(payload);
+      for (const command of entry.Commands) {
+        const stops = command.Kind?.$case === "RaiseLogVersion" || command.Kind?.$case === "RefuseQueuedWrite";
+        if (stops) command.Kind = { $case: "Barrier", value: { Keys: undefined } };
+      }
+      return real.append(Entry.encode(entry).finish(), ...rest);
+    },
+  });
+}

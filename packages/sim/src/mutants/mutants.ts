@@ -14,7 +14,7 @@ import {
   skipDeduplication,
 } from "./apply.ts";
 import { boast, neverSync, overlookLoss } from "./disks.ts";
-import { believeAnyNode, blankRecords, forgetEvaluations, renameRetries } from "./log.ts";
+import { admitOldVersions, believeAnyNode, blankRecords, forgetEvaluations, renameRetries } from "./log.ts";
 import { acknowledgeEarly, loseAssignments, serveStale } from "./services.ts";
 
 export interface Mutant {
@@ -67,6 +67,13 @@ const logLost = withJournals([tailLost]);
 const lostToOneBehind = withJournals([
   { kind: "cut-from-nats", machine: "eu-server1", way: "both", atMs: 8000, forMs: 3000 },
   { ...tailLost, share: 0.6 },
+]);
+
+/** One is away while the other is upgraded and makes keys, and returns still old. */
+export const oldServerReturns = withJournals([
+  { kind: "crash", machine: "eu-server1", atMs: 3000, forMs: 13_000 },
+  { kind: "upgrade", machine: "eu-server0", from: 1, atMs: 4000, forMs: 500 },
+  { kind: "upgrade", machine: "eu-server1", from: 1, atMs: 19_500, forMs: 400 },
 ]);
 
 /** Three servers; the NATS node of one is cut off while it leads the log. */
@@ -133,5 +140,6 @@ export const MUTANTS: readonly Mutant[] = [
     { bus: boast },
     lostToOneBehind,
   ),
+  mutant("an old server reads on past the first key", ["secrets"], { log: admitOldVersions }, oldServerReturns),
   mutant("a lost log is not noticed", ["digest", "exactly once", "linearizable"], { log: overlookLoss }, logLost),
 ];

@@ -1,4 +1,5 @@
 // What processes run on: it outlives them, starts them again when they end, and keeps their clocks' faults.
+
 import { simulateNodes } from "@steppe/client";
 import { LogGapError, type ReplicatedLog, SnapshotFolder } from "@steppe/log";
 import { FileError, SteppeError } from "@steppe/model";
@@ -18,13 +19,15 @@ import {
   startServer,
   startWorkers,
 } from "@steppe/server";
-import { DigestMismatchError, type StateView } from "@steppe/state";
+import { DigestMismatchError, LOG_VERSION, type StateView } from "@steppe/state";
 import { SimDisk } from "../disk/disk.ts";
 import { Life, type Skew } from "../kernel/life.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 import { openLogEnd } from "../log/log-end.ts";
 import { openLogsEnd } from "../log/logs-end.ts";
 import { LogRequests } from "../log/requests.ts";
+import { writeSecrets } from "../workload/secrets.ts";
+import { busAs, TooOldError } from "./old-version.ts";
 import type { Region, World } from "./world.ts";
 
 type RegionNeeds = Parameters<typeof settleAndFollow>[0];
@@ -51,6 +54,9 @@ export abstract class Machine {
   readonly random: SeededRandom;
   /** Epoch of the log that it opened last. */
   follows = 0;
+  /** Of the program that is installed. */
+  logVersion: number = LOG_VERSION;
+  wasUpgraded = false;
   abstract readonly kind: MachineKind;
   #life: Life | undefined;
   #lives = 0;
@@ -97,6 +103,12 @@ export abstract class Machine {
     this.world.kernel.after(forMs, `${this.name} restart`, () => this.start());
   }
 
+  upgrade(forMs: number): void {
+    this.logVersion = LOG_VERSION;
+    this.wasUpgraded = true;
+    this.crash(forMs);
+  }
+
   /** A process that has no log to read, or no disk to write to, ends itself, to be tried again. */
   #cannotStart(life: Life, error: unknown): void {
     const isNoLog = error instanceof SteppeError && error.code === "no-quorum";
@@ -115,9 +127,9 @@ export abstract class Machine {
     life.end();
   }
 
-  /** One that fell behind a cut of the log starts again from the snapshot. */
+  /** One that fell behind a cut of the log starts again from the snapshot; one that is too old must stop. */
   protected mayEndOn(error: unknown): boolean {
-    return error instanceof LogGapError;
+    return error instanceof LogGapError || error instanceof TooOldError;
   }
 
   /** Resolves when started. */
@@ -234,6 +246,8 @@ export class ServerMachine extends Machine {
           onFatal(error);
         },
       });
+      server.directory.self().Tags.log_version = String(this.logVersion);
+      if (this.wasUpgraded) void writeSecrets(server, life);
       if (life.isAlive) this.server = server;
       return server;
     };
@@ -319,7 +333,7 @@ async function trusted(machine: Machine, life: Life): Promise<RegionConnection> 
   machine.follows = end.identity.epoch;
   return {
     log: world.parts.log(end, life),
-    bus: region.bus.connect(life),
+    bus: busAs(machine.logVersion, region.bus.connect(life)),
     kind: "simulated",
     closeTransport: async () => undefined,
   };
@@ -333,7 +347,7 @@ async function journaled(machine: ServerMachine, life: Life, needs: RegionNeeds)
   const requests = () => new LogRequests(life, region.logs, network);
   return await settleAndFollow(needs, files, async () => ({
     logs: openLogsEnd(requests()),
-    bus: parts.bus(region.bus.connect(life), life),
+    bus: parts.bus(busAs(machine.logVersion, region.bus.connect(life)), life),
     openLog: async (identity) => {
       machine.follows = identity.epoch;
       return parts.log(await openLogEnd(requests(), identity), life);

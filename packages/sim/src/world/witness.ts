@@ -53,6 +53,8 @@ export class Witness implements LogJudge {
   readonly #digests: Map<number, Set<number>> = new Map();
   /** The last with a digest. */
   readonly #byDigest: Map<number, Tip> = new Map();
+  /** By digest: before the log version is raised, it says nothing of keys and ciphertext. */
+  readonly #secrets: Map<number, string> = new Map();
   #state: State = new State();
   #tip: Tip | undefined;
   #effects: Effect[] = [];
@@ -172,6 +174,12 @@ export class Witness implements LogJudge {
     }
   }
 
+  compareSecrets({ name }: Pick<Machine, "name">, state: State): void {
+    const expected = this.#secrets.get(state.digest.value);
+    if (expected === undefined || expected === secretsOf(state)) return;
+    this.#fail("secrets", `${name} has other keys or variables at index ${state.index} than the log gives`);
+  }
+
   /** Undefined when no replica can apply it. */
   #applied(index: number, entry: Entry): ReturnType<Parts["apply"]> | undefined {
     try {
@@ -187,6 +195,7 @@ export class Witness implements LogJudge {
   #note(tip: Tip): void {
     const digest = this.#state.digest.value;
     this.#byDigest.set(digest, tip);
+    this.#secrets.set(digest, secretsOf(this.#state));
     const known = this.#digests.get(tip.index);
     if (known === undefined) this.#digests.set(tip.index, new Set([digest]));
     else known.add(digest);
@@ -214,6 +223,10 @@ export class Witness implements LogJudge {
     if (term === 0 || (lease?.Term === term && lease.Expires > timeNs)) return;
     this.#fail("lease", `entry ${index} did ${kind} for term ${term}, when the lease was of term ${lease?.Term}`);
   }
+}
+
+function secretsOf({ rootKeys, variables }: State): string {
+  return `${rootKeys.byId.digest} ${variables.byKey.digest}`;
 }
 
 /** What is judged of a command. */

@@ -1,4 +1,5 @@
 // A world of regions: machines, network, logs, and the judges that watch them.
+
 import type { Logger } from "@steppe/model";
 import type { StateView } from "@steppe/state";
 import { BlockingJudge } from "../checks/blocking.ts";
@@ -11,6 +12,7 @@ import { BusHub } from "../network/bus.ts";
 import { GrpcNet } from "../network/grpc.ts";
 import { Network } from "../network/network.ts";
 import { isAstray, type Machine, NodeMachine, ServerMachine, WorkerMachine } from "./machine.ts";
+import { applyAs } from "./old-version.ts";
 import type { Parts } from "./parts.ts";
 import { Witness } from "./witness.ts";
 
@@ -193,9 +195,13 @@ export class Region {
 
   /** `apply` for that machine's replica, with every step compared. */
   witnessed(machine: Machine): Parts["apply"] {
+    const apply = applyAs(machine.logVersion, this.#world.parts.apply);
     return (state, index, entry) => {
-      const applied = this.#world.parts.apply(state, index, entry);
-      if (!isAstray(machine)) this.witness.compare(machine, index, state.digest.value);
+      const applied = apply(state, index, entry);
+      if (!isAstray(machine)) {
+        this.witness.compare(machine, index, state.digest.value);
+        this.witness.compareSecrets(machine, state);
+      }
       return applied;
     };
   }
