@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -15,14 +15,23 @@ afterEach(() => rmSync(dir, { recursive: true }));
 test.each([
   ["emptied", truncateSync],
   ["deleted", rmSync],
-])("allocation store: a database that was %s is reported, a new node's is not", (_, damage) => {
-  const logger = { ...silent, error: vi.fn() };
-  new AllocationStore(dir, logger).close();
-  writeFileSync(join(dir, "client-id"), "");
-  damage(join(dir, "allocations.db"));
-  new AllocationStore(dir, logger).close();
-  expect(logger.error).toHaveBeenCalledExactlyOnceWith(expect.anything(), expect.stringContaining("missing or empty"));
-});
+  ["overwritten", (path: string) => writeFileSync(path, "no database".repeat(500))],
+])(
+  "allocation store: a database that was %s is refused while tasks may run, and reported after a reboot",
+  (_, damage) => {
+    const logger = { ...silent, error: vi.fn() };
+    new AllocationStore(dir, logger).close();
+    writeFileSync(join(dir, "client-id"), "");
+    damage(join(dir, "allocations.db"));
+    expect(() => new AllocationStore(dir, logger)).toThrow("its tasks may still run");
+    utimesSync(join(dir, "allocations.db.started"), 1, 1);
+    new AllocationStore(dir, logger).close();
+    expect(logger.error).toHaveBeenCalledExactlyOnceWith(
+      expect.anything(),
+      expect.stringContaining("a new one is begun"),
+    );
+  },
+);
 
 test("allocation store: a user's folder named allocations is left alone", () => {
   mkdirSync(join(dir, "allocations"));

@@ -11,6 +11,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { uptime } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import type { Logger } from "@steppe/model";
@@ -34,8 +35,6 @@ export interface StoredAllocation {
 /** Of the node's whole state folder. 0 is the same, from before it had a number. */
 const FORMAT = 1;
 
-const ORPHANS = "tasks that still run are not taken up again: end them, or restart the machine";
-
 class NewerFormatError extends Error {}
 
 const SCHEMA = `
@@ -51,10 +50,11 @@ export class AllocationStore {
   constructor(stateDir: string, logger: Logger) {
     mkdirSync(stateDir, { recursive: true, mode: 0o700 });
     const path = join(stateDir, "allocations.db");
-    if (isLost(stateDir, path)) logger.error({ path }, `the allocations' state is missing or empty; ${ORPHANS}`);
+    if (isLost(stateDir, path)) reportLoss(path, "is missing or empty", logger);
     // The folder is left as it is: it may be the operator's, with the allocations' directories below it.
     for (const suffix of ["", "-wal", "-shm", ".damaged"]) makePrivate(path + suffix, logger);
     this.#db = open(path, logger);
+    writeFileSync(stampOf(path), "", { mode: 0o600 });
     this.#writeJob = this.#db.prepare("INSERT OR REPLACE INTO jobs (id, job) VALUES (?, ?)");
     this.#write = this.#db.prepare("INSERT OR REPLACE INTO snapshots (id, snapshot) VALUES (?, ?)");
     this.#takeOverFiles(join(stateDir, "allocations"), logger);
@@ -119,7 +119,23 @@ function stored(text: string, job: Uint8Array): StoredAllocation {
 /** A node gets its ID after its database, or after the folder that earlier versions had in its place. */
 function isLost(stateDir: string, path: string): boolean {
   if (!existsSync(join(stateDir, "client-id")) || existsSync(join(stateDir, "allocations"))) return false;
-  return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0;
+  // SQLite takes a file of one byte for an empty one.
+  return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) <= 1;
+}
+
+/** An empty file, as old as the agent's last start. */
+function stampOf(path: string): string {
+  return `${path}.started`;
+}
+
+/** Throws unless the machine has restarted since the agent last did: tasks that still run would be started twice. */
+function reportLoss(path: string, what: string, logger: Logger, cause?: unknown): void {
+  const startedMs = statSync(stampOf(path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  if (startedMs > Date.now() - uptime() * 1000) {
+    const remedy = `put the file back, restart the machine, or end the tasks and remove ${stampOf(path)}`;
+    throw new Error(`${path} ${what}, and its tasks may still run: ${remedy}`, { cause });
+  }
+  logger.error({ err: cause, path }, `the allocations' state ${what}; a new one is begun`);
 }
 
 /** Jobs have secrets in their environments and templates. */
@@ -137,7 +153,7 @@ function open(path: string, logger: Logger): DatabaseSync {
     return openSound(path);
   } catch (error) {
     if (error instanceof NewerFormatError || !existsSync(path)) throw error;
-    logger.error({ err: error, path }, `the allocations' state is damaged; it is put aside as .damaged; ${ORPHANS}`);
+    reportLoss(path, `is damaged (${(error as Error).message})`, logger, error);
     renameSync(path, `${path}.damaged`);
     for (const suffix of ["-wal", "-shm"]) rmSync(path + suffix, { force: true });
     return openSound(path);

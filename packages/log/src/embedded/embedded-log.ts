@@ -25,7 +25,7 @@ import type {
   ToThread,
 } from "./embedded-protocol.ts";
 import { RecentRecords } from "./recent-records.ts";
-import { expectWal, refuseLostWal, releaseWal } from "./wal-guard.ts";
+import { expectWal, forgetMergedWal, refuseLostWal, releaseWal } from "./wal-guard.ts";
 
 export interface EmbeddedLogOptions {
   /** The file; made when it is absent, its folder is not. One process at a time may have it open. */
@@ -80,7 +80,10 @@ export async function openEmbeddedLog(options: EmbeddedLogOptions): Promise<Embe
     name: "log",
     execArgv: ["--disable-warning=ExperimentalWarning"],
   });
-  const { bounds, snapshot } = await opened(thread);
+  const { bounds, snapshot } = await opened(thread).catch((error: unknown) => {
+    forgetMergedWal(options.path);
+    throw error;
+  });
   expectWal(options.path);
   // One that was not made the snapshot before a crash, or no longer was.
   await removeFiles(options.path, snapshot);
@@ -345,6 +348,7 @@ class SqliteLog implements EmbeddedLog {
 
   // Tails hear first: the caller of the append finds its record applied, or about to be.
   #appended(first: number, count: number): void {
+    if (this.#ended === undefined) expectWal(this.#path);
     const appends = this.#appends.splice(0, count);
     for (const [i, { payload }] of appends.entries()) this.#recent.push({ index: first + i, payload });
     this.#last = first + count - 1;

@@ -258,8 +258,7 @@ function prepareSchema(db: DatabaseSync, { path, base, mustExist }: ThreadOption
   if (pragma("application_id") !== APPLICATION_ID) throw new Error(`${path} is not a log of Steppe`);
   const format = Number(pragma("user_version"));
   if (format > FORMAT) throw new Error(`the log at ${path} has format ${format}; this version reads ${FORMAT}`);
-  // Also when it is the same: the write-ahead log of an open database must not be empty (see wal-guard.ts).
-  db.exec(`PRAGMA user_version=${FORMAT}`);
+  if (format < FORMAT) db.exec(`PRAGMA user_version=${FORMAT}`);
 }
 
 function explain(error: unknown, path: string): Error {

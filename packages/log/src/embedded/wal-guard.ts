@@ -10,17 +10,22 @@ const marked = new Set<string>();
 /** Throws when the database at `path` was not closed and its write-ahead log is gone. Call it before opening. */
 export function refuseLostWal(path: string): void {
   const marker = markerOf(path);
-  if (!existsSync(marker)) return;
-  if ((statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > WAL_HEADER_BYTES) return;
+  if (!existsSync(marker) || hasWal(path)) return;
   throw new Error(
     `the log at ${path} is damaged: it was not closed, and ${path}-wal with its newest records is missing or empty. ` +
       `Put that file back, or remove ${marker} to go on without it`,
   );
 }
 
-/** The database is open, and has been written to. */
+/** Call it when the database has been opened, and after each write. */
 export function expectWal(path: string): void {
-  writeFileSync(markerOf(path), "", { mode: 0o600 });
+  if (marked.has(path) || !hasWal(path)) return;
+  try {
+    writeFileSync(markerOf(path), "", { mode: 0o600 });
+  } catch {
+    // A full disk must not stop the log; the next write tries again.
+    return;
+  }
   // An exiting process closes its databases, which merges and removes their write-ahead logs.
   if (marked.size === 0) process.on("exit", releaseAll);
   marked.add(path);
@@ -35,6 +40,15 @@ export function releaseWal(path: string): void {
   } catch {
     // A disk that keeps the marker keeps the write-ahead log too.
   }
+}
+
+/** Opening failed, perhaps after SQLite had merged the write-ahead log. */
+export function forgetMergedWal(path: string): void {
+  if (existsSync(markerOf(path)) && !hasWal(path)) rmSync(markerOf(path));
+}
+
+function hasWal(path: string): boolean {
+  return (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > WAL_HEADER_BYTES;
 }
 
 function releaseAll(): void {

@@ -48,13 +48,22 @@ type Payloads = readonly { readonly payload: Uint8Array }[];
 /** Throws when the folder's data are another region's. `first`: the oldest records of its log. */
 export async function refuseOtherRegion(region: string, snapshots: SnapshotFolder, first: Payloads): Promise<void> {
   const newest = (await snapshots.indexes()).at(-1);
-  const found = newest === undefined ? undefined : (await snapshots.about(newest)).region;
+  const found = newest === undefined ? undefined : await regionOf(snapshots, newest);
   if (found !== undefined && found !== region)
     throw new Error(`the data directory is of region ${found}, not ${region}`);
   // A log begins with who leads, and each server is called `name.region`.
   const holder = found === undefined ? firstHolder(first) : undefined;
   if (holder !== undefined && !holder.endsWith(`.${region}`)) {
     throw new Error(`the data directory is of the region of ${holder}, not of ${region}`);
+  }
+}
+
+async function regionOf(snapshots: SnapshotFolder, index: number): Promise<string> {
+  try {
+    return (await snapshots.about(index)).region;
+  } catch (cause) {
+    const problem = `cannot read ${snapshots.pathOf(index)}: ${(cause as Error).message}`;
+    throw new Error(`${problem}. Put the file back, or move it away to start from the log's own snapshot`, { cause });
   }
 }
 
