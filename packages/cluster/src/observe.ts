@@ -97,8 +97,19 @@ class Watch {
     this.#region = region;
   }
 
+  /** In a new region variables wait for the first key, which is no effect of the action. */
+  async #awaitKeys(): Promise<void> {
+    const isSettled = async (): Promise<boolean> => {
+      const asked = this.#region.request<{ keys: unknown[] }>("GET", "/.well-known/jwks.json?stale");
+      const answer = await asked.catch(() => undefined);
+      return answer?.status !== 200 || answer.body.keys.length > 0;
+    };
+    await until("it has keys", isSettled, { timeoutMs: RECOVERY_MS }).catch(() => undefined);
+  }
+
   async begin(): Promise<void> {
     this.#formerLeader = await this.#region.leader();
+    if (this.#formerLeader !== undefined) await this.#awaitKeys();
     this.#lastMs = performance.now();
     this.#writing = this.#write();
     await until("it takes writes", () => this.#acknowledged.length > 0, { timeoutMs: BASELINE_MS }).catch(
