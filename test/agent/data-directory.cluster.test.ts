@@ -59,7 +59,10 @@ test.each(["journal", "log"])(
     const folder = join(cluster.folder, server.id, "data/server");
     const empty = async (): Promise<void> => {
       await server.stop();
-      for (const path of await tree(folder)) if (/\/(journal|snapshots)\/./.test(path)) await truncate(path);
+      for (const path of await tree(folder)) {
+        if (path.includes("/journal/")) await truncate(path);
+        if (path.includes("/snapshots/")) await rm(path);
+      }
     };
     await call("PUT", `${server.http}/v1/namespace/kept`, { Name: "kept" });
     await empty();

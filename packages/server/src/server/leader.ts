@@ -1,6 +1,12 @@
 // What the leader of a region does, should it be this server.
-import { type AppliedEntry, type HeartbeatTiming, LeaderDuties, Leadership, type Propose } from "@steppe/control";
-import type { RegionBus } from "@steppe/log";
+import {
+  type AppliedEntry,
+  type Bus,
+  type HeartbeatTiming,
+  LeaderDuties,
+  Leadership,
+  type Propose,
+} from "@steppe/control";
 import type { Clock, Logger, Random, RegionServices } from "@steppe/model";
 import { runAclDuties } from "../access/duties.ts";
 import { shownTo } from "../access/guard.ts";
@@ -81,7 +87,7 @@ export function createLeader(
 interface DutyParts {
   readonly config: AgentConfig;
   readonly replica: Replica;
-  readonly bus: RegionBus;
+  readonly bus: Bus;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
