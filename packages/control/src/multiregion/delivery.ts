@@ -37,7 +37,6 @@ export async function deliverOwed(
   const busy = new Set<string>();
   let reachable: readonly string[] = [];
 
-  const isDue = (key: string) => (later.get(key)?.atMs ?? 0) <= clock.monotonicMs();
   const postpone = (key: string, err: unknown) => {
     const delayMs = Math.min((later.get(key)?.delayMs ?? timing.retryMs / 2) * 2, timing.retryMaxMs);
     later.set(key, { atMs: clock.monotonicMs() + delayMs, delayMs });
@@ -78,6 +77,9 @@ export async function deliverOwed(
     reachable = needs.writes?.regions() ?? [];
     // Callers may be waiting behind the writes of a region that is back.
     for (const region of reachable) if (!before.includes(region)) later.delete(`writes of ${region}`);
+    // One reading for the whole pass: a line that fell due halfway would start without its first writes.
+    const nowMs = clock.monotonicMs();
+    const isDue = (key: string) => (later.get(key)?.atMs ?? 0) <= nowMs;
     const due = new Map<string, HandOver[]>();
     const add = (line: string, handOver: HandOver) => {
       if (busy.has(line) || !isDue(line)) return;
@@ -98,7 +100,7 @@ export async function deliverOwed(
         add(`writes of ${Region}`, () => handOverWrite(term, needs, owed, signal));
     }
     for (const [line, all] of due) void give(line, all);
-    for (const [key, { atMs }] of later) if (atMs + timing.retryMaxMs < clock.monotonicMs()) later.delete(key);
+    for (const [key, { atMs }] of later) if (atMs + timing.retryMaxMs < nowMs) later.delete(key);
     const waitsMs = view.owed.byJob.size + open.length === 0 ? Number.POSITIVE_INFINITY : timing.retryMs;
     await alarm.wait(clock, waitsMs, signal);
   }
