@@ -14,12 +14,12 @@ export async function writeSecrets({ leadership, directory, opened }: Server, { 
     const members = directory.members(clock.monotonicMs());
     const waits = members.some(({ Status, Tags }) => Status !== "left" && Tags.log_version === "1");
     if (leadership.term === undefined || waits || opened.oldWorkers.running !== undefined) continue;
-    const KeyID = view.rootKeys.active?.KeyID;
+    const KeyID = view.rootKeys.active?.KeyID ?? "";
     const Keys = ChangeKeys.create({ Put: [{ KeyID: random.id(), State: "active" }] });
     const Sealed = { KeyID, Data: random.bytes(16) };
     const value = WriteVariable.create({ Variable: { Namespace: "default", Path: "db", Items: blanks(1), Sealed } });
     await proposer
-      .propose(KeyID === undefined ? { $case: "Barrier", value: { Keys } } : { $case: "WriteVariable", value })
+      .propose(KeyID === "" ? { $case: "Barrier", value: { Keys } } : { $case: "WriteVariable", value })
       // Whether or not it took effect, all replicas must agree.
       .catch(() => undefined);
   }

@@ -1,0 +1,108 @@
+// Every stored format has a number that changes with it, and a later one is refused. When a fingerprint here differs,
+// raise the format's number and follow docs/upgrades.md. The fingerprint of a released number never changes.
+import { execFileSync } from "node:child_process";
+import { hash } from "node:crypto";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { openEmbeddedLog, openJournal, SnapshotFolder } from "@steppe/log";
+import { silentLogger as logger } from "@steppe/model";
+import { createFiles } from "@steppe/runtime";
+import { LOG_VERSION, SNAPSHOT_FORMAT } from "@steppe/state";
+import { beforeEach, expect, test } from "vitest";
+import { AllocationStore } from "../../packages/client/src/runner/allocation-store.ts";
+
+const PROTO = join(import.meta.dirname, "../../proto/steppe/v1");
+const LOG = { epoch: 1, id: "log", base: 0 };
+const files = createFiles();
+let folder = "";
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "steppe-formats-"));
+  return () => rmSync(folder, { recursive: true });
+});
+
+function fingerprint(format: unknown, layout: string | Buffer): string {
+  return `${format}: ${hash("sha256", layout).slice(0, 12)}`;
+}
+
+/** The fields of a message and of all messages in it. */
+function fieldsOf(root: string): string {
+  const source = readdirSync(PROTO)
+    .map((name) => readFileSync(join(PROTO, name), "utf8").replace(/\/\/.*/g, ""))
+    .join("\n");
+  const bodies = new Map([...source.matchAll(/^message (\w+) \{\n(.*?)^\}/gms)].map(([, name, body]) => [name, body]));
+  const messages = new Set([root]);
+  const fields: string[] = [];
+  for (const message of messages) {
+    for (const [field, type = ""] of bodies.get(message)?.matchAll(/(?:\S+ )?(\w+)>? \w+ = \d+/g) ?? []) {
+      fields.push(`${message} ${field}`);
+      messages.add(type);
+    }
+  }
+  return fields.sort().join("\n");
+}
+
+/** Returns the fingerprint of the folder's one file, and gives it the next number. */
+function advanceFile(): string {
+  const path = join(folder, readdirSync(folder).join());
+  const bytes = readFileSync(path);
+  const before = fingerprint(bytes.readUInt16BE(4), bytes);
+  bytes.writeUInt16BE(bytes.readUInt16BE(4) + 1, 4);
+  writeFileSync(path, bytes);
+  return before;
+}
+
+/** The same for a database. */
+function advanceDatabase(path: string): string {
+  using db = new DatabaseSync(path);
+  const format = Number(db.prepare("PRAGMA user_version").get()?.user_version);
+  db.exec(`PRAGMA user_version=${format + 1}`);
+  return fingerprint(format, JSON.stringify(db.prepare("SELECT sql FROM sqlite_schema ORDER BY name").all()));
+}
+
+test("log entries", () => {
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("5: 287c20e327f7");
+});
+
+test("snapshot records", () => {
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("2: 3e21aa78f5bd");
+});
+
+test("snapshot files", async () => {
+  const snapshots = new SnapshotFolder(files, folder, logger);
+  await snapshots.save({ index: 1, region: "eu", digest: 2, time: 3, log: LOG, version: "any" }, [Buffer.of(4)]);
+  expect(advanceFile()).toBe("1: 9e6f159731d3");
+  await expect(snapshots.newest()).rejects.toThrow("has format 2");
+});
+
+test("the journal", async () => {
+  const journal = await openJournal({ files, folder, logger });
+  await journal.restart(LOG, 0);
+  await journal.append([{ index: 1, payload: Buffer.of(4) }]);
+  await journal.close();
+  expect(advanceFile()).toBe("1: d286f7f9cd17");
+  await expect(openJournal({ files, folder, logger })).rejects.toThrow("has format 2");
+});
+
+test("the embedded log", async () => {
+  const path = join(folder, "log.db");
+  await (await openEmbeddedLog({ path, logger })).close();
+  expect(advanceDatabase(path)).toBe("2: f9b5583c39c7");
+  await expect(openEmbeddedLog({ path, logger })).rejects.toThrow("has format 3");
+});
+
+test("a node's allocations", () => {
+  new AllocationStore(folder, logger).close();
+  expect(advanceDatabase(join(folder, "allocations.db"))).toBe("1: a4ba65bd9673");
+  expect(() => new AllocationStore(folder, logger)).toThrow("has format 2");
+});
+
+test("a node's allocations as cb24cca stored them open whole", { tags: ["system"] }, () => {
+  execFileSync("tar", ["-xzf", join(import.meta.dirname, "../agent/fixtures/cb24cca-data/node.tar.gz"), "-C", folder]);
+  const store = new AllocationStore(join(folder, "node/client"), logger);
+  const found = store.readAll(logger).map(({ job, snapshot }) => `${job.ID} ${snapshot.tasks.task?.state.State}`);
+  store.close();
+  expect(found.sort()).toEqual(["after running", "before running"]);
+});

@@ -1,0 +1,169 @@
+// Upgrades from each release, on real processes and NATS.
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import type { Process } from "@steppe/cluster/internal";
+import { type NatsServer, startNats } from "@steppe/log/internal";
+import { describe, expect, test } from "vitest";
+import { eventually } from "../kit/api.ts";
+import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
+import { Site, WAIT_MS } from "./site.ts";
+import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, write } from "./written.ts";
+
+const RAISED = "raised the log version";
+
+function serverOn({ url }: NatsServer, acl: boolean, server: object = {}) {
+  const nats = { servers: [url], replicas: 1 };
+  return { nats, server: { enabled: true, bootstrap_expect: 1, ...server }, ...(acl && { acl: { enabled: true } }) };
+}
+
+/** Until one of the processes has logged a line that contains the text. */
+async function logged(text: string, ...processes: Process[]): Promise<void> {
+  await Promise.any(processes.map((it) => it.line((line) => JSON.stringify(line).includes(text), WAIT_MS)));
+}
+
+async function expectExit(process: Process, reason: string): Promise<void> {
+  await logged(reason, process);
+  await process.ended;
+  expect(process.child.exitCode).toBe(1);
+}
+
+describe.each(RELEASES)("from %s", (release) => {
+  const old = releaseCommand(release);
+  const acl = release !== "5c748c9";
+
+  async function fill(http: string) {
+    if (acl) await bootstrap(http);
+    if (acl) await untilKeys(http);
+    const written = await write(http, "first", acl);
+    await saveSnapshot(http);
+    return { ...written, ...(await write(http, "second", acl)) };
+  }
+
+  test.concurrent("an embedded log opens whole, and survives a start of the old version", async () => {
+    await using site = new Site();
+    const config = { server: { enabled: true }, ...(acl && { acl: { enabled: true } }) };
+    await site.start("a", old, config);
+    const written = await fill(site.http("a"));
+    await logged(RAISED, await site.start("a", CURRENT, config));
+    Object.assign(written, await write(site.http("a"), "upgraded", acl));
+    await expectExit(await site.spawn("a", old, config), "this version");
+    await site.start("a", CURRENT, config);
+    await readBack(site.http("a"), written);
+  });
+
+  test.concurrent("servers, a worker and a node agent are replaced one by one", async () => {
+    await using nats = await startNats();
+    await using site = new Site();
+    const config = serverOn(nats, acl, { num_schedulers: 0 });
+    await site.start("a", old, config);
+    await site.start("b", old, config);
+    const node = { client: { enabled: true, servers: [site.rpc("a"), site.rpc("b")] } };
+    await site.start("node", old, node);
+    const worker = await site.start("worker", old, { nats: config.nats }, "worker");
+    const [a, b] = [site.http("a"), site.http("b")];
+    const written = await fill(a);
+    const { ID } = await untilRunning(a, "first");
+
+    const newA = await site.start("a", CURRENT, config);
+    Object.assign(written, await write(a, "by-new", acl), await write(b, "by-old", acl));
+    for (const http of [a, b]) await readBack(http, written);
+
+    // The old version starts from a snapshot of the new one.
+    await site.stop("b");
+    await logged("the log version stays", newA);
+    await saveSnapshot(a);
+    rmSync(join(site.folder, "b"), { recursive: true });
+    await site.start("b", old, config);
+    await readBack(b, written);
+
+    const newB = await site.start("b", CURRENT, config);
+    await logged('"waitsFor":"workers"', newA, newB);
+    Object.assign(written, await write(b, "old-worker", acl));
+    await untilRunning(a, "old-worker");
+    expect(worker.isOver).toBe(false);
+
+    await site.start("worker", CURRENT, { nats: config.nats }, "worker");
+    await logged(RAISED, newA, newB);
+    await untilKeys(a);
+    await site.start("node", CURRENT, node);
+    Object.assign(written, await write(a, "upgraded", acl));
+    await untilRunning(a, "upgraded");
+    expect(await untilRunning(a, "first")).toMatchObject({ ID });
+    for (const http of [a, b]) await readBack(http, written);
+    expect(JSON.stringify([newA.lines, newB.lines])).not.toContain("state digest");
+  });
+
+  test.concurrent("an old server that returns midway stops, and loses nothing", async () => {
+    await using nats = await startNats();
+    await using site = new Site();
+    const config = serverOn(nats, acl);
+    await site.start("a", old, config);
+    await site.start("b", old, config);
+    const written = await fill(site.http("b"));
+    await site.stop("b");
+    await logged(RAISED, await site.start("a", CURRENT, config));
+    Object.assign(written, await write(site.http("a"), "midway", acl));
+
+    await expectExit(await site.spawn("b", old, config), "this version does not know");
+    await saveSnapshot(site.http("a"));
+    await expectExit(await site.spawn("empty", old, config), "snapshot has format 2");
+
+    const b = await site.start("b", CURRENT, config);
+    await readBack(site.http("b"), written);
+    await site.stop("a");
+    await logged('"leading"', b);
+    await saveSnapshot(site.http("b"));
+    await site.start("empty", CURRENT, config);
+    await readBack(site.http("empty"), written);
+  });
+});
+
+describe("with both releases", () => {
+  const [first, second] = [releaseCommand("5c748c9"), releaseCommand("cb24cca")];
+
+  test.concurrent("snapshots that 5c748c9 made without the variables are replaced", async () => {
+    await using nats = await startNats();
+    await using site = new Site();
+    const config = serverOn(nats, false);
+    await site.start("a", second, config);
+    await untilKeys(site.http("a"));
+    const written = await write(site.http("a"), "secret", false);
+    // Enough entries for the log to be cut after the variable.
+    for (let n = 0; n < 1100; n++) await api(site.http("a"), "jobs?consistent");
+    await site.stop("a");
+
+    await logged('"leading"', await site.start("b", first, config));
+    expect((await api(site.http("b"), "var/secret")).Items).toEqual({ 0: "", 1: "" });
+    const body = await saveSnapshot(site.http("b"));
+    await api(site.http("b"), "jobs?consistent");
+    await saveSnapshot(site.http("b"));
+    for (const name of ["b", "empty"]) {
+      await expectExit(await site.spawn(name, CURRENT, config), "lacks the values of variable secret");
+    }
+
+    await logged("saved snapshot", await site.start("a", CURRENT, config));
+    expect((await fetch(`${site.http("a")}/v1/operator/snapshot`, { method: "PUT", body })).status).toBe(400);
+    for (const name of ["b", "empty"]) await site.start(name, CURRENT, config);
+    for (const name of ["a", "b", "empty"]) await readBack(site.http(name), written);
+  });
+
+  test.concurrent("a cb24cca region keeps its copy, while 5c748c9 already stops at the keys", async () => {
+    await using nats = await startNats();
+    await using site = new Site();
+    const far = { region: "eu", server: { enabled: true } };
+    const eu = await site.start("eu", second, far);
+    const config = { ...serverOn(nats, false, { join: [site.rpc("eu")] }), region: "us" };
+    const a = await site.start("a", CURRENT, config);
+    await logged('"waitsFor":"eu.eu"', a);
+    const written = await write(site.http("a"), "copied", false);
+    const alone = { ...serverOn(nats, false), region: "us" };
+    await expectExit(await site.spawn("b", first, alone), "of a kind that this version does not know");
+    await saveSnapshot(site.http("a"));
+    await expectExit(await site.spawn("empty", first, alone), "a record that this version does not know");
+    await logged("keeps a copy of this region", eu);
+
+    await readBack(site.http("a"), written);
+    await a.kill();
+    await eventually("the copy answers", WAIT_MS, () => api(site.http("eu"), "job/copied?region=us&stale"));
+  });
+});
