@@ -5,8 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileS
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FOLDER_VARIABLE, Process, steppeCommand } from "@steppe/cluster/internal";
-import { endProcesses } from "../../packages/cluster/src/end-processes.ts";
+import { endProcesses, FOLDER_VARIABLE, Process, steppeCommand } from "@steppe/cluster/internal";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 
 export const NOMAD: string = process.env.STEPPE_NOMAD || "nomad";

@@ -1,5 +1,5 @@
 import type { Json } from "../../kit/api.ts";
-import { jobFile, QUICK_UPDATE } from "../job-file.ts";
+import { jobFile, ON_FIRST_NODE, QUICK_UPDATE } from "../job-file.ts";
 import type { Scenarios } from "../scenario.ts";
 import type { Session } from "../session.ts";
 
@@ -15,6 +15,15 @@ export const scenarios: Scenarios = {
   async "system-defaults"(s) {
     await s.command("job run -", { stdin: jobFile({ type: "system" }), ownCommand: true });
     s.observe("groups", (await ended(s, 0)).TaskGroups);
+  },
+
+  async "system-in-place"(s) {
+    for (const [version, tag] of ["blue", "green"].entries()) {
+      const group = `${ON_FIRST_NODE}\nservice {\nprovider = "nomad"\ntags = ["${tag}"]\n}`;
+      await s.register(jobFile({ ...SYSTEM, group }));
+      s.observe(tag, (await ended(s, version)).Status);
+    }
+    await s.allocations({ running: 1 });
   },
 
   async "system-canary"(s) {
