@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { endProcesses, FOLDER_VARIABLE, Process, steppeCommand } from "@steppe/cluster/internal";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 
+/** The program, by default from PATH. */
 export const NOMAD: string = process.env.STEPPE_NOMAD || "nomad";
 /** The list of differences holds for this release. */
 export const NOMAD_VERSION = "1.11.3";
