@@ -6,6 +6,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,4 +40,11 @@ test("log rotation: below the limit, or another task's file: left alone", () => 
   appendFileSync(join(dir, "t.stdout.stdout.0"), "a line of another task\n");
   copyTruncate({ dir, name: "t.stdout", ...limits });
   expect(content()).toEqual({ "t.stdout.0": "short\n", "t.stdout.stdout.0": "a line of another task\n" });
+});
+
+test("log rotation: the target of a link in a log file's place is not emptied", () => {
+  appendFileSync(join(dir, "notes"), "more than the limit\n");
+  symlinkSync(join(dir, "notes"), join(dir, "t.stdout.0"));
+  copyTruncate({ dir, name: "t.stdout", ...limits });
+  expect(content().notes).toBe("more than the limit\n");
 });
