@@ -3,8 +3,6 @@
 // 1. A container is named after its task and allocation; one of that name that is there already is replaced.
 // 2. The engine ends and outlives the agent on its own terms: whoever waits for a container waits through its absence.
 // 3. A container is removed once its task's end is on record, so that an agent that is killed learns of it all the same.
-import { chmodSync } from "node:fs";
-import { join } from "node:path";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import {
   type Driver,
@@ -16,6 +14,7 @@ import {
   type TaskHandle,
   type TaskUsed,
 } from "../driver.ts";
+import { prepareOwnDirectories } from "../own-directories.ts";
 import { readOptions } from "../read-options.ts";
 import { containerName, containerOf } from "./container.ts";
 import { removeDangling } from "./dangling.ts";
@@ -74,10 +73,8 @@ export class DockerDriver implements Driver {
     const image = await this.#images.provide(context, task, request);
     const user = containerName(context);
     this.#images.use(image, user);
-    // An image's user reads its secrets; nobody else of the host comes as far.
-    chmodSync(join(context.taskDir, "secrets"), 0o777);
-    chmodSync(context.taskDir, 0o700);
     try {
+      prepareOwnDirectories(context);
       const { options, machine } = this.#parts;
       const body = containerOf(context, task, { options, ...machine });
       const container = await this.#create(context, task, body);

@@ -1,5 +1,5 @@
 // Runs a command of the host in a root, namespaces and control groups of its own. Needs root.
-import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Clock, Logger } from "@steppe/model";
 import {
@@ -13,6 +13,7 @@ import {
 } from "../driver.ts";
 import { OWN_ROOT } from "../environment.ts";
 import { execProcess } from "../exec-process.ts";
+import { prepareOwnDirectories } from "../own-directories.ts";
 import { firstChild } from "../process-table.ts";
 import { type OptionTable, readOptions } from "../read-options.ts";
 import { recoverProcess, signalOf, startProcess } from "../supervised-process.ts";
@@ -64,9 +65,7 @@ export class ExecDriver implements Driver {
   async startIsolated(context: TaskContext, wanted: IsolatedCommand): Promise<TaskHandle> {
     if (["root", "0"].includes(context.user))
       throw new DriverError(`user "root" is not allowed for ${this.name}`, false);
-    chmodSync(join(context.taskDir, "secrets"), 0o777);
-    // What is inside is open to the task's user; nobody else of the host comes as far.
-    chmodSync(context.taskDir, 0o700);
+    prepareOwnDirectories(context);
     const groups = groupsOf(context);
     const line = [
       "/bin/sh",
