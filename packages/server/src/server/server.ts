@@ -85,8 +85,15 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   // 2. The region's state, loaded from this server's disk and kept current by the log.
   const opened = await openReplica({ ...parts, others: membership, logVersion: () => membership.logVersion() });
   const { replica, bus } = opened;
-  await membership.open(opened);
-  const keys = parts.keyFolder && (await openKeys(parts, parts.keyFolder, membership, opened));
+  let keys: RegionKeys | undefined;
+  try {
+    await membership.open(opened);
+    keys = parts.keyFolder && (await openKeys(parts, parts.keyFolder, membership, opened));
+  } catch (error) {
+    // A start may be retried in this process, and two replicas must not write one journal.
+    await replica.close();
+    throw error;
+  }
 
   // 3. What the region's leader does, should it be this server.
   const leader = createLeader(parts, membership, opened, keys);
@@ -137,10 +144,5 @@ async function openKeys(
 ): Promise<RegionKeys> {
   const { replica, bus, settings } = opened;
   const peers = settings.kind === "embedded" ? NO_PEERS : keyringPeers(membership, opened);
-  try {
-    return await openKeyring({ ...parts, self: membership.self.Name, folder, peers, view: replica.view, bus });
-  } catch (error) {
-    await replica.close();
-    throw error;
-  }
+  return await openKeyring({ ...parts, self: membership.self.Name, folder, peers, view: replica.view, bus });
 }
