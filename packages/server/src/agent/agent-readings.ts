@@ -6,6 +6,7 @@ import type { BrokerStats } from "@steppe/control";
 import type { GaugeRow, GaugeTable } from "@steppe/http";
 import type { Clock } from "@steppe/model";
 import { own, setOwn } from "@steppe/model";
+import { describeRival } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
 import type { Server } from "../server/server.ts";
 import type { Reading } from "./agent-information.ts";
@@ -21,7 +22,11 @@ export function serverHealth(server: Server | undefined, clock: Clock): { ok: bo
     return { ok: false, message: "No cluster leader" };
   // Single unreadable variables are no reason for a load balancer to drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
-  return { ok: Writable, message: Problem || "ok" };
+  // Nor is a server with another log: each side sees the other, so both would be dropped.
+  const { directory } = server;
+  const rival = directory.rivals(clock.monotonicMs()).find(({ Region }) => Region === directory.self().Region);
+  const problems = [Problem, rival && describeRival(rival)].filter(Boolean);
+  return { ok: Writable, message: problems.join("; ") || "ok" };
 }
 
 /** By section, all values as text, as clients of /v1/agent/self expect. */
