@@ -106,6 +106,7 @@ test("a region that is rebuilt empty admits no stranger, and deletes nothing els
   const before = await contentOf("eu");
   await destroy("us");
   await follow("us", "us");
+  await cluster.ready();
   expect(await bootstrap("us")).toMatchObject({ status: 400, text: expect.stringContaining("replication_token") });
   expect(await bootstrap("us", SECRET)).toMatchObject({ status: 200 });
   await paused("eu", 1);

@@ -1,6 +1,7 @@
-import { SteppeError } from "@steppe/model";
+import { type Call, SteppeError } from "@steppe/model";
+import { AclListRequest } from "@steppe/proto";
+import type { RegionServices } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
-import { VALID_ID } from "./complete.ts";
 
 export interface BootstrapAttempt {
   /** Empty: one is to be generated. */
@@ -9,26 +10,41 @@ export interface BootstrapAttempt {
   readonly resetIndex: number;
 }
 
+export interface Federation {
+  readonly replicationToken: string;
+  /** The other regions that have a live server. */
+  readonly others: readonly Pick<RegionServices, "acl">[];
+}
+
 /**
  * Anybody may bootstrap, and `apply` only refuses where this region itself did so before. Throws `invalid` where another
  * region did: this one was promoted, or replaces one that was lost.
  */
-export function checkFirstBootstrap(
+export async function checkFirstBootstrap(
   acl: StateView["acl"],
-  replicationToken: string,
+  federation: Federation,
   { secret, resetIndex }: BootstrapAttempt,
-): void {
+  call: Call,
+): Promise<void> {
   if (acl.bootstrapIndex !== 0) return;
   const copied = [...acl.tokens.values(), ...acl.policies.values()];
   if (copied.length > 0 || acl.revisions.size > 0) {
     const index = copied.reduce((first, { CreateIndex }) => Math.min(first, CreateIndex), copied[0]?.CreateIndex ?? 1);
     if (resetIndex !== index) throw new SteppeError("invalid", `ACL bootstrap already done (reset index: ${index})`);
-  } else if (VALID_ID.test(replicationToken) && secret !== replicationToken) {
+  } else if (secret !== federation.replicationToken && (await isTrusted(federation, call))) {
     // Servers show that token to other regions on behalf of whoever manages this one.
     throw new SteppeError(
       "invalid",
-      "this server has an acl.replication_token, which other regions may trust: bootstrap with that secret " +
+      "this server has an acl.replication_token, which other regions accept: bootstrap with that secret " +
         "(steppe acl bootstrap FILE), or remove it from the configuration first",
     );
   }
+}
+
+/** A new federation may be configured with a token that does not exist yet, which no region accepts. */
+async function isTrusted({ replicationToken, others }: Federation, call: Call): Promise<boolean> {
+  if (replicationToken === "") return false;
+  const request = AclListRequest.create({ Query: { AuthToken: replicationToken, AllowStale: true } });
+  const answers = await Promise.allSettled(others.map(({ acl }) => acl.ownToken(request, call)));
+  return answers.some(({ status }) => status === "fulfilled");
 }

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type GuardedRegion, openGuardedRegion } from "../testing/guarded-region.ts";
 import { type HttpRegion, openHttpRegion } from "../testing/http-region.ts";
+import { checkFirstBootstrap } from "./bootstrap.ts";
 import { planReplication, type ReplicationPlan, replicate } from "./replication.ts";
 
 const RAISE = { $case: "RaiseLogVersion", value: { Version: 5 } } as const;
@@ -54,4 +55,14 @@ test("a token that is created again under its accessor ID loses its old secret i
   await source.put("/v1/acl/token", { ...token, SecretID: fresh });
   await synchronize();
   expect([...copy.replica.view.acl.tokenOfSecret.keys()]).toEqual([source.management, fresh]);
+});
+
+test("a replication token restricts the bootstrap only where another region accepts it", async () => {
+  const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+  const others = [source.region.services];
+  const bootstrap = (replicationToken: string, secret: string) =>
+    checkFirstBootstrap(copy.replica.view.acl, { replicationToken, others }, { secret, resetIndex: 0 }, call);
+  await expect(bootstrap("00000000-0000-4000-8000-000000000001", "")).resolves.toBeUndefined();
+  await expect(bootstrap(source.management, "")).rejects.toThrow("replication_token");
+  await expect(bootstrap(source.management, source.management)).resolves.toBeUndefined();
 });

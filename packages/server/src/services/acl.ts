@@ -46,6 +46,8 @@ export interface AclParts {
   readonly keyring: Keyring | undefined;
   readonly config: AclConfig;
   readonly region: string;
+  /** With a live server. */
+  regions(): readonly string[];
   route(region: string): Pick<RegionServices, "acl">;
   /** Of the bootstrap that an operator lets be done again; 0 for none. */
   resetIndex(): Promise<number>;
@@ -147,7 +149,9 @@ export function createAcl(parts: AclParts): Service<AclDefinition> {
       if (other !== undefined) return await other.bootstrap({ Write, BootstrapSecret }, call);
       const resetIndex = await parts.resetIndex();
       await catchUp(call);
-      checkFirstBootstrap(acl, config.replicationToken, { secret: BootstrapSecret, resetIndex });
+      const others = parts.regions().flatMap((it) => (it === region ? [] : route(it)));
+      const { replicationToken } = config;
+      await checkFirstBootstrap(acl, { replicationToken, others }, { secret: BootstrapSecret, resetIndex }, call);
       const first = {
         ...FIRST_TOKEN,
         AccessorID: random.id(),

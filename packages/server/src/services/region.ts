@@ -145,6 +145,7 @@ export function localServices({
           keyring: keys?.keyring,
           config: config.acl,
           region: config.region,
+          regions,
           route,
           resetIndex,
           clock,
