@@ -16,10 +16,12 @@ export function neverSync(real: Files): Files {
     sync: async () => undefined,
     close: () => file.close(),
   });
+  // Only the journal: a server with other files damaged refuses to start, and the lost write would never show.
+  const faulty = (path: string, file: AppendFile): AppendFile => (path.includes("/journal/") ? unsynced(file) : file);
   return {
     ...real,
-    create: async (path) => unsynced(await real.create(path)),
-    open: async (path) => unsynced(await real.open(path)),
+    create: async (path) => faulty(path, await real.create(path)),
+    open: async (path) => faulty(path, await real.open(path)),
   };
 }
 
