@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 
 /** So far behind those that serve. Who is not root cannot take it back. */
@@ -8,7 +8,7 @@ const NICE_MAX = 19;
 /** On Linux a priority belongs to a thread, and V8 has begun its own by now. */
 export function lowerPriority(): void {
   const priority = Math.min(getPriority() + NICE, NICE_MAX);
-  if (process.platform === "linux")
+  if (existsSync("/proc/self/task"))
     for (const thread of readdirSync("/proc/self/task")) setPriority(Number(thread), priority);
   else setPriority(priority);
 }

@@ -1,5 +1,5 @@
 // Telling a process from a later one with the same number.
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import type { HandleState } from "./driver.ts";
 
 /** What `isRunning` and `isOurs` recognise a process by. */
@@ -31,7 +31,7 @@ export function processStart(pid: number): string | undefined {
 
 /** Systems without /proc only tell whether there is a process. */
 function processStartWithoutProc(pid: number): string | undefined {
-  if (process.platform === "linux") return undefined;
+  if (existsSync("/proc/self/stat")) return undefined;
   try {
     process.kill(pid, 0);
     return "unknown";
