@@ -27,7 +27,7 @@ function comparable(text: string): string {
     .replace(/running, leads/g, "running")
     .replace(/nothing of \d+/g, "nothing of <some>")
     .replace(/All \d+ running/g, "All <some> running")
-    .replace(/(Index":)\d+/g, "$1<index>")
+    .replace(/(Index":|NextToken: )\d+/g, "$1<index>")
     .replace(/^(\S+ .*<address>|\S+ .* -) +\d+$/gm, "$1  <pid>")
     .trim();
 }
