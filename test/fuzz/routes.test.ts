@@ -2,6 +2,7 @@
 import { ROUTES } from "@steppe/http/internal";
 import { mockNode } from "@steppe/model/internal";
 import { type HttpRegion, openHttpRegion } from "@steppe/server/internal";
+import { decodeSnapshot, encodeSnapshot, tableDigests } from "@steppe/state";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { FUZZ_RUNS, SEED } from "../runner/seed.ts";
@@ -63,6 +64,11 @@ describe(`every route at random, seed ${SEED}`, () => {
     },
     120_000,
   );
+
+  test("a snapshot of what was written, loads with the same digests", () => {
+    const { state } = region.replica;
+    expect(tableDigests(decodeSnapshot(Buffer.concat([...encodeSnapshot(state)])))).toEqual(tableDigests(state));
+  });
 
   test("the replica, has applied all that was written and still answers", async () => {
     expect(region.replica.applier.failure).toBeUndefined();

@@ -2,6 +2,8 @@
 import { until } from "@steppe/cluster";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { call, type Json, watchUntil } from "../kit/api.ts";
+import { fewestRunning } from "../kit/fewest-running.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 import { registerBatchJobs, type Stage, showJobs, startStage } from "./browser.ts";
 
@@ -87,6 +89,22 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   await page.getByRole("link", { name: "Regions" }).click();
   await page.getByRole("button", { name: "Heal all links" }).click();
   await eu.getByText("in reach").waitFor({ timeout: 60_000 });
+  await page.close();
+});
+
+test("Restart all, restarts one allocation at a time", async () => {
+  const { http } = stage.cluster.region("us");
+  const config = { run_for: "1h", start_block_for: "300ms" };
+  await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("slow", { count: 3, config }) });
+  const afterRestarts = (count: number) => {
+    const isBack = ({ TaskStates }: Json) => TaskStates?.task.State === "running" && TaskStates.task.Restarts === count;
+    return watchUntil<Json[]>(`${http}/v1/job/slow/allocations`, (all) => all.filter(isBack).length === 3, 60_000);
+  };
+  await afterRestarts(0);
+  const page = await stage.open("us", "#/jobs/slow@default?region=us");
+  await page.getByRole("button", { name: "Restart all" }).click();
+  await page.getByRole("button", { name: "Yes" }).click();
+  expect(fewestRunning((await afterRestarts(1)).body, "task")).toBe(2);
   await page.close();
 });
 
