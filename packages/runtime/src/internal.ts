@@ -3,6 +3,6 @@
 
 export { type LoggedLine, type RecordingLogger, recordingLogger } from "./testing/recording-logger.ts";
 export { seededRandom } from "./testing/seeded-random.ts";
-export { canMount, type SmallDisk, smallDisk } from "./testing/small-disk.ts";
+export { type SmallDisk, smallDisk } from "./testing/small-disk.ts";
 export { createStepClock, START_NS, type StepClock, settle } from "./testing/step-clock.ts";
 export { unprivileged } from "./testing/unprivileged.ts";

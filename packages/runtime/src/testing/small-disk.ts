@@ -11,10 +11,7 @@ export interface SmallDisk {
   [Symbol.dispose](): void;
 }
 
-/** Whether this process may mount one; tests that need one are left out where it may not. */
-export const canMount: boolean = tryToMount();
-
-/** Mounts a file system of `kib` KiB. Dispose of it. */
+/** Mounts a file system of `kib` KiB, which needs root. Dispose of it. */
 export function smallDisk(kib: number): SmallDisk {
   const folder = mkdtempSync(join(tmpdir(), "steppe-disk-"));
   execFileSync("mount", ["-t", "tmpfs", "-o", `size=${kib}k`, "tmpfs", folder], { stdio: "pipe" });
@@ -26,14 +23,4 @@ export function smallDisk(kib: number): SmallDisk {
       rmSync(folder, { recursive: true, force: true });
     },
   };
-}
-
-function tryToMount(): boolean {
-  try {
-    using _ = smallDisk(16);
-    return true;
-  } catch {
-    process.stderr.write("this process may not mount file systems: tests of full and read-only disks are left out\n");
-    return false;
-  }
 }
