@@ -1,5 +1,5 @@
 // What an allocation with a sticky disk takes over of the one that it replaces: `alloc/data`, and `local` of each task.
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -58,7 +58,7 @@ export async function* packDisk(place: DiskPlace): AsyncGenerator<Uint8Array, vo
   const folders = keptFolders(place);
   if (folders.length === 0) return;
   const tar = spawn("tar", ["-C", place.root, "-cf", "-", "--", ...folders], { stdio: ["ignore", "pipe", "ignore"] });
-  const ended = once(tar, "close");
+  const ended = closeOf(tar);
   try {
     yield* tar.stdout;
     const [code] = await ended;
@@ -82,7 +82,7 @@ async function fetchDisk(
   );
   const scratch = mkdtempSync(join(to.root, ".supervisor/disk-"));
   const tar = spawn("tar", ["-C", scratch, "-xpf", "-"], { stdio: ["pipe", "ignore", "ignore"] });
-  const ended = once(tar, "close");
+  const ended = closeOf(tar);
   try {
     // It reads no further than the archive's own end mark, and its exit code tells how it went.
     tar.stdin.on("error", () => undefined);
@@ -97,6 +97,13 @@ async function fetchDisk(
     tar.kill("SIGKILL");
     rmSync(scratch, { recursive: true, force: true });
   }
+}
+
+/** Rejects if tar cannot be started. That happens before anybody awaits it, which must not end the agent. */
+function closeOf(tar: ChildProcess): Promise<unknown[]> {
+  const closed = once(tar, "close");
+  closed.catch(() => undefined);
+  return closed;
 }
 
 const CONNECT_MS = 10_000;

@@ -22,7 +22,7 @@ import {
   VolumeMount,
   VolumeRequest,
 } from "@steppe/proto";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Driver, TaskContext } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { AllocRunner } from "../runner/alloc-runner.ts";
@@ -169,7 +169,7 @@ describe("disk of the allocation before", () => {
     expect(update.ClientStatus).toBe("running");
   });
 
-  test("migrated: fetched from the other node", async () => {
+  test("migrated: fetched from the other node", { tags: ["system"] }, async () => {
     const job = jobWith({ Migrate: true });
     const first = await ended(job);
     const second = runnerOf(job, 1, first.id, () => packDisk({ root: first.root, tasks: ["main"] }));
@@ -184,6 +184,15 @@ describe("disk of the allocation before", () => {
     await settle();
     expect(update.ClientStatus).toBe("running");
     expect(texts()).toContain("The disk of allocation gone was not taken over: no path to node");
+  });
+
+  test("migrated where there is no tar: the user is told, and nothing is thrown", async ({ onTestFinished }) => {
+    const job = jobWith({ Migrate: true });
+    const first = await ended(job);
+    vi.stubEnv("PATH", "/var/empty");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await runnerOf(job, 1, first.id, () => packDisk({ root: first.root, tasks: [] })).start();
+    expect(texts()).toContain("not taken over: spawn tar ENOENT");
   });
 
   test("neither: left where it is", async () => {
