@@ -65,6 +65,7 @@ describe("files", () => {
     await replaceFile(files, path, bytes("as it was"));
     chmodSync(path, 0o600);
     chmodSync(folder, 0o555);
+    onTestFinished(() => chmodSync(folder, 0o700));
     {
       using _ = unprivileged();
       await expect(files.create(join(folder, "b"))).rejects.toMatchObject({ code: "denied" });

@@ -33,7 +33,9 @@ function start(taskDir: string) {
   return step.run(request);
 }
 
-test("task API: a socket that any user of the task may write to, also where its path is long", async () => {
+test("task API: a socket that any user of the task may write to, also where its path is long", {
+  tags: ["system"],
+}, async () => {
   const taskDir = join(dir, "t".repeat(150));
   mkdirSync(join(taskDir, "secrets"), { recursive: true });
   expect(await start(taskDir)).toEqual({ env: { NOMAD_UNIX_ADDR: "unix:///secrets/api.sock" } });

@@ -1,5 +1,14 @@
 // The journal keeps what it said is durable: cut at every byte, on a disk that fills up, with rotten bytes.
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@steppe/model";
@@ -169,6 +178,7 @@ describe("journal in a folder whose permissions are gone", () => {
     await journal.restart(LOG, 0);
     await journal.append(records(1, 1));
     let written = 1;
+    chmodSync(folder, 0o500);
     {
       using _ = unprivileged();
       const error = await (async () => {
@@ -177,6 +187,7 @@ describe("journal in a folder whose permissions are gone", () => {
       expect(error).toMatchObject({ code: "denied", message: expect.stringContaining("permission denied: give") });
       expect(journal.last).toBe(written);
     }
+    chmodSync(folder, 0o700);
     await journal.repair();
     await journal.append(records(written + 1, written + 2));
     await journal.close();
