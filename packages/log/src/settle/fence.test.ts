@@ -137,6 +137,18 @@ describe("fence", () => {
     },
   );
 
+  test("the server that holds more falls silent, what it said still counts", async () => {
+    const it = world(new FakeLog(90), held(85), { quorum: 2 });
+    const report = { name: "b", position: held(100) };
+    const restarting = new AbortController();
+    answering({ ...it, signal: restarting.signal }, report);
+    const passed = watched(it.fence.pass(it.signal));
+    await it.clock.advance(1000);
+    restarting.abort();
+    await it.clock.advance(6000);
+    expect(passed.error).toMatchObject({ evidence: report });
+  });
+
   test("a leader that was just elected has not taken in all yet, is waited for", async () => {
     const it = world(new FakeLog(90), held(95), { quorum: 1 });
     const passed = watched(it.fence.pass(it.signal));

@@ -136,7 +136,9 @@ export class Fence {
         doubtSince ??= now;
         if (now - doubtSince >= DOUBT_MS) throw lacking;
         logger.debug({ why: lacking.message }, "the log does not hold what its servers do, so far");
-        others = await hearOthers(this.#needs, signal);
+        const heard = await hearOthers(this.#needs, signal);
+        // A server that has found the log lost restarts, and is silent meanwhile. What it said still holds.
+        others = [...heard, ...others.filter(({ name }) => !heard.some((it) => it.name === name))];
       } catch (error) {
         if (error instanceof LogGapError) throw error;
         signal.throwIfAborted();
