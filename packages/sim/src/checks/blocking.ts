@@ -50,11 +50,13 @@ export class BlockingJudge implements CallWatch {
     const isBlocking = path === PATH && Query !== undefined && Query.MinQueryIndex > 0 && Query.AllowStale;
     // One for another region waits there, and is judged there.
     if (!isBlocking || !(Query.Region === "" || server.name.startsWith(`${Query.Region}-`))) return {};
+    // A server that does not know the token yet asks the log before it admits the query, however slow the log is.
+    const view = this.#views.get(server);
+    if (!view?.acl.tokenOfSecret.has(Query.AuthToken)) return {};
     const key = jobKey(Query.Namespace || "default", JobID);
     const waiting: Waiting = { server, key, minIndex: Query.MinQueryIndex, due: undefined };
     this.#open.add(waiting);
-    const view = this.#views.get(server);
-    if (view !== undefined) this.#look(waiting, view);
+    this.#look(waiting, view);
     return waiting;
   }
 
