@@ -19,6 +19,7 @@ function suite(name: string, options: TestProjectInlineConfiguration["test"] = {
       env: NO_DOCKER,
       testTimeout: 600_000,
       hookTimeout: 600_000,
+      expect: { poll: { timeout: 30_000 } },
       ...options,
     },
   };

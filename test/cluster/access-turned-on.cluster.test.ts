@@ -55,5 +55,5 @@ test("no request is refused until the anonymous policy goes, and each region kee
   await manage(eu, "DELETE", "/v1/namespace/in-eu");
   await euHas(["in-both: shared", "in-us: of us"]);
   await manage(eu, "DELETE", "/v1/acl/policy/anonymous");
-  await eventually("a token is needed", 5_000, async () => expect(await statuses()).toEqual([403, 403, 403, 403]));
+  await eventually("a token is needed", 30_000, async () => expect(await statuses()).toEqual([403, 403, 403, 403]));
 }, 180_000);

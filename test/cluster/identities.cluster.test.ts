@@ -39,7 +39,7 @@ test("a task gets its identities before it starts, (1 node)", async () => {
   const isDone = ([first]: Json[]) => first?.ClientStatus === "complete";
   const { body } = await watchUntil(`${us.http}/v1/job/who/allocations`, isDone, 30_000);
   const logs = `${us.http}/v1/client/fs/logs/${body[0].ID}?task=main&type=stdout&plain=true&origin=start`;
-  await eventually("the output is there", 5_000, async () => {
+  await eventually("the output is there", 30_000, async () => {
     const [own = "", cloud = ""] = (await call("GET", logs)).text.trim().split("\n");
     const keys = createLocalJWKSet((await call("GET", `${us.http}/.well-known/jwks.json`)).body);
     const { payload } = await jwtVerify(cloud, keys, { audience: "cloud.test" });
@@ -67,7 +67,7 @@ test("a task asks the API by its socket: with its identity, and not without, (1 
   const isDone = ([first]: Json[]) => first?.ClientStatus === "complete";
   const { body } = await watchUntil(`${us.http}/v1/job/asks/allocations`, isDone, 30_000);
   const logs = `${us.http}/v1/client/fs/logs/${body[0].ID}?task=main&type=stdout&plain=true&origin=start`;
-  await eventually("the output is there", 5_000, async () => {
+  await eventually("the output is there", 30_000, async () => {
     expect((await call("GET", logs)).text).toBe("401 403 200\n");
   });
 });

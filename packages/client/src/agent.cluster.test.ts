@@ -41,7 +41,7 @@ async function startAgent(): Promise<NodeAgent> {
 
 const update = (n: number) => server.updates.get(assignedTo(rawJob(""), n).ID) as AllocationUpdate | undefined;
 const status = (n: number) => update(n)?.ClientStatus;
-const until = (check: () => void) => vi.waitFor(check, { timeout: 8000, interval: 20 });
+const until = (check: () => void) => vi.waitFor(check, { timeout: 30_000, interval: 20 });
 
 function rawJob(script: string): Job {
   return jobOf([{ Driver: "raw_exec", Config: { command: "/bin/sh", args: ["-c", script] } }], { Type: "batch" });

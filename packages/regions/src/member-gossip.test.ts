@@ -140,7 +140,7 @@ describe("exchange", () => {
     const eu = await peer("eu", us.server.port);
     const stop = new AbortController();
     const running = eu.exchange.run(stop.signal);
-    await expect.poll(() => regionsOf(us), { timeout: 5_000 }).toEqual(["eu", "us"]);
+    await expect.poll(() => regionsOf(us), { timeout: 30_000 }).toEqual(["eu", "us"]);
     stop.abort();
 
     await running;

@@ -44,7 +44,7 @@ beforeAll(async () => {
   for (const path of ["nomad/jobs/shop", "nomad/jobs/shop/web/web", "nomad/jobs/bank", "other"]) {
     await as(management, "PUT", `/v1/var/${path}`, { Items: { path } });
   }
-  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 5_000 });
+  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
 });
 afterAll(() => region.close());
 

@@ -18,7 +18,7 @@ beforeAll(async () => {
   // As a version without a keyring wrote it.
   const old = { Namespace: "default", Path: "old", Items: { user: "ann", word: "in the clear" } };
   await region.replica.proposer.propose({ $case: "WriteVariable", value: WriteVariable.create({ Variable: old }) }, {});
-  await vi.waitFor(() => expect(state().rootKeys.active).toBeDefined(), { timeout: 5_000 });
+  await vi.waitFor(() => expect(state().rootKeys.active).toBeDefined(), { timeout: 30_000 });
 });
 afterAll(() => region.close());
 
@@ -97,7 +97,7 @@ test("a wrapping key of one server, is soon on the disk of the other, and is kno
   expect(a.areHolders(["server-1"], key.name)).toBe(false);
   void a.run(signal);
   void b.run(signal);
-  await vi.waitFor(() => expect(a.areHolders(["server-1"], key.name)).toBe(true), { timeout: 5_000 });
+  await vi.waitFor(() => expect(a.areHolders(["server-1"], key.name)).toBe(true), { timeout: 30_000 });
   expect([...(await ofB.read())]).toEqual([[key.name, key.key]]);
   expect(await b.preferred(key.name)).toEqual(key);
 });

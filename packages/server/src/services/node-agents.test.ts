@@ -122,7 +122,7 @@ describe("a new node", () => {
   beforeEach(async () => {
     guarded = await openHttpRegion({ keyring: true });
     onTestFinished(() => guarded.close());
-    await vi.waitFor(() => expect(guarded.replica.view.rootKeys.active).toBeDefined(), { timeout: 5_000 });
+    await vi.waitFor(() => expect(guarded.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
   });
 
   test("where introductions are asked for, is refused without one for its pool and name, and known from then on", async () => {

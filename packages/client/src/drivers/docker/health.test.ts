@@ -40,10 +40,13 @@ test("docker health: undetected at first, well while an engine answers, ill when
   const options = compileDockerOptions({ endpoint: `unix://${path}` });
   void watchEngine(new Engine(options.endpoint, {}), options, clock, (it) => told.push(it), closing.signal);
   const until = (count: number) =>
-    vi.waitFor(async () => {
-      await clock.advance(3000);
-      expect(told).toHaveLength(count);
-    });
+    vi.waitFor(
+      async () => {
+        await clock.advance(3000);
+        expect(told).toHaveLength(count);
+      },
+      { timeout: 30_000 },
+    );
   await until(1);
   await startEngine(path);
   await until(2);

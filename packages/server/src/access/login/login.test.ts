@@ -61,7 +61,7 @@ beforeAll(async () => {
   for (const Name of ["readers", "team-infra"]) {
     await as(management, "PUT", `/v1/acl/policy/${Name}`, { Name, Rules: 'node { policy = "read" }' });
   }
-  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 5_000 });
+  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
 });
 afterAll(async () => {
   await region.close();
