@@ -140,3 +140,9 @@ test("a configured key that an earlier version wrote to disk, is removed from th
   expect([...(await folder.read())]).toEqual([]);
   expect(configured.held(name)).toMatchObject({ key });
 });
+
+test("an identity that is asked for before a new region has keys, waits for them", async ({ onTestFinished }) => {
+  const fresh = await openHttpRegion({ keyring: true });
+  onTestFinished(() => fresh.close());
+  expect(await fresh.call("POST", "/v1/acl/identity/client-introduction-token", {})).toMatchObject({ status: 200 });
+});

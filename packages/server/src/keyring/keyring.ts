@@ -63,9 +63,12 @@ export class Keyring {
     this.#parts = parts;
   }
 
-  /** Undefined until the region has keys. */
-  async active(): Promise<OpenKey | undefined> {
-    const { active } = this.#parts.view.rootKeys;
+  /** Waits for a new region's first key. Undefined while an old server prevents there being one. */
+  async active(signal?: AbortSignal): Promise<OpenKey | undefined> {
+    const { view, peers } = this.#parts;
+    const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();
+    await this.#waitFor("the region has no keys yet", isDecided, signal);
+    const { active } = view.rootKeys;
     return active && (await this.open(active.KeyID));
   }
 
@@ -126,14 +129,11 @@ export class Keyring {
     }
   }
 
-  /** A variable as the log keeps it. Waits for the region's first key, unless an old server prevents there being one. */
+  /** A variable as the log keeps it. */
   async sealed(variable: Variable, signal?: AbortSignal): Promise<Variable> {
-    const { view, peers } = this.#parts;
     const count = Object.keys(variable.Items).length;
     if (count === 0) return variable;
-    const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();
-    await this.#waitFor("the region has no key to encrypt variables yet", isDecided, signal);
-    const key = await this.active();
+    const key = await this.active(signal);
     if (key === undefined) return variable;
     const Data = seal(key.encryption, Buffer.from(JSON.stringify(variable.Items)), placeOf(variable));
     return { ...variable, Items: blanks(count), Sealed: { KeyID: key.id, Data } };
