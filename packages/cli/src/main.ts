@@ -42,10 +42,15 @@ function help([group, ...more]: CommandLine): number {
   return isUnknown ? 127 : 0;
 }
 
+/** Exiting would drop what a slow reader has not taken yet. A reader that has gone ends the wait. */
+async function flush(stream: NodeJS.WriteStream): Promise<void> {
+  if (stream.writableLength > 0) await new Promise((resolve) => stream.once("error", resolve).write("", resolve));
+}
+
+const exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
+  process.stderr.write(`steppe: ${error instanceof Error ? error.message : String(error)}\n`);
+  return 1;
+});
+await Promise.all([flush(process.stdout), flush(process.stderr)]);
 // Not left to end by itself: what failed may have left a timer or a socket behind.
-process.exit(
-  await main(process.argv.slice(2)).catch((error: unknown) => {
-    process.stderr.write(`steppe: ${error instanceof Error ? error.message : String(error)}\n`);
-    return 1;
-  }),
-);
+process.exit(exitCode);
