@@ -36,11 +36,11 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
     "http",
     "client",
   ],
-  // Their types alone: it runs in a browser.
+  // Only their types and the table of operations: it runs in a browser.
   ui: ["proto", "cluster"],
   certificates: [],
   template: [],
-  cluster: [],
+  cluster: ["proto", "jobspec"],
   cli: ["proto", "template", "server", "certificates", "cluster"],
   // Drives them all; none of them may see it.
   sim: ["proto", "model", "runtime", "state", "scheduler", "log", "watch", "control", "regions", "client", "server"],
@@ -110,7 +110,8 @@ test("imports between packages, point one way", () => {
 });
 
 test("imports between packages, use a package's doors only", () => {
-  const doors = /^(|\/schema|\/descriptors|\/version|\/job-files|\/invariants|\/nats|\/remove-tree)$/;
+  const doors =
+    /^(|\/schema|\/descriptors|\/version|\/job-files|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))
