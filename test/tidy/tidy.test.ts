@@ -40,7 +40,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   ui: ["proto", "cluster"],
   certificates: [],
   template: [],
-  cluster: ["proto", "jobspec"],
+  cluster: ["proto", "model", "jobspec"],
   cli: ["proto", "template", "server", "certificates", "cluster"],
   // Drives them all; none of them may see it.
   sim: ["proto", "model", "runtime", "state", "scheduler", "log", "watch", "control", "regions", "client", "server"],
@@ -111,7 +111,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/job-files|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos)$/;
+    /^(|\/schema|\/descriptors|\/version|\/job-files|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))
