@@ -113,6 +113,34 @@ export class ContainerPart implements Part {
     this.#state = "running";
   }
 
+  get directHttp(): string {
+    return this.http;
+  }
+
+  crash(): Promise<void> {
+    return this.kill();
+  }
+
+  freeze(): Promise<void> {
+    return this.pause();
+  }
+
+  async wipe(): Promise<void> {
+    throw new Error(`the disk of ${this.id} cannot be erased`);
+  }
+
+  async tasks(): Promise<never> {
+    throw new Error(`the tasks of ${this.id} cannot be listed`);
+  }
+
+  async setClock(_offsetMs: number): Promise<void> {
+    throw new Error(`the clock of ${this.id} cannot be set`);
+  }
+
+  async setDiskFull(_isFull: boolean): Promise<void> {
+    throw new Error(`the disk of ${this.id} cannot be filled`);
+  }
+
   async #end(state: PartState, ...command: readonly string[]): Promise<void> {
     if (this.#pid === undefined) return;
     if (this.#state === "paused") await docker("unpause", this.#container);
