@@ -92,8 +92,13 @@ function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more
   return overlaid({ ...common, ...log, ...roles[role] }, more);
 }
 
+/** Access control in which all regions replicate from one, with the management token. */
+export function aclConfig(token: string, authoritativeRegion: string): AgentConfig {
+  return { acl: { enabled: true, replication_token: token }, server: { authoritative_region: authoritativeRegion } };
+}
+
 /** Blocks are joined, all else is replaced. */
-function overlaid(base: AgentConfig, more: AgentConfig): AgentConfig {
+export function overlaid(base: AgentConfig, more: AgentConfig): AgentConfig {
   const options = new Map(Object.entries(base));
   for (const [name, value] of Object.entries(more)) {
     const below = options.get(name);

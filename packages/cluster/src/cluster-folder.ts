@@ -15,8 +15,16 @@ import { dirname, join } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { isAlive, readJson } from "./holder-file.ts";
 import { legacyEntries } from "./legacy-folder.ts";
+import { identify, isRunning } from "./lifecycle/identity.ts";
 
 export const MANIFEST = ".steppe-cluster";
+/** Exists from the moment a cluster of `steppe cluster up` is ready until it is erased. */
+export const STATE_FILE = "state.json";
+const LOCK = `${MANIFEST}.lock`;
+/** A claim takes a few system calls, so a lock this old was left by a process that died. */
+const LOCK_STALE_MS = 10_000;
+
+export class FolderInUse extends Error {}
 
 export interface Manifest {
   /** Whether Steppe created the folder itself. */
@@ -25,6 +33,10 @@ export interface Manifest {
   readonly entries: readonly string[];
   /** PID of the process that uses the folder. */
   readonly owner?: number;
+  /** Its start time. */
+  readonly ownerStart?: string;
+  /** The owner is a holder or a `steppe cluster` command. */
+  readonly isHeld?: boolean;
   /** The owner only prepared the folder, for its child process to take over. */
   readonly forChild?: boolean;
 }
@@ -41,7 +53,13 @@ export function hasManifest(folder: string): boolean {
   return existsSync(join(folder, MANIFEST));
 }
 
-export function isInUse(folder: string, { owner }: Manifest): boolean {
+/** Whether the cluster runs in the background, and so must outlive the process that holds it. */
+export function isHeld(folder: string): boolean {
+  return readManifest(folder)?.isHeld === true;
+}
+
+export function isInUse(folder: string, { owner, ownerStart }: Manifest): boolean {
+  if (owner !== undefined && ownerStart !== undefined) return isRunning({ pid: owner, start: ownerStart });
   // After a reboot the PID is another process's.
   return (
     owner !== undefined && isAlive(owner) && statSync(join(folder, MANIFEST)).mtimeMs > Date.now() - uptime() * 1000
@@ -51,14 +69,56 @@ export function isInUse(folder: string, { owner }: Manifest): boolean {
 /** Takes a folder that is new, empty, or left by a cluster that has ended. Throws for any other. */
 export function claimFolder(folder: string, { forChild = false } = {}): void {
   const created = mkdirSync(folder, { recursive: true }) !== undefined;
-  const found = readManifest(folder);
-  if (found === undefined && readdirSync(folder).length > 0) {
-    throw new Error(`${folder} is not empty and is not a cluster's folder: choose a new or empty folder`);
+  withLock(folder, () => {
+    const found = readManifest(folder);
+    if (found === undefined && readdirSync(folder).some((name) => name !== LOCK)) {
+      throw new Error(`${folder} is not empty and is not a cluster's folder: choose a new or empty folder`);
+    }
+    const isHandedOver = found?.forChild === true && found.owner === process.ppid;
+    if (found !== undefined && isInUse(folder, found) && !isHandedOver) {
+      throw new FolderInUse(
+        `${folder} is in use by the cluster of process ${found.owner}: end it, or choose another folder`,
+      );
+    }
+    const isHeld = forChild || isHandedOver;
+    if (found?.entries.includes(STATE_FILE) && !isHeld) {
+      throw new Error(
+        `${folder} holds a stopped cluster: erase it with \`steppe cluster down\`, or choose another folder`,
+      );
+    }
+    const { pid: owner, start: ownerStart } = identify(process.pid);
+    writeManifest(folder, { created, entries: [], ...found, owner, ownerStart, isHeld, forChild });
+  });
+}
+
+/** Gives up this process's claim, and keeps the data. */
+export function leaveFolder(folder: string): void {
+  const manifest = readManifest(folder);
+  if (manifest?.owner === process.pid) writeManifest(folder, { created: manifest.created, entries: manifest.entries });
+}
+
+function withLock(folder: string, action: () => void): void {
+  const lock = join(folder, LOCK);
+  while (!tryLock(lock)) {
+    const takenMs = statSync(lock, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+    if (Math.abs(Date.now() - takenMs) > LOCK_STALE_MS) removeIfEmpty(lock);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
   }
-  if (found !== undefined && isInUse(folder, found) && !(found.forChild && found.owner === process.ppid)) {
-    throw new Error(`${folder} is in use by the cluster of process ${found.owner}: end it, or choose another folder`);
+  try {
+    action();
+  } finally {
+    removeIfEmpty(lock);
   }
-  writeManifest(folder, { created, entries: [], ...found, owner: process.pid, forChild });
+}
+
+function tryLock(lock: string): boolean {
+  try {
+    mkdirSync(lock);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
+    throw error;
+  }
 }
 
 /** Records an entry before it is created, and returns its path. Throws when someone else's file is in the way. */

@@ -2,12 +2,13 @@ import { mkdir, mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { type AgentConfig, agentPart } from "./agent-part.ts";
+import { agentPart } from "./agent-part.ts";
 import { refuseBusyPort } from "./busy-port.ts";
 import { callersOf } from "./callers.ts";
 import { claimFolder, releaseFolder, reserveEntry } from "./cluster-folder.ts";
 import { steppeCommand } from "./command.ts";
 import { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
+import type { ClusterOptions, RegionOptions } from "./lifecycle/options.ts";
 import { fetchNatsServer, findNatsServer } from "./nats-binary.ts";
 import { natsPart } from "./nats-part.ts";
 import { Network } from "./network.ts";
@@ -16,38 +17,7 @@ import { ProcessPart } from "./process-part.ts";
 import { Region } from "./region.ts";
 import { Regions } from "./regions.ts";
 
-export interface RegionOptions {
-  readonly name: string;
-  /** Default 2; always 1 on the embedded log. */
-  readonly servers?: number | undefined;
-  /** Processes that only schedule. Default 0, and then servers schedule. */
-  readonly workers?: number | undefined;
-  /** Node agents, which run tasks as processes of this machine. Default 1. */
-  readonly clients?: number | undefined;
-  /** 1 or 3; 0: no NATS, and a single server keeps the region's log. Default 1, and 0 where there is no nats-server. */
-  readonly natsNodes?: 0 | 1 | 3 | undefined;
-  /** Of its first server; each further one has 10 more. Default 0: any that is free. */
-  readonly httpPort?: number | undefined;
-}
-
-export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort"> {
-  /** Default `us`, `eu`, `ap`. */
-  readonly regions?: readonly (string | RegionOptions)[] | undefined;
-  /** A new or empty folder for data and logs, which are removed at the end. Default: a temporary folder. */
-  readonly folder?: string | undefined;
-  /** Address of the controls, for the agents' web page. */
-  readonly controls?: string | undefined;
-  /** Further options of a part's configuration file, such as `{ server: { heartbeat_grace: "3s" } }`. */
-  readonly config?: ((part: PartName) => AgentConfig) | undefined;
-  /** Further environment of a part's process. */
-  readonly env?: ((part: PartName) => NodeJS.ProcessEnv) | undefined;
-}
-
-export interface PartName {
-  /** `eu/server-1`. */
-  readonly id: string;
-  readonly role: Role;
-}
+export type { ClusterOptions, PartName, RegionOptions } from "./lifecycle/options.ts";
 
 /** Regions of Steppe on this machine, of real processes that can be killed, paused, cut off and slowed down. */
 export class Cluster extends Regions {

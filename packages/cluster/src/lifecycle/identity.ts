@@ -1,0 +1,63 @@
+// A PID that is read from a file may belong to another process by now, so it is stored with the process's start time.
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { isAlive } from "../holder-file.ts";
+
+export interface Identity {
+  readonly pid: number;
+  readonly start: string;
+}
+
+/** The start time on a system with neither /proc nor a working `ps`. */
+const UNKNOWN = "unknown";
+
+export function identify(pid: number): Identity {
+  return { pid, start: startOf(pid) ?? "ended" };
+}
+
+export function isRunning(identity: Identity | undefined): boolean {
+  return identity !== undefined && startOf(identity.pid) === identity.start;
+}
+
+/** Does nothing if the process has ended. */
+export function sendSignal(identity: Identity, signal: NodeJS.Signals): void {
+  if (!isRunning(identity)) return;
+  if (identity.start === UNKNOWN) {
+    throw new Error(
+      `cannot verify that process ${identity.pid} is this cluster's without /proc or ps: end it yourself`,
+    );
+  }
+  try {
+    process.kill(identity.pid, signal);
+  } catch {
+    // It has just ended.
+  }
+}
+
+/** Undefined for a process that has ended, including a zombie. */
+function startOf(pid: number): string | undefined {
+  if (!(pid > 0 && isAlive(pid))) return undefined;
+  return existsSync("/proc/self/stat") ? startFromProc(pid) : startFromPs(pid);
+}
+
+function startFromProc(pid: number): string | undefined {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
+    // The command name, in parentheses, may contain spaces.
+    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    const [state, threads, ticks] = [fields[0], Number(fields[17]), fields[19]];
+    // Ports and locks are held until the last thread has gone.
+    if (state === "Z" && threads <= 1) return undefined;
+    return `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${ticks}`;
+  } catch {
+    return undefined;
+  }
+}
+
+function startFromPs(pid: number): string | undefined {
+  const env = { ...process.env, LC_ALL: "C", TZ: "UTC" };
+  const { status, stdout } = spawnSync("ps", ["-o", "state=", "-o", "lstart=", "-p", String(pid)], { env });
+  if (status !== 0) return UNKNOWN;
+  const [state = "", ...start] = String(stdout).trim().split(/\s+/);
+  return state.startsWith("Z") ? undefined : start.join(" ");
+}
