@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { readOperation } from "./read-operation.ts";
+import { OPERATION_KINDS } from "./operations.ts";
+import { formatOperation, parseOperation, readOperation } from "./read-operation.ts";
 
 test.each([
   [{ kind: "kill", target: "eu/server-1" }],
@@ -14,7 +15,53 @@ test.each([
   [null, "an operation is an object"],
   [{ kind: "explode" }, "kind must be one of kill, stop"],
   [{ kind: "kill" }, "target must be a region"],
+  [{ kind: "kill", target: "eu", latencyMs: 5 }, "kill has no field latencyMs"],
+  [{ kind: "cut", target: "eu", oneWay: "yes" }, "oneWay must be true or false"],
   [{ kind: "slow", target: "eu", from: "us", loss: 5 }, "loss must be a number from 0 to 1"],
 ])("operation %j, is refused with the field that is wrong", (operation, message) => {
   expect(() => readOperation(operation)).toThrow(message);
+});
+
+test("empty fields of other kinds are ignored", () => {
+  expect(readOperation({ kind: "heal", target: "", oneWay: false, loss: 0 })).toEqual({ kind: "heal" });
+});
+
+test("the command line of every kind survives parsing and formatting", () => {
+  const lines = [
+    ..."kill stop pause crash freeze wipe fill-disk restart resume api-reset".split(" ").map((verb) => `${verb} eu`),
+    "clock eu -offset -1m30s",
+    "cut eu -from us/server-1 -one-way",
+    "slow us eu -latency 80ms -loss 7% -rate 1000",
+    "api-delay eu -latency 1.5s",
+    "api-refuse eu -count 3",
+    "api-lose-response eu -count 1 -path /v1/job/",
+    "heal",
+    "undo 2",
+  ];
+  const operations = lines.map(parseOperation);
+
+  expect(operations.map(formatOperation)).toEqual(lines);
+  expect(operations.map(({ kind }) => kind).sort()).toEqual(OPERATION_KINDS.toSorted());
+});
+
+test.each([
+  ["slow --latency=80 us -loss 0.05 eu", { kind: "slow", target: "us", from: "eu", latencyMs: 80, loss: 0.05 }],
+  ["cut -one-way=false eu", { kind: "cut", target: "eu", oneWay: false }],
+  [" clock  eu -offset +2h", { kind: "clock", target: "eu", offsetMs: 7_200_000 }],
+])("%j is parsed", (line, operation) => {
+  expect(parseOperation(line)).toEqual(operation);
+});
+
+test.each([
+  ["explode eu", 'no operation "explode": there are kill, stop'],
+  ["crash", 'crash needs the argument "target": a name, such as eu'],
+  ["crash eu us", 'unexpected argument "us"'],
+  ["crash eu -latency 5ms", "crash has no option -latency"],
+  ["api-delay eu", "api-delay needs -latency"],
+  ["api-refuse eu -count 0", '-count needs a whole number of at least 1, got "0"'],
+  ["slow us eu -loss 120%", '-loss needs a share such as 5%, got "120%"'],
+  ["clock eu -offset 90", "-offset needs a time such as 90s"],
+  ["cut eu -from", "-from needs a name"],
+])("%j is refused with what is wrong", (line, message) => {
+  expect(() => parseOperation(line)).toThrow(message);
 });

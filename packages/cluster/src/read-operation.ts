@@ -1,40 +1,80 @@
-import type { Operation } from "./controls.ts";
-
-const TARGETED = ["kill", "stop", "restart", "pause", "resume"] as const;
+// An operation's two written forms: JSON, and a command line such as `cut eu -from us`.
+import { OPERATION_KINDS, OPERATIONS, type Operation } from "./operations.ts";
+import { type Parameter, VALUE_TYPES, type Value } from "./parameters.ts";
 
 /** An operation out of JSON. Throws with the name of the field that is wrong. */
 export function readOperation(value: unknown): Operation {
   if (typeof value !== "object" || value === null) throw new Error("an operation is an object with a kind");
-  const fields = new Map(Object.entries(value));
-  const text = (name: string) => {
-    const it = fields.get(name);
-    if (typeof it !== "string" || it === "") throw new Error(`${name} must be a region, eu, or a part, eu/server-1`);
-    return it;
-  };
-  const number = (name: string, max: number) => {
-    const it = fields.get(name) ?? 0;
-    if (typeof it !== "number" || !(it >= 0 && it <= max)) throw new Error(`${name} must be a number from 0 to ${max}`);
-    return it;
-  };
-  const kind = fields.get("kind");
-  const targeted = TARGETED.find((it) => it === kind);
-  if (targeted !== undefined) return { kind: targeted, target: text("target") };
-  switch (kind) {
-    case "cut": {
-      const from = fields.has("from") ? { from: text("from") } : {};
-      return { kind, target: text("target"), ...from, oneWay: fields.get("oneWay") === true };
-    }
-    case "slow":
-      return {
-        kind,
-        target: text("target"),
-        from: text("from"),
-        latencyMs: number("latencyMs", 60_000),
-        loss: number("loss", 1),
-      };
-    case "heal":
-      return { kind };
-    default:
-      throw new Error(`kind must be one of ${[...TARGETED, "cut", "slow", "heal"].join(", ")}`);
+  const given = new Map<string, unknown>(Object.entries(value));
+  const kind = OPERATION_KINDS.find((it) => it === given.get("kind"));
+  if (kind === undefined) throw new Error(`kind must be one of ${OPERATION_KINDS.join(", ")}`);
+  const { parameters } = OPERATIONS[kind];
+  const known = ["kind", ...parameters.map(({ field }) => field)];
+  for (const [field, it] of given) {
+    // A client with one structure for all kinds sends the others' fields empty.
+    if (it && !known.includes(field)) throw new Error(`${kind} has no field ${field}: it has ${known.join(", ")}`);
   }
+  const fields = parameters.flatMap(({ field, type, isRequired, default: fallback }) => {
+    const it = given.get(field) ?? fallback;
+    if (it === undefined && !isRequired) return [];
+    if (!VALUE_TYPES[type].accepts(it)) throw new Error(`${field} must be ${VALUE_TYPES[type].expected}`);
+    return [[field, it]];
+  });
+  return { kind, ...Object.fromEntries(fields) };
+}
+
+/** An operation as `steppe cluster` takes it. Throws with what is wrong. */
+export function parseOperation(line: string | readonly string[]): Operation {
+  const [verb = "", ...words] = typeof line === "string" ? line.trim().split(/\s+/) : line;
+  const kind = OPERATION_KINDS.find((it) => it === verb);
+  if (kind === undefined)
+    throw new Error(`no operation ${JSON.stringify(verb)}: there are ${OPERATION_KINDS.join(", ")}`);
+  const { parameters } = OPERATIONS[kind];
+  const texts = assignWords(kind, parameters, words);
+  const fields = parameters.map((it) => [it.field, parseValue(kind, it, texts.get(it))]);
+  return readOperation({ kind, ...Object.fromEntries(fields) });
+}
+
+/** The command line that `parseOperation` reads as this operation. */
+export function formatOperation(operation: Operation): string {
+  const values = new Map<string, Value | undefined>(Object.entries(operation));
+  const words = OPERATIONS[operation.kind].parameters.flatMap(({ field, flag, type, default: fallback }) => {
+    const value = values.get(field);
+    if (value === undefined || value === fallback) return [];
+    if (type === "switch") return [`-${flag}`];
+    const text = VALUE_TYPES[type].format(value);
+    return flag === undefined ? [text] : [`-${flag}`, text];
+  });
+  return [operation.kind, ...words].join(" ");
+}
+
+function assignWords(kind: string, parameters: readonly Parameter[], words: readonly string[]): Map<Parameter, string> {
+  const texts = new Map<Parameter, string>();
+  const positional = parameters.filter(({ flag }) => flag === undefined);
+  const left = [...words];
+  for (let word = left.shift(); word !== undefined; word = left.shift()) {
+    const [, name, inline] = /^--?([a-z][\w-]*)(?:=(.*))?$/is.exec(word) ?? [];
+    if (name === undefined) {
+      const parameter = positional.shift();
+      if (parameter === undefined) throw new Error(`unexpected argument ${JSON.stringify(word)}`);
+      texts.set(parameter, word);
+    } else {
+      const parameter = parameters.find(({ flag }) => flag === name);
+      if (parameter === undefined) throw new Error(`${kind} has no option -${name}`);
+      texts.set(parameter, inline ?? (parameter.type === "switch" ? "true" : (left.shift() ?? "")));
+    }
+  }
+  return texts;
+}
+
+function parseValue(kind: string, { field, flag, type, isRequired }: Parameter, text: string | undefined): unknown {
+  const { expected, expectedText = expected, parse, accepts } = VALUE_TYPES[type];
+  const name = flag === undefined ? `the argument "${field}"` : `-${flag}`;
+  if (text === undefined) {
+    if (isRequired) throw new Error(`${kind} needs ${name}: ${expectedText}`);
+    return undefined;
+  }
+  const value = parse(text);
+  if (!accepts(value)) throw new Error(`${name} needs ${expectedText}, got ${JSON.stringify(text)}`);
+  return value;
 }

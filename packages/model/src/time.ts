@@ -1,6 +1,5 @@
 // Points in time and durations are plain numbers of nanoseconds. A point in time is unix time;
 // zero stands for "never", which the API writes as the first second of year 1.
-import { own } from "@steppe/proto";
 
 export const MILLISECOND = 1e6;
 export const SECOND = 1e9;
@@ -96,16 +95,16 @@ function daysIn(month: number, year: number): number {
   return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0) ? 29 : 28;
 }
 
-const UNITS: Readonly<Record<string, number>> = {
-  ns: 1,
-  us: 1e3,
-  µs: 1e3,
-  μs: 1e3,
-  ms: MILLISECOND,
-  s: SECOND,
-  m: MINUTE,
-  h: HOUR,
-};
+const UNITS: ReadonlyMap<string, number> = new Map([
+  ["ns", 1],
+  ["us", 1e3],
+  ["µs", 1e3],
+  ["μs", 1e3],
+  ["ms", MILLISECOND],
+  ["s", SECOND],
+  ["m", MINUTE],
+  ["h", HOUR],
+]);
 
 /** A Go duration (`1h30m`, `1.5s`, `-2ms`, `0`) in nanoseconds, or undefined when it is none. */
 export function parseDuration(text: string): number | undefined {
@@ -115,7 +114,7 @@ export function parseDuration(text: string): number | undefined {
   if (!/^((\d+(\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h))+$/.test(rest)) return undefined;
   let total = 0;
   for (const [, amount, , unit] of rest.matchAll(/(\d+(\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) {
-    total += Number(amount) * (own(UNITS, unit as string) as number);
+    total += Number(amount) * (UNITS.get(unit as string) as number);
   }
   return sign * Math.trunc(total);
 }

@@ -1,0 +1,294 @@
+// Every operation on a cluster, declared once. The command and its help, the controls' API, the web page, scenario files
+// and the library all read this table. It imports nothing of Node, because the page loads it too.
+import { formatDuration } from "./duration.ts";
+import type { LinkQuality, Rule } from "./network.ts";
+import { type Parameter, VALUE_TYPES } from "./parameters.ts";
+import type { Part, PartState, Role } from "./part.ts";
+
+interface Targeted<Kind extends string> {
+  readonly kind: Kind;
+  /** A part, `eu/server-1`, or a region, `eu`. */
+  readonly target: string;
+}
+
+/** Which requests an API fault hits. Default: all, until it is undone. */
+interface RequestFilter {
+  readonly count?: number;
+  readonly path?: string;
+}
+
+export type Operation =
+  | Targeted<"kill" | "stop" | "restart" | "pause" | "resume" | "crash" | "freeze" | "wipe" | "fill-disk">
+  | (Targeted<"clock"> & { readonly offsetMs: number })
+  | (Targeted<"cut"> & { readonly from?: string; readonly oneWay?: boolean })
+  | (Targeted<"slow"> & { readonly from: string } & Partial<LinkQuality>)
+  | (Targeted<"api-delay"> & RequestFilter & { readonly latencyMs: number })
+  | (Targeted<"api-reset" | "api-refuse" | "api-lose-response"> & RequestFilter)
+  | { readonly kind: "heal" }
+  | { readonly kind: "undo"; readonly id: number };
+
+export type OperationKind = Operation["kind"];
+
+export interface Declaration<Op = Operation> {
+  readonly group: "Processes" | "Machines" | "Links between parts" | "The client's link" | "Recovery";
+  readonly summary: string;
+  readonly parameters: readonly Parameter[];
+  /** What was done, as a sentence. It claims no effect: effects are observed. */
+  describe(operation: Op): string;
+  /** Of the target's parts, it acts on those with these roles, and in these states. Default: all. */
+  readonly roles?: readonly Role[];
+  readonly states?: readonly PartState[];
+  /** It destroys data: it cannot be undone, and needs every part of the target in one of `states`. */
+  readonly isDestructive?: boolean;
+  readonly needsContainers?: boolean;
+  /** Its effect on parts. With `revert`, it is a fault. */
+  act?(parts: readonly Part[], operation: Op): Promise<unknown>;
+  revert?(part: Part): Promise<unknown>;
+  /** The fault is over for a part that leaves these states. Default: it lasts until it is undone. */
+  readonly lastsWhile?: readonly PartState[];
+  /** Its effect on links between parts. */
+  rules?(operation: Op): readonly Rule[];
+  /** Its effect on clients' requests. */
+  readonly requests?: "delay" | "reset" | "refuse" | "lose-response";
+}
+
+const DOWN: readonly PartState[] = ["stopped", "killed", "crashed", "failed"];
+const STALLED: readonly PartState[] = ["paused", "frozen"];
+/** Who depends on others ends before them. */
+const STOP_ORDER: readonly Role[] = ["client", "worker", "server", "nats"];
+
+const TARGET: Parameter = { field: "target", type: "name", isRequired: true, help: "A part or a region." };
+const FILTER: readonly Parameter[] = [
+  { field: "count", flag: "count", type: "count", help: "Only the next N. Default: all, until it is undone." },
+  { field: "path", flag: "path", type: "path", help: "Only requests whose path starts with this." },
+];
+
+const TAKES_DOWN = { parameters: [TARGET], lastsWhile: DOWN, revert: (part: Part) => part.start() } as const;
+const STALLS = { parameters: [TARGET], lastsWhile: STALLED, revert: (part: Part) => part.resume() } as const;
+const HITS_REQUESTS = {
+  group: "The client's link",
+  roles: ["server", "client"],
+  parameters: [TARGET, ...FILTER],
+} as const;
+
+const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { readonly kind: Kind }> } = {
+  kill: {
+    ...TAKES_DOWN,
+    group: "Processes",
+    summary: "Kill the process (SIGKILL). A node agent's tasks may run on.",
+    describe: ({ target }) => `Killed ${target}.`,
+    act: (parts) => onEach(parts, (part) => part.kill()),
+  },
+  stop: {
+    ...TAKES_DOWN,
+    group: "Processes",
+    summary: "Shut the process down gracefully (SIGTERM).",
+    describe: ({ target }) => `Stopped ${target}.`,
+    act: stopInOrder,
+  },
+  pause: {
+    ...STALLS,
+    group: "Processes",
+    summary: "Suspend the process: connections stay open, and nothing is answered.",
+    states: ["running"],
+    describe: ({ target }) => `Paused ${target}.`,
+    act: (parts) => onEach(parts, (part) => part.pause()),
+  },
+  crash: {
+    ...TAKES_DOWN,
+    group: "Machines",
+    summary: "Lose the machine with its tasks. Its disk survives.",
+    describe: ({ target }) => `Crashed ${target}.`,
+    act: (parts) => onEach(parts, (part) => part.crash()),
+  },
+  freeze: {
+    ...STALLS,
+    group: "Machines",
+    summary: "Stall the machine with its tasks.",
+    states: ["running", "paused", "stopped", "killed", "failed"],
+    describe: ({ target }) => `Froze ${target}.`,
+    act: (parts) => onEach(parts, (part) => part.freeze()),
+  },
+  wipe: {
+    group: "Machines",
+    summary: "Erase the disk of what was stopped, killed or crashed.",
+    parameters: [TARGET],
+    states: DOWN,
+    isDestructive: true,
+    describe: ({ target }) => `Erased the data of ${target}.`,
+    act: (parts) => onEach(parts, (part) => part.wipe()),
+  },
+  clock: {
+    group: "Machines",
+    summary: "Make the wall clock jump. Containers only.",
+    parameters: [
+      TARGET,
+      {
+        field: "offsetMs",
+        flag: "offset",
+        type: "offset",
+        isRequired: true,
+        help: "From the true time; -90s is behind.",
+      },
+    ],
+    roles: ["server", "worker", "client"],
+    needsContainers: true,
+    describe: ({ target, offsetMs }) =>
+      `Set the clock of ${target} ${formatDuration(Math.abs(offsetMs))} ${offsetMs < 0 ? "behind" : "ahead"}.`,
+    act: (parts, { offsetMs }) => onEach(parts, async (part) => await part.setClock?.(offsetMs)),
+    revert: async (part) => await part.setClock?.(0),
+  },
+  "fill-disk": {
+    group: "Machines",
+    summary: "Fill the disk, so that writes fail with ENOSPC. Containers only.",
+    parameters: [TARGET],
+    roles: ["nats", "server", "client"],
+    needsContainers: true,
+    describe: ({ target }) => `Filled the disk of ${target}.`,
+    act: (parts) => onEach(parts, async (part) => await part.setDiskFull?.(true)),
+    revert: async (part) => await part.setDiskFull?.(false),
+  },
+  cut: {
+    group: "Links between parts",
+    summary: "Partition it from all other parts. Clients still reach it and its tasks.",
+    parameters: [
+      TARGET,
+      { field: "from", flag: "from", type: "name", help: "Only from this part or region." },
+      {
+        field: "oneWay",
+        flag: "one-way",
+        type: "switch",
+        default: false,
+        help: "It receives nothing, but can still send.",
+      },
+    ],
+    describe: ({ target, from = "*", oneWay }) =>
+      oneWay ? `${target} hears nothing from ${named(from)} any more.` : `Cut ${target} from ${named(from)}.`,
+    rules: ({ target, from = "*", oneWay }) =>
+      oneWay ? [{ from, to: target, quality: "cut" }] : bothWays(target, from, "cut"),
+  },
+  slow: {
+    group: "Links between parts",
+    summary: "Degrade the link between two.",
+    parameters: [
+      TARGET,
+      { field: "from", type: "name", isRequired: true, help: "The other end." },
+      { field: "latencyMs", flag: "latency", type: "latency", default: 0, help: "Added in each direction." },
+      { field: "loss", flag: "loss", type: "share", default: 0, help: "Packet loss." },
+      { field: "rate", flag: "rate", type: "count", help: "Bytes per second on each connection." },
+    ],
+    describe: ({ target, from, latencyMs = 0, loss = 0, rate }) =>
+      `Between ${target} and ${named(from)}: ${latencyMs} ms each way, ${VALUE_TYPES.share.format(loss)} of packets lost` +
+      `${rate === undefined ? "" : `, at most ${rate} bytes per second`}.`,
+    rules: ({ target, from, latencyMs = 0, loss = 0, rate = Number.POSITIVE_INFINITY }) =>
+      bothWays(target, from, { latencyMs, loss, rate }),
+  },
+  "api-delay": {
+    ...HITS_REQUESTS,
+    summary: "Delay requests to its HTTP API.",
+    parameters: [
+      TARGET,
+      { field: "latencyMs", flag: "latency", type: "latency", isRequired: true, help: "Added to each request." },
+      ...FILTER,
+    ],
+    requests: "delay",
+    describe: (operation) => `Delaying ${matching(operation, "request")} by ${formatDuration(operation.latencyMs)}.`,
+  },
+  "api-reset": {
+    ...HITS_REQUESTS,
+    summary: "Reset the connection before the request reaches the agent.",
+    requests: "reset",
+    describe: (operation) => `Resetting the connection of ${matching(operation, "request")}.`,
+  },
+  "api-refuse": {
+    ...HITS_REQUESTS,
+    summary: "Answer requests with 503 instead of passing them on.",
+    requests: "refuse",
+    describe: (operation) => `Refusing ${matching(operation, "request")}.`,
+  },
+  "api-lose-response": {
+    ...HITS_REQUESTS,
+    summary: "Let a write take effect, then lose its response.",
+    requests: "lose-response",
+    describe: (operation) => `Losing the response of ${matching(operation, "write")}.`,
+  },
+  restart: {
+    group: "Recovery",
+    summary: "Stop it if it runs, and start it on its data.",
+    parameters: [TARGET],
+    describe: ({ target }) => `Restarted ${target}.`,
+    async act(parts) {
+      await stopInOrder(parts);
+      await onEach(parts, (part) => part.start());
+    },
+  },
+  resume: {
+    group: "Recovery",
+    summary: "End a pause or a freeze.",
+    parameters: [TARGET],
+    states: STALLED,
+    describe: ({ target }) => `Resumed ${target}.`,
+    act: (parts) => onEach(parts, (part) => part.resume()),
+  },
+  heal: {
+    group: "Recovery",
+    summary: "Undo all faults of links, the client's too.",
+    parameters: [],
+    describe: () => "All links are whole.",
+  },
+  undo: {
+    group: "Recovery",
+    summary: "Undo one fault by its ID, and leave the others in effect.",
+    parameters: [{ field: "id", type: "count", isRequired: true, help: "The fault's ID, as `status` lists it." }],
+    describe: ({ id }) => `Undid fault ${id}.`,
+  },
+};
+
+export const OPERATIONS: Readonly<Record<OperationKind, Declaration>> = TABLE;
+
+export const OPERATION_KINDS: readonly OperationKind[] = Object.keys(OPERATIONS) as OperationKind[];
+
+export function describeOperation(operation: Operation): string {
+  return OPERATIONS[operation.kind].describe(operation);
+}
+
+/** Whether it stays in effect, with an ID, and can be undone. */
+export function isFault(kind: OperationKind): boolean {
+  return OPERATIONS[kind].revert !== undefined || isLinkFault(kind);
+}
+
+/** Whether `heal` undoes it. */
+export function isLinkFault(kind: OperationKind): boolean {
+  const { rules, requests } = OPERATIONS[kind];
+  return rules !== undefined || requests !== undefined;
+}
+
+/** Acts on all at once. It waits for all even when one fails, so that nothing changes after the error is reported. */
+export async function onEach(parts: readonly Part[], act: (part: Part) => Promise<unknown>): Promise<void> {
+  const results = await Promise.allSettled(parts.map(act));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
+}
+
+export async function stopInOrder(parts: readonly Part[]): Promise<void> {
+  for (const role of STOP_ORDER) {
+    const ofRole = parts.filter((part) => part.role === role);
+    await onEach(ofRole, (part) => part.stop());
+  }
+}
+
+function bothWays(one: string, other: string, quality: Rule["quality"]): Rule[] {
+  return [
+    { from: other, to: one, quality },
+    { from: one, to: other, quality },
+  ];
+}
+
+function named(name: string): string {
+  return name === "*" ? "all others" : name;
+}
+
+/** "the next 3 requests to eu under /v1/job/". */
+function matching({ target, count, path }: Targeted<string> & RequestFilter, noun: string): string {
+  const next = count === 1 ? `the next ${noun}` : `the next ${count} ${noun}s`;
+  return `${count === undefined ? `every ${noun}` : next} to ${target}${path === undefined ? "" : ` under ${path}`}`;
+}
