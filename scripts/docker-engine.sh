@@ -2,7 +2,22 @@
 # Prints the address of a Docker engine that can be used: DOCKER_HOST's, the machine's own, or one that
 # it starts, as root, with data, socket and log of its own. Installs Debian's docker.io and docker-compose
 # where there are none and it may. Ends with 1 and says why when there can be none.
+#
+#   scripts/docker-engine.sh --current COMMAND [ARGUMENT…]
+#
+# runs a command under isolated.sh, on an empty engine of a current Docker with the containerd image store. Its programs
+# are unpacked once into STEPPE_DOCKER_PROGRAMS (default .cache/docker).
 set -eu
+if [ "${1:-}" = --current ]; then
+  shift
+  [ $# -gt 0 ] || { echo "Usage: $0 --current COMMAND [ARGUMENT…]" >&2; exit 1; }
+  scripts=$(dirname "$0")
+  programs=$(realpath -m "${STEPPE_DOCKER_PROGRAMS:-$scripts/../.cache/docker}")
+  "$scripts/unpack-docker.sh" "$programs"
+  export PATH="$programs/bin:$PATH:/usr/sbin"
+  exec "$scripts/isolated.sh" sh -ec 'DOCKER_HOST=$("$0"); export DOCKER_HOST; exec "$@"' "$0" "$@"
+fi
+
 say() { echo "docker-engine: $*" >&2; }
 home="${STEPPE_DOCKER_HOME:-/var/lib/steppe-docker}"
 own="unix://$home/docker.sock"

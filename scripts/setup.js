@@ -89,37 +89,14 @@ function fetchNewestNats() {
   writeFileSync(tried, "");
   const folder = mkdtempSync(join(tmpdir(), "steppe-setup-"));
   try {
-    const keyring = "/usr/share/keyrings/debian-archive-keyring.gpg";
-    // From where this machine has its other packages.
-    const mirror = output("apt-get", ["indextargets", "--format", "$(REPO_URI)"], folder)
-      .split("\n")
-      .find((uri) => /\/debian\/?$/.test(uri));
-    if (mirror === undefined) throw new Error("apt has no source of Debian's packages");
-    writeFileSync(join(folder, "sources"), `deb [signed-by=${keyring}] ${mirror} testing main\n`);
-    for (const name of ["lists/partial", "cache/archives/partial"]) mkdirSync(join(folder, name), { recursive: true });
-    const settings = {
-      "Dir::Etc::SourceList": join(folder, "sources"),
-      "Dir::Etc::SourceParts": "/dev/null",
-      "Dir::State::Lists": join(folder, "lists"),
-      "Dir::Cache": join(folder, "cache"),
-      "APT::Sandbox::User": "root",
-      "APT::Update::Error-Mode": "any",
-      "Acquire::Languages": "none",
-      "Acquire::Retries": "0",
-      "Acquire::http::Timeout": "15",
-    };
-    const options = Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
-    output("apt-get", ["-qq", ...options, "update"], folder);
-    output("apt-get", ["-qq", ...options, "download", "nats-server"], folder);
-    const [file] = readdirSync(folder).filter((name) => name.endsWith(".deb"));
-    output("dpkg-deb", ["-x", file, "package"], folder);
-    const binary = join(folder, "package/usr/sbin/nats-server");
-    const version = output(binary, ["--version"], folder);
+    output(join(root, "scripts/unpack-debian.sh"), [folder, "nats-server"]);
+    const binary = join(folder, "usr/sbin/nats-server");
+    const version = output(binary, ["--version"]);
     copyFileSync(binary, `${target}.new`);
     renameSync(`${target}.new`, target);
     say(version);
   } catch (error) {
-    say(`not to be had, so the installed one is used: ${error.message}`);
+    say(`could not download it, so clusters will look for another nats-server: ${error.message}`);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -162,8 +139,8 @@ function run(command, args, options = {}) {
 }
 
 /** What the command says. Throws with its complaint when it fails. */
-function output(command, args, cwd) {
-  const { error, status, stdout, stderr } = spawnSync(command, args, { cwd, encoding: "utf8" });
+function output(command, args) {
+  const { error, status, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });
   if (error !== undefined) throw error;
   if (status !== 0) throw new Error(stderr.trim() || `${command} failed (exit ${status})`);
   return stdout.trim();
