@@ -7,13 +7,10 @@
 # HTTP APIs: us http://127.0.0.1:4646, eu :5646, ap :6646 (first server of each; the second has :4656 …,
 # the third :4666 …). NATS and gRPC are under mutual TLS; certificates are made at the first start.
 
+# One service builds or pulls each image, and the others depend on it: Compose builds services in parallel, and the
+# containerd image store fails when two builds export the same tag.
 x-steppe: &steppe
   image: ${STEPPE_IMAGE:-steppe:dev}
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
-    args:
-      NODE_IMAGE: ${NODE_IMAGE:-node:26-slim}
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]
@@ -30,13 +27,12 @@ x-steppe: &steppe
 
 x-server: &server
   <<: *steppe
+  pull_policy: never
   depends_on: { certificates: { condition: service_completed_successfully } }
 
 x-nats: &nats
-  image: ${STEPPE_NATS_IMAGE:-steppe-nats:dev}
-  build:
-    context: nats
-    args: { NATS_IMAGE: "${NATS_IMAGE:-nats:2.12-alpine}" }
+  image: &nats-image ${STEPPE_NATS_IMAGE:-steppe-nats:dev}
+  pull_policy: never
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]
@@ -45,12 +41,18 @@ x-nats: &nats
   logging: *logging
   healthcheck:
     interval: ${STEPPE_HEALTH_INTERVAL:-10s}
-  depends_on: { certificates: { condition: service_completed_successfully } }
+  depends_on:
+    certificates: { condition: service_completed_successfully }
+    nats-image: { condition: service_completed_successfully }
 
 services:
   # Makes what is missing under deploy/certificates and ends. Root, to give each role's key to its user.
   certificates:
     <<: *steppe
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+      args: { NODE_IMAGE: "${NODE_IMAGE:-node:26-slim}" }
     restart: "no"
     user: "0:0"
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
@@ -61,6 +63,16 @@ services:
     volumes:
       - ./certificates.sh:/etc/steppe/certificates.sh:ro
       - ${STEPPE_CERTIFICATES:-./certificates}:/certificates
+  # Only provides the image. A region's node cannot, because any region may be started alone.
+  nats-image:
+    image: *nats-image
+    build:
+      context: nats
+      args: { NATS_IMAGE: "${NATS_IMAGE:-nats:2.12-alpine}" }
+    entrypoint: [nats-server, --version]
+    network_mode: none
+    cap_drop: [ALL]
+    healthcheck: { disable: true }
 
   # Region us
   us-nats-1:
