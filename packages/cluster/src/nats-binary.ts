@@ -1,41 +1,140 @@
+// Finds nats-server on this machine, or downloads it into the user's cache.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
-import { delimiter, join } from "node:path";
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { delimiter, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { cacheFolder } from "./folders.ts";
+import { type DownloadOptions, downloadRelease, releaseName } from "./nats-release.ts";
 
 const run = promisify(execFile);
 
-/** Path of nats-server: `NATS_SERVER` (empty: none is wanted), the `PATH`'s, or one that `fetchNatsServer` brought. */
-export function findNatsServer(): string | undefined {
-  const chosen = process.env.NATS_SERVER;
-  if (chosen !== undefined) return chosen === "" ? undefined : chosen;
-  // Debian puts it where only root's PATH looks.
-  const folders = [...(process.env.PATH ?? "").split(delimiter), "/usr/sbin", "/usr/local/bin", fetchedFolder()];
-  return folders.map((folder) => join(folder, "nats-server")).find((path) => existsSync(path));
+/** The nodes of an older one can disagree after all of them were killed. */
+const MIN_CLUSTERED_VERSION = "2.10.23";
+
+export interface FoundNats {
+  readonly path: string;
+  /** `2.10.23`. */
+  readonly version: string;
 }
 
-/** Unpacks Debian's or Ubuntu's package into the user's cache, which needs no root. Undefined where that cannot be. */
+/** A nats-server that runs, or sentences for the user on why there is none. */
+export type NatsBinary = FoundNats | { readonly path?: undefined; readonly reason: string };
+
+/** Unpacks nats-server in an empty folder, and returns its path. */
+type Source = (folder: string, options: DownloadOptions) => Promise<string>;
+
+/** `NATS_SERVER` (empty: none is wanted), or the first one installed. Neither runs nor downloads anything. */
+export function findNatsServer(): string | undefined {
+  return (process.env.NATS_SERVER ?? installedPaths()[0]) || undefined;
+}
+
+/** `NATS_SERVER`, the first installed one that runs, or a download. Throws if `NATS_SERVER` does not run. */
+export async function provideNatsServer(options: DownloadOptions = {}): Promise<NatsBinary> {
+  const chosen = process.env.NATS_SERVER;
+  if (chosen === "") return { reason: "NATS_SERVER is empty, which turns nats-server off." };
+  if (chosen !== undefined) {
+    // Parts run in folders of their own, where a relative path would lead elsewhere.
+    return await inspect(chosen.includes("/") ? resolve(chosen) : chosen).catch((error: unknown) => {
+      throw new Error(`NATS_SERVER=${chosen} cannot be used: ${reasonOf(error)}. Correct it or unset it.`);
+    });
+  }
+  for (const path of installedPaths()) {
+    try {
+      return await inspect(path);
+    } catch (error) {
+      options.onProgress?.(`Skipping ${path}: ${reasonOf(error)}.`);
+    }
+  }
+  return await downloadNatsServer(options);
+}
+
 export async function fetchNatsServer(): Promise<string | undefined> {
-  if (process.env.NATS_SERVER !== undefined) return undefined;
-  const parent = join(cacheFolder(), "nats");
-  await mkdir(parent, { recursive: true });
-  const work = await mkdtemp(join(parent, "new-"));
+  return (await provideNatsServer()).path;
+}
+
+/** Tries the makers' release, then apt, which may have a mirror where the internet is out of reach. Needs no root. */
+export async function downloadNatsServer(options: DownloadOptions): Promise<NatsBinary> {
+  const failures = new Set<string>();
+  for (const source of onPath("apt-get").length > 0 ? [fromRelease, fromApt] : [fromRelease]) {
+    try {
+      return await install(source, options);
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      options.onProgress?.(`The download failed: ${reasonOf(error)}.`);
+      failures.add(reasonOf(error));
+    }
+  }
+  const advice = "Install it on the PATH, or set NATS_SERVER to its path (empty, to skip the download).";
+  return { reason: `nats-server was not found and could not be downloaded (${[...failures].join("; ")}). ${advice}` };
+}
+
+/** A warning if this version should not run on several nodes. */
+export function natsClusterWarning({ path, version }: FoundNats): string | undefined {
+  if (version.localeCompare(MIN_CLUSTERED_VERSION, "en", { numeric: true }) >= 0) return undefined;
+  const risk = `Three NATS nodes need ${MIN_CLUSTERED_VERSION} or later, or they can disagree after all were killed`;
+  return `${path} is nats-server ${version}. ${risk}. Set NATS_SERVER to a newer one.`;
+}
+
+function installedPaths(): string[] {
+  // This file runs from packages/cluster/src or .cache/built/DIGEST, or from dist.
+  const checkouts = ["../../..", ".."]
+    .map((path) => join(import.meta.dirname, path))
+    .filter((root) => existsSync(join(root, "packages/cluster")));
+  const own = checkouts.map((root) => join(root, "node_modules/.bin"));
+  // Debian installs it where only root's PATH looks.
+  return onPath("nats-server", [...own, downloadFolder(), "/usr/local/bin", "/usr/sbin"]);
+}
+
+function onPath(program: string, moreFolders: readonly string[] = []): string[] {
+  const folders = [...(process.env.PATH ?? "").split(delimiter).filter(Boolean), ...moreFolders];
+  return folders.map((folder) => resolve(folder, program)).filter((path) => existsSync(path));
+}
+
+function downloadFolder(): string {
+  return resolve(cacheFolder(), "nats/bin");
+}
+
+async function inspect(path: string): Promise<FoundNats> {
+  const { stdout } = await run(path, ["--version"], { timeout: 30_000 });
+  const version = /^nats-server: v(\d+\.\d+\.\d+)/m.exec(stdout)?.[1];
+  if (version === undefined) throw new Error("--version does not print a version of nats-server");
+  return { path, version };
+}
+
+/** Only a program that has run enters the cache, and by a rename, so that concurrent downloads need no lock. */
+async function install(source: Source, options: DownloadOptions): Promise<FoundNats> {
+  await mkdir(downloadFolder(), { recursive: true });
+  const work = await mkdtemp(join(downloadFolder(), "new-"));
   try {
-    await run("apt-get", ["-qq", "download", "nats-server"], { cwd: work });
-    const file = (await readdir(work)).find((name) => name.endsWith(".deb")) ?? "";
-    await run("dpkg-deb", ["-x", file, "."], { cwd: work });
-    await rename(join(work, "usr/sbin"), fetchedFolder());
-    return findNatsServer();
-  } catch {
-    // No apt here, no package lists, or no network.
-    return undefined;
+    const { path: unpacked, version } = await inspect(await source(work, options));
+    const path = join(downloadFolder(), "nats-server");
+    await rename(unpacked, path);
+    options.onProgress?.(`Saved nats-server ${version} as ${path}.`);
+    return { path, version };
   } finally {
     await rm(work, { recursive: true, force: true });
   }
 }
 
-function fetchedFolder(): string {
-  return join(cacheFolder(), "nats/bin");
+async function fromRelease(folder: string, options: DownloadOptions): Promise<string> {
+  const member = `${releaseName()}/nats-server`;
+  await writeFile(join(folder, "release.tar.gz"), await downloadRelease(options));
+  // -o: root would otherwise give the program to the user ID in the archive.
+  await run("tar", ["-xozf", "release.tar.gz", member], { cwd: folder });
+  return join(folder, member);
+}
+
+async function fromApt(folder: string, { onProgress, signal }: DownloadOptions): Promise<string> {
+  onProgress?.("Downloading nats-server with apt-get …");
+  // Offline, apt's retries take seven seconds.
+  const impatient = ["-o", "Acquire::Retries=0", "-o", "Acquire::http::Timeout=3"];
+  await run("apt-get", ["-qq", ...impatient, "download", "nats-server"], { cwd: folder, signal });
+  await run("dpkg-deb", ["-x", ...(await readdir(folder)), "."], { cwd: folder });
+  return join(folder, "usr/sbin/nats-server");
+}
+
+/** One line: a program's last complaint, or the error's message. */
+function reasonOf(error: unknown): string {
+  return (error as Error).message.trim().split("\n").at(-1) ?? "";
 }

@@ -8,7 +8,6 @@ export { type CopiesTold, majorityHeardMs, StreamLeader } from "./jetstream/stre
 export { encodeCommand, encodeEntry } from "./proposer/entry-bytes.ts";
 export { REPORTS } from "./settle/settle.ts";
 export {
-  findNatsServer,
   freePort,
   type NatsCluster,
   type NatsRoutes,

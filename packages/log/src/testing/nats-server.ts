@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
+import { findNatsServer } from "@steppe/cluster/internal";
 
 export interface NatsServerOptions {
   /** Where streams are kept. Default: a fresh folder, removed when the server is disposed. */
@@ -210,15 +210,6 @@ function greets(port: number): Promise<boolean> {
     socket.once("error", () => end(false));
     socket.setTimeout(1000, () => end(false));
   });
-}
-
-/** Path of nats-server, or undefined where there is none. */
-export function findNatsServer(): string | undefined {
-  const chosen = process.env.NATS_SERVER;
-  if (chosen !== undefined) return chosen;
-  // Debian puts it where only root's PATH looks.
-  const folders = [...(process.env.PATH ?? "").split(delimiter), "/usr/sbin", "/usr/local/bin"];
-  return folders.map((folder) => join(folder, "nats-server")).find((path) => existsSync(path));
 }
 
 /** Whether every thread of the process is stopped, as far as the system tells (Linux does), or it is gone. */

@@ -1,0 +1,66 @@
+// nats-server as its makers publish it: one archive for each platform, and a file of their checksums.
+import { createHash } from "node:crypto";
+
+const VERSION = "2.15.1";
+const RELEASES = "https://github.com/nats-io/nats-server/releases/download";
+/** Short, because behind a firewall that drops packets every start of a cluster waits this long. */
+const STALL_MS = 5_000;
+const PROGRESS_INTERVAL_MS = 2_000;
+
+export interface DownloadOptions {
+  readonly onProgress?: ((line: string) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** How long a server may stay silent. A slow download is not limited. */
+  readonly stallMs?: number | undefined;
+}
+
+/** The name of an archive without its extension, and of the folder in it. */
+export function releaseName(platform: string = process.platform, arch: string = process.arch): string {
+  const goArch = { x64: "amd64", ppc64: "ppc64le", arm: "arm7" }[arch] ?? arch;
+  return `nats-server-v${VERSION}-${platform}-${goArch}`;
+}
+
+/** This platform's archive, verified. `STEPPE_NATS_RELEASES` names a mirror. */
+export async function downloadRelease(options: DownloadOptions): Promise<Buffer> {
+  const base = `${(process.env.STEPPE_NATS_RELEASES || RELEASES).replace(/\/+$/, "")}/v${VERSION}`;
+  const file = `${releaseName()}.tar.gz`;
+  options.onProgress?.(`Downloading nats-server from ${base} …`);
+  const sums = String(await download(`${base}/SHA256SUMS`, options)).matchAll(/^([0-9a-f]{64}) [ *](\S+)/gm);
+  const expected = [...sums].find(([, , name]) => name === file)?.[1];
+  if (expected === undefined) throw new Error(`${base}/SHA256SUMS does not list ${file}`);
+  const archive = await download(`${base}/${file}`, options);
+  const actual = createHash("sha256").update(archive).digest("hex");
+  if (actual !== expected) throw new Error(`${file} has the checksum ${actual}, but SHA256SUMS says ${expected}`);
+  return archive;
+}
+
+async function download(url: string, { onProgress, signal, stallMs = STALL_MS }: DownloadOptions): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  const request = new AbortController();
+  const stall = setTimeout(() => request.abort(new Error(`no data for ${stallMs / 1000} s`)), stallMs);
+  const progress = setInterval(() => {
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
+    onProgress?.(`Received ${(bytes / 1e6).toFixed(1)} MB of nats-server …`);
+  }, PROGRESS_INTERVAL_MS);
+  const cancel = () => request.abort();
+  signal?.addEventListener("abort", cancel);
+  try {
+    signal?.throwIfAborted();
+    const response = await fetch(url, { signal: request.signal });
+    if (!response.ok) throw new Error(`HTTP ${response.status}`);
+    for await (const chunk of response.body ?? []) {
+      stall.refresh();
+      chunks.push(chunk);
+    }
+    return Buffer.concat(chunks);
+  } catch (error) {
+    // fetch itself says only "fetch failed", and a failure on several addresses has a code but no message.
+    const { message, code } = ((error as Error).cause ?? error) as NodeJS.ErrnoException;
+    throw new Error(`${url}: ${message || code}`, { cause: error });
+  } finally {
+    clearTimeout(stall);
+    clearInterval(progress);
+    signal?.removeEventListener("abort", cancel);
+    cancel();
+  }
+}
