@@ -1,0 +1,68 @@
+// The user names the report folder and may keep other files in it. A manifest lists each file that a report wrote, with
+// its checksum, and only a file that still matches is ever removed.
+import { createHash } from "node:crypto";
+import { lstatSync } from "node:fs";
+import { appendFile, mkdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+
+export const FILES = { page: "index.html", json: "result.json", junit: "junit.xml", scenario: "scenario.hcl" } as const;
+export const LOGS = "logs";
+/** In the format of `sha256sum`. */
+const MANIFEST = ".steppe-report";
+
+/** Removes an earlier report. Throws, with nothing removed, if someone else's file is in the way of a new one. */
+export async function clearFolder(folder: string): Promise<void> {
+  await mkdir(folder, { recursive: true });
+  const own = await ownFiles(folder);
+  const obstacles: string[] = Object.values(FILES).filter((name) => isTaken(folder, name) && !own.includes(name));
+  if (isTaken(folder, LOGS) && !lstatSync(join(folder, LOGS)).isDirectory()) obstacles.push(LOGS);
+  if (obstacles.length > 0) {
+    throw new Error(
+      `it would overwrite what Steppe did not write, or what was edited since: ${obstacles.join(", ")}. Move that, or choose another folder`,
+    );
+  }
+  for (const path of own) {
+    await rm(join(folder, path), { force: true });
+    // Fails, as it should, for a directory that holds anything else.
+    for (const parent of parentsOf(path).reverse()) await rmdir(join(folder, parent)).catch(() => undefined);
+  }
+  await rm(join(folder, MANIFEST), { force: true });
+}
+
+/** Never overwrites. `path` is relative, with forward slashes. */
+export async function addFile(folder: string, path: string, content: string | Buffer): Promise<void> {
+  if (!isInside(folder, path)) throw new Error(`${dirname(path)} is not a plain directory`);
+  await mkdir(dirname(join(folder, path)), { recursive: true });
+  await appendFile(join(folder, MANIFEST), `${checksum(content)}  ${path}\n`);
+  await writeFile(join(folder, path), content, { flag: "wx" });
+}
+
+export function isTaken(folder: string, path: string): boolean {
+  return lstatSync(join(folder, path), { throwIfNoEntry: false }) !== undefined;
+}
+
+async function ownFiles(folder: string): Promise<string[]> {
+  const manifest = isTaken(folder, MANIFEST) ? await readFile(join(folder, MANIFEST), "utf8") : "";
+  const own: string[] = [];
+  for (const [, sum, path = ""] of manifest.matchAll(/^(\w{64}) {2}(.+)$/gm)) {
+    const file = join(folder, path);
+    const isFile = isInside(folder, path) && lstatSync(file, { throwIfNoEntry: false })?.isFile();
+    if (isFile && checksum(await readFile(file)) === sum) own.push(path);
+  }
+  return own;
+}
+
+/** Neither `..` nor a symbolic link on the way leads elsewhere. */
+function isInside(folder: string, path: string): boolean {
+  if (path.split("/").some((name) => ["", ".", ".."].includes(name))) return false;
+  return parentsOf(path).every((it) => lstatSync(join(folder, it), { throwIfNoEntry: false })?.isDirectory() ?? true);
+}
+
+/** Outermost first. */
+function parentsOf(path: string): string[] {
+  return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index));
+}
+
+function checksum(content: string | Buffer): string {
+  return createHash("sha256").update(content).digest("hex");
+}

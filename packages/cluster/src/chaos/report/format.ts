@@ -1,0 +1,23 @@
+import type { Violation } from "../result.ts";
+
+/** `40ms`, `1.25s`, `12m3.5s`. */
+export function formatTime(ms: number): string {
+  if (ms === 0) return "0s";
+  if (ms < 999.5) return `${Number(ms.toPrecision(ms < 100 ? 2 : 3))}ms`;
+  const hundredths = Math.round(ms / 10);
+  const [minutes, seconds] = [Math.floor(hundredths / 6000), (hundredths % 6000) / 100];
+  return `${minutes > 0 ? `${minutes}m` : ""}${seconds > 0 ? `${seconds}s` : ""}`;
+}
+
+export function formatPeriod(startMs: number, endMs: number = startMs): string {
+  return endMs === startMs ? `at ${formatTime(startMs)}` : `${formatTime(startMs)} to ${formatTime(endMs)}`;
+}
+
+/** Rounds down, so that a run with any outage never shows 100%. */
+export function formatShare(share: number): string {
+  return `${Math.floor(share * 10_000 + 1e-9) / 100}%`;
+}
+
+export function formatViolation({ atMs, endMs, text }: Violation): string {
+  return `${formatPeriod(atMs, endMs)}: ${text}`;
+}

@@ -1,0 +1,42 @@
+import type { ChaosResult, ExpectationResult } from "../result.ts";
+import { formatViolation } from "./format.ts";
+import { type Content, markup } from "./markup.ts";
+
+/** One test case for the run itself, so that a run that broke off is never green, and one for each expectation. */
+export function renderJunit(result: ChaosResult): string {
+  const { name, expectations, seed } = result;
+  const count = (status: ExpectationResult["status"]) => expectations.filter((it) => it.status === status).length;
+  const error = errorOf(result);
+  const seconds = (result.durationMs / 1000).toFixed(3);
+  const totals = markup`tests="${expectations.length + 1}" failures="${count("violated")}" errors="${error ? 1 : 0}"`;
+  const testCase = (title: string, time: string, body: Content) => markup`
+    <testcase classname="${name}" name="${title}" time="${time}">${body}</testcase>`;
+  const cases = [
+    testCase("the scenario runs to its end", seconds, error),
+    ...expectations.map((it) => testCase(it.name, "0", outcomeOf(it))),
+  ];
+  return markup`<?xml version="1.0" encoding="UTF-8"?>
+<testsuites name="steppe chaos run" ${totals} time="${seconds}">
+  <testsuite name="${name}" ${totals} skipped="${count("unchecked")}" time="${seconds}" timestamp="${result.startedAt}">
+    <properties>${seed !== undefined && markup`<property name="seed" value="${seed}"/>`}</properties>${cases}
+    <system-out>${result.notes.join("\n")}</system-out>
+  </testsuite>
+</testsuites>
+`.source;
+}
+
+function errorOf({ verdict, error = verdict }: ChaosResult): Content {
+  if (verdict === "passed" || verdict === "violated") return undefined;
+  return markup`<error type="${verdict}" message="${error.split("\n", 1)}">${error}</error>`;
+}
+
+function outcomeOf({ status, observed, violations }: ExpectationResult): Content {
+  switch (status) {
+    case "held":
+      return markup`<system-out>${observed}</system-out>`;
+    case "unchecked":
+      return markup`<skipped message="${observed}"/>`;
+    case "violated":
+      return markup`<failure type="violated" message="${observed}">${violations.map(formatViolation).join("\n")}</failure>`;
+  }
+}

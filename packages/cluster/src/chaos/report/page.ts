@@ -1,0 +1,73 @@
+// The report as one HTML file. It has no script, and its content security policy allows no request.
+import type { ChaosResult, LogFile, Verdict } from "../result.ts";
+import { FILES } from "./folder.ts";
+import { formatTime } from "./format.ts";
+import { type Content, type Markup, markup } from "./markup.ts";
+import { STYLE } from "./style.ts";
+import { expectationTable, faultTable, folded, ledgerTables, outageTable, probeTable, STATUSES } from "./tables.ts";
+import { renderTimeline } from "./timeline.ts";
+
+const HEADLINES: Readonly<Record<Verdict, string>> = {
+  passed: "✓ Passed",
+  violated: "✗ Violated",
+  error: "Could not run",
+  interrupted: "Interrupted",
+};
+
+export function renderPage(result: ChaosResult): string {
+  const { durationMs, probes, faults, ledger } = result;
+  const sections = [
+    section("Timeline", durationMs > 0 ? renderTimeline(result) : absent("The run ended before its timeline began.")),
+    section("Probes", probeTable(probes) ?? absent("No probe results were recorded.")),
+    section("Outages", outageTable(probes)),
+    section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
+    section("Ledger of acknowledged writes", ledger ? ledgerTables(ledger) : absent("The ledger was not checked.")),
+    section("Replay", result.scenario !== "" && replay(result.scenario)),
+    section("Logs", result.logs.length > 0 ? logLinks(result.logs) : absent("No logs were saved.")),
+  ];
+  return markup`<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<link rel="icon" href="data:,">
+<title>${HEADLINES[result.verdict]}: ${result.name}</title>
+<style>${STYLE}</style>
+<main>${header(result)}${sections}</main>
+</html>
+`.source;
+}
+
+function header(result: ChaosResult): Markup {
+  const { verdict, error, seed, expectations } = result;
+  const counts = STATUSES.flatMap((status) => {
+    const { length } = expectations.filter((it) => it.status === status);
+    return length > 0 ? [`${length} ${status}`] : [];
+  });
+  return markup`<header class="${verdict}">
+<h1><strong>${HEADLINES[verdict]}</strong> ${result.name}</h1>
+<p class="faint">${counts.length > 0 ? `Expectations: ${counts.join(", ")}` : "No expectation was checked"} ·
+${formatTime(result.durationMs)} from ${result.startedAt} · ${seed !== undefined && `seed ${seed} ·`}
+<a href="${FILES.json}">JSON</a> · <a href="${FILES.junit}">JUnit XML</a></p>
+${error !== undefined && markup`<pre>${error}</pre>`}
+${expectationTable(result)}
+${result.notes.map((note) => markup`<p class="note">${note}</p>`)}
+</header>`;
+}
+
+function section(title: string, content: Content): Content {
+  return content && markup`\n<section aria-label="${title}"><h2>${title}</h2>${content}</section>`;
+}
+
+function absent(sentence: string): Markup {
+  return markup`<p class="faint">${sentence}</p>`;
+}
+
+function replay(scenario: string): Markup {
+  return markup`<p>In this folder, run <code>steppe chaos run <a href="${FILES.scenario}">${FILES.scenario}</a></code></p>
+${folded("The scenario", markup`<pre>${scenario}</pre>`)}`;
+}
+
+function logLinks(logs: readonly LogFile[]): Markup {
+  return markup`<ul class="logs">${logs.map(({ name, path }) => markup`\n<li><a href="./${path}">${name}</a></li>`)}</ul>`;
+}

@@ -1,0 +1,107 @@
+// The page's tables: the exact figures behind the timeline.
+import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteCounts, WriteSummary } from "../result.ts";
+import { formatShare, formatTime, formatViolation } from "./format.ts";
+import { type Content, type Markup, markup } from "./markup.ts";
+import { percentile } from "./spans.ts";
+
+/** A longer list is folded. */
+const ROWS_MAX = 15;
+const VIOLATIONS_MAX = 3;
+/** In the order in which they are shown. */
+export const STATUSES = ["violated", "unchecked", "held"] as const;
+const SIGNS = { violated: "✗", unchecked: "?", held: "✓" } as const;
+
+export function expectationTable({ expectations }: ChaosResult): Content {
+  const sorted = STATUSES.flatMap((status) => expectations.filter((it) => it.status === status));
+  const rows = sorted.map(({ status, name, observed, violations }) => {
+    const lines = violations.map((it) => markup`<p class="faint">${formatViolation(it)}</p>`);
+    const rest = lines.splice(VIOLATIONS_MAX);
+    return [
+      markup`<strong class="${status}">${SIGNS[status]} ${status}</strong>`,
+      name,
+      [observed, lines, rest.length > 0 && folded(`${rest.length} more`, rest)],
+    ];
+  });
+  return table(["Result", "Expectation", "Observed"], rows);
+}
+
+export function probeTable(probes: readonly ProbeResult[]): Content {
+  const rows = probes.map(({ name, samples, outages, availability }) => {
+    const latencies = samples.filter(({ ok }) => ok).map(({ latencyMs }) => latencyMs);
+    const lengths = outages.map(({ startMs, endMs }) => endMs - startMs);
+    const longest = outages[lengths.indexOf(percentile(lengths, 1) ?? 0)];
+    return [
+      name,
+      samples.length === 0 ? "unknown" : formatShare(availability),
+      `${samples.length - latencies.length} of ${samples.length}`,
+      longest === undefined ? "–" : lengthOf(longest),
+      ...[0.5, 0.99, 1].map((share) => (latencies.length === 0 ? "–" : formatTime(percentile(latencies, share) ?? 0))),
+    ];
+  });
+  return table(["Probe", "Availability", "Failed attempts", "Longest outage", "Latency p50", "p99", "max"], rows);
+}
+
+export function outageTable(probes: readonly ProbeResult[]): Content {
+  const rows = probes
+    .flatMap(({ name, outages }) => outages.map((outage) => ({ name, ...outage })))
+    .sort((a, b) => a.startMs - b.startMs)
+    .map((it) => [
+      it.name,
+      formatTime(it.startMs),
+      it.isOpen ? "still failing at the end" : formatTime(it.endMs),
+      lengthOf(it),
+      it.detail,
+    ]);
+  return longTable("outages", ["Probe", "From", "Until", "Length", "First error"], rows);
+}
+
+function lengthOf({ startMs, endMs, isOpen }: Outage): string {
+  return `${isOpen ? "at least " : ""}${formatTime(endMs - startMs)}`;
+}
+
+export function faultTable(faults: readonly FaultRecord[]): Content {
+  const rows = faults.map(({ text, startMs, endMs, error }) => {
+    const openEnd = error === undefined ? "the end of the run" : "unknown";
+    return [
+      markup`<code>${text}</code>${error !== undefined && markup`<p class="violated">Failed: ${error}</p>`}`,
+      formatTime(startMs),
+      endMs === undefined ? openEnd : formatTime(endMs),
+    ];
+  });
+  return longTable("steps", ["Step", "From", "Until"], rows);
+}
+
+export function ledgerTables(ledger: WriteSummary): Content {
+  const marked = (count: number, status: string) =>
+    count > 0 ? markup`<strong class="${status}">${count}</strong>` : 0;
+  const row = (name: string, it: WriteCounts) => [
+    name,
+    it.acknowledged,
+    it.confirmed,
+    marked(it.lost, "violated"),
+    marked(it.doubled, "violated"),
+    marked(it.unchecked, "unchecked"),
+  ];
+  const rows = [...ledger.regions.map((it) => row(it.region, it)), row("all regions", ledger)];
+  const findings = ledger.findings.map(({ kind, region, time, text }) => [kind, region, time, text]);
+  return [
+    table(["Region", "Acknowledged", "Confirmed", "Lost", "Doubled", "Unchecked"], rows),
+    ledger.unchecked > 0 && markup`<p>Unchecked writes could not be verified. They may or may not have survived.</p>`,
+    longTable("findings", ["Finding", "Region", "Time", "Write"], findings),
+  ];
+}
+
+export function folded(summary: string, content: Content): Markup {
+  return markup`<details><summary>${summary}</summary>${content}</details>`;
+}
+
+function longTable(noun: string, heads: readonly string[], rows: readonly Content[][]): Content {
+  return rows.length > ROWS_MAX ? folded(`${rows.length} ${noun}`, table(heads, rows)) : table(heads, rows);
+}
+
+/** Nothing if there are no rows. */
+function table(heads: readonly string[], rows: readonly Content[][]): Content {
+  if (rows.length === 0) return undefined;
+  const body = rows.map((cells) => markup`\n<tr>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`);
+  return markup`<div class="scroll"><table><tr>${heads.map((it) => markup`<th>${it}</th>`)}</tr>${body}</table></div>`;
+}
