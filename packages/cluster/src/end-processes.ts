@@ -1,32 +1,31 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { readManifest } from "./cluster-folder.ts";
+import { NodeTasks } from "./tasks/node-tasks.ts";
+import { readProcessTable, sendSignal } from "./tasks/process-table.ts";
 
 /** Tells whose a process is, in its environment. */
 export const FOLDER_VARIABLE = "STEPPE_CLUSTER_FOLDER";
 
 /**
  * Kills what is left of the cluster in that folder: parts whose holder is gone, and tasks, which outlive their node agent so
- * that it can be upgraded.
+ * that it can be upgraded. Parts are found only where there is /proc; tasks are found everywhere.
  */
 export function endProcesses(folder: string): void {
-  // Only Linux tells of processes there; elsewhere tasks are left to their user.
-  if (!existsSync("/proc")) return;
-  const marks = [`${FOLDER_VARIABLE}=${folder}`, `NOMAD_ALLOC_DIR=${folder}/`];
-  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
-    const [whole = "", start = ""] = marks;
-    if (!environmentOf(pid).some((it) => it === whole || it.startsWith(start))) continue;
+  const isOfCluster = (variable: string): boolean => variable === `${FOLDER_VARIABLE}=${folder}`;
+  const isOfTask = (variable: string): boolean => variable.startsWith(`NOMAD_ALLOC_DIR=${folder}/`);
+  // Agents go first, or they would restart their tasks. Those must stay whole until their children are found.
+  killWhere((environment) => environment.some(isOfCluster) && !environment.some(isOfTask));
+  for (const entry of readManifest(folder)?.entries ?? []) {
     try {
-      process.kill(Number(pid), "SIGKILL");
-    } catch {
-      // It has just ended.
+      new NodeTasks(join(folder, entry, "data")).discardSync();
+    } catch (error) {
+      // An engine that is down must not keep the rest of the cluster alive.
+      process.emitWarning(`containers of ${entry} may be left: ${(error as Error).message}`);
     }
   }
+  killWhere((environment) => environment.some(isOfTask));
 }
 
-function environmentOf(pid: string): readonly string[] {
-  try {
-    return readFileSync(`/proc/${pid}/environ`, "utf8").split("\0");
-  } catch {
-    // It has ended, or is another user's.
-    return [];
-  }
+function killWhere(matches: (environment: readonly string[]) => boolean): void {
+  for (const { pid, environment } of readProcessTable()) if (matches(environment)) sendSignal(pid, "SIGKILL");
 }

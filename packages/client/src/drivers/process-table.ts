@@ -1,6 +1,7 @@
 // Telling a process from a later one with the same number.
 import { existsSync, readFileSync } from "node:fs";
 import type { HandleState } from "./driver.ts";
+import { hasLeaderExited } from "./group-record.ts";
 
 /** What `isRunning` and `isOurs` recognise a process by. */
 export function identityOf(pid: number): HandleState {
@@ -8,13 +9,14 @@ export function identityOf(pid: number): HandleState {
 }
 
 export function isRunning(state: HandleState): boolean {
-  return state.bootId === bootId() && processStart(Number(state.pid)) === state.startTicks;
+  if (state.bootId !== bootId() || processStart(Number(state.pid)) !== state.startTicks) return false;
+  // Without /proc there is no start time to compare.
+  return state.bootId !== "" || state.record === undefined || !hasLeaderExited(String(state.record));
 }
 
 /** The number may be another's by now: after a reboot, or because a process that came later has it. */
 export function isOurs(state: HandleState): boolean {
-  const start = processStart(Number(state.pid));
-  return state.bootId === bootId() && (start === undefined || start === state.startTicks);
+  return isRunning(state) || (state.bootId === bootId() && processStart(Number(state.pid)) === undefined);
 }
 
 /** Clock ticks since boot at which the process started; undefined when there is none, or only its remains. */

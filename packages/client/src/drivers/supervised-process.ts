@@ -10,6 +10,7 @@ import { constants as osConstants } from "node:os";
 import { join } from "node:path";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { DriverError, type ExitResult, type HandleState, type TaskContext, type TaskHandle } from "./driver.ts";
+import { recordGroupScript, removeGroupRecord } from "./group-record.ts";
 import { groupUsage } from "./group-usage.ts";
 import { copyTruncate } from "./output/copy-truncate.ts";
 import { LOG_STREAMS, taskLog } from "./output/log-files.ts";
@@ -18,10 +19,11 @@ import { identityOf, isOurs, isRunning, signalCommand, signalGroup } from "./pro
 
 // Descriptors 3 and 4 are the read ends of the output pipes: while the shell holds them, the death of a log writer is
 // no SIGPIPE for the task. The shell's own remarks ("Killed") stay out of the task's stderr.
-const SUPERVISOR = `trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
+const SUPERVISOR = `${recordGroupScript("$1.")}
+trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
 out=$1; shift
 exec 5>&2 2>/dev/null
-(exec "$@" 2>&5 3<&- 4<&- 5>&-)
+(exec "$@" 2>&5 3<&- 4<&- 5>&- 8<&-)
 code=$?
 echo $code > "$out"
 exit $code`;
@@ -49,7 +51,8 @@ export async function startProcess(
   rmSync(exitFile, { force: true });
   const child = await spawnSupervised(context, exitFile, joining(context, command), workDir);
   const output = context.logs.disabled ? "none" : "pipes";
-  const state: HandleState = { ...identityOf(child.pid as number), exitFile, output };
+  const record = `${exitFile}.${child.pid}`;
+  const state: HandleState = { ...identityOf(child.pid as number), record, exitFile, output };
   return handle(processContext, context, state, exitOfChild(child, exitFile));
 }
 
@@ -160,10 +163,12 @@ function handle(
   const over = new AbortController();
   const pgid = Number(state.pid);
   const pipes = state.output === "pipes" ? new OutputPipes(context) : undefined;
+  // Nothing shows whose a group is that lost its leader while the agent was away, unless the system has /proc.
+  const mayBeAnothers = state.bootId === "" && !isRunning(state);
   const exited = ended.then(async (result) => {
     over.abort();
     // What the command left behind in its group ends with it.
-    if (isOurs(state)) signalGroup(pgid, "SIGKILL");
+    if (isOurs(state) && !mayBeAnothers) signalGroup(pgid, "SIGKILL");
     await pipes?.drained(processContext.clock).catch((error) => warnOfLogs(processContext, context, error));
     return result;
   });
@@ -186,6 +191,9 @@ function handle(
     detach: () => {
       detach();
       over.abort();
+    },
+    discard: () => {
+      if (state.record !== undefined) removeGroupRecord(String(state.record));
     },
   };
 }

@@ -9,6 +9,7 @@ import {
   type CniResult,
   cniProgram,
   detach,
+  detachCalls,
   readCniNetworks,
 } from "./cni.ts";
 import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
@@ -107,9 +108,9 @@ export class CniNetworks {
       runtimeConfig: { portMappings: request.ports.flatMap(mappingsOf) },
     };
     // Before it is begun, so that half of it can be taken back.
-    keep(attachment);
+    keep(attachment, this.#place.path);
     const result = await attach(attachment, this.#place.path);
-    keep({ ...attachment, result });
+    keep({ ...attachment, result }, this.#place.path);
     return placeIn(result);
   }
 
@@ -144,9 +145,11 @@ function placeIn({ interfaces = [], ips = [] }: CniResult): { readonly address: 
 
 const fileOf = (allocId: string): string => join(KEPT, `${allocId}.json`);
 
-function keep(attachment: CniAttachment): void {
+/** With the calls that undo it, which `steppe cluster` makes for a dead agent. */
+function keep(attachment: CniAttachment, path: string): void {
+  const record = { ...attachment, undo: detachCalls(attachment, path) };
   mkdirSync(KEPT, { recursive: true, mode: 0o700 });
-  writeFileSync(fileOf(attachment.containerId), JSON.stringify(attachment), { mode: 0o600 });
+  writeFileSync(fileOf(attachment.containerId), JSON.stringify(record), { mode: 0o600 });
 }
 
 function keptOf(allocId: string): CniAttachment | undefined {

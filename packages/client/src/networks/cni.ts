@@ -2,7 +2,7 @@
 // with a namespace, one after the other, each with the result of the one before.
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { own } from "@steppe/model";
 
 export interface CniNetwork {
@@ -36,6 +36,12 @@ export interface CniAttachment {
   readonly result?: CniResult;
 }
 
+interface PluginCall {
+  readonly program: string;
+  readonly env: Readonly<Record<string, string>>;
+  readonly input: string;
+}
+
 const PLUGIN_TIMEOUT_MS = 60_000;
 const FILES = /\.(conf|conflist|json)$/;
 
@@ -66,7 +72,7 @@ export async function attach(attachment: CniAttachment, path: string): Promise<C
   let prevResult: CniResult = {};
   for (const plugin of attachment.network.plugins) {
     const isFirst = plugin === attachment.network.plugins[0];
-    const output = await run("ADD", plugin, attachment, isFirst ? undefined : prevResult, path);
+    const output = await run(callOf("ADD", plugin, attachment, isFirst ? undefined : prevResult, path));
     if (output !== "") prevResult = JSON.parse(output) as CniResult;
   }
   return prevResult;
@@ -74,18 +80,20 @@ export async function attach(attachment: CniAttachment, path: string): Promise<C
 
 /** Plugins take it well when there is nothing left to take back. */
 export async function detach(attachment: CniAttachment, path: string): Promise<void> {
-  for (const plugin of attachment.network.plugins.toReversed()) {
-    await run("DEL", plugin, attachment, attachment.result, path);
-  }
+  for (const call of detachCalls(attachment, path)) await run(call);
 }
 
-async function run(
+export function detachCalls(attachment: CniAttachment, path: string): PluginCall[] {
+  return attachment.network.plugins.toReversed().map((it) => callOf("DEL", it, attachment, attachment.result, path));
+}
+
+function callOf(
   command: "ADD" | "DEL",
   plugin: CniPlugin,
   { network, containerId, namespace, interface: device, args, runtimeConfig }: CniAttachment,
   prevResult: CniResult | undefined,
   path: string,
-): Promise<string> {
+): PluginCall {
   const program = cniProgram(path, plugin.type);
   if (program === undefined) throw new Error(`no CNI plugin ${JSON.stringify(plugin.type)} in ${path}`);
   const wanted = Object.entries(runtimeConfig).filter(([name]) => own(plugin.capabilities ?? {}, name) === true);
@@ -107,15 +115,19 @@ async function run(
       .join(";"),
     CNI_PATH: path,
   };
+  return { program, env, input: JSON.stringify(input) };
+}
+
+function run({ program, env, input }: PluginCall): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = execFile(program, { env, timeout: PLUGIN_TIMEOUT_MS }, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout.trim());
       const why = messageIn(stdout) || stderr.trim() || error.message;
-      return reject(new Error(`CNI plugin ${plugin.type}: ${why}`, { cause: error }));
+      return reject(new Error(`CNI plugin ${basename(program)}: ${why}`, { cause: error }));
     });
     // One that ends before it has read all says why by its exit.
     child.stdin?.on("error", () => undefined);
-    child.stdin?.end(JSON.stringify(input));
+    child.stdin?.end(input);
   });
 }
 

@@ -19,6 +19,7 @@ import { readOptions } from "../read-options.ts";
 import { containerName, containerOf } from "./container.ts";
 import { removeDangling } from "./dangling.ts";
 import { Engine, EngineError } from "./engine.ts";
+import { recordEngine } from "./engine-record.ts";
 import { execInContainer } from "./exec.ts";
 import { watchEngine } from "./health.ts";
 import { Images } from "./images.ts";
@@ -63,7 +64,7 @@ export class DockerDriver implements Driver {
     const { options, clock, logger } = parts;
     this.#parts = parts;
     this.#engine = new Engine(options.endpoint, options.tls);
-    this.networks = new DockerNetworks(this.#engine, options);
+    this.networks = new DockerNetworks(this.#engine, options, (name, body) => this.#createContainer(name, body));
     this.#images = new Images(this.#engine, options, clock, logger, parts.stateDir);
   }
 
@@ -121,7 +122,7 @@ export class DockerDriver implements Driver {
     const attempts = task.container_exists_attempts ?? this.#parts.options.containerExistsAttempts;
     for (let attempt = 0; ; attempt += 1) {
       try {
-        return (await this.#engine.post<{ readonly Id: string }>("/containers/create", { query: { name }, body })).Id;
+        return await this.#createContainer(name, body);
       } catch (error) {
         if (!(error instanceof EngineError) || error.status !== 409 || attempt >= attempts) {
           throw failure("failed to create container", error);
@@ -129,6 +130,13 @@ export class DockerDriver implements Driver {
         await this.#remove(name);
       }
     }
+  }
+
+  /** For tasks and for the containers that hold their networks. Resolves with its ID. */
+  async #createContainer(name: string, body: object): Promise<string> {
+    const { stateDir, nodeId, options } = this.#parts;
+    if (stateDir !== undefined) recordEngine(stateDir, nodeId, options);
+    return (await this.#engine.post<{ readonly Id: string }>("/containers/create", { query: { name }, body })).Id;
   }
 
   /** Undefined where logs are not collected. */

@@ -21,12 +21,16 @@ interface HolderFacts {
   readonly NetworkSettings: { readonly SandboxKey: string; readonly IPAddress?: string };
 }
 
+type CreateContainer = (name: string, body: object) => Promise<string>;
+
 export class DockerNetworks implements NetworkMaker {
   readonly #engine: Engine;
   readonly #options: DockerOptions;
+  readonly #create: CreateContainer;
   readonly #held = new Set<string>();
 
-  constructor(engine: Engine, options: DockerOptions) {
+  constructor(engine: Engine, options: DockerOptions, create: CreateContainer) {
+    this.#create = create;
     this.#engine = engine;
     this.#options = options;
   }
@@ -43,7 +47,7 @@ export class DockerNetworks implements NetworkMaker {
       if (known?.State.Running === true) return networkOf(known);
       if (known !== undefined) await this.#engine.delete(`/containers/${name}`, { query: { force: true } });
       const Image = this.#options.infraImage ?? (await this.#emptyImage());
-      await this.#engine.post("/containers/create", { query: { name }, body: { Image, ...this.#holder(request) } });
+      await this.#create(name, { Image, ...this.#holder(request) });
       await this.#engine.post(`/containers/${name}/start`);
       const made = await this.#find(name);
       if (made?.State.Running !== true) throw new Error("its container has ended");

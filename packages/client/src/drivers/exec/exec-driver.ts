@@ -35,8 +35,8 @@ const CAPABILITIES =
     " ",
   );
 
-/** Joins the control groups, then becomes the rest of the line. */
-const JOIN = 'n=$1; shift; while [ "$n" -gt 0 ]; do echo $$ >"$1"; shift; n=$((n - 1)); done; exec "$@"';
+/** Joins the control groups, then becomes the rest of the line. No file of the host stays open for the task. */
+const JOIN = 'n=$1; shift; while [ "$n" -gt 0 ]; do echo $$ >"$1"; shift; n=$((n - 1)); done; exec "$@" 9>&-';
 
 export interface IsolatedCommand {
   readonly command: string;
@@ -168,6 +168,7 @@ function limited(handle: TaskHandle, groups: TaskGroups): TaskHandle {
       if (command !== undefined) process.kill(command, signal);
     },
     discard: () => {
+      handle.discard?.();
       try {
         groups.remove();
       } catch {

@@ -11,6 +11,7 @@ import { uptime } from "node:os";
 import { join, resolve } from "node:path";
 import { readIfThere } from "../../durable-files.ts";
 import type { HandleState } from "../driver.ts";
+import { recordGroupScript } from "../group-record.ts";
 import { identityOf, isOurs, isRunning, signalGroup } from "../process-table.ts";
 import { LogAppender, type LogFiles } from "./log-files.ts";
 
@@ -22,6 +23,7 @@ import { LogAppender, type LogFiles } from "./log-files.ts";
 //   until there is more output, and never follows a link that a task has put there.
 // - Output that cannot be written (a full disk) is dropped, so that the task does not hang.
 export const LOG_WRITER_SCRIPT = `own=$1 name=$2 n=$3 files=$4 limit=$5
+${recordGroupScript("$own/")}
 set -f
 copy() {
   report=$(exec dd bs="$1" count="$2" 2>&1 >&3)
@@ -117,6 +119,6 @@ export class LogWriter {
     if (startedAtMs === undefined || this.finishedAtMs !== undefined) return undefined;
     // Where there is no boot ID, only the time shows that the number is from before a reboot.
     if (bootId === "" && Number(startedAtMs) < Date.now() - uptime() * 1000) return undefined;
-    return { pid, startTicks, bootId };
+    return { pid, startTicks, bootId, record: join(this.dir, pid) };
   }
 }

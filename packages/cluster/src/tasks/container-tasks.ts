@@ -1,0 +1,76 @@
+// The tasks of a node agent that runs in a container: processes inside it, and docker tasks beside it.
+import type { LiveTask } from "./live-task.ts";
+import { dockerLines, dockerLinesSync, TaskContainers } from "./task-containers.ts";
+
+/** Its value is the name of the agent's container. */
+const AGENT_LABEL = "steppe.agent_container";
+/** A supervisor's first argument is the file for its task's exit status. */
+const SUPERVISOR = /^(\d+)\s+(\d+)\s.*? steppe-task .*?\/([0-9a-f-]{36})\/\.supervisor\/(.+?)\.\d+\.exit /;
+
+/** `kill`, `freeze` and `thaw` act on docker tasks only: processes share the fate of the node's container. */
+export class ContainerNodeTasks extends TaskContainers {
+  readonly #container: string;
+
+  constructor(containerName: string) {
+    super(`${AGENT_LABEL}=${containerName}`);
+    this.#container = containerName;
+  }
+
+  override async list(): Promise<LiveTask[]> {
+    return (await Promise.all([this.#processes(), super.list()])).flat();
+  }
+
+  async #processes(): Promise<LiveTask[]> {
+    const state = await this.#state();
+    if (state === undefined) return [];
+    // Unlike `exec`, `top` also works on a paused container.
+    const lines = await dockerLines("top", this.#container, "-ww", "-eo", "pid,pgid,args").catch(async (error) => {
+      if ((await this.#state()) === undefined) return [];
+      throw error;
+    });
+    return lines.flatMap((line) => {
+      const [, instance, group, allocation = "", task = ""] = SUPERVISOR.exec(line) ?? [];
+      return instance !== undefined && instance === group ? [{ allocation, task, instance, state }] : [];
+    });
+  }
+
+  async #state(): Promise<LiveTask["state"] | undefined> {
+    const [state] = await dockerLines("ps", "--filter", `name=^/?${this.#container}$`, "--format", "{{.State}}");
+    if (state === "paused") return "frozen";
+    return state === "running" ? state : undefined;
+  }
+}
+
+/** The arguments of `docker create` that let a node agent run docker tasks, as deploy/containers.yaml does. */
+export function dockerJobsArguments(): string[] {
+  return [
+    "--user=0:0",
+    "--cap-add=CHOWN",
+    "--cap-add=DAC_OVERRIDE",
+    "--cap-add=FOWNER",
+    `--volume=${engineSocket()}:/var/run/docker.sock`,
+    `--env=STEPPE_DOCKER_PUBLISH=${process.env.STEPPE_TASK_ADDRESS || "127.0.0.1"}`,
+  ];
+}
+
+/** The path on the engine's own machine, which for Docker Desktop and on macOS is a virtual one. */
+function engineSocket(): string {
+  if (process.env.STEPPE_DOCKER_SOCKET) return process.env.STEPPE_DOCKER_SOCKET;
+  const host =
+    process.env.DOCKER_HOST || dockerLinesSync("context", "inspect", "--format", "{{.Endpoints.docker.Host}}").join("");
+  const isHere = process.platform === "linux" && host.startsWith("unix://") && !host.includes("/.docker/desktop/");
+  return isHere ? host.slice("unix://".length) : "/var/run/docker.sock";
+}
+
+/** Removes the docker tasks of every node whose container's name starts with `prefix`, even if that container is gone. */
+export function removeTaskContainers(prefix: string): void {
+  const nodes = dockerLinesSync(
+    "ps",
+    "--all",
+    "--filter",
+    `label=${AGENT_LABEL}`,
+    "--format",
+    `{{.Label "${AGENT_LABEL}"}}`,
+  );
+  for (const node of new Set(nodes)) if (node.startsWith(prefix)) new ContainerNodeTasks(node).killSync();
+}

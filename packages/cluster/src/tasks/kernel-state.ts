@@ -1,0 +1,77 @@
+// What a node agent that runs as root sets up in the kernel for an allocation, and a reboot would clear. Everything is
+// found by the allocation's ID. The bridge stays: all agents of the machine share it.
+import { spawnSync } from "node:child_process";
+import { existsSync, lstatSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { readJson } from "../holder-file.ts";
+import { namesIn } from "./process-groups.ts";
+
+/** As packages/client/src/networks/cni.ts records it. */
+interface PluginCall {
+  readonly program: string;
+  readonly env: Readonly<Record<string, string>>;
+  readonly input: string;
+}
+
+const ALLOCATION_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+const CGROUP_PARENTS = ["", "memory", "cpu", "cpuset"].map((tree) => join("/sys/fs/cgroup", tree, "steppe"));
+const TIMEOUT_MS = 30_000;
+
+/** After the tasks have ended. */
+export function clearKernelState(allocDir: string): void {
+  if (process.getuid?.() !== 0) return;
+  for (const id of namesIn(allocDir).filter((name) => ALLOCATION_ID.test(name))) {
+    detachCni(id);
+    removeNamespace(id);
+    removeCgroups(id);
+    unmountSecrets(join(allocDir, id));
+  }
+}
+
+function detachCni(id: string): void {
+  const record = `/run/steppe/cni/${id}.json`;
+  for (const { program, env, input } of readJson<{ undo: PluginCall[] }>(record)?.undo ?? []) {
+    // A container's namespace is named by a PID, which may be another process's by now.
+    const namespace = env.CNI_NETNS?.endsWith(id) ? env.CNI_NETNS : "";
+    spawnSync(program, { env: { ...env, CNI_NETNS: namespace }, input, timeout: TIMEOUT_MS });
+  }
+  rmSync(record, { force: true });
+}
+
+function removeNamespace(id: string): void {
+  if (!existsSync(`/run/netns/steppe-${id}`)) return;
+  const rules = run("iptables", "-w", "-t", "nat", "-S", "STEPPE-PORTS").split("\n");
+  for (const rule of rules.filter((line) => line.includes(id))) {
+    run("iptables", "-w", "-t", "nat", "-D", ...rule.replaceAll('"', "").split(" ").slice(1));
+  }
+  // The kernel frees a namespace late, and a restarted node needs the name of the link's other end.
+  run("ip", "-n", `steppe-${id}`, "link", "del", "eth0");
+  run("ip", "netns", "del", `steppe-${id}`);
+}
+
+function removeCgroups(id: string): void {
+  for (const parent of CGROUP_PARENTS) {
+    for (const name of namesIn(parent)) if (name.startsWith(`${id}.`)) run("rmdir", join(parent, name));
+  }
+}
+
+/** By the agent's own markers, because there may be no mount table. */
+function unmountSecrets(root: string): void {
+  for (const marker of namesIn(join(root, ".supervisor")).filter((name) => name.endsWith(".tmpfs"))) {
+    const taskDir = join(root, marker.slice(0, -".tmpfs".length));
+    if (!isDirectory(taskDir)) continue;
+    for (const path of [join(taskDir, "secrets"), join(taskDir, "private")].filter(isDirectory)) {
+      if (lstatSync(path).dev !== lstatSync(taskDir).dev) run("umount", "-l", path);
+    }
+  }
+}
+
+/** Not a link to one, which a task may have put there. */
+function isDirectory(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+}
+
+function run(tool: string, ...args: readonly string[]): string {
+  const env = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" };
+  return spawnSync(tool, args, { env, encoding: "utf8", timeout: TIMEOUT_MS }).stdout ?? "";
+}

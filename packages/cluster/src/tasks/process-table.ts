@@ -1,0 +1,81 @@
+// The machine's processes, for finding those that have left their task's process group.
+import { spawnSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+
+export interface ProcessEntry {
+  readonly pid: number;
+  readonly parent: number;
+  readonly group: number;
+  /** `NAME=value`; empty where the system does not tell. */
+  readonly environment: readonly string[];
+  /** Path of the file that it has open as `MARK_FD`, or empty. */
+  readonly mark: string;
+}
+
+/** Every process of a task inherits this descriptor from its supervisor. */
+const MARK_FD = 9;
+
+/** Without zombies. Empty where there is neither /proc nor a working `ps`. */
+export function readProcessTable(): ProcessEntry[] {
+  if (!existsSync("/proc/self/stat")) return readWithTools();
+  return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? readFromProc(Number(name)) : []));
+}
+
+function readFromProc(pid: number): ProcessEntry[] {
+  const stat = orEmpty(() => readFileSync(`/proc/${pid}/stat`, "latin1"));
+  // The command name before these fields is in parentheses and may contain anything.
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const [state, parent, group] = fields;
+  // The main thread shows as a zombie while other threads still keep the process's sockets open.
+  if (stat === "" || (state === "Z" && fields[17] === "1")) return [];
+  const environment = orEmpty(() => readFileSync(`/proc/${pid}/environ`, "utf8")).split("\0");
+  const mark = orEmpty(() => readlinkSync(`/proc/${pid}/fd/${MARK_FD}`));
+  return [{ pid, parent: Number(parent), group: Number(group), environment, mark }];
+}
+
+/** The process may have ended, or be another user's. */
+function orEmpty(read: () => string): string {
+  try {
+    return read();
+  } catch {
+    return "";
+  }
+}
+
+/** For macOS, which ships both tools. */
+export function readWithTools(): ProcessEntry[] {
+  const open = output("lsof", "-nPw", "-d", String(MARK_FD), "-F", "pfn").matchAll(/^p(\d+)\nf.*\nn(.*)$/gm);
+  const marks = new Map([...open].map(([, pid, path]) => [pid, path]));
+  const rows = output("ps", "-A", "-o", "pid,ppid,pgid,stat").matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]/gm);
+  return [...rows].map(([, pid, parent, group]) => ({
+    pid: Number(pid),
+    parent: Number(parent),
+    group: Number(group),
+    environment: [],
+    mark: marks.get(pid) ?? "",
+  }));
+}
+
+function output(tool: string, ...args: readonly string[]): string {
+  const env = { ...process.env, PATH: `${process.env.PATH}:/bin:/usr/sbin` };
+  return spawnSync(tool, args, { env, encoding: "utf8", timeout: 30_000 }).stdout ?? "";
+}
+
+/** The PIDs of the processes that match, of their descendants, and of the groups that any of these lead. */
+export function familyOf(table: readonly ProcessEntry[], matches: (entry: ProcessEntry) => boolean): number[] {
+  const family = new Set(table.filter(matches).map(({ pid }) => pid));
+  // A set's iterator also visits what is added on the way.
+  for (const member of family) {
+    for (const { pid, parent, group } of table) if (parent === member || group === member) family.add(pid);
+  }
+  return [...family];
+}
+
+/** A negative target is a process group. Returns false if it has ended, or is another user's. */
+export function sendSignal(target: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(target, signal);
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,98 @@
+// The containers that one node agent has created, told from all others on the engine by a label.
+import { execFile, execFileSync } from "node:child_process";
+import { promisify } from "node:util";
+import { until } from "../until.ts";
+import type { LiveTask } from "./live-task.ts";
+
+const CALL = { encoding: "utf8", timeout: 120_000 } as const;
+const FORMAT = '{{.ID}} {{.State}} {{.Names}} {{.Label "com.hashicorp.nomad.alloc_id"}}';
+/** The name of a container that only holds a group's network. */
+const PAUSE_PREFIX = "nomad_init_";
+const REMOVE = ["rm", "--force", "--volumes"];
+const SYNC_ATTEMPTS = 20;
+
+export class TaskContainers {
+  readonly #engine: readonly string[];
+  readonly #list: readonly string[];
+
+  /** `label`: `name=value`. `engine`: the flags of `docker` that select another engine than the user's. */
+  constructor(label: string, engine: readonly string[] = []) {
+    this.#engine = engine;
+    this.#list = [...engine, "ps", "--all", "--filter", `label=${label}`];
+  }
+
+  async list(): Promise<LiveTask[]> {
+    return (await dockerLines(...this.#list, "--format", FORMAT)).flatMap((line): LiveTask[] => {
+      const [instance = "", state = "", name = "", allocation = ""] = line.split(" ");
+      if (name === PAUSE_PREFIX + allocation || !["running", "paused"].includes(state)) return [];
+      const task = name.slice(0, name.lastIndexOf(`-${allocation}`));
+      return [{ allocation, task, instance, state: state === "paused" ? "frozen" : "running" }];
+    });
+  }
+
+  /** Removes them: the agent then starts its tasks afresh, and does not count a failure against them. */
+  async kill(): Promise<void> {
+    await this.#apply(REMOVE);
+  }
+
+  async freeze(): Promise<void> {
+    await this.#apply(["pause"], "--filter", "status=running");
+  }
+
+  async thaw(): Promise<void> {
+    await this.#apply(["unpause"], "--filter", "status=paused");
+  }
+
+  /** As `kill`, for exit handlers. */
+  killSync(): void {
+    for (let attempt = 1; ; attempt++) {
+      const ids = dockerLinesSync(...this.#list, "--quiet");
+      if (ids.length === 0) return;
+      try {
+        dockerLinesSync(...this.#engine, ...REMOVE, ...ids);
+      } catch (error) {
+        if (attempt >= SYNC_ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  /** Repeats until none matches: the engine may still be carrying out the agent's last requests. */
+  async #apply(command: readonly string[], ...filter: readonly string[]): Promise<void> {
+    const find = (): Promise<string[]> => dockerLines(...this.#list, "--quiet", ...filter);
+    let ids = await find();
+    await until(`docker ${command[0]} of the node's containers`, async () => {
+      if (ids.length === 0) return true;
+      try {
+        await dockerLines(...this.#engine, ...command, ...ids);
+      } finally {
+        ids = await find();
+      }
+      return ids.length === 0;
+    });
+  }
+}
+
+export async function dockerLines(...args: readonly string[]): Promise<string[]> {
+  try {
+    return linesOf((await promisify(execFile)("docker", args, CALL)).stdout);
+  } catch (error) {
+    throw explained(error);
+  }
+}
+
+export function dockerLinesSync(...args: readonly string[]): string[] {
+  try {
+    return linesOf(execFileSync("docker", args, { ...CALL, stdio: "pipe" }));
+  } catch (error) {
+    throw explained(error);
+  }
+}
+
+function linesOf(text: string): string[] {
+  return text.split("\n").filter((line) => line !== "");
+}
+
+function explained(error: unknown): unknown {
+  if ((error as NodeJS.ErrnoException).code !== "ENOENT") return error;
+  return new Error("cannot reach the containers of docker tasks: put the docker command on PATH", { cause: error });
+}
