@@ -1,5 +1,7 @@
 import { chmod } from "node:fs/promises";
+import type { Socket } from "node:net";
 import { join } from "node:path";
+import { readLine } from "./network/read-line.ts";
 import type { Door } from "./network.ts";
 import type { LogLine } from "./process.ts";
 import type { ProcessOptions } from "./process-part.ts";
@@ -25,7 +27,9 @@ export function natsPart(binary: string, { id, region, folder, env, door, cluste
     openings.push({ door: cluster.door, portOf: portAfter("Listening for route connections on ") });
     args.push("--client_advertise", door.address, "--cluster_advertise", cluster.door.address);
     args.push("--cluster_name", region, "--cluster", "nats://127.0.0.1:-1");
-    args.push("--routes", cluster.all.map(({ address }) => `nats://${address}`).join(","));
+    const user = encodeURIComponent(id);
+    args.push("--routes", cluster.all.map(({ address }) => `nats://${user}@${address}`).join(","));
+    cluster.door.readCaller = routeCaller;
   }
   return {
     id,
@@ -42,6 +46,16 @@ export function natsPart(binary: string, { id, region, folder, env, door, cluste
     isReady: ({ msg }) => msg.endsWith("Server is ready"),
     openings,
   };
+}
+
+/** A route begins with CONNECT, which has the user of the route's URL. Without authorization, NATS ignores that user. */
+async function routeCaller(socket: Socket): Promise<string> {
+  const line = await readLine(socket);
+  socket.unshift(line);
+  const { user } = JSON.parse(String(line).slice("CONNECT ".length));
+  // It would escape cuts, and is not needed: every node is given a route to every other.
+  if (typeof user !== "string") throw new Error("the route does not name its node");
+  return user;
 }
 
 function portAfter(text: string) {

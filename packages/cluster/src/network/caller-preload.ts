@@ -1,0 +1,56 @@
+// Loaded into each agent of a process cluster before its own code: see `process-network.ts`.
+import type { ForkOptions } from "node:child_process";
+import type { Socket, TcpSocketConnectOpts } from "node:net";
+
+// An import would bind `fork` for the whole bundle before it is replaced below.
+const childProcess = process.getBuiltinModule("node:child_process");
+const net = process.getBuiltinModule("node:net");
+const { readFileSync } = process.getBuiltinModule("node:fs");
+const { part, doors } = Object.fromEntries(new URL(import.meta.url).searchParams);
+
+hideFromTasks();
+passToForks();
+redirectConnections();
+
+/** Tasks inherit the agent's environment. */
+function hideFromTasks(): void {
+  const others = process.env.NODE_OPTIONS?.replace(/--import=\S*\/caller-preload\.js\S* ?/, "");
+  if (others) process.env.NODE_OPTIONS = others;
+  else delete process.env.NODE_OPTIONS;
+}
+
+/** An agent forks only its own code, such as the process that copies other regions' logs. Tasks are spawned. */
+function passToForks(): void {
+  const { fork } = childProcess;
+  childProcess.fork = ((file: string, args?: readonly string[], options?: ForkOptions) => {
+    const execArgv = [...(options?.execArgv ?? process.execArgv), `--import=${import.meta.url}`];
+    return fork(file, args, { ...options, execArgv });
+  }) as typeof fork;
+}
+
+/** The gRPC and NATS clients both open a plain socket, and start TLS on it afterwards. */
+function redirectConnections(): void {
+  const { connect } = net;
+  const redirect = (...args: unknown[]): Socket => {
+    const [first, host] = args;
+    const options = (typeof first === "object" ? first : { port: first, host }) as TcpSocketConnectOpts;
+    const port = gatewayFor(options);
+    if (port === undefined) return Reflect.apply(connect, net, args);
+    const onConnect = args.find((arg): arg is () => void => typeof arg === "function");
+    const socket = connect({ ...options, port }, onConnect);
+    socket.write(`${options.port} ${part}\n`);
+    return socket;
+  };
+  net.connect = redirect;
+  net.createConnection = redirect;
+}
+
+function gatewayFor({ host, port }: TcpSocketConnectOpts): number | undefined {
+  if (host !== "127.0.0.1" && host !== "localhost") return undefined;
+  try {
+    return Number(readFileSync(`${doors}/${port}`, "utf8"));
+  } catch {
+    // Not a door: a task's health check, for example.
+    return undefined;
+  }
+}
