@@ -25,6 +25,8 @@ const bundle = await rolldown({
     "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
     "job-file-thread": join(root, "packages/server/src/job-files/job-file-thread.ts"),
     "snapshot-process": join(root, "packages/server/src/snapshots/snapshot-process.ts"),
+    "proxy-thread": join(root, "packages/cluster/src/api-proxy/proxy-thread.ts"),
+    "caller-preload": join(root, "packages/cluster/src/network/caller-preload.ts"),
   },
   platform: "node",
   treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },

@@ -1,0 +1,111 @@
+// A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of its
+// own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
+import { Worker } from "node:worker_threads";
+import type { Target } from "../network.ts";
+import type { ApiFault } from "./api-faults.ts";
+import type { ApiWrite } from "./api-write.ts";
+import type { Call, Reply } from "./proxy-thread.ts";
+
+export type { ApiFault, ApiWrite };
+
+export interface ApiTarget extends Target {
+  /** The agent serves HTTPS, which is passed through unread. */
+  readonly isTls?: boolean | undefined;
+}
+
+export interface ApiDoor {
+  /** `http://host:port`. */
+  readonly url: string;
+  readonly port: number;
+  /** Where the agent listens now. Undefined, as at first: connections are refused, and the port stays reserved. */
+  leadTo(target: ApiTarget | undefined): Promise<void>;
+}
+
+export class ApiProxy {
+  #thread: Worker | undefined;
+  #isClosed = false;
+  /** Unanswered calls, oldest first. */
+  readonly #waiting: ((reply: Reply) => void)[] = [];
+  readonly #listeners: ((write: ApiWrite) => void)[] = [];
+  /** By fault, how many more requests it hits. The thread counts down in shared memory. */
+  readonly #remaining = new Map<string, Float64Array>();
+  readonly #tlsParts = new Set<string>();
+
+  /** Reserves an address for a part's API, on a free port unless one is given. */
+  async open(part: string, wanted = 0, host = "127.0.0.1"): Promise<ApiDoor> {
+    const { port } = await this.#call({ kind: "open", part, host, port: wanted });
+    if (port === undefined) throw new Error("the cluster is closed");
+    const leadTo = async (target: ApiTarget | undefined): Promise<void> => {
+      if (target?.isTls) this.#tlsParts.add(part);
+      else if (target !== undefined) this.#tlsParts.delete(part);
+      await this.#call({ kind: "lead", part, target });
+    };
+    return { url: `http://${host.includes(":") ? `[${host}]` : host}:${port}`, port, leadTo };
+  }
+
+  /** Why faults cannot be injected at these parts; undefined if they can. */
+  limitation(parts: readonly string[]): string | undefined {
+    const part = parts.find((it) => this.#tlsParts.has(it));
+    return (
+      part && `${part} serves HTTPS, so the API proxy cannot see its requests: turn off tls.http to use API faults`
+    );
+  }
+
+  async add(id: string, fault: ApiFault): Promise<void> {
+    const limitation = this.limitation(fault.parts);
+    if (limitation !== undefined) throw new Error(limitation);
+    const remaining = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
+    this.#remaining.set(id, remaining.fill(fault.count ?? Number.POSITIVE_INFINITY));
+    await this.#call({ kind: "add", id, fault, remaining });
+  }
+
+  async remove(id: string): Promise<void> {
+    if (this.#remaining.delete(id)) await this.#call({ kind: "remove", id });
+  }
+
+  /** False once the fault is removed, or its count is used up. */
+  isActive(id: string): boolean {
+    return (this.#remaining.get(id)?.[0] ?? 0) > 0;
+  }
+
+  /** `listener` is told of every forwarded write, once it is answered or its connection has ended. */
+  onWrite(listener: (write: ApiWrite) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Resolves when listeners have been told of all writes whose outcome a client has seen. */
+  async flush(): Promise<void> {
+    await this.#call({ kind: "flush" });
+  }
+
+  /** Closes all connections and frees the ports. Later calls do nothing. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#thread?.terminate();
+    for (const resolve of this.#waiting.splice(0)) resolve({});
+  }
+
+  async #call(call: Call): Promise<Reply> {
+    if (this.#isClosed) return {};
+    this.#thread ??= this.#start();
+    this.#thread.postMessage(call);
+    this.#thread.ref();
+    const reply = await new Promise<Reply>((resolve) => this.#waiting.push(resolve));
+    // An idle proxy must not keep the process alive.
+    if (this.#waiting.length === 0 && !this.#isClosed) this.#thread.unref();
+    if (reply.failure !== undefined) throw Object.assign(new Error(reply.failure.message), reply.failure);
+    return reply;
+  }
+
+  #start(): Worker {
+    // Sources run as TypeScript, builds as JavaScript; the file has the extension of this one.
+    const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
+    // Without the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
+    const options = { execArgv: ["--disable-warning=ExperimentalWarning"], env: {} };
+    const thread = new Worker(new URL(`./proxy-thread.${extension}`, import.meta.url), options);
+    return thread.on("message", (message: Reply | { readonly write: ApiWrite }) => {
+      if ("write" in message) for (const listener of this.#listeners) listener(message.write);
+      else this.#waiting.shift()?.(message);
+    });
+  }
+}

@@ -1,0 +1,115 @@
+// What the proxy reports of a client's write. It may be stored, so tokens and contents are left out here.
+import { createHash, type Hash } from "node:crypto";
+import { unzipSync } from "node:zlib";
+import type { Head } from "./http-messages.ts";
+
+/** The names, IDs and indexes in a JSON body. Empty if the body is large, or not a JSON object. */
+export type BodySummary = Readonly<Record<string, unknown>>;
+
+export interface ApiWrite {
+  /** `eu/server-1`. */
+  readonly part: string;
+  readonly method: string;
+  /** Path and query. */
+  readonly url: string;
+  readonly idempotencyKey: string | undefined;
+  /** SHA-256 of the request's body, in hex. */
+  readonly bodyDigest: string;
+  readonly request: BodySummary;
+  /** Undefined: the agent never answered, so the write may or may not have taken effect. */
+  readonly status: number | undefined;
+  /** `X-Nomad-Index`, or 0. */
+  readonly index: number;
+  readonly response: BodySummary;
+  /** Whether the whole response was sent to a client that was still connected. */
+  readonly delivered: boolean;
+  /** Milliseconds since the epoch. */
+  readonly start: number;
+  readonly end: number;
+}
+
+const BODY_MAX = 1024 * 1024;
+const FIELDS = /^(Name|Path|Namespace|Region|IdempotencyToken|(Job|Eval|DispatchedJob|Accessor)?ID|\w*Index)$/;
+const SECRET_PARAMETER = /(?<!idempotency_)token|secret/i;
+/** These take a body, and change nothing. */
+const QUERIES = /^\/v1\/(jobs\/(parse|statuses)|validate\/job|search(\/fuzzy)?|job\/[^?]+\/plan)(\?|$)/;
+
+export function isWrite({ words: [method = "", url = ""] }: Head): boolean {
+  return method === "DELETE" || (["PUT", "POST", "PATCH"].includes(method) && !QUERIES.test(url));
+}
+
+/** Follows one write through the proxy. */
+export class WriteRecorder {
+  readonly #part: string;
+  readonly #head: Head;
+  readonly #start = Date.now();
+  readonly #hash: Hash = createHash("sha256");
+  readonly #request = new SmallBody();
+  readonly #response = new SmallBody();
+
+  constructor(part: string, head: Head) {
+    this.#part = part;
+    this.#head = head;
+  }
+
+  addRequest(bytes: Buffer): void {
+    this.#hash.update(bytes);
+    this.#request.add(bytes);
+  }
+
+  addResponse(bytes: Buffer): void {
+    this.#response.add(bytes);
+  }
+
+  finish(response: Head | undefined, delivered: boolean): ApiWrite {
+    const [method = "", url = ""] = this.#head.words;
+    return {
+      part: this.#part,
+      method,
+      url: withoutSecrets(url),
+      idempotencyKey: this.#head.headers.get("idempotency-key"),
+      // Of a copy: an agent may answer while the body is still coming.
+      bodyDigest: this.#hash.copy().digest("hex"),
+      request: this.#request.summary(this.#head),
+      status: response && Number(response.words[1]),
+      index: Number(response?.headers.get("x-nomad-index") ?? 0),
+      response: this.#response.summary(response),
+      delivered,
+      start: this.#start,
+      end: Date.now(),
+    };
+  }
+}
+
+class SmallBody {
+  readonly #pieces: Buffer[] = [];
+  #length = 0;
+
+  add(bytes: Buffer): void {
+    this.#length += bytes.length;
+    if (this.#length <= BODY_MAX) this.#pieces.push(bytes);
+  }
+
+  summary(head: Head | undefined): BodySummary {
+    const bytes = Buffer.concat(this.#pieces);
+    try {
+      const text = head?.headers.has("content-encoding") ? unzipSync(bytes, { maxOutputLength: BODY_MAX }) : bytes;
+      const body = JSON.parse(String(text));
+      return { ...publicFields(body), ...(body.Job && { Job: publicFields(body.Job) }) };
+    } catch {
+      return {};
+    }
+  }
+}
+
+function publicFields(body: object): BodySummary {
+  return Object.fromEntries(
+    Object.entries(body).filter(([key, value]) => FIELDS.test(key) && typeof value !== "object"),
+  );
+}
+
+function withoutSecrets(url: string): string {
+  const [path = ""] = url.split("?", 1);
+  const kept = [...new URLSearchParams(url.slice(path.length))].filter(([name]) => !SECRET_PARAMETER.test(name));
+  return kept.length === 0 ? path : `${path}?${new URLSearchParams(kept)}`;
+}

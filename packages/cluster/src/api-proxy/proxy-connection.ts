@@ -1,0 +1,135 @@
+import { connect, type Socket } from "node:net";
+import type { Target } from "../network.ts";
+import { type ApiFault, type ApiFaults, matches } from "./api-faults.ts";
+import { type ApiWrite, isWrite, WriteRecorder } from "./api-write.ts";
+import { type Head, MessageReader, Truncated } from "./http-messages.ts";
+
+export interface Route {
+  readonly part: string;
+  readonly target: Target;
+  readonly faults: ApiFaults;
+  readonly onWrite: (write: ApiWrite) => void;
+}
+
+/** A forwarded request whose response has not ended. */
+interface Exchange {
+  readonly request: Head;
+  readonly recorder: WriteRecorder | undefined;
+  readonly losesResponse: boolean;
+  response?: Head;
+  onEnd?: () => void;
+}
+
+/** A client's connection, and the one to the agent that belongs to it. */
+export class ProxyConnection {
+  readonly ended: Promise<unknown>;
+  readonly #client: Socket;
+  readonly #agent: Socket;
+  readonly #route: Route;
+  /** Oldest first; several if the client pipelines. */
+  readonly #open: Exchange[] = [];
+
+  constructor(client: Socket, route: Route) {
+    this.#route = route;
+    this.#client = client.on("error", () => this.#reset());
+    this.#agent = connect({ ...route.target, noDelay: true, allowHalfOpen: true }).on("error", () => this.#reset());
+    const requests = this.#relay(client, this.#agent, (head, reader) => this.#request(head, reader));
+    const responses = this.#relay(this.#agent, client, (head, reader) => this.#response(head, reader));
+    this.ended = Promise.all([requests, responses.then(() => this.#abandon())]);
+  }
+
+  /** Resets the connection if the fault matches an open request, such as a stream. */
+  interrupt(fault: ApiFault): void {
+    if (this.#open.some(({ request }) => matches(fault, this.#route.part, request))) this.#reset();
+  }
+
+  async #relay(from: Socket, to: Socket, handle: (head: Head, reader: MessageReader) => Promise<void>): Promise<void> {
+    const reader = new MessageReader(from.iterator({ destroyOnReturn: false }));
+    try {
+      for (let head = await reader.head(); head !== undefined; head = await reader.head()) await handle(head, reader);
+      for await (const { bytes } of reader.rest()) await send(to, bytes);
+      to.end();
+    } catch (error) {
+      if (error instanceof Truncated && from.readableEnded) to.end();
+      else this.#reset();
+    }
+  }
+
+  async #request(request: Head, reader: MessageReader): Promise<void> {
+    const { part, faults } = this.#route;
+    const recorder = isWrite(request) ? new WriteRecorder(part, request) : undefined;
+    await faults.delay(part, request);
+    if (!this.#client.writable) return this.#reset();
+    const failure = faults.takeFailure(part, request);
+    if (failure === "reset" || failure === "refuse") {
+      await this.#earlierResponses();
+      return failure === "reset" ? this.#reset() : this.#refuse(request, reader);
+    }
+    this.#open.push({ request, recorder, losesResponse: failure === "lose-response" });
+    await send(this.#agent, request.bytes);
+    for await (const { bytes, isContent } of reader.body(request, 0)) {
+      if (isContent) recorder?.addRequest(bytes);
+      await send(this.#agent, bytes);
+    }
+  }
+
+  async #response(response: Head, reader: MessageReader): Promise<void> {
+    const [exchange] = this.#open;
+    const status = Number(response.words[1]);
+    // An interim response is followed by the final one, or by a websocket's frames.
+    if (exchange === undefined || status < 200) return send(this.#client, response.bytes);
+    const { request, recorder, losesResponse } = exchange;
+    exchange.response = response;
+    if (!losesResponse) await send(this.#client, response.bytes);
+    const hasBody = request.words[0] !== "HEAD" && status !== 204 && status !== 304;
+    for await (const { bytes, isContent } of hasBody ? reader.body(response, Number.POSITIVE_INFINITY) : []) {
+      if (isContent) recorder?.addResponse(bytes);
+      if (!losesResponse) await send(this.#client, bytes);
+    }
+    this.#finishOldest(!losesResponse && this.#client.readable);
+    if (losesResponse) this.#reset();
+  }
+
+  async #refuse({ words: [method] }: Head, reader: MessageReader): Promise<void> {
+    const text = `Injected fault api-refuse: the request was not forwarded to ${this.#route.part}`;
+    const head = [
+      "HTTP/1.1 503 Service Unavailable",
+      "Content-Type: text/plain; charset=utf-8",
+      `Content-Length: ${Buffer.byteLength(text)}`,
+      "Connection: close",
+    ];
+    this.#client.end(`${head.join("\r\n")}\r\n\r\n${method === "HEAD" ? "" : text}`);
+    // Closing with an upload unread would reset the connection, and the client might miss the response.
+    for await (const _ of reader.rest());
+  }
+
+  async #earlierResponses(): Promise<void> {
+    const last = this.#open.at(-1);
+    if (last === undefined) return;
+    await new Promise<void>((resolve) => {
+      last.onEnd = resolve;
+    });
+  }
+
+  #finishOldest(delivered: boolean): void {
+    const { recorder, response, onEnd } = this.#open.shift() ?? {};
+    if (recorder !== undefined) this.#route.onWrite(recorder.finish(response, delivered));
+    onEnd?.();
+  }
+
+  #abandon(): void {
+    while (this.#open.length > 0) this.#finishOldest(false);
+  }
+
+  #reset(): void {
+    this.#abandon();
+    this.#agent.destroy();
+    if (this.#client.writable) this.#client.resetAndDestroy();
+    else this.#client.destroy();
+  }
+}
+
+/** Resolves when the socket has taken the bytes, or has closed. */
+async function send(socket: Socket, bytes: Buffer): Promise<void> {
+  if (socket.writable) await new Promise((resolve) => socket.write(bytes, resolve));
+}

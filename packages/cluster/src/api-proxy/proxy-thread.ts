@@ -1,0 +1,72 @@
+// The thread behind `ApiProxy`. It carries out calls one at a time, and answers each in order.
+import { on, once } from "node:events";
+import { createServer, type Server } from "node:net";
+import { type MessagePort, parentPort } from "node:worker_threads";
+import type { Target } from "../network.ts";
+import { reservePort } from "../reserve-port.ts";
+import { type ApiFault, ApiFaults } from "./api-faults.ts";
+import type { ApiWrite } from "./api-write.ts";
+import { ProxyConnection } from "./proxy-connection.ts";
+
+export type Call =
+  | { readonly kind: "open"; readonly part: string; readonly host: string; readonly port: number }
+  | { readonly kind: "lead"; readonly part: string; readonly target: Target | undefined }
+  | { readonly kind: "add"; readonly id: string; readonly fault: ApiFault; readonly remaining: Float64Array }
+  | { readonly kind: "remove"; readonly id: string }
+  | { readonly kind: "flush" };
+
+export interface Reply {
+  readonly port?: number;
+  readonly failure?: { readonly message: string; readonly code?: string | undefined };
+}
+
+interface Listener extends Target {
+  readonly server: Server;
+}
+
+/** Thousands of blocking queries may connect at once. The system lowers this to its own limit. */
+const BACKLOG = 65_535;
+
+const parent = parentPort as MessagePort;
+const faults = new ApiFaults();
+const listeners = new Map<string, Listener>();
+const connections = new Set<ProxyConnection>();
+
+for await (const [call] of on(parent, "message")) {
+  parent.postMessage(await perform(call).catch(({ message, code }): Reply => ({ failure: { message, code } })));
+}
+
+async function perform(call: Call): Promise<Reply> {
+  if (call.kind === "open") return { port: await open(call.part, call.host, call.port) };
+  if (call.kind === "lead") await lead(call.part, call.target);
+  if (call.kind === "add") add(call.id, call.fault, call.remaining);
+  if (call.kind === "remove") faults.remove(call.id);
+  return {};
+}
+
+async function open(part: string, host: string, wanted: number): Promise<number> {
+  const server = createServer({ noDelay: true, allowHalfOpen: true });
+  const { port } = await reservePort(server, host, wanted);
+  listeners.set(part, { server: server.close(), host, port });
+  return port;
+}
+
+async function lead(part: string, target: Target | undefined): Promise<void> {
+  const { server, host, port } = listeners.get(part) as Listener;
+  if (target === undefined) return void server.close();
+  server.removeAllListeners("connection").on("connection", (client) => {
+    const connection = new ProxyConnection(client, { part, target, faults, onWrite });
+    connections.add(connection);
+    void connection.ended.then(() => connections.delete(connection));
+  });
+  if (!server.listening) await once(server.listen({ port, host, backlog: BACKLOG }), "listening");
+}
+
+function add(id: string, fault: ApiFault, remaining: Float64Array): void {
+  faults.add(id, fault, remaining);
+  if (fault.kind === "reset" && fault.count === undefined) for (const it of connections) it.interrupt(fault);
+}
+
+function onWrite(write: ApiWrite): void {
+  parent.postMessage({ write });
+}
