@@ -1,31 +1,41 @@
-// Callers are identified through /proc.
-/** @module-tag system */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { afterEach, expect, test } from "vitest";
-import { callersOf } from "./callers.ts";
-import { Network } from "./network.ts";
+import { text } from "node:stream/consumers";
+import { expect, onTestFinished, test } from "vitest";
+import { type Door, Network, type Rule } from "./network.ts";
 
-const open: { close(): unknown }[] = [];
+const CUT: Rule = { from: "us", to: "eu", quality: "cut" };
+const CUT_BACK: Rule = { from: "eu", to: "us", quality: "cut" };
 
-afterEach(() => {
-  for (const it of open.splice(0)) it.close();
-});
-
-/** A network with one part, `eu/server-1`, that sends back what it gets. This process is `us/server-1`. */
-async function echo() {
-  const network = new Network("127.0.0.1", (connections) => callersOf(connections, [["us/server-1", process.pid]]));
-  const server = createServer((socket) => socket.pipe(socket));
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const door = await network.open("eu/server-1");
-  door.leadTo({ host: "127.0.0.1", port: (server.address() as AddressInfo).port });
-  open.push(network, server);
-  return { network, door };
+function slow(from: string, to: string, latencyMs: number): Rule {
+  return { from, to, quality: { latencyMs, loss: 0, rate: 50e6 } };
 }
 
-async function join(address: string): Promise<Socket> {
-  const socket = connect(Number(address.split(":")[1]), "127.0.0.1");
+/** A network whose parts send back what they get. This process is `us/server-1`. */
+async function echo() {
+  const network = new Network("127.0.0.1", { callerAt: () => "us/server-1" });
+  const server = createServer((socket) => socket.on("error", () => undefined).pipe(socket));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+  const [door, other] = [await network.open("eu/server-1"), await network.open("ap/server-1")];
+  for (const it of [door, other]) it.leadTo(target);
+  onTestFinished(() => {
+    network.close();
+    server.close();
+  });
+  /** Both ends of a new connection to `eu/server-1`. */
+  const pair = async () => {
+    const [near, [far]] = await Promise.all([join(door), once(server, "connection")]);
+    return [near.resume(), far as Socket] as const;
+  };
+  /** All sockets share one event loop: what was sent before this longer trip has arrived by its end, or is lost. */
+  const settle = async () => roundTrip(await join(other));
+  return { network, door, target, pair, settle };
+}
+
+async function join({ port }: Door): Promise<Socket> {
+  const socket = connect(port, "127.0.0.1");
   await once(socket, "connect");
   return socket;
 }
@@ -37,69 +47,113 @@ async function roundTrip(socket: Socket): Promise<number> {
   return performance.now() - begun;
 }
 
-test("cut between two regions: nothing comes back, until it is healed and the connection with a hole is reset", async () => {
-  const { network, door } = await echo();
-  const socket = await join(door.address);
-  await roundTrip(socket);
-  network.add({ from: "us", to: "eu", quality: "cut" });
-  let heard = false;
-  socket.once("data", () => {
-    heard = true;
-  });
-  socket.write("lost");
-  // A new connection is looked up behind it, and hears nothing either.
-  const second = await join(door.address);
-  second.write("lost");
-  await new Promise((resolve) => setTimeout(resolve, 100));
-  expect(heard).toBe(false);
-  const reset = once(socket, "close");
-  network.heal();
-  await reset;
-  await roundTrip(await join(door.address));
+test.each([
+  ["alone", [CUT]],
+  ["before a slow rule", [CUT, slow("us", "eu", 0)]],
+  ["after a slow rule", [slow("us", "eu", 0), CUT]],
+])("cut %s: nothing arrives, and healing resets the connections that lost bytes", async (_, rules) => {
+  const { network, door, pair, settle } = await echo();
+  const [[old], [idle]] = [await pair(), await pair()];
+  network.setRules(rules);
+  const sockets = [old, await join(door)];
+  const heard = sockets.map((socket) => text(socket));
+  for (const socket of sockets) socket.write("lost");
+  await settle();
+  expect(sockets.map(({ readable }) => readable)).toEqual([true, true]);
+  network.setRules([]);
+  expect(await Promise.all(heard)).toEqual(["", ""]);
+  await roundTrip(idle);
+  await roundTrip(await join(door));
+});
+
+test("one of two cuts removed: no reset crosses the other, and no bytes follow the lost ones", async () => {
+  const { network, pair, settle } = await echo();
+  const [near, far] = await pair();
+  network.setRules([CUT, CUT_BACK]);
+  near.write("lost");
+  await settle();
+  network.setRules([CUT_BACK]);
+  near.write("later");
+  await settle();
+  expect([near.readable, far.readable, far.bytesRead]).toEqual([true, true, 0]);
+  network.setRules([{ ...CUT, to: "ap" }]);
+  await Promise.all([once(near, "close"), once(far, "close")]);
+});
+
+test("one-way cut: the other direction goes on", async () => {
+  const { network, pair, settle } = await echo();
+  const [near, far] = await pair();
+  network.setRules([CUT]);
+  near.write("lost");
+  await settle();
+  far.write("heard");
+  expect(String(await once(near, "data"))).toBe("heard");
+});
+
+test("cut: neither a close nor a refusal crosses it", async () => {
+  const { network, door, pair, settle } = await echo();
+  const [[caller, calledPart], [waitingCaller, part]] = [await pair(), await pair()];
+  network.setRules([CUT, CUT_BACK]);
+  caller.destroy();
+  part.destroy();
+  door.leadTo(undefined);
+  const unaware = [calledPart, waitingCaller, (await join(door)).resume()];
+  await settle();
+  expect(unaware.map(({ readable }) => readable)).toEqual([true, true, true]);
+  network.setRules([]);
+  await Promise.all(unaware.map((socket) => once(socket, "close")));
 });
 
 test("cut of other parts: this link goes on", async () => {
   const { network, door } = await echo();
-  network.add(
+  network.setRules([
     { from: "ap", to: "eu", quality: "cut" },
     { from: "us/server-2", to: "*", quality: "cut" },
     { from: "*", to: "ap", quality: "cut" },
-  );
-  await roundTrip(await join(door.address));
+  ]);
+  await roundTrip(await join(door));
 });
 
 test("slow link: each way takes its time", async () => {
   const { network, door } = await echo();
-  const quality = { latencyMs: 40, loss: 0, rate: Number.POSITIVE_INFINITY };
-  network.add({ from: "us", to: "eu", quality }, { from: "eu", to: "us", quality });
-  expect(await roundTrip(await join(door.address))).toBeGreaterThanOrEqual(79);
+  network.setRules([slow("us", "eu", 41), slow("eu", "us", 41)]);
+  expect(await roundTrip(await join(door))).toBeGreaterThanOrEqual(79);
 });
 
-test("part that is being started: who connects waits for it; one that has ended refuses", async () => {
-  const { door } = await echo();
-  door.leadTo(undefined);
-  const refused = await join(door.address);
-  await once(refused, "close");
-  door.hold();
-  const waiting = await join(door.address);
-  const server = createServer((socket) => socket.pipe(socket)).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  open.push(server);
-  door.leadTo({ host: "127.0.0.1", port: (server.address() as AddressInfo).port });
-  await roundTrip(waiting);
+test("slow link: a close waits for the bytes before it", async () => {
+  const { network, pair } = await echo();
+  const [near, far] = await pair();
+  network.setRules([slow("eu", "us", 20)]);
+  far.end("last words");
+  expect(await text(near)).toBe("last words");
 });
 
 test("slow link: bytes stay in order, also when it gets faster under way", async () => {
   const { network, door } = await echo();
-  const slow = (latencyMs: number) => network.add({ from: "*", to: "eu", quality: { latencyMs, loss: 0, rate: 50e6 } });
-  slow(200);
-  const socket = await join(door.address);
+  network.setRules([slow("*", "eu", 200)]);
+  const socket = await join(door);
   const sent = randomBytes(4e6);
   socket.write(sent);
   const back: Buffer[] = [];
   for await (const piece of socket) {
-    if (back.push(piece) === 3) slow(0);
+    if (back.push(piece) === 3) network.setRules([slow("*", "eu", 0)]);
     if (back.reduce((sum, { length }) => sum + length, 0) === sent.length) break;
   }
   expect(Buffer.concat(back).equals(sent)).toBe(true);
+});
+
+test("part that is being started: who connects waits for it; one that has ended refuses", async () => {
+  const { door, target, settle } = await echo();
+  door.leadTo(undefined);
+  await once(await join(door), "close");
+  door.hold();
+  const waiting = await join(door);
+  await settle();
+  door.leadTo(target);
+  await roundTrip(waiting);
+});
+
+test("door on a port that is taken: refused", async () => {
+  const { network, door } = await echo();
+  await expect(network.open("eu/server-2", door.port)).rejects.toThrow(`port ${door.port} is in use`);
 });
