@@ -17,3 +17,42 @@ export function dockerWith(variables: NodeJS.ProcessEnv, ...args: readonly strin
     });
   });
 }
+
+export function linesOf(output: string): string[] {
+  return output === "" ? [] : output.split("\n");
+}
+
+export interface Inspection {
+  /** `running`, `paused`, `exited` …, or `removed`. */
+  readonly status: string;
+  readonly exitCode: number;
+  readonly pid: number;
+  readonly startedAt: string;
+  /** The host's port for the one that the container publishes; 0: none. */
+  readonly publishedPort: number;
+  /** `NAME=value`. */
+  readonly env: readonly string[];
+}
+
+export async function inspect(container: string): Promise<Inspection> {
+  try {
+    const [{ State, Config, NetworkSettings }] = JSON.parse(await docker("container", "inspect", container));
+    const bindings = Object.values<{ HostPort: string }[] | null>(NetworkSettings.Ports ?? {});
+    const publishedPort = Number(bindings.flatMap((it) => it ?? [])[0]?.HostPort ?? 0);
+    const { Status: status, ExitCode: exitCode, Pid: pid, StartedAt: startedAt } = State;
+    return { status, exitCode, pid, startedAt, publishedPort, env: Config.Env };
+  } catch (error) {
+    if (!/no such container/i.test(String(error))) throw error;
+    return { status: "removed", exitCode: -1, pid: 0, startedAt: "", publishedPort: 0, env: [] };
+  }
+}
+
+export function isUp({ status }: Inspection): boolean {
+  return status === "running" || status === "paused";
+}
+
+/** Like `Promise.all`, but rejects only once all have ended, so that a clean-up misses nothing that was under way. */
+export async function allEnded(work: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(work);
+  await Promise.all(work);
+}
