@@ -38,11 +38,18 @@ export function readFlags<const F extends FlagTable>(args: CommandLine, flags: F
   return values;
 }
 
-/** Flags, and what stands between and behind them; with `flagsFirst`, all from the first such word on is left as it is. */
+interface ReadOptions {
+  /** All from the first word that is no flag on is left as it is. */
+  readonly flagsFirst?: boolean;
+  /** Other flags stay among the words, for another reader. */
+  readonly keepUnknown?: boolean;
+}
+
+/** Flags, and what stands between and behind them. */
 export function readArguments<const F extends FlagTable>(
   args: CommandLine,
   flags: F,
-  { flagsFirst = false }: { readonly flagsFirst?: boolean } = {},
+  { flagsFirst = false, keepUnknown = false }: ReadOptions = {},
 ): [Flags<F>, string[]] {
   const kinds = new Map<string, FlagKind>(Object.entries(flags));
   const given = new Map<string, string[]>();
@@ -50,7 +57,7 @@ export function readArguments<const F extends FlagTable>(
   const left = [...args];
   for (let arg = left.shift(); arg !== undefined; arg = left.shift()) {
     const [, name, value] = /^--?([a-z][\w-]*)(?:=(.*))?$/is.exec(arg) ?? [];
-    if (name === undefined) {
+    if (name === undefined || (keepUnknown && !kinds.has(name))) {
       if (arg !== "--") words.push(arg);
       if (flagsFirst || arg === "--") words.push(...left.splice(0));
       continue;

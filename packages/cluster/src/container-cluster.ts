@@ -11,7 +11,6 @@ import { composeCommand, SHAPES } from "./compose.ts";
 import { ContainerPart, docker } from "./container-part.ts";
 import { Network } from "./network.ts";
 import type { Role } from "./part.ts";
-import { Region } from "./region.ts";
 import { Regions } from "./regions.ts";
 
 const run = promisify(execFile);
@@ -34,13 +33,13 @@ export interface ContainerOptions {
   readonly ha: boolean;
 }
 
-export class ContainerCluster extends Regions {
+export class ContainerCluster extends Regions<Network> {
   readonly #folder: string;
   /** Ends the containers of just this cluster. */
   readonly #compose: (...args: readonly string[]) => Promise<void>;
 
   private constructor(network: Network, folder: string, compose: (...args: readonly string[]) => Promise<void>) {
-    super(network);
+    super(network, folder, {});
     this.#folder = folder;
     this.#compose = compose;
   }
@@ -94,8 +93,7 @@ export class ContainerCluster extends Regions {
 
   async #layOut(regions: readonly string[], shape: Readonly<Record<Role, number>>, project: string): Promise<string[]> {
     for (const name of regions) {
-      const region = new Region(name, { schedules: false });
-      this.named.set(name, region);
+      const region = this.createRegion(name, { schedules: false });
       for (const role of ["nats", "server", "worker", "client"] as const) {
         for (let n = 1; n <= shape[role]; n++) {
           const id = `${name}/${role}-${n}`;

@@ -1,13 +1,14 @@
-// The controls over HTTP, on loopback.
-//
-//   GET  /v1/cluster              status
-//   GET  /v1/events[?after=ID]    what was done; with `Accept: text/event-stream` also what will be, as it happens
-//   POST /v1/operations           an operation as JSON; answers with its event
-//   POST /v1/down                 ends the cluster
+// The controls over HTTP, on loopback. docs/faults.md lists the requests.
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import type { Duplex } from "node:stream";
+import { finished, pipeline } from "node:stream/promises";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { reserveEntry } from "./cluster-folder.ts";
 import type { Controls } from "./controls.ts";
+import type { Operation } from "./operations.ts";
 import { readOperation } from "./read-operation.ts";
+import type { Regions } from "./regions.ts";
 
 const LOOPBACK = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
 const BODY_MAX = 64 * 1024;
@@ -23,12 +24,17 @@ export interface ControlServer {
 /** Listens before there is a cluster, so that its agents can be told the address. */
 export async function openControls(port = 0): Promise<ControlServer> {
   const serving = Promise.withResolvers<{ readonly controls: Controls; readonly down: () => void }>();
-  const server = createServer((request, response) => {
+  // The request of a ledger writer lasts as long as a chaos run.
+  const server = createServer({ requestTimeout: 0 }, (request, response) => {
     const answered = serving.promise.then(({ controls, down }) => answer(controls, down, request, response));
     answered.catch((error: unknown) => {
-      if (!response.headersSent)
-        reply(response, 400, { error: error instanceof Error ? error.message : String(error) });
+      if (response.headersSent) response.destroy();
+      else reply(response, 400, { error: error instanceof Error ? error.message : String(error) });
     });
+  });
+  server.on("connect", ({ url = "" }, near, head) => {
+    near.on("error", () => near.destroy());
+    void serving.promise.then(({ controls }) => tunnel(controls.cluster, url, near, head));
   });
   await new Promise<void>((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", resolve));
   return {
@@ -58,7 +64,7 @@ async function answer(
   const url = new URL(request.url ?? "/", "http://cluster");
   switch (`${method} ${url.pathname}`) {
     case "GET /v1/cluster":
-      return reply(response, 200, await controls.status());
+      return reply(response, 200, await controls.status({ leaders: url.searchParams.get("leaders") !== "false" }));
     case "GET /v1/events": {
       const after = Number(url.searchParams.get("after") ?? 0);
       if (headers.accept !== "text/event-stream") {
@@ -71,13 +77,61 @@ async function answer(
       return stream(controls, after, response);
     }
     case "POST /v1/operations":
-      return reply(response, 200, await controls.perform(readOperation(await bodyOf(request))));
+      return reply(response, 200, await operate(controls, readOperation(await bodyOf(request)), url.searchParams));
+    case "GET /v1/ledger":
+      return reply(response, 200, await controls.cluster.ledger.check());
+    case "POST /v1/ledger/writer":
+      return await writeWhileOpen(controls.cluster, request, response);
+    case "POST /v1/logs": {
+      const folder = reserveEntry(controls.cluster.folder, "saved.logs");
+      removeTreeSync(folder);
+      await controls.cluster.saveLogs(folder);
+      return reply(response, 200, { folder });
+    }
     case "POST /v1/down":
       response.once("close", down);
       return reply(response, 200, {});
     default:
       return method === "OPTIONS" ? reply(response, 200, {}) : reply(response, 404, { error: "no such path" });
   }
+}
+
+async function operate(controls: Controls, operation: Operation, query: URLSearchParams): Promise<object> {
+  if (query.has("check") && query.get("check") !== "false") {
+    controls.cluster.check(operation);
+    return {};
+  }
+  if (query.get("observe") === "false") return { fault: await controls.cluster.apply(operation) };
+  return await controls.perform(operation);
+}
+
+/** Tied to the request, so that a caller that dies leaves no writer behind. */
+async function writeWhileOpen({ ledger }: Regions, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const writing = ledger.startWriting();
+  response.flushHeaders();
+  try {
+    await finished(request.resume());
+  } finally {
+    await writing.stop();
+  }
+  response.end();
+}
+
+/** Serves `CONNECT host:port`, by which a probe reaches a task in a container. */
+async function tunnel(cluster: Regions, address: string, near: Duplex, head: Buffer): Promise<void> {
+  const [, host = "", port = ""] = /^\[?(.+?)\]?:(\d+)$/.exec(address) ?? [];
+  let far: Duplex;
+  try {
+    far = await cluster.connect(host, Number(port));
+  } catch (error) {
+    const reason = (error as Error).message.replace(/[^ -~]+/g, " ");
+    near.resume().end(`HTTP/1.1 502 ${reason}\r\n\r\n`);
+    return;
+  }
+  near.write("HTTP/1.1 200 Connection Established\r\n\r\n");
+  far.write(head);
+  // Either side learns of a failure by its closed connection.
+  await pipeline(near, far, near).catch(() => far.destroy());
 }
 
 function stream(controls: Controls, after: number, response: ServerResponse): void {

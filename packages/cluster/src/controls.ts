@@ -1,36 +1,18 @@
 // What can be done to a cluster that is up, as data: for the command line, for a page, for any other language.
 
-import { countRunning, type Effect, findUnreachable, observe, type Running, type Unreachable } from "./observe.ts";
-import type { Regions } from "./regions.ts";
-import { describeEffects, describeOperation, describeRunning } from "./words.ts";
-
-export type Operation =
-  /** `target`: a part, `eu/server-1`, or a region, `eu`. */
-  | { readonly kind: "kill" | "stop" | "restart" | "pause" | "resume"; readonly target: string }
-  /** `from`: only links to that part or region. `oneWay`: the target is still heard, and hears nothing. */
-  | { readonly kind: "cut"; readonly target: string; readonly from?: string; readonly oneWay?: boolean }
-  /** `loss`: share of packets, 0 to 1. */
-  | {
-      readonly kind: "slow";
-      readonly target: string;
-      readonly from: string;
-      readonly latencyMs?: number;
-      readonly loss?: number;
-    }
-  | { readonly kind: "heal" };
+import type { Fault } from "./faults.ts";
+import { type FaultReport, reportOn } from "./ledger/report.ts";
+import type { Operation, OperationKind } from "./operations.ts";
+import type { ContainerSettings, Regions } from "./regions.ts";
 
 /** Something that was done, with what came of it. */
-export interface ClusterEvent {
+export interface ClusterEvent extends FaultReport {
   readonly id: number;
   /** ISO 8601. */
   readonly time: string;
   readonly operation: Operation;
-  /** What was done, and then what it did, in sentences. */
-  readonly lines: readonly string[];
-  readonly effects: readonly Effect[];
-  /** Regions that get no answer from another one, with what clients are told instead. */
-  readonly unreachable: readonly Unreachable[];
-  readonly running: readonly Running[];
+  /** What it left in effect, for `undo`. */
+  readonly fault: Fault | undefined;
 }
 
 export interface ClusterStatus {
@@ -47,6 +29,11 @@ export interface ClusterStatus {
     readonly latencyMs: number;
     readonly loss: number;
   }[];
+  readonly faults: readonly Fault[];
+  /** The kinds that this cluster has. */
+  readonly operations: readonly OperationKind[];
+  readonly containers: ContainerSettings | undefined;
+  readonly warnings: readonly string[];
 }
 
 export interface PartStatus {
@@ -56,18 +43,20 @@ export interface PartStatus {
   readonly pid: number | undefined;
   /** `http://host:port`; empty: it has no HTTP API. */
   readonly http: string;
+  readonly directHttp: string;
+  readonly rpc: string;
   readonly logFile: string;
 }
 
 export class Controls {
-  readonly #cluster: Regions;
+  readonly cluster: Regions;
   readonly #events: ClusterEvent[] = [];
   readonly #listeners = new Set<(event: ClusterEvent) => void>();
   /** One thing at a time, so that what it did can be told. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(cluster: Regions) {
-    this.#cluster = cluster;
+    this.cluster = cluster;
   }
 
   /** Oldest first. */
@@ -81,17 +70,29 @@ export class Controls {
     return () => this.#listeners.delete(listener);
   }
 
-  async status(): Promise<ClusterStatus> {
-    const regions = this.#cluster.regions.map(async (region) => ({
+  /** Without `leaders` no server is asked, so that none can delay it. */
+  async status({ leaders = true }: { readonly leaders?: boolean } = {}): Promise<ClusterStatus> {
+    await this.cluster.refresh();
+    const regions = this.cluster.regions.map(async (region) => ({
       name: region.name,
-      leader: await region.leader(),
-      parts: region.parts.map(({ id, role, state, pid, http, logFile }) => ({ id, role, state, pid, http, logFile })),
+      leader: leaders ? await region.leader() : undefined,
+      parts: region.parts.map(({ id, role, state, pid, http, directHttp, rpc, logFile }) => ({
+        id,
+        role,
+        state,
+        pid,
+        http,
+        directHttp,
+        rpc,
+        logFile,
+      })),
     }));
-    const links = this.#cluster.rules.map(({ from, to, quality }) => {
+    const links = this.cluster.rules.map(({ from, to, quality }) => {
       const { latencyMs, loss } = quality === "cut" ? { latencyMs: 0, loss: 0 } : quality;
       return { from, to, cut: quality === "cut", latencyMs, loss };
     });
-    return { regions: await Promise.all(regions), links };
+    const { faults, operations, containers, warnings } = this.cluster;
+    return { regions: await Promise.all(regions), links, faults, operations, containers, warnings };
   }
 
   /** Resolves once it is known what came of it. Rejects when it makes no sense, and nothing was done. */
@@ -102,37 +103,16 @@ export class Controls {
   }
 
   async #perform(operation: Operation): Promise<ClusterEvent> {
-    const { regions } = this.#cluster;
-    const before = await countRunning(regions);
-    const effects = await observe(regions, () => this.#carryOut(operation));
-    const [unreachable, after] = [await findUnreachable(regions), await countRunning(regions)];
-    const running = regions.map(({ name }, n) => ({ region: name, before: before[n], after: after[n] }));
-    const event: ClusterEvent = {
-      id: this.#events.length + 1,
-      time: new Date().toISOString(),
-      operation,
-      lines: [describeOperation(operation), ...describeEffects(effects, unreachable), ...describeRunning(running)],
-      effects,
-      unreachable,
-      running,
-    };
+    const { cluster } = this;
+    await cluster.refresh();
+    cluster.check(operation, { now: true });
+    let fault: Fault | undefined;
+    const report = await reportOn(cluster, operation, async () => {
+      fault = await cluster.apply(operation);
+    });
+    const event = { id: this.#events.length + 1, time: new Date().toISOString(), operation, fault, ...report };
     this.#events.push(event);
     for (const listener of this.#listeners) listener(event);
     return event;
-  }
-
-  async #carryOut(operation: Operation): Promise<void> {
-    const cluster = this.#cluster;
-    switch (operation.kind) {
-      case "cut":
-        return cluster.cut(operation.target, operation);
-      case "slow":
-        return cluster.slow(operation.target, operation.from, operation);
-      case "heal":
-        cluster.heal();
-        return await cluster.ready();
-      default:
-        return await cluster[operation.kind](operation.target);
-    }
   }
 }

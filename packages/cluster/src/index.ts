@@ -3,7 +3,11 @@
 export { findControls, hold, NoCluster, startHolder, takeDown } from "./background.ts";
 export { ContainerCluster } from "./container-cluster.ts";
 export { type ControlServer, openControls } from "./control-server.ts";
-export { type ClusterEvent, type ClusterStatus, Controls, type Operation, type PartStatus } from "./controls.ts";
+export { type ClusterEvent, type ClusterStatus, Controls, type PartStatus } from "./controls.ts";
 export { demo, demoJob } from "./demo.ts";
+export { formatDuration, parseDuration } from "./duration.ts";
 export { defaultFolder } from "./folders.ts";
+export { OPERATION_KINDS, OPERATIONS } from "./operations.ts";
+export { type Parameter, VALUE_TYPES } from "./parameters.ts";
+export { formatOperation, parseOperation } from "./read-operation.ts";
 export * from "./testing.ts";

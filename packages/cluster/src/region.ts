@@ -1,5 +1,6 @@
 import { type Answer, type RequestOptions, request } from "./http.ts";
 import type { Part } from "./part.ts";
+import type { Regions } from "./regions.ts";
 
 /** One region of a cluster, and the API of its servers. */
 export class Region {
@@ -7,10 +8,18 @@ export class Region {
   readonly parts: Part[] = [];
   /** Whether its servers schedule, and not workers of their own. */
   readonly schedules: boolean;
+  /** Sent with each request, unless that names a token itself. */
+  token: string | undefined;
+  readonly #cluster: Regions;
 
-  constructor(name: string, { schedules }: { readonly schedules: boolean }) {
+  constructor(cluster: Regions, name: string, { schedules }: { readonly schedules: boolean }) {
+    this.#cluster = cluster;
     this.name = name;
     this.schedules = schedules;
+  }
+
+  get cluster(): Regions {
+    return this.#cluster;
   }
 
   get nats(): readonly Part[] {
@@ -35,9 +44,7 @@ export class Region {
 
   /** `http://host:port` of its first server that runs. */
   get http(): string {
-    const [server] = this.runningServers;
-    if (server === undefined) throw new Error(`no server of ${this.name} runs`);
-    return server.http;
+    return this.#firstServer().http;
   }
 
   /** Sends a request of Nomad's API, such as `GET /v1/jobs`, to a server that runs. */
@@ -47,13 +54,23 @@ export class Region {
     body?: unknown,
     options?: RequestOptions,
   ): Promise<Answer<Body>> {
-    return request<Body>(method, `${this.http}${path}`, body, options);
+    return request<Body>(method, `${this.http}${path}`, body, this.#withToken(options));
+  }
+
+  /** As `request`, past the API proxy: no fault of the client's link hits it, and the ledger does not see it. */
+  requestDirect<Body = unknown>(
+    method: string,
+    path: string,
+    body?: unknown,
+    options?: RequestOptions,
+  ): Promise<Answer<Body>> {
+    return request<Body>(method, `${this.#firstServer().directHttp}${path}`, body, this.#withToken(options));
   }
 
   /** The server that leads it, `eu/server-1`; undefined when nobody does, as far as its servers know. */
   async leader(): Promise<string | undefined> {
-    for (const { http } of this.runningServers) {
-      const asked = request<string>("GET", `${http}/v1/status/leader`, undefined, { timeoutMs: 2_000 });
+    for (const { directHttp } of this.runningServers) {
+      const asked = request<string>("GET", `${directHttp}/v1/status/leader`, undefined, { timeoutMs: 2_000 });
       const { body } = await asked.catch(() => ({ body: "" }));
       const leader = this.runningServers.find(({ rpc }) => rpc === body);
       if (leader !== undefined) return leader.id;
@@ -62,16 +79,45 @@ export class Region {
   }
 
   /** Whether the server has a leader and the region's nodes, and knows just these regions. Throws with what is missing. */
-  async isReady({ http, id }: Part, regions: readonly string[]): Promise<boolean> {
-    const ask = async (path: string) => (await request(`GET`, `${http}${path}`, undefined, { timeoutMs: 5_000 })).body;
-    const known = await ask("/v1/regions");
-    if (JSON.stringify(known) !== JSON.stringify(regions)) throw new Error(`${id} knows ${JSON.stringify(known)}`);
-    const nodes = await ask("/v1/nodes");
-    const ready = Array.isArray(nodes) ? nodes.filter(({ Status }) => Status === "ready").length : 0;
-    const wanted = this.clients.filter(({ state }) => state === "running").length;
-    if (ready < wanted) throw new Error(`${id} has ${ready} of ${wanted} nodes: ${JSON.stringify(nodes)}`);
-    const leader = await ask("/v1/status/leader");
-    if (!/:\d+$/.test(String(leader))) throw new Error(`${id} knows of no leader: ${leader}`);
+  async isReady(server: Part, regions: readonly string[]): Promise<boolean> {
+    const { body: known } = await this.#ask(server, "/v1/regions");
+    if (JSON.stringify(known) !== JSON.stringify(regions))
+      throw new Error(`${server.id} knows ${JSON.stringify(known)}`);
+    await this.#checkNodes(server);
+    const { body: leader } = await this.#ask(server, "/v1/status/leader");
+    if (!/:\d+$/.test(String(leader))) throw new Error(`${server.id} knows of no leader: ${leader}`);
     return true;
+  }
+
+  async #checkNodes(server: Part): Promise<void> {
+    const clients = this.clients.filter(({ state }) => state === "running");
+    const { status, body, text } = await this.#ask<{ Status: string }[]>(server, "/v1/nodes");
+    if (status === 403 && this.token === undefined) {
+      // Access control is the user's to bootstrap. A node agent tells its health to anyone.
+      for (const client of clients) {
+        const health = await this.#ask(client, "/v1/agent/health");
+        if (health.status !== 200) throw new Error(`${client.id} is not healthy: ${health.text}`);
+      }
+      return;
+    }
+    if (status !== 200) throw new Error(`${server.id} does not list its nodes: ${text}`);
+    const ready = body.filter(({ Status }) => Status === "ready").length;
+    if (ready < clients.length) throw new Error(`${server.id} has ${ready} of ${clients.length} nodes: ${text}`);
+  }
+
+  #ask<Body>({ directHttp }: Part, path: string): Promise<Answer<Body>> {
+    return request<Body>("GET", `${directHttp}${path}`, undefined, this.#withToken({ timeoutMs: 5_000 }));
+  }
+
+  #firstServer(): Part {
+    const [server] = this.runningServers;
+    if (server === undefined) throw new Error(`no server of ${this.name} runs`);
+    return server;
+  }
+
+  #withToken(options: RequestOptions = {}): RequestOptions {
+    const hasOwn = Object.keys(options.headers ?? {}).some((name) => /^(x-nomad-token|authorization)$/i.test(name));
+    if (this.token === undefined || hasOwn) return options;
+    return { ...options, headers: { ...options.headers, "X-Nomad-Token": this.token } };
   }
 }

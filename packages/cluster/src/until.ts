@@ -5,6 +5,8 @@ export interface UntilOptions {
   readonly timeoutMs?: number;
   /** Between attempts. Default 50 ms. */
   readonly pauseMs?: number;
+  /** Gives up with its reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -14,10 +16,11 @@ export interface UntilOptions {
 export async function until<T>(
   what: string,
   attempt: () => T | Promise<T>,
-  { timeoutMs = 30_000, pauseMs = POLL_MS }: UntilOptions = {},
+  { timeoutMs = 30_000, pauseMs = POLL_MS, signal }: UntilOptions = {},
 ): Promise<Exclude<T, undefined | false>> {
   const end = performance.now() + timeoutMs;
   for (;;) {
+    signal?.throwIfAborted();
     let cause: unknown;
     try {
       const found = await attempt();

@@ -13,7 +13,7 @@ import {
 } from "@steppe/cluster";
 import { readArguments } from "../command-line.ts";
 import { noWords, print } from "./cluster/common.ts";
-import { OPERATION_FLAGS, OPERATIONS_HELP, perform } from "./cluster/operations.ts";
+import { OPERATIONS_HELP, runOperation } from "./cluster/operations.ts";
 import { checkUpFlags, start, UP_FLAGS, UP_HELP } from "./cluster/up-flags.ts";
 
 export const usage: string = `Usage: steppe cluster <command> [options]
@@ -37,7 +37,6 @@ const FLAGS = {
   json: "switch",
   dir: "text",
   ...UP_FLAGS,
-  ...OPERATION_FLAGS,
   f: "switch",
 } as const;
 
@@ -49,7 +48,7 @@ const WITHOUT_NATS =
   "brew install nats-server, or https://nats.io/download";
 
 export async function run([command = "", ...args]: readonly string[]): Promise<number> {
-  const [flags, words] = readArguments(args, FLAGS);
+  const [flags, words] = readArguments(args, FLAGS, { keepUnknown: true });
   const folder = resolve(flags.dir ?? defaultFolder());
   try {
     switch (command) {
@@ -68,7 +67,7 @@ export async function run([command = "", ...args]: readonly string[]): Promise<n
         noWords(words);
         return await down(folder, flags);
       default:
-        return await perform(folder, command, words, flags);
+        return await runOperation(command, args);
     }
   } catch (error) {
     if (!(error instanceof NoCluster)) throw error;
