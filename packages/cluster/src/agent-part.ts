@@ -1,11 +1,12 @@
 // Servers, workers and node agents: how each is configured and started.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { ApiDoor } from "./api-proxy/api-proxy.ts";
 import { cacheFolder } from "./folders.ts";
 import type { Door } from "./network.ts";
 import type { Role } from "./part.ts";
 import type { LogLine } from "./process.ts";
-import type { ProcessOptions } from "./process-part.ts";
+import type { HttpTarget, ProcessOptions } from "./process-part.ts";
 
 /** Options as in a configuration file of an agent. */
 export interface AgentConfig {
@@ -18,8 +19,8 @@ export interface AgentPlace {
   readonly region: string;
   readonly role: Exclude<Role, "nats">;
   readonly folder: string;
-  /** 0: any that is free. */
-  readonly httpPort: number;
+  /** The proxy in front of its HTTP API; a worker has none. */
+  readonly api: ApiDoor | undefined;
   readonly door: Door;
 }
 
@@ -42,7 +43,7 @@ export function agentPart(
   context: () => AgentContext,
   env: NodeJS.ProcessEnv,
 ): ProcessOptions {
-  const { id, region, role, folder, door } = place;
+  const { id, region, role, folder, door, api } = place;
   const file = join(folder, "agent.json");
   const started = role === "worker" ? "worker started" : "agent started";
   return {
@@ -58,6 +59,7 @@ export function agentPart(
     },
     isReady: ({ msg }) => msg === started,
     openings: [{ door, portOf: rpcPort }],
+    api: api && { door: api, targetOf: httpTarget },
   };
 }
 
@@ -65,8 +67,20 @@ function rpcPort({ msg, port }: LogLine): number | undefined {
   return msg === "gRPC listens" ? Number(port) : undefined;
 }
 
+function httpTarget({ msg, host, port, tls }: LogLine): HttpTarget | undefined {
+  if (msg !== "HTTP listens") return undefined;
+  return {
+    host: host === "0.0.0.0" || host === "::" ? "127.0.0.1" : String(host),
+    port: Number(port),
+    isTls: tls === true,
+  };
+}
+
 function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more }: AgentContext): AgentConfig {
-  const { id, region, role, folder, httpPort, door } = place;
+  const { id, region, role, folder, api, door } = place;
+  if (/^(warn|error|off)$/i.test(String(more.log_level))) {
+    throw new Error(`${id}: log_level must be info, debug or trace, because the cluster reads its ports from its log`);
+  }
   const common = {
     name: id.replace("/", "-"),
     region,
@@ -74,8 +88,8 @@ function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more
     bind_addr: "127.0.0.1",
     log_json: true,
     log_level: process.env.STEPPE_TEST_LOG ?? "info",
-    ports: { http: httpPort, rpc: 0 },
-    advertise: { rpc: door.address },
+    ports: { http: 0, rpc: 0 },
+    advertise: { rpc: door.address, ...(api && { http: `127.0.0.1:${api.port}` }) },
     // All who ask are at one address.
     limits: { http_max_conns_per_client: 0 },
     ...(controls !== undefined && { ui: { controls } }),

@@ -18,9 +18,10 @@ import { steppeCommand } from "./command.ts";
 import { openControls } from "./control-server.ts";
 import { Controls } from "./controls.ts";
 import { endProcesses } from "./end-processes.ts";
-import { HOLDER_FILE, type Holder, isAlive, readHolder } from "./holder-file.ts";
+import { HOLDER_FILE, type Holder, readHolder } from "./holder-file.ts";
 import { request } from "./http.ts";
 import { hasOtherFiles } from "./legacy-folder.ts";
+import { isAlive } from "./lifecycle/identity.ts";
 import type { Regions } from "./regions.ts";
 
 /** Nobody holds a cluster in that folder. */

@@ -1,11 +1,20 @@
 import { createServer } from "node:net";
 
-/** Rejects, with what to do, when something listens on that port of loopback. */
+export function portInUse(port: number): Error {
+  return new Error(`port ${port} is in use: end what listens there, or give a new cluster other ports with -http-port`);
+}
+
+/** Rejects, with what to do, when that port of loopback cannot be listened on. */
 export async function refuseBusyPort(port: number): Promise<void> {
   const server = createServer();
-  const isFree = await new Promise<boolean>((resolve) => {
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+  await new Promise((resolve, reject) => {
+    server.once("error", ({ code }: NodeJS.ErrnoException) => {
+      reject(
+        code === "EADDRINUSE"
+          ? portInUse(port)
+          : new Error(`cannot listen on port ${port} (${code}): choose another with -http-port`),
+      );
+    });
+    server.listen(port, "127.0.0.1", () => server.close(resolve));
   });
-  if (!isFree) throw new Error(`port ${port} is in use: end what listens there, or choose others by -http-port`);
 }

@@ -13,9 +13,9 @@ import {
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { isAlive, readJson } from "./holder-file.ts";
+import { readJson } from "./holder-file.ts";
 import { legacyEntries } from "./legacy-folder.ts";
-import { identify, isRunning } from "./lifecycle/identity.ts";
+import { identify, isAlive, isRunning } from "./lifecycle/identity.ts";
 
 export const MANIFEST = ".steppe-cluster";
 /** Exists from the moment a cluster of `steppe cluster up` is ready until it is erased. */
@@ -67,8 +67,8 @@ export function isInUse(folder: string, { owner, ownerStart }: Manifest): boolea
 }
 
 /** Takes a folder that is new, empty, or left by a cluster that has ended. Throws for any other. */
-export function claimFolder(folder: string, { forChild = false } = {}): void {
-  const created = mkdirSync(folder, { recursive: true }) !== undefined;
+export function claimFolder(folder: string, { forChild = false, isNew = false } = {}): void {
+  const created = mkdirSync(folder, { recursive: true }) !== undefined || isNew;
   withLock(folder, () => {
     const found = readManifest(folder);
     if (found === undefined && readdirSync(folder).some((name) => name !== LOCK)) {

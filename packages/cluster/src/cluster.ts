@@ -1,59 +1,110 @@
-import { mkdir, mkdtemp } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { agentPart } from "./agent-part.ts";
-import { refuseBusyPort } from "./busy-port.ts";
-import { callersOf } from "./callers.ts";
-import { claimFolder, releaseFolder, reserveEntry } from "./cluster-folder.ts";
-import { steppeCommand } from "./command.ts";
-import { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
-import type { ClusterOptions, RegionOptions } from "./lifecycle/options.ts";
-import { fetchNatsServer, findNatsServer } from "./nats-binary.ts";
-import { natsPart } from "./nats-part.ts";
-import { Network } from "./network.ts";
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import { portInUse, refuseBusyPort } from "./busy-port.ts";
+import { reserveEntry } from "./cluster-folder.ts";
+import { ClusterHome } from "./lifecycle/cluster-home.ts";
+import {
+  type ClusterOptions,
+  checkOptions,
+  checkRegions,
+  DEFAULT_REGIONS,
+  type RegionOptions,
+  type RestoreOptions,
+} from "./lifecycle/options.ts";
+import { agent, natsNodes, type Site } from "./lifecycle/part-factory.ts";
+import { fixedPorts, planRegion, type RegionPlan, shapeWarning } from "./lifecycle/shape.ts";
+import { provideNatsServer } from "./nats-binary.ts";
+import { ProcessNetwork } from "./network/process-network.ts";
 import type { Part, Role } from "./part.ts";
-import { ProcessPart } from "./process-part.ts";
-import { Region } from "./region.ts";
+import { type ProcessOptions, ProcessPart, type SavedPart } from "./process-part.ts";
+import type { Region } from "./region.ts";
 import { Regions } from "./regions.ts";
 
 export type { ClusterOptions, PartName, RegionOptions } from "./lifecycle/options.ts";
 
-/** Regions of Steppe on this machine, of real processes that can be killed, paused, cut off and slowed down. */
-export class Cluster extends Regions {
-  readonly folder: string;
-  readonly #options: ClusterOptions;
-  #isReaped = false;
-  /** A test run that dies must not leave processes behind. */
-  readonly #reap = (): void => {
-    // By a second `close()` the folder may be another cluster's.
-    if (this.#isReaped) return;
-    this.#isReaped = true;
-    endProcesses(this.folder);
-    if (this.#options.folder === undefined) removeTreeSync(this.folder);
-    else releaseFolder(this.folder);
-  };
+/** Plain JSON, for `Cluster.restore`. */
+export interface ClusterState {
+  readonly regions: readonly RegionPlan<SavedPart>[];
+  readonly acl: boolean;
+  readonly token: string | undefined;
+  /** Path of nats-server; empty: none is used. */
+  readonly nats: string;
+  /** HTTP ports that the user chose. */
+  readonly fixedPorts: readonly number[];
+}
 
-  private constructor(folder: string, options: ClusterOptions) {
-    const running = () => this.parts.flatMap(({ id, pid }) => (pid === undefined ? [] : [[id, pid] as const]));
-    super(new Network("127.0.0.1", (connections) => callersOf(connections, running())));
-    this.folder = folder;
+/** A server that is cut off would wait in vain to hand over. */
+const SUSPEND_GRACE_MS = 3_000;
+
+/** Regions of Steppe on this machine, of real processes that can be killed, paused, cut off and slowed down. */
+export class Cluster extends Regions<ProcessNetwork> {
+  readonly #home: ClusterHome;
+  readonly #options: ClusterOptions;
+  readonly #site: Site;
+  readonly #processes: ProcessPart[] = [];
+  readonly #fixedPorts: number[] = [];
+  #nats = "";
+  /** By a second `close()` the folder may be another cluster's. */
+  #ended: Promise<void> | undefined;
+
+  private constructor(options: ClusterOptions) {
+    const home = new ClusterHome(options);
+    super(new ProcessNetwork(reserveEntry(home.folder, ".doors")), home.folder);
+    this.#home = home;
     this.#options = options;
-    process.once("exit", this.#reap);
+    const onPortTaken = (id: string, port: number): void => {
+      if (this.#fixedPorts.includes(port)) throw portInUse(port);
+      this.warn(`${id} has a new address, because its port ${port} is in use.`);
+    };
+    this.#site = { cluster: this, network: this.network, options, onPortTaken };
   }
 
   /** Starts all regions at once. Resolves when each has a leader and its nodes, and knows the others. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
-    const folder = resolve(options.folder ?? (await mkdtemp(join(tmpdir(), "steppe-cluster-"))));
-    claimFolder(folder);
-    const cluster = new Cluster(folder, options);
+    const warnings = checkOptions(options);
+    const cluster = new Cluster(options);
+    for (const warning of warnings) cluster.warn(warning);
+    if (options.acl) cluster.token = randomUUID();
     try {
-      await cluster.addRegions(...(options.regions ?? ["us", "eu", "ap"]));
+      await cluster.#guard();
+      await cluster.#addRegions(options.regions ?? DEFAULT_REGIONS, options.signal);
       return cluster;
     } catch (error) {
-      await cluster.close();
+      await cluster.#erase(!options.signal?.aborted);
+      throw cluster.#home.logs.mention(error);
+    }
+  }
+
+  /** Takes up a cluster from its folder and its `state()`. If that fails, the data are kept. */
+  static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
+    const cluster = new Cluster({ ...options, folder, acl: state.acl });
+    try {
+      await cluster.#adopt(state);
+      if (!options.adopt) {
+        await Promise.all(cluster.#processes.map((part) => part.crash()));
+        await cluster.#startParts(cluster.parts, options.signal);
+      }
+      await cluster.#guard();
+      return cluster;
+    } catch (error) {
+      await cluster.suspend();
       throw error;
     }
+  }
+
+  /** Where the parts' logs are once it is closed. */
+  get logFolder(): string | undefined {
+    return this.#home.logs.folder;
+  }
+
+  state(): ClusterState {
+    const regions = this.regions.map(({ name, schedules }) => ({
+      name,
+      schedules,
+      parts: this.#processes.filter(({ region }) => region === name).map(({ saved }) => saved),
+    }));
+    const acl = this.#options.acl === true;
+    return { regions, acl, token: this.token, nats: this.#nats, fixedPorts: this.#fixedPorts };
   }
 
   async addRegion(options: RegionOptions): Promise<Region> {
@@ -62,91 +113,117 @@ export class Cluster extends Regions {
   }
 
   async addRegions(...regions: readonly (string | RegionOptions)[]): Promise<void> {
-    const nats = findNatsServer() ?? (await fetchNatsServer());
-    const { servers, workers, clients, natsNodes } = this.#options;
-    const shared = { servers, workers, clients, natsNodes };
-    const named = regions.map((it) => ({ ...shared, ...(typeof it === "string" ? { name: it } : it) }));
-    for (const { httpPort = 0 } of named) await refuseBusyPort(httpPort);
-    // Each part knows the doors of all before the first one runs, so that none waits for another.
-    const parts = (await Promise.all(named.map((options) => this.#layOut(options, nats)))).flat();
-    await Promise.all(parts.map((part) => part.start()));
-    await this.ready();
+    const existing = this.regions.map(({ name }) => name);
+    for (const warning of checkRegions(regions, existing)) this.warn(warning);
+    await this.#addRegions(regions);
   }
 
   /** Starts one more server, worker or node agent. */
-  async add(region: string, role: Exclude<Role, "nats">): Promise<Part> {
-    const part = await this.#addAgent(this.region(region), role, 0);
+  async add(name: string, role: Exclude<Role, "nats">): Promise<Part> {
+    const region = this.region(name);
+    const id = `${name}/${role}-${region.parts.filter((it) => it.role === role).length + 1}`;
+    const part = this.#addPart(await agent(this.#site, region, { id, role }, role));
     await part.start();
     return part;
   }
 
-  /** Ends all processes, with the tasks that they run, and removes their data and logs. */
-  async close(): Promise<void> {
-    // Nothing is to be handed over.
-    await Promise.all(this.parts.map((part) => part.kill()));
-    this.network.close();
-    process.off("exit", this.#reap);
-    this.#reap();
+  /** Ends all processes and tasks, and keeps the data for `Cluster.restore`. A later `close()` does nothing. */
+  suspend(): Promise<void> {
+    this.#ended ??= this.#suspend();
+    return this.#ended;
   }
 
-  async #layOut(options: RegionOptions, nats: string | undefined): Promise<readonly Part[]> {
-    const { name, servers = 2, workers = 0, clients = 1, natsNodes = 1, httpPort = 0 } = options;
-    const isEmbedded = nats === undefined || natsNodes === 0;
-    const region = new Region(name, { schedules: isEmbedded || workers === 0 });
-    this.named.set(name, region);
-    if (isEmbedded) {
-      // Only one process can keep an embedded log, so it has to schedule too.
-      await this.#addAgent(region, "server", httpPort);
-    } else {
-      await this.#addNats(region, natsNodes, nats);
-      for (let n = 0; n < servers; n++) await this.#addAgent(region, "server", httpPort && httpPort + 10 * n);
-      for (let n = 0; n < workers; n++) await this.#addAgent(region, "worker", 0);
-    }
-    for (let n = 0; n < clients; n++) await this.#addAgent(region, "client", 0);
-    return region.parts;
+  /** Ends all processes and tasks, and removes the data. */
+  close(): Promise<void> {
+    this.#ended ??= this.#erase();
+    return this.#ended;
   }
 
-  async #addNats(region: Region, count: number, binary: string): Promise<void> {
-    const open = (n: number) => this.network.open(`${region.name}/nats-${n + 1}`);
-    const all = count === 1 ? [] : await Promise.all(Array.from({ length: count }, (_, n) => open(n)));
-    for (let n = 0; n < count; n++) {
-      const id = `${region.name}/nats-${n + 1}`;
-      const folder = await this.#folderOf(id);
-      const route = all[n];
-      const cluster = route && { door: route, all };
-      const env = { [FOLDER_VARIABLE]: this.folder };
-      const place = { id, region: region.name, folder, env, door: await open(n), cluster };
-      region.parts.push(new ProcessPart(natsPart(binary, place)));
-    }
-  }
-
-  async #addAgent(region: Region, role: Exclude<Role, "nats">, httpPort: number): Promise<Part> {
-    const number = region.parts.filter((it) => it.role === role).length + 1;
-    const id = `${region.name}/${role}-${number}`;
-    const place = {
-      id,
-      region: region.name,
-      role,
-      folder: await this.#folderOf(id),
-      httpPort,
-      door: await this.network.open(id),
-    };
-    const context = () => ({
-      nats: region.nats.map(({ rpc }) => rpc),
-      servers: (role === "server" ? this.regions : [region]).flatMap(({ servers }) => servers.map(({ rpc }) => rpc)),
-      schedulers: region.schedules ? 1 : 0,
-      controls: this.#options.controls,
-      more: this.#options.config?.({ id, role }) ?? {},
+  #guard(): Promise<void> {
+    return this.#home.guard(() => {
+      for (const part of this.#processes) void part.retire();
     });
-    const env = { [FOLDER_VARIABLE]: this.folder, ...this.#options.env?.({ id, role }) };
-    const part = new ProcessPart(agentPart(await steppeCommand(), place, context, env));
-    region.parts.push(part);
+  }
+
+  async #addRegions(regions: readonly (string | RegionOptions)[], signal?: AbortSignal): Promise<void> {
+    const { servers, workers, clients, natsNodes, onProgress } = this.#options;
+    const shared = { servers, workers, clients, natsNodes };
+    const asked = regions.map((it) => ({ ...shared, ...(typeof it === "string" ? { name: it } : it) }));
+    const nats = asked.some((it) => it.natsNodes !== 0) ? await provideNatsServer({ onProgress, signal }) : undefined;
+    this.#nats = nats?.path ?? this.#nats;
+    for (const warning of asked.flatMap((it) => shapeWarning(it, nats) ?? [])) this.warn(warning);
+    const plans = asked.map((it) => planRegion(it, nats?.path !== undefined));
+    for (const port of fixedPorts(plans)) {
+      await refuseBusyPort(port);
+      this.#fixedPorts.push(port);
+    }
+    await this.#startParts(await this.#layOut(plans), signal);
+  }
+
+  async #adopt({ regions, token, nats, fixedPorts }: ClusterState): Promise<void> {
+    const binary = nats === "" || existsSync(nats) ? { path: nats } : await provideNatsServer(this.#options);
+    if (binary.path === undefined)
+      throw new Error(`this cluster needs nats-server, and ${nats} is gone. ${binary.reason}`);
+    this.#nats = binary.path;
+    this.token = token;
+    this.#fixedPorts.push(...fixedPorts);
+    const parts = await this.#layOut(regions);
+    const saved = regions.flatMap((region) => region.parts);
+    await Promise.all(saved.map((it) => parts.find(({ id }) => id === it.id)?.adopt(it)));
+  }
+
+  /** Each part knows the doors of all before the first one runs, so that none waits for another. */
+  async #layOut(plans: readonly RegionPlan[]): Promise<ProcessPart[]> {
+    const added: ProcessPart[] = [];
+    for (const { name, schedules, parts } of plans) {
+      const region = this.createRegion(name, { schedules });
+      const nats = parts.filter(({ role }) => role === "nats");
+      for (const node of await natsNodes(this.#site, name, nats, this.#nats)) added.push(this.#addPart(node));
+      for (const plan of parts) {
+        if (plan.role !== "nats") added.push(this.#addPart(await agent(this.#site, region, plan, plan.role)));
+      }
+    }
+    return added;
+  }
+
+  #addPart(options: ProcessOptions): ProcessPart {
+    const part = new ProcessPart(options, () => this.changed());
+    this.region(part.region).parts.push(part);
+    this.#processes.push(part);
     return part;
   }
 
-  async #folderOf(id: string): Promise<string> {
-    const folder = reserveEntry(this.folder, id);
-    await mkdir(folder, { recursive: true });
-    return folder;
+  async #startParts(parts: readonly Part[], signal: AbortSignal | undefined): Promise<void> {
+    const { acl, onProgress } = this.#options;
+    signal?.throwIfAborted();
+    onProgress?.(`Starting ${[...new Set(parts.map(({ region }) => region))].join(", ")}`);
+    await new Promise((resolve, reject) => {
+      signal?.addEventListener("abort", () => reject(signal.reason), { once: true });
+      Promise.all(parts.map((part) => part.start())).then(resolve, reject);
+    });
+    onProgress?.("Waiting for leaders and nodes");
+    if (acl) await this.bootstrapAcl(signal);
+    await this.ready(undefined, signal);
+  }
+
+  async #suspend(): Promise<void> {
+    const having = (...roles: Role[]) => this.#processes.filter(({ role }) => roles.includes(role));
+    // A node agent that saw its tasks end would report them as failed.
+    await Promise.all(having("client", "worker").map((part) => part.crash()));
+    await Promise.all(having("server").map((part) => part.stop(SUSPEND_GRACE_MS)));
+    await Promise.all(having("nats").map((part) => part.stop()));
+    await this.#shutDown();
+    this.#home.leave();
+  }
+
+  async #erase(keepLogs?: boolean): Promise<void> {
+    await this.#shutDown();
+    this.#home.erase(keepLogs);
+  }
+
+  async #shutDown(): Promise<void> {
+    await Promise.all(this.#processes.map((part) => part.retire()));
+    this.network.close();
+    await this.apiProxy.close();
   }
 }

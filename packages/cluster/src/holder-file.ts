@@ -1,6 +1,8 @@
 // `cluster.json`, which names the process that holds a cluster in the background.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { request } from "./http.ts";
+import { type Identity, identify, isRunning } from "./lifecycle/identity.ts";
 
 export const HOLDER_FILE = "cluster.json";
 
@@ -27,11 +29,26 @@ export function readJson<T>(path: string): Partial<T> | undefined {
   }
 }
 
-export function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
+/** Whether the holder serves its controls. Once it has died, another cluster may have their port. */
+export async function answers({ pid, url }: Holder, identity: Identity = identify(pid)): Promise<boolean> {
+  if (!isRunning(identity)) return false;
+  const answer = await request("GET", `${url}/v1/events`, undefined, { timeoutMs: 5_000 }).catch(() => undefined);
+  return answer?.status === 200;
+}
+
+const REASONS = {
+  absent: "`steppe cluster up` starts one",
+  stopped: "it is stopped, with its data kept; `steppe cluster up` resumes it, `steppe cluster down` erases it",
+  changing: "another command is starting or ending it",
+};
+
+/** No cluster runs in that folder. */
+export class NoCluster extends Error {
+  readonly reason: keyof typeof REASONS;
+
+  constructor(reason: keyof typeof REASONS = "absent") {
+    super(`no cluster is up: ${REASONS[reason]}`);
+    this.name = "NoCluster";
+    this.reason = reason;
   }
 }

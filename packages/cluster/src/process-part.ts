@@ -1,12 +1,21 @@
 import { join } from "node:path";
-import type { Door } from "./network.ts";
+import { removeTree } from "@steppe/runtime/remove-tree";
+import type { ApiDoor } from "./api-proxy/api-proxy.ts";
+import { PartProcess, type SavedProcess } from "./lifecycle/part-process.ts";
+import type { Door, Target } from "./network.ts";
 import type { Part, PartState, Role } from "./part.ts";
-import { type LogLine, Process } from "./process.ts";
+import type { LogLine } from "./process.ts";
+import type { LiveTask } from "./tasks/live-task.ts";
+import { NodeTasks } from "./tasks/node-tasks.ts";
 
 /** A door, and the port behind it by the part's own word. */
 export interface Opening {
   readonly door: Door;
   readonly portOf: (line: LogLine) => number | undefined;
+}
+
+export interface HttpTarget extends Target {
+  readonly isTls: boolean;
 }
 
 export interface ProcessOptions {
@@ -22,10 +31,25 @@ export interface ProcessOptions {
   readonly isReady: (line: LogLine) => boolean;
   /** Where others connect to; the first is what they are told. */
   readonly openings: readonly Opening[];
+  /** The proxy in front of its HTTP API. */
+  readonly api?: { readonly door: ApiDoor; readonly targetOf: (line: LogLine) => HttpTarget | undefined } | undefined;
+}
+
+/** What another process needs to adopt a part, or to start it at the same addresses. */
+export interface SavedPart {
+  readonly id: string;
+  readonly role: Role;
+  readonly state: PartState;
+  readonly isFrozen: boolean;
+  readonly process: SavedProcess | undefined;
+  readonly doors: readonly { readonly port: number; readonly target: Target | undefined }[];
+  readonly httpPort: number | undefined;
+  readonly httpTarget: HttpTarget | undefined;
 }
 
 /** For a machine that does ten other things. */
 const START_TIMEOUT_MS = 180_000;
+const STOP_GRACE_MS = 15_000;
 
 export class ProcessPart implements Part {
   readonly id: string;
@@ -36,11 +60,19 @@ export class ProcessPart implements Part {
   readonly folder: string;
   readonly logFile: string;
   readonly #options: ProcessOptions;
-  #process: Process | undefined;
+  readonly #onChange: () => void;
+  readonly #tasks: NodeTasks;
+  #process: PartProcess | undefined;
+  /** Of the process alone: the tasks of an agent that was killed can still be frozen. */
   #state: PartState = "stopped";
-  #http = "";
+  #isFrozen = false;
+  #httpTarget: HttpTarget | undefined;
+  #starting: Promise<void> | undefined;
+  /** Resolves when the process has ended and its addresses refuse connections. */
+  #gone: Promise<void> | undefined;
+  #isRetired = false;
 
-  constructor(options: ProcessOptions) {
+  constructor(options: ProcessOptions, onChange: () => void) {
     this.id = options.id;
     this.name = options.id.replace("/", "-");
     this.region = options.region;
@@ -48,16 +80,21 @@ export class ProcessPart implements Part {
     this.folder = options.folder;
     this.logFile = join(options.folder, "log");
     this.#options = options;
+    this.#onChange = onChange;
+    this.#tasks = new NodeTasks(join(options.folder, "data"));
   }
 
   get state(): PartState {
-    const { child } = this.#process ?? {};
-    const isAlive = child !== undefined && child.exitCode === null && child.signalCode === null;
-    return this.#state === "running" && !isAlive ? "failed" : this.#state;
+    if (this.#isFrozen) return "frozen";
+    return ["running", "paused"].includes(this.#state) && this.pid === undefined ? "failed" : this.#state;
   }
 
   get http(): string {
-    return this.#http;
+    return this.#options.api?.door.url ?? "";
+  }
+
+  get directHttp(): string {
+    return this.#httpTarget === undefined ? "" : `http://${this.#httpTarget.host}:${this.#httpTarget.port}`;
   }
 
   get rpc(): string {
@@ -71,7 +108,7 @@ export class ProcessPart implements Part {
   }
 
   get pid(): number | undefined {
-    return this.#process?.isOver === false ? this.#process.pid : undefined;
+    return this.#process?.isOver === false ? this.#process.saved.pid : undefined;
   }
 
   /** What its present or last process wrote. */
@@ -79,50 +116,160 @@ export class ProcessPart implements Part {
     return this.#process?.lines ?? [];
   }
 
-  async start(): Promise<void> {
-    if (this.#process?.isOver === false) return;
-    const { command, args, env = {}, openings, isReady } = this.#options;
-    this.#state = "starting";
-    for (const { door } of openings) door.hold();
-    const started = new Process(this.id, command, await args(), { env, logFile: this.logFile });
-    this.#process = started;
-    void started.ended.then(() => {
-      if (this.#process === started) for (const { door } of openings) door.leadTo(undefined);
-    });
-    for (const { door, portOf } of openings) {
-      const listens = started.line((line) => portOf(line) !== undefined, START_TIMEOUT_MS);
-      // One that ends before is told of below.
-      listens.then((line) => door.leadTo({ host: "127.0.0.1", port: portOf(line) as number })).catch(() => undefined);
-    }
-    try {
-      const { http } = await started.line(isReady, START_TIMEOUT_MS);
-      if (typeof http === "string") this.#http = `http://${http}`;
-      this.#state = "running";
-    } catch (error) {
-      if (this.state === "starting") this.#state = "failed";
-      throw error;
-    }
+  get saved(): SavedPart {
+    const { id, role, openings, api } = this.#options;
+    return {
+      id,
+      role,
+      state: this.#state,
+      isFrozen: this.#isFrozen,
+      process: this.pid === undefined ? undefined : this.#process?.saved,
+      doors: openings.map(({ door }) => ({ port: door.port, target: door.knownTarget })),
+      httpPort: api?.door.port,
+      httpTarget: this.#httpTarget,
+    };
   }
 
-  async stop(): Promise<void> {
-    this.#state = "stopped";
-    await this.#process?.stop();
+  /** Takes over the part as another process left it. */
+  async adopt({ state, isFrozen, process, doors, httpTarget }: SavedPart): Promise<void> {
+    const adopted = process && new PartProcess(process, this.logFile);
+    this.#state = state === "starting" ? "failed" : state;
+    this.#isFrozen = isFrozen;
+    this.#httpTarget = httpTarget;
+    if (adopted === undefined || adopted.isOver) return;
+    this.#follow(adopted);
+    if (state === "starting") {
+      this.#state = state;
+      // A failure shows in its state.
+      this.#starting = this.#untilReady(adopted).catch(() => undefined);
+      return;
+    }
+    await this.#options.api?.door.leadTo(httpTarget);
+    for (const [n, { door }] of this.#options.openings.entries()) door.leadTo(doors[n]?.target);
+  }
+
+  async start(): Promise<void> {
+    if (this.#state === "starting") return await this.#starting;
+    if (this.pid !== undefined) return;
+    this.#starting = this.#launch();
+    await this.#starting;
+  }
+
+  async stop(graceMs: number = STOP_GRACE_MS): Promise<void> {
+    if (this.#isFrozen) await this.#thaw();
+    await this.#end("stopped", this.#process?.stop(graceMs));
   }
 
   async kill(): Promise<void> {
-    this.#state = "killed";
-    await this.#process?.kill();
+    await this.#end("killed", this.#process?.kill());
+    if (this.#isFrozen) await this.#thaw();
+  }
+
+  async crash(): Promise<void> {
+    this.#isFrozen = false;
+    await this.#end("crashed", this.#process?.kill());
+    await this.#tasks.kill();
+  }
+
+  /** Kills it for good: a restart that is under way must not outlive the cluster. The signal is sent synchronously. */
+  async retire(): Promise<void> {
+    this.#isRetired = true;
+    await this.#end("killed", this.#process?.kill());
   }
 
   async pause(): Promise<void> {
     if (this.state !== "running") throw new Error(`${this.id} cannot be paused: it is ${this.state}`);
     this.#process?.signal("SIGSTOP");
-    this.#state = "paused";
+    this.#enter("paused");
+  }
+
+  async freeze(): Promise<void> {
+    this.#process?.signal("SIGSTOP");
+    this.#isFrozen = true;
+    this.#onChange();
+    await this.#tasks.freeze();
   }
 
   async resume(): Promise<void> {
-    if (this.state !== "paused") throw new Error(`${this.id} cannot be resumed: it is ${this.state}`);
+    if (this.#isFrozen) await this.#thaw();
+    else if (this.state !== "paused") throw new Error(`${this.id} cannot be resumed: it is ${this.state}`);
     this.#process?.signal("SIGCONT");
-    this.#state = "running";
+    if (this.#state === "paused") this.#enter("running");
+  }
+
+  async wipe(): Promise<void> {
+    if (this.pid !== undefined) throw new Error(`${this.id} cannot be wiped: it is ${this.state}`);
+    await this.#tasks.discard();
+    await removeTree(join(this.folder, "data"));
+  }
+
+  tasks(): Promise<readonly LiveTask[]> {
+    return this.#tasks.list();
+  }
+
+  async #launch(): Promise<void> {
+    const { command, env = {}, openings } = this.#options;
+    this.#enter("starting");
+    try {
+      if (this.#isFrozen) await this.#thaw();
+      const args = await this.#options.args();
+      if (this.#isRetired || this.#state !== "starting") throw new Error(`${this.id} was ended before it started`);
+      const started = PartProcess.spawn(command, args, env, this.logFile);
+      for (const { door } of openings) door.hold();
+      this.#follow(started);
+      await this.#untilReady(started);
+    } catch (error) {
+      if (this.#state === "starting" && this.pid === undefined) this.#enter("failed");
+      throw error;
+    }
+  }
+
+  #follow(process: PartProcess): void {
+    this.#process = process;
+    this.#onChange();
+    this.#gone = process.ended.then(async () => {
+      for (const { door } of this.#options.openings) door.leadTo(undefined);
+      await this.#options.api?.door.leadTo(undefined);
+    });
+  }
+
+  /** Opens each door as soon as the log names its port: parts need each other to become ready. */
+  async #untilReady(process: PartProcess): Promise<void> {
+    const { openings, api, isReady } = this.#options;
+    let http: HttpTarget | undefined;
+    const look = async (lines: readonly LogLine[]): Promise<boolean> => {
+      for (const { door, portOf } of openings) {
+        const port = lines.map(portOf).find(Boolean);
+        if (port !== undefined && door.knownTarget === undefined) door.leadTo({ host: "127.0.0.1", port });
+      }
+      if (api !== undefined && http === undefined) {
+        http = lines.map(api.targetOf).find(Boolean);
+        this.#httpTarget = http ?? this.#httpTarget;
+        if (http !== undefined) await api.door.leadTo(http);
+      }
+      return lines.some(isReady);
+    };
+    const failure = await process.watch(look, START_TIMEOUT_MS).catch((error: Error) => error);
+    if (this.#state === "starting" && this.#process === process) this.#enter(failure ? "failed" : "running");
+    if (failure) throw new Error(`${this.id}: ${failure.message}`);
+  }
+
+  async #end(state: PartState, ending: Promise<void> | undefined): Promise<void> {
+    this.#enter(state);
+    await ending;
+    await this.#gone;
+    // A start that was interrupted must be over before the next one begins.
+    await this.#starting?.catch(() => undefined);
+  }
+
+  async #thaw(): Promise<void> {
+    await this.#tasks.thaw();
+    this.#isFrozen = false;
+    this.#onChange();
+  }
+
+  #enter(state: PartState): void {
+    this.#state = state;
+    this.#onChange();
   }
 }

@@ -1,16 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { createWriteStream, type WriteStream } from "node:fs";
 import { createInterface } from "node:readline";
 
 export type LogLine = Readonly<Record<string, unknown>> & { readonly msg: string };
 
 export interface ProcessOptions {
   readonly env?: NodeJS.ProcessEnv;
-  /** What it writes is added to this file. */
-  readonly logFile?: string;
 }
 
-const LINES_KEPT = 5_000;
+export const LINES_KEPT = 5_000;
 
 /** A started process: its log lines, and ways to end it. */
 export class Process {
@@ -25,20 +22,18 @@ export class Process {
   constructor(name: string, command: string, args: readonly string[], options: ProcessOptions = {}) {
     this.name = name;
     this.child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...options.env } });
-    const log = options.logFile === undefined ? undefined : createWriteStream(options.logFile, { flags: "a" });
     for (const stream of [this.child.stdout, this.child.stderr]) {
-      if (stream !== null) createInterface({ input: stream }).on("line", (text) => this.#take(text, log));
+      if (stream !== null) createInterface({ input: stream }).on("line", (text) => this.#take(text));
     }
     this.ended = new Promise((resolve) => {
       const end = () => {
         this.#isOver = true;
-        log?.end();
         for (const listener of this.#listeners) listener();
         resolve();
       };
       this.child.once("close", end);
       this.child.once("error", (error) => {
-        this.#take(error.message, log);
+        this.#take(error.message);
         end();
       });
     });
@@ -100,15 +95,14 @@ export class Process {
     this.child.kill(signal);
   }
 
-  #take(text: string, log: WriteStream | undefined): void {
-    log?.write(`${text}\n`);
-    this.lines.push(parse(text));
+  #take(text: string): void {
+    this.lines.push(parseLine(text));
     if (this.lines.length > LINES_KEPT) this.lines.shift();
     for (const listener of this.#listeners) listener();
   }
 }
 
-function parse(text: string): LogLine {
+export function parseLine(text: string): LogLine {
   try {
     const line: unknown = JSON.parse(text);
     if (typeof line === "object" && line !== null && "msg" in line && typeof line.msg === "string")

@@ -1,7 +1,7 @@
 // A PID that is read from a file may belong to another process by now, so it is stored with the process's start time.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { isAlive } from "../holder-file.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 
 export interface Identity {
   readonly pid: number;
@@ -31,6 +31,22 @@ export function sendSignal(identity: Identity, signal: NodeJS.Signals): void {
     process.kill(identity.pid, signal);
   } catch {
     // It has just ended.
+  }
+}
+
+/** Resolves with whether it ended in time. */
+export async function untilEnded(identity: Identity, timeoutMs: number): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
+  while (isRunning(identity) && performance.now() < deadline) await sleep(20);
+  return !isRunning(identity);
+}
+
+export function isAlive(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -60,7 +60,6 @@ function announceOnFailure(code: number): void {
 }
 
 function announceAll(): void {
-  // biome-ignore lint/suspicious/noConsole: test runners attribute console output to the test that wrote it.
   for (const folder of unannounced) console.error(notice(folder));
   unannounced.clear();
 }

@@ -208,7 +208,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
   const { config } = running;
   await app.listen({ host: config.addresses.http, port: config.ports.http });
   running.httpPort = (app.server.address() as AddressInfo).port;
-  running.logger.info({ host: config.addresses.http, port: running.httpPort }, "HTTP listens");
+  running.logger.info({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
   const port = config.advertise.http.port || running.httpPort;
   const http = formatEndpoint({ host: config.advertise.http.host, port });
   if (config.server.enabled) {

@@ -1,0 +1,70 @@
+// A cluster's claim on its folder, and the cleanup that is due however its process ends.
+import { randomBytes } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder } from "../cluster-folder.ts";
+import { steppeCommand } from "../command.ts";
+import { endProcesses } from "../end-processes.ts";
+import { KeptLogs, type PartLog } from "./kept-logs.ts";
+import type { ClusterOptions } from "./options.ts";
+import { startWatchdog } from "./watchdog.ts";
+
+export class ClusterHome {
+  readonly folder: string;
+  readonly logs: KeptLogs;
+  /** A cluster in the background outlives its process. */
+  readonly isHeld: boolean;
+  readonly #options: ClusterOptions;
+  #dismiss: (() => void) | undefined;
+
+  constructor(options: ClusterOptions) {
+    this.#options = options;
+    this.folder = resolve(options.folder ?? join(tmpdir(), `steppe-cluster-${randomBytes(4).toString("hex")}`));
+    this.logs = new KeptLogs(options.logFolder);
+    if (options.folder === undefined) mkdirSync(this.folder, { mode: 0o700 });
+    claimFolder(this.folder, { isNew: options.folder === undefined });
+    this.isHeld = isHeld(this.folder);
+  }
+
+  /** Erases the cluster if this process ends first. A signal runs no exit handler, so a watchdog stands by as well. */
+  async guard(killParts: () => void): Promise<void> {
+    if (this.isHeld) return;
+    const onExit = (): void => {
+      killParts();
+      this.erase();
+    };
+    const logs = this.logs.folder === undefined ? [] : [resolve(this.logs.folder, "..")];
+    const dismiss = startWatchdog([...(await steppeCommand()), "cluster", "reap", this.folder, ...logs]);
+    process.once("exit", onExit);
+    this.#dismiss = () => {
+      dismiss();
+      process.off("exit", onExit);
+    };
+  }
+
+  /** Ends the tasks, and removes data and logs. */
+  erase(keepLogs: boolean = !this.isHeld): void {
+    if (keepLogs) this.logs.save(partLogs(this.folder));
+    endProcesses(this.folder);
+    if (this.#options.folder === undefined) removeTreeSync(this.folder);
+    else releaseFolder(this.folder);
+    this.#dismiss?.();
+  }
+
+  /** Keeps the data. */
+  leave(): void {
+    this.#dismiss?.();
+    leaveFolder(this.folder);
+  }
+}
+
+/** The log files of the cluster in that folder, whether or not it runs. */
+export function partLogs(folder: string): PartLog[] {
+  return (readManifest(folder)?.entries ?? []).flatMap((entry) => {
+    const [, region, part, extension] = /^(.+)[/-]((?:nats|server|worker|client)-\d+)(\.log)?$/.exec(entry) ?? [];
+    if (region === undefined) return [];
+    return { id: `${region}/${part}`, logFile: join(folder, entry, extension === undefined ? "log" : "") };
+  });
+}

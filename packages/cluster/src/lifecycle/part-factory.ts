@@ -1,0 +1,92 @@
+// Turns the plan of a part into its folder, ports and command line.
+import { mkdir } from "node:fs/promises";
+import { type AgentContext, aclConfig, agentPart, overlaid } from "../agent-part.ts";
+import { reserveEntry } from "../cluster-folder.ts";
+import { steppeCommand } from "../command.ts";
+import { FOLDER_VARIABLE } from "../end-processes.ts";
+import { natsPart } from "../nats-part.ts";
+import type { ProcessNetwork } from "../network/process-network.ts";
+import type { Door } from "../network.ts";
+import type { Role } from "../part.ts";
+import type { ProcessOptions } from "../process-part.ts";
+import type { Region } from "../region.ts";
+import type { Regions } from "../regions.ts";
+import type { ClusterOptions, PartName } from "./options.ts";
+import type { PartPlan } from "./shape.ts";
+
+export interface Site {
+  readonly cluster: Regions;
+  readonly network: ProcessNetwork;
+  readonly options: ClusterOptions;
+  /** Called when a planned port is in use. Unless it throws, the part gets another. */
+  readonly onPortTaken: (id: string, port: number) => void;
+}
+
+export async function natsNodes(
+  site: Site,
+  region: string,
+  plans: readonly PartPlan[],
+  binary: string,
+): Promise<ProcessOptions[]> {
+  const env = { [FOLDER_VARIABLE]: site.cluster.folder };
+  const all = plans.length === 1 ? [] : await Promise.all(plans.map((plan) => openDoor(site, plan, 1)));
+  return await Promise.all(
+    plans.map(async (plan, n) => {
+      const { id } = plan;
+      const cluster = all[n] && { door: all[n], all };
+      const folder = await createFolder(site, id);
+      return natsPart(binary, { id, region, folder, env, door: await openDoor(site, plan, 0), cluster });
+    }),
+  );
+}
+
+export async function agent(
+  site: Site,
+  region: Region,
+  plan: PartPlan,
+  role: Exclude<Role, "nats">,
+): Promise<ProcessOptions> {
+  const { cluster, network, options } = site;
+  const { id, httpPort } = plan;
+  const folder = await createFolder(site, id);
+  const api =
+    role === "worker" ? undefined : await openAt(site, id, httpPort, (port) => cluster.apiProxy.open(id, port));
+  const place = { id, region: region.name, role, folder, api, door: await openDoor(site, plan, 0) };
+  const env = await network.environment(id, { [FOLDER_VARIABLE]: cluster.folder, ...options.env?.({ id, role }) });
+  return agentPart(await steppeCommand(), place, () => contextOf(site, region, { id, role }), env);
+}
+
+function contextOf({ cluster, options }: Site, region: Region, part: PartName): AgentContext {
+  const { regions, token } = cluster;
+  const acl = options.acl && token !== undefined ? aclConfig(token, (regions[0] ?? region).name) : {};
+  return {
+    nats: region.nats.map(({ rpc }) => rpc),
+    servers: (part.role === "server" ? regions : [region]).flatMap(({ servers }) => servers.map(({ rpc }) => rpc)),
+    schedulers: region.schedules ? 1 : 0,
+    controls: options.controls,
+    more: overlaid(acl, options.config?.(part) ?? {}),
+  };
+}
+
+function openDoor(site: Site, { id, doors }: PartPlan, index: number): Promise<Door> {
+  return openAt(site, id, doors?.[index]?.port, (port) => site.network.open(id, port));
+}
+
+async function openAt<T>(
+  site: Site,
+  id: string,
+  port: number | undefined,
+  open: (port: number) => Promise<T>,
+): Promise<T> {
+  if (port === undefined) return await open(0);
+  return await open(port).catch(() => {
+    site.onPortTaken(id, port);
+    return open(0);
+  });
+}
+
+async function createFolder({ cluster }: Site, id: string): Promise<string> {
+  const folder = reserveEntry(cluster.folder, id);
+  await mkdir(folder, { recursive: true });
+  return folder;
+}

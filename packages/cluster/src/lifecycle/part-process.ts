@@ -1,0 +1,119 @@
+// One run of a part. It logs to a file and shares no pipe with its parent, so it can outlive it and be adopted.
+import { type ChildProcess, spawn } from "node:child_process";
+import { closeSync, openSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { readJson } from "../holder-file.ts";
+import { LINES_KEPT, type LogLine, parseLine } from "../process.ts";
+import { type Identity, identify, isRunning, sendSignal, untilEnded } from "./identity.ts";
+import { LogReader, sizeOf } from "./log-reader.ts";
+import { isSameFolder } from "./state-file.ts";
+
+export interface SavedProcess extends Identity {
+  /** Where this run begins in the log file. */
+  readonly logOffset: number;
+}
+
+const PID_FILE = "process.json";
+const KILL_TIMEOUT_MS = 30_000;
+const LOG_POLL_MS = 15;
+const EXIT_POLL_MS = 250;
+
+export class PartProcess {
+  readonly saved: SavedProcess;
+  readonly ended: Promise<void>;
+  readonly #child: ChildProcess | undefined;
+  readonly #log: LogReader;
+  #lines: readonly LogLine[] = [];
+  /** How it ended. */
+  #end: string | undefined;
+
+  /** Without `child`, adopts a process that another parent started. */
+  constructor(saved: SavedProcess, logFile: string, child?: ChildProcess) {
+    this.saved = saved;
+    this.#child = child;
+    this.#log = new LogReader(logFile, saved.logOffset);
+    this.ended = child === undefined ? this.#pollExit() : this.#awaitExit(child);
+  }
+
+  static spawn(command: string, args: readonly string[], env: NodeJS.ProcessEnv, logFile: string): PartProcess {
+    const logOffset = sizeOf(logFile);
+    const log = openSync(logFile, "a");
+    try {
+      // In its own session: when a parent dies, the kernel hangs up a process group that has a paused member.
+      const child = spawn(command, args, {
+        stdio: ["ignore", log, log],
+        env: { ...process.env, ...env },
+        detached: true,
+      });
+      const [folder, identity] = [dirname(logFile), identify(child.pid ?? 0)];
+      writeFileSync(join(folder, PID_FILE), JSON.stringify({ folder, identity }));
+      return new PartProcess({ ...identity, logOffset }, logFile, child);
+    } finally {
+      closeSync(log);
+    }
+  }
+
+  get isOver(): boolean {
+    return this.#end !== undefined;
+  }
+
+  /** Oldest first; at most the last few thousand. */
+  get lines(): readonly LogLine[] {
+    this.#lines = [...this.#lines, ...this.#log.read().map(parseLine)].slice(-LINES_KEPT);
+    return this.#lines;
+  }
+
+  /** Polls the log until `isDone` holds. Rejects with the last lines when the process ends or time is up. */
+  async watch(isDone: (lines: readonly LogLine[]) => Promise<boolean>, timeoutMs: number): Promise<void> {
+    const deadline = performance.now() + timeoutMs;
+    while (!this.isOver && performance.now() < deadline) {
+      if (await isDone(this.lines)) return;
+      await sleep(LOG_POLL_MS);
+    }
+    const last = this.lines.slice(-15).map((line) => JSON.stringify(line));
+    throw new Error(`${this.#end ?? `not ready within ${timeoutMs} ms`}; its last lines:\n${last.join("\n")}`);
+  }
+
+  /** SIGTERM, then SIGKILL after `graceMs`. */
+  async stop(graceMs: number): Promise<void> {
+    this.signal("SIGTERM");
+    // A paused process handles no signal.
+    this.signal("SIGCONT");
+    const timer = setTimeout(() => this.signal("SIGKILL"), graceMs);
+    await this.ended;
+    clearTimeout(timer);
+  }
+
+  async kill(): Promise<void> {
+    this.signal("SIGKILL");
+    await this.ended;
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    if (this.isOver) return;
+    if (this.#child === undefined) sendSignal(this.saved, signal);
+    else if (this.#child.pid !== undefined) this.#child.kill(signal);
+  }
+
+  async #awaitExit(child: ChildProcess): Promise<void> {
+    this.#end = await new Promise<string>((resolve) => {
+      child.once("exit", (code, signal) => resolve(`ended (exit ${code}, signal ${signal})`));
+      child.on("error", ({ message }) => resolve(message));
+    });
+  }
+
+  async #pollExit(): Promise<void> {
+    while (isRunning(this.saved)) await sleep(EXIT_POLL_MS);
+    this.#end = "ended";
+  }
+}
+
+/** Kills the process that was last started in a part's folder, for a cleanup that has no saved state. */
+export async function killRecorded(folder: string): Promise<void> {
+  const record = readJson<{ folder: string; identity: Identity }>(join(folder, PID_FILE));
+  if (record?.identity === undefined || !isSameFolder(record.folder ?? "", folder)) return;
+  sendSignal(record.identity, "SIGKILL");
+  if (!(await untilEnded(record.identity, KILL_TIMEOUT_MS)))
+    throw new Error(`process ${record.identity.pid} of ${folder} does not end`);
+}
