@@ -1,0 +1,68 @@
+// What became of allocations, according to the operating system or the engine. Servers learn of it much later.
+import type { Region } from "../region.ts";
+import type { LiveTask } from "../tasks/live-task.ts";
+
+export interface SeenTask extends LiveTask {
+  /** Whether its node's agent runs. */
+  readonly hasAgent: boolean;
+}
+
+/** Counts of allocations. */
+export interface Running {
+  readonly region: string;
+  /** With a running task, before the action and after it; undefined: the tasks could not be listed. */
+  readonly before: number | undefined;
+  readonly after: number | undefined;
+  readonly ranOn: number;
+  /** Of those that ran on: the action took away their agent. */
+  readonly unattended: number;
+  readonly ended: number;
+  readonly restarted: number;
+  readonly frozen: number;
+  readonly thawed: number;
+}
+
+type Fate = "ranOn" | "unattended" | "ended" | "restarted" | "frozen" | "thawed" | "stillFrozen";
+type Tasks = readonly SeenTask[];
+
+export async function listTasks({ clients }: Region): Promise<Tasks | undefined> {
+  const lists = clients.map(async (node) =>
+    (await node.tasks()).map((task) => ({ ...task, hasAgent: node.state === "running" })),
+  );
+  return (await Promise.all(lists).catch(() => undefined))?.flat();
+}
+
+export function compareTasks(region: string, before: Tasks | undefined, after: Tasks | undefined): Running {
+  const of = (tasks: Tasks, id: string) => tasks.filter(({ allocation }) => allocation === id);
+  const fates = before && after ? allocationsOf(before).map((id) => fateOf(of(before, id), of(after, id))) : [];
+  const count = (fate: Fate): number => fates.filter((it) => it === fate).length;
+  return {
+    region,
+    before: before && allocationsOf(before.filter(isRunning)).length,
+    after: after && allocationsOf(after.filter(isRunning)).length,
+    ranOn: count("ranOn") + count("unattended"),
+    unattended: count("unattended"),
+    ended: count("ended"),
+    restarted: count("restarted"),
+    frozen: count("frozen"),
+    thawed: count("thawed"),
+  };
+}
+
+function fateOf(before: Tasks, after: Tasks): Fate {
+  if (after.length === 0) return "ended";
+  if (!after.some(isRunning)) return before.some(isRunning) ? "frozen" : "stillFrozen";
+  const isReplaced = (old: SeenTask) =>
+    after.some(({ task, instance }) => task === old.task && instance !== old.instance);
+  if (before.some(isReplaced)) return "restarted";
+  if (!before.some(isRunning)) return "thawed";
+  return before[0]?.hasAgent && !after[0]?.hasAgent ? "unattended" : "ranOn";
+}
+
+function allocationsOf(tasks: Tasks): string[] {
+  return [...new Set(tasks.map(({ allocation }) => allocation))];
+}
+
+function isRunning({ state }: LiveTask): boolean {
+  return state === "running";
+}

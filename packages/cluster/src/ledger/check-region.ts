@@ -1,0 +1,91 @@
+// Reads a region back, and stores the verdicts on its entries.
+import { request } from "../http.ts";
+import type { Part } from "../part.ts";
+import type { Region } from "../region.ts";
+import { fromAnyServer, read, readLog } from "./direct.ts";
+import { findUnansweredDispatches, type JobStub } from "./dispatches.ts";
+import { type Entries, type Entry, keyOf, type Subject, type Verdict } from "./entries.ts";
+import { tokenHeader } from "./failover-client.ts";
+import { beforeRollback, type Contents, judge, type Stored } from "./judge.ts";
+import type { ProbeVariable } from "./probe.ts";
+import type { CheckedRegion } from "./summary.ts";
+
+interface Reading extends Contents {
+  readonly server: Part;
+  readonly jobs: readonly JobStub[];
+}
+
+/** `active`: the probes that are still being written to. All others are deleted once they are judged. */
+export async function checkRegion(region: Region, store: Entries, active: ReadonlySet<number>): Promise<CheckedRegion> {
+  // Taken first: a write that is acknowledged during the read may be missing from it.
+  const all = store.of(region.name);
+  const idle = all.filter(({ kind, id }) => kind === "probe" && !active.has(id));
+  const queued = all.filter(({ queue }) => queue !== undefined);
+  const applied = all.filter(({ queue }) => queue === undefined);
+  const reading = await fromAnyServer(region, (server) => readRegion(region, server));
+  if (reading === undefined) {
+    const entries = all.map((entry): Entry => (entry.verdict === "lost" ? entry : { ...entry, verdict: "unchecked" }));
+    return { region: region.name, wasAsked: false, entries };
+  }
+  const get = async <Body>(path: string) => (await read<Body>(region, reading.server, path)).body;
+  await findUnansweredDispatches(store, region.name, reading.jobs, get).catch(() => undefined);
+  const measured: Entry[] = [];
+  for (const entry of applied) measured.push(await measureRollback(store, entry, reading, get));
+  const judged = judgeAndStore(store, measured, reading);
+  for (const probe of idle) await retire(region, store, probe, reading);
+  return { region: region.name, wasAsked: true, entries: [...judged, ...queued] };
+}
+
+async function readRegion(region: Region, server: Part): Promise<Reading> {
+  type VariableStub = { Namespace: string; Path: string; CreateIndex: number; ModifyIndex: number };
+  const log = await readLog(region, server);
+  const jobs = await read<JobStub[]>(region, server, "/v1/jobs?namespace=*");
+  const variables = await read<VariableStub[]>(region, server, "/v1/vars?namespace=*");
+  if (log !== (await readLog(region, server))) return await readRegion(region, server);
+  const objects = new Map<string, Stored>();
+  const put = (kind: Subject["kind"], namespace: string, name: string, createIndex: number, modifyIndex: number) =>
+    objects.set(keyOf({ kind, namespace, name }), { createIndex, modifyIndex });
+  for (const job of jobs.body) put("job", job.Namespace, job.ID, job.CreateIndex, job.JobModifyIndex);
+  for (const it of variables.body) put("variable", it.Namespace, it.Path, it.CreateIndex, it.ModifyIndex);
+  return { server, log, objects, jobs: jobs.body, jobsIndex: jobs.index, variablesIndex: variables.index };
+}
+
+/** A probe that went back to an earlier write has lost only the writes after that one. */
+async function measureRollback(
+  store: Entries,
+  entry: Entry,
+  { objects }: Contents,
+  get: (path: string) => Promise<ProbeVariable>,
+): Promise<Entry> {
+  const index = objects.get(keyOf(entry))?.modifyIndex ?? entry.index;
+  if (entry.kind !== "probe" || index >= entry.index) return entry;
+  const kept = (await get(`/v1/var/${entry.name}`).catch(() => undefined))?.Items?.count;
+  if (kept === undefined) return entry;
+  store.update(entry.id, { index, rolledBack: entry.count - Number(kept), isRetired: false });
+  return store.get(entry.id);
+}
+
+function judgeAndStore(store: Entries, entries: readonly Entry[], contents: Contents): Entry[] {
+  const verdicts = judge(entries, contents);
+  // A loss within one log: its files were replaced by older ones.
+  const last = entries.findLastIndex(({ log }, n) => verdicts[n] === "lost" && log && log === contents.log);
+  if (last >= 0) {
+    const renamed = entries.map((entry, n) => (n <= last ? { ...entry, log: beforeRollback(entry.log) } : entry));
+    return judgeAndStore(store, renamed, contents);
+  }
+  return entries.map((entry, n) => {
+    const verdict = verdicts[n] as Verdict;
+    const log = verdict === "confirmed" && entry.count > 0 ? contents.log : entry.log;
+    store.update(entry.id, { verdict, ...(log !== undefined && { log }) });
+    return { ...entry, verdict, doubled: store.get(entry.id).doubled };
+  });
+}
+
+async function retire(region: Region, store: Entries, probe: Entry, { server, objects }: Reading): Promise<void> {
+  if (!objects.has(keyOf(probe))) return;
+  // Saved first, or a holder that dies now would find the deletion as a loss. The next check repeats a failed one.
+  store.update(probe.id, { isRetired: true });
+  store.save();
+  const options = { headers: tokenHeader(region.token), timeoutMs: 2_000 };
+  await request("DELETE", `${server.directHttp}/v1/var/${probe.name}`, undefined, options).catch(() => undefined);
+}

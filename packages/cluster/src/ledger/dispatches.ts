@@ -1,0 +1,103 @@
+// Tells a retried dispatch from a deliberate second one: a retry repeats a request whose response never arrived.
+import { isDeepStrictEqual } from "node:util";
+import type { ApiWrite } from "../api-proxy/api-write.ts";
+import type { Entries } from "./entries.ts";
+
+/** As long as servers remember an Idempotency-Key. A later repetition is taken to be deliberate. */
+const RETRY_WINDOW_MS = 600_000;
+
+interface Attempt {
+  readonly write: ApiWrite;
+  /** Its entry; undefined: the server did not answer. */
+  readonly id: number | undefined;
+}
+
+export class Dispatches {
+  readonly #entries: Entries;
+  /** By fingerprint. Kept in memory only, since a short payload could be guessed from its digest. */
+  readonly #undelivered = new Map<string, Attempt[]>();
+  /** From the entry of an undelivered dispatch to that of its presumed retry. */
+  readonly #retries = new Map<number, number>();
+
+  constructor(entries: Entries) {
+    this.#entries = entries;
+  }
+
+  record(fingerprint: string, write: ApiWrite, id: number | undefined): void {
+    const recent = (this.#undelivered.get(fingerprint) ?? []).filter(
+      (it) => write.start - it.write.end < RETRY_WINDOW_MS,
+    );
+    const resolved = id === undefined ? [] : this.#match(recent, write, id);
+    const open = recent.filter((attempt) => !resolved.includes(attempt));
+    if (id === undefined || !write.delivered) open.push({ write, id });
+    if (open.length > 0) this.#undelivered.set(fingerprint, open);
+    else this.#undelivered.delete(fingerprint);
+  }
+
+  /** Returns the earlier attempts that this acknowledged one repeats. */
+  #match(attempts: readonly Attempt[], write: ApiWrite, id: number): Attempt[] {
+    const entries = this.#entries;
+    // The real retry has come and was replayed, so what was taken for it was deliberate.
+    const presumed = this.#retries.get(id);
+    if (presumed !== undefined) {
+      entries.update(presumed, { doubled: undefined });
+      return [];
+    }
+    const key = write.idempotencyKey;
+    const replayed = attempts.filter((it) =>
+      it.id === undefined ? key && key === it.write.idempotencyKey : it.id === id,
+    );
+    if (replayed.length > 0) return replayed;
+    const earlier = attempts.filter((it) => it.write.end <= write.start);
+    const first = earlier.find((it) => it.id !== undefined);
+    if (first?.id !== undefined) {
+      this.#retries.set(first.id, id);
+      entries.update(id, { doubled: describeDouble(entries.get(first.id).name, entries.get(id).name) });
+      return [first];
+    }
+    if (earlier[0] !== undefined) entries.update(id, { unanswered: { from: earlier[0].write.start, to: write.end } });
+    return earlier;
+  }
+}
+
+export interface JobStub {
+  readonly ID: string;
+  readonly ParentID: string;
+  readonly Namespace: string;
+  readonly CreateIndex: number;
+  readonly JobModifyIndex: number;
+  /** Unix nanoseconds. */
+  readonly SubmitTime: number;
+}
+
+/** A server may die after it dispatched and before it answered. That leaves a job which no response has named. */
+export async function findUnansweredDispatches(
+  store: Entries,
+  region: string,
+  jobs: readonly JobStub[],
+  get: (path: string) => Promise<{ Meta: unknown; Payload: unknown }>,
+): Promise<void> {
+  const entries = store.of(region);
+  const named = new Set(entries.map(({ name }) => name));
+  const inputOf = async ({ ID, Namespace }: JobStub): Promise<unknown> => {
+    const { Meta, Payload } = await get(`/v1/job/${encodeURIComponent(ID)}?namespace=${Namespace}`);
+    return { Meta, Payload };
+  };
+  for (const { id, name, namespace, unanswered } of entries) {
+    const retry = unanswered && jobs.find(({ ID, Namespace }) => ID === name && Namespace === namespace);
+    if (unanswered === undefined || retry === undefined) continue;
+    const siblings = jobs.filter(({ ParentID, Namespace }) => ParentID === retry.ParentID && Namespace === namespace);
+    for (const job of siblings) {
+      const isInTime = job.SubmitTime / 1e6 >= unanswered.from - 1 && job.SubmitTime / 1e6 <= unanswered.to + 1;
+      if (named.has(job.ID) || !isInTime || !isDeepStrictEqual(await inputOf(job), await inputOf(retry))) continue;
+      named.add(job.ID);
+      store.update(id, { doubled: describeDouble(job.ID, name), unanswered: undefined });
+      break;
+    }
+  }
+}
+
+function describeDouble(first: string, second: string): string {
+  const jobs = `${JSON.stringify(first)} and ${JSON.stringify(second)}`;
+  return `A dispatch was repeated after its response was lost, and created both ${jobs}: send one Idempotency-Key with every attempt.`;
+}

@@ -1,0 +1,120 @@
+// The ledger's entries and their file. They hold names and indexes, never bodies, keys or tokens.
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { hasManifest, reserveEntry } from "../cluster-folder.ts";
+
+export type Verdict = "confirmed" | "lost" | "unchecked";
+
+/** What was written to. A probe is a variable of the ledger's own. */
+export interface Subject {
+  readonly kind: "job" | "variable" | "probe";
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** One write of a user, or all writes to one probe. */
+export interface Entry extends Subject {
+  readonly id: number;
+  readonly region: string;
+  /** ISO 8601. */
+  readonly time: string;
+  /** Acknowledged writes. A deletion whose outcome is unknown has 0, and only explains why its subject is gone. */
+  readonly count: number;
+  /** The subject's modify index after the last of them; 0 if the response had none. */
+  readonly index: number;
+  /** The log that was last seen to hold it, by the servers' member tag `log`. */
+  readonly log?: string | undefined;
+  /** As of the last check that reached the region. */
+  readonly verdict?: Verdict;
+  readonly deletes?: boolean;
+  /** Garbage collection may remove the job. */
+  readonly isCollectable?: boolean;
+  /** Where it waits for its region. */
+  readonly queue?: { readonly region: string; readonly id: string } | undefined;
+  /** Of a probe: how many of its newest writes were lost while earlier ones survived. */
+  readonly rolledBack?: number;
+  /** Of a probe: the ledger has read it back and deleted it. */
+  readonly isRetired?: boolean;
+  /** The evidence that a write was executed twice. */
+  readonly doubled?: string | undefined;
+  /** Of a dispatch: identical ones got no response from their server in this period (Unix milliseconds). */
+  readonly unanswered?: { readonly from: number; readonly to: number } | undefined;
+}
+
+export type NewEntry = Omit<Entry, "id" | "time">;
+
+export function keyOf({ kind, namespace, name }: Subject): string {
+  return `${kind === "job" ? "job" : "variable"}/${namespace}/${name}`;
+}
+
+const FILE = "ledger.jsonl";
+
+/** An append-only file in the cluster's folder. The last line with an ID counts. */
+export class Entries {
+  readonly #folder: string;
+  readonly #entries = new Map<number, Entry>();
+  readonly #unsaved = new Set<number>();
+  #path: string | undefined;
+  #lastId = 0;
+  #isClosed = false;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+    const path = join(folder, FILE);
+    for (const line of existsSync(path) ? readFileSync(path, "utf8").split("\n") : []) {
+      try {
+        const entry = JSON.parse(line) as Entry;
+        this.#entries.set(entry.id, entry);
+        this.#lastId = Math.max(this.#lastId, entry.id);
+      } catch {
+        // Empty, or torn when its writer was killed.
+      }
+    }
+  }
+
+  /** Oldest first. */
+  all(): Entry[] {
+    return [...this.#entries.values()];
+  }
+
+  of(region: string): Entry[] {
+    return this.all().filter((entry) => entry.region === region);
+  }
+
+  get(id: number): Entry {
+    return this.#entries.get(id) as Entry;
+  }
+
+  add(entry: NewEntry): number {
+    const id = ++this.#lastId;
+    this.#entries.set(id, { id, time: new Date().toISOString(), ...entry });
+    this.#unsaved.add(id);
+    return id;
+  }
+
+  update(id: number, changes: Partial<NewEntry>): void {
+    const entry = this.get(id);
+    if (Object.entries(changes).every(([field, value]) => entry[field as keyof Entry] === value)) return;
+    this.#entries.set(id, { ...entry, ...changes });
+    this.#unsaved.add(id);
+  }
+
+  save(): void {
+    if (this.#isClosed || this.#unsaved.size === 0 || !hasManifest(this.#folder)) return;
+    try {
+      this.#path ??= reserveEntry(this.#folder, FILE);
+      // The line break comes first, so that a torn line spoils no later one.
+      appendFileSync(this.#path, [...this.#unsaved].map((id) => `\n${JSON.stringify(this.get(id))}`).join(""));
+      this.#unsaved.clear();
+    } catch (error) {
+      this.#isClosed = true;
+      process.emitWarning(`The ledger is kept in memory only from now on: ${(error as Error).message}`);
+    }
+  }
+
+  /** Afterwards the folder may be another cluster's. */
+  close(): void {
+    this.save();
+    this.#isClosed = true;
+  }
+}

@@ -1,0 +1,101 @@
+import { randomUUID } from "node:crypto";
+import { type Answer, request } from "../http.ts";
+
+/** `ok`: a final response came, yes or no. `failed`: it had no effect. `unknown`: it may have taken effect. */
+export type Outcome = "ok" | "failed" | "unknown";
+
+/** One request with all its attempts. Times are from `performance.now()`. */
+export interface Sent<Body = unknown> {
+  readonly start: number;
+  readonly end: number;
+  readonly outcome: Outcome;
+  /** The final response, and the server that gave it. */
+  readonly answer?: Answer<Body>;
+  readonly server?: string;
+}
+
+export interface FailedAttempt {
+  readonly server: string | undefined;
+  readonly time: number;
+  /** Undefined when no response came. */
+  readonly status: number | undefined;
+  readonly text: string;
+}
+
+export interface FailoverOptions {
+  /** HTTP addresses. A function is called before each attempt. */
+  readonly servers: readonly string[] | (() => readonly string[]);
+  /** Index of the server to try first. Default 0. */
+  readonly first?: number;
+  /** Where later requests start: at the server that answered `last` (default), at the `first`, or at the `next`. */
+  readonly startAt?: "last" | "first" | "next";
+  readonly token?: string | undefined;
+  /** For one attempt. Default 2 s. */
+  readonly timeoutMs?: number;
+  /** No attempt starts after this long; 0 turns retries off. Default 60 s, well within the lifetime of a key. */
+  readonly retryForMs?: number;
+  /** Whether a response ends the request. Default: any 2xx. */
+  readonly isFinal?: (answer: Answer<unknown>, method: string) => boolean;
+}
+
+const ROUND_PAUSE_MS = 20;
+const NOT_CONNECTED = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH"];
+
+/** Retries a request on one server after another, always with the same `Idempotency-Key`. */
+export class FailoverClient {
+  readonly failedAttempts: FailedAttempt[] = [];
+  readonly #options: FailoverOptions;
+  readonly #signal: AbortSignal | undefined;
+  #position: number;
+
+  constructor(options: FailoverOptions, signal?: AbortSignal) {
+    this.#options = options;
+    this.#signal = signal;
+    this.#position = options.first ?? 0;
+  }
+
+  /** Never rejects. */
+  async send<Body = unknown>(method: string, path: string, body?: unknown): Promise<Sent<Body>> {
+    const { servers, token, startAt = "last", timeoutMs = 2_000, retryForMs = 60_000 } = this.#options;
+    const isFinal = this.#options.isFinal ?? (({ status }) => status < 300);
+    const headers = { ...tokenHeader(token), ...(method !== "GET" && { "Idempotency-Key": randomUUID() }) };
+    const options = { headers, timeoutMs, signal: this.#signal };
+    const first = startAt === "next" ? this.#position++ : this.#position;
+    const start = performance.now();
+    let outcome: Outcome = "failed";
+    for (let attempt = 0; !this.#signal?.aborted; attempt++) {
+      const all = typeof servers === "function" ? servers() : servers;
+      const server = all[(first + attempt) % all.length];
+      try {
+        if (server === undefined) throw new Error("no server is running");
+        const answer = await request<Body>(method, `${server}${path}`, body, options);
+        if (isFinal(answer, method)) {
+          if (startAt === "last") this.#position = first + attempt;
+          return { start, end: performance.now(), outcome: "ok", answer, server };
+        }
+        if (!hadNoEffect(answer)) outcome = "unknown";
+        this.#noteFailure(server, answer.status, answer.text.trim());
+      } catch (error) {
+        const { code = "", name, message } = error as NodeJS.ErrnoException;
+        if (server !== undefined && !NOT_CONNECTED.includes(code)) outcome = "unknown";
+        this.#noteFailure(server, undefined, name === "AbortError" ? `no response in ${timeoutMs / 1000} s` : message);
+      }
+      if (performance.now() - start >= retryForMs) break;
+      if (attempt + 1 >= all.length) await new Promise((resolve) => setTimeout(resolve, ROUND_PAUSE_MS));
+    }
+    return { start, end: performance.now(), outcome };
+  }
+
+  #noteFailure(server: string | undefined, status: number | undefined, text: string): void {
+    if (!this.#signal?.aborted) this.failedAttempts.push({ server, time: performance.now(), status, text });
+  }
+}
+
+export function tokenHeader(token: string | undefined): Record<string, string> {
+  return token === undefined ? {} : { "X-Nomad-Token": token };
+}
+
+function hadNoEffect({ status, text, headers }: Answer<unknown>): boolean {
+  if (headers["steppe-outcome"] === "unknown") return false;
+  return status < 500 || status === 503 || /No cluster leader|No path to region/.test(text);
+}

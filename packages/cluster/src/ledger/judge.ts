@@ -1,0 +1,75 @@
+// Decides whether a region still has its acknowledged writes. The best evidence is the written object. Where that was
+// deleted or overwritten, the log decides: it loses only its tail, so a surviving write vouches for all before it.
+import { type Entry, keyOf, type Verdict } from "./entries.ts";
+
+export interface Stored {
+  readonly createIndex: number;
+  readonly modifyIndex: number;
+}
+
+/** What a region holds, read after the writes to be judged were acknowledged. */
+export interface Contents {
+  readonly log: string;
+  /** By `keyOf`. */
+  readonly objects: ReadonlyMap<string, Stored>;
+  /** When any job, and any variable, last changed. */
+  readonly jobsIndex: number;
+  readonly variablesIndex: number;
+}
+
+/** `silent`: the object proves nothing either way. `missing`: it is gone, and no deletion was seen. */
+type Evidence = "present" | "contradicted" | "silent" | "missing";
+
+/** One verdict for each of a region's entries, which are in order. */
+export function judge(entries: readonly Entry[], contents: Contents): Verdict[] {
+  const newest = new Map(entries.map((entry) => [keyOf(entry), entry]));
+  const deletions = new Map(entries.filter(({ deletes }) => deletes).map((entry) => [keyOf(entry), entry.id]));
+  const isDeleted = (entry: Entry): boolean => (deletions.get(keyOf(entry)) ?? 0) >= entry.id;
+  const evidence = entries.map((entry) => evidenceFor(entry, newest.get(keyOf(entry)) as Entry, contents));
+  const survived = new Map<string | undefined, number>();
+  for (const [n, { log, index }] of entries.entries()) {
+    if (evidence[n] === "present" && log !== undefined) survived.set(log, Math.max(survived.get(log) ?? 0, index));
+  }
+
+  return entries.map((entry, n): Verdict => {
+    const found = evidence[n];
+    if (found === "present") return "confirmed";
+    if (found === "contradicted") return "lost";
+    if (entry.index > 0 && entry.index <= (survived.get(entry.log) ?? 0) && entry.log !== contents.log) {
+      return "confirmed";
+    }
+    if (entry.verdict === "lost") return "lost";
+    if (isDeleted(entry)) return "confirmed";
+    const changedAt = entry.kind === "job" ? contents.jobsIndex : contents.variablesIndex;
+    if (changedAt < entry.index || beganAnew(entry.log, contents.log)) return "lost";
+    const isExplained = found === "silent" || newest.get(keyOf(entry))?.isCollectable === true;
+    if (entry.log !== contents.log) return isExplained ? "unchecked" : "lost";
+    if (isExplained) return "confirmed";
+    // A task, or a client that bypassed the API proxy, may have deleted a user's object.
+    return entry.kind === "probe" ? "lost" : "unchecked";
+  });
+}
+
+function evidenceFor(entry: Entry, newest: Entry, { objects }: Contents): Evidence {
+  if (entry.isRetired || entry.count === 0) return "silent";
+  const stored = objects.get(keyOf(entry));
+  if (stored === undefined) return "missing";
+  // Indexes of different logs cannot be compared.
+  const isRewritten = entry.log !== undefined && newest.log !== undefined && entry.log !== newest.log;
+  if (entry.index > 0 && stored.createIndex > entry.index) return "missing";
+  if (isRewritten) return "silent";
+  if (stored.modifyIndex < entry.index) return "contradicted";
+  if (entry.deletes) return entry.index > 0 ? "contradicted" : "silent";
+  // A lost write returns only with a backup, which has its very index.
+  return entry.verdict === "lost" && (newest !== entry || stored.modifyIndex !== entry.index) ? "silent" : "present";
+}
+
+/** A rebuilt or restored log has a higher epoch. Another log of epoch 0 started empty. */
+export function beganAnew(before: string | undefined, now: string): boolean {
+  return before !== undefined && !before.startsWith(now) && now.split("/")[1] === "0";
+}
+
+/** Renames a log that went back in time but kept its tag, so that later writes do not vouch for earlier ones. */
+export function beforeRollback(log: string | undefined): string | undefined {
+  return log && `${log}'`;
+}

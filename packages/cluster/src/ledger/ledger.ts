@@ -1,0 +1,98 @@
+import type { ApiWrite } from "../api-proxy/api-write.ts";
+import type { Region } from "../region.ts";
+import type { Regions } from "../regions.ts";
+import { until } from "../until.ts";
+import { checkQueue } from "./check-queue.ts";
+import { checkRegion } from "./check-region.ts";
+import { viableServers } from "./direct.ts";
+import { Entries } from "./entries.ts";
+import { ProbeWriter } from "./probe-writer.ts";
+import { Recorder } from "./recorder.ts";
+import { describeLedger } from "./sentences.ts";
+import { type CheckedRegion, countWrites, type LedgerSummary, summarize } from "./summary.ts";
+import { RECOVERY_MS } from "./watch.ts";
+
+export interface CheckOptions {
+  /** Counts only the writes from this time on, in ISO 8601. */
+  readonly since?: string | undefined;
+}
+
+/** Every write that the cluster has acknowledged in its life, and whether it still has it. */
+export class Ledger {
+  readonly #cluster: Regions;
+  readonly #entries: Entries;
+  readonly #recorder: Recorder;
+  #writers: ProbeWriter[] = [];
+  /** Checks run one at a time, since each deletes the probes that it has judged. */
+  #lastCheck: Promise<unknown> = Promise.resolve();
+
+  constructor(cluster: Regions) {
+    this.#cluster = cluster;
+    this.#entries = new Entries(cluster.folder);
+    this.#recorder = new Recorder(cluster, this.#entries);
+  }
+
+  /** Reads every region back. */
+  async check({ since }: CheckOptions = {}): Promise<LedgerSummary> {
+    const from = since === undefined ? 0 : Date.parse(since);
+    if (Number.isNaN(from)) throw new Error(`since must be a time in ISO 8601, not ${JSON.stringify(since)}`);
+    const checking = this.#lastCheck.then(() => this.#checkRegions());
+    this.#lastCheck = checking.catch(() => undefined);
+    const regions = await checking;
+    return summarize(
+      regions.map((it) => ({ ...it, entries: it.entries.filter(({ time }) => Date.parse(time) >= from) })),
+    );
+  }
+
+  /** Rejects, with the findings, if a write is lost, doubled or unchecked. Waits for regions that are recovering. */
+  async assertIntact(options: CheckOptions & { readonly allowUnchecked?: boolean } = {}): Promise<LedgerSummary> {
+    const attempt = async (): Promise<LedgerSummary | false> => {
+      const found = await this.check(options);
+      const silent = found.regions.filter(({ wasAsked, unchecked }) => !wasAsked && unchecked > 0);
+      return silent.every(({ region }) => viableServers(this.#cluster.region(region)).length === 0) && found;
+    };
+    const summary = await until("regions answer", attempt, { timeoutMs: RECOVERY_MS }).catch(() => this.check(options));
+    const { lost, doubled, unchecked } = summary;
+    if (lost + doubled > 0 || (unchecked > 0 && !options.allowUnchecked))
+      throw new Error(describeLedger(summary).join("\n"));
+    return summary;
+  }
+
+  /** Makes test writes to every region until it is stopped. The next check deletes their variables. */
+  startWriting(): { stop(): Promise<void> } {
+    const writers = this.#cluster.regions.flatMap((region) => this.writeTo(region));
+    return { stop: async () => void (await Promise.all(writers.map((writer) => writer.stop()))) };
+  }
+
+  /** Starts one writer for each server. */
+  writeTo(region: Region): readonly ProbeWriter[] {
+    const writers = region.servers.map((server) => new ProbeWriter(region, server, this.#entries));
+    this.#writers = [...this.#writers.filter(({ isStopped }) => !isStopped), ...writers];
+    return writers;
+  }
+
+  record(write: ApiWrite): void {
+    this.#recorder.record(write);
+  }
+
+  /** As of the last check. */
+  knownLost(region: string): number {
+    return countWrites(this.#entries.of(region)).lost;
+  }
+
+  close(): void {
+    for (const writer of this.#writers) void writer.stop();
+    this.#entries.close();
+  }
+
+  async #checkRegions(): Promise<CheckedRegion[]> {
+    const { regions, apiProxy } = this.#cluster;
+    await apiProxy.flush();
+    await this.#recorder.flush();
+    await Promise.all(regions.map((region) => checkQueue(region, this.#entries)));
+    const active = new Set(this.#writers.flatMap(({ isStopped, probe }) => (isStopped || !probe ? [] : [probe.id])));
+    const checked = await Promise.all(regions.map((region) => checkRegion(region, this.#entries, active)));
+    this.#entries.save();
+    return checked;
+  }
+}

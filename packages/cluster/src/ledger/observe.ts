@@ -1,0 +1,61 @@
+import type { Region } from "../region.ts";
+import type { LedgerSummary } from "./summary.ts";
+import { type Availability, Watch } from "./watch.ts";
+
+export interface Effect extends Availability {
+  /** Acknowledged writes newly found to be lost, earlier ones included; undefined: the region cannot be asked. */
+  readonly lost: number | undefined;
+}
+
+interface Steps<Seen> {
+  readonly action: () => unknown;
+  /** Runs once the regions have settled, while they are still being written to. */
+  readonly inspect: (watches: readonly Watch[]) => Promise<Seen>;
+  /** From which length a gap without any failure counts as an outage. */
+  readonly stallMs: (region: Region) => number;
+}
+
+/** Shorter gaps also occur on a busy machine without any fault. */
+export const STALL_MS = 1_000;
+
+/** Writes to each region while `action` runs, and resolves with the effects once all that can recover have. */
+export async function observe(regions: readonly Region[], action: () => unknown): Promise<Effect[]> {
+  return (await observeSteps(regions, { action, inspect: async () => undefined, stallMs: () => STALL_MS })).effects;
+}
+
+export async function observeSteps<Seen>(
+  regions: readonly Region[],
+  steps: Steps<Seen>,
+): Promise<{ effects: Effect[]; seen: Seen; summaries: LedgerSummary[] }> {
+  const ledgers = [...new Set(regions.map(({ cluster }) => cluster.ledger))];
+  const lostBefore = regions.map(({ cluster, name }) => cluster.ledger.knownLost(name));
+  const watching = watch(regions, steps);
+  // The check also deletes the test variables, so it follows a failed action too.
+  await watching.catch(() => undefined);
+  const summaries = await Promise.all(ledgers.map((ledger) => ledger.check()));
+  const { results, seen } = await watching;
+  const effects = regions.map(({ cluster, name }, n): Effect => {
+    const counts = summaries[ledgers.indexOf(cluster.ledger)]?.regions.find(({ region }) => region === name);
+    const lost = counts?.wasAsked ? Math.max(0, counts.lost - (lostBefore[n] ?? 0)) : undefined;
+    return { ...(results[n] as Availability), lost };
+  });
+  return { effects, seen, summaries };
+}
+
+async function watch<Seen>(
+  regions: readonly Region[],
+  { action, inspect, stallMs }: Steps<Seen>,
+): Promise<{ results: Availability[]; seen: Seen }> {
+  const watches = regions.map((region) => new Watch(region));
+  try {
+    await Promise.all(watches.map((it) => it.begin()));
+    const start = performance.now();
+    await action();
+    await Promise.all(watches.map((it) => it.settle()));
+    const seen = await inspect(watches);
+    const end = performance.now();
+    return { results: watches.map((it) => it.result([start, end], stallMs(it.region))), seen };
+  } finally {
+    await Promise.all(watches.map((it) => it.stop()));
+  }
+}

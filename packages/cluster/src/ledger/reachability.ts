@@ -1,0 +1,73 @@
+// Whether regions reach each other, and their nodes. Only what the faults in effect allow to recover is waited for.
+import type { Part } from "../part.ts";
+import { until } from "../until.ts";
+import { areLinked, ask, read } from "./direct.ts";
+import { RECOVERY_MS, type Watch } from "./watch.ts";
+
+export interface Unreachable {
+  readonly from: string;
+  readonly to: string;
+  readonly answer: string;
+}
+
+export interface Reachability {
+  /** No running server of the region `from` reaches the region `to`. */
+  readonly unreachable: readonly Unreachable[];
+  /** The server `from` does not, while another of its region does. */
+  readonly partlyUnreachable: readonly Unreachable[];
+}
+
+export const NO_RESPONSE = "no response";
+/** For a region whose servers run without serving: they hold a request for a long time. */
+const STALLED_TIMEOUT_MS = 2_000;
+
+/** Asks every running server for something from each other region. */
+export async function findUnreachable(watches: readonly Watch[]): Promise<Reachability> {
+  const observed = watches.filter(({ isDenied }) => !isDenied);
+  const pairs = observed.flatMap((from) => observed.filter((to) => to !== from).map((to) => checkPair(from, to)));
+  const found = await Promise.all(pairs);
+  return {
+    unreachable: found.flatMap((it) => it.unreachable),
+    partlyUnreachable: found.flatMap((it) => it.partlyUnreachable),
+  };
+}
+
+async function checkPair(from: Watch, to: Watch): Promise<Reachability> {
+  const servers = from.region.runningServers;
+  const failed = (await Promise.all(servers.map((server) => checkServer(from, server, to)))).flat();
+  const example = failed.find(({ answer }) => answer !== NO_RESPONSE) ?? failed[0];
+  if (example === undefined || failed.length < servers.length) return { unreachable: [], partlyUnreachable: failed };
+  return { unreachable: [{ ...example, from: from.region.name }], partlyUnreachable: [] };
+}
+
+async function checkServer({ region, serving }: Watch, server: Part, to: Watch): Promise<Unreachable[]> {
+  const isStalled = to.serving.length === 0 && to.region.runningServers.length > 0;
+  const timeoutMs = isStalled ? STALLED_TIMEOUT_MS : RECOVERY_MS;
+  const shouldReach = serving.includes(server) && to.serving.some((other) => areLinked(region, server, other));
+  const path = `/v1/jobs?region=${to.region.name}&prefix=none`;
+  let answer = NO_RESPONSE;
+  const reaches = async (): Promise<boolean> => {
+    const response = await ask(region, server, path, { timeoutMs }).catch(() => undefined);
+    answer = response?.text.trim() ?? NO_RESPONSE;
+    return response?.status === 200;
+  };
+  const reached = await until("it is reached", reaches, { timeoutMs: shouldReach ? RECOVERY_MS : 0 }).catch(
+    () => false,
+  );
+  return reached ? [] : [{ from: server.id, to: to.region.name, answer }];
+}
+
+/** Waits for the running nodes that can reach a server. Resolves with those that did not become ready. */
+export async function awaitNodes({ region, serving }: Watch): Promise<string[]> {
+  const expected = region.clients.filter(
+    (node) => node.state === "running" && serving.some((server) => areLinked(region, node, server)),
+  );
+  let missing: Part[] = [];
+  const areReady = async (): Promise<boolean> => {
+    const { body } = await read<{ Name: string; Status: string }[]>(region, serving[0] as Part, "/v1/nodes");
+    missing = expected.filter(({ name }) => !body.some(({ Name, Status }) => Name === name && Status === "ready"));
+    return missing.length === 0;
+  };
+  if (expected.length > 0) await until("nodes are ready", areReady, { timeoutMs: RECOVERY_MS }).catch(() => undefined);
+  return missing.map(({ id }) => id);
+}

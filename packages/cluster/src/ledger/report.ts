@@ -1,0 +1,56 @@
+import type { Operation } from "../operations.ts";
+import type { Region } from "../region.ts";
+import type { Regions } from "../regions.ts";
+import { compareTasks, listTasks, type Running } from "./allocations.ts";
+import { type Effect, observeSteps, STALL_MS } from "./observe.ts";
+import { awaitNodes, findUnreachable, type Reachability } from "./reachability.ts";
+import { describeReport } from "./sentences.ts";
+import type { LedgerSummary } from "./summary.ts";
+import type { Watch } from "./watch.ts";
+
+export interface Observations extends Reachability {
+  readonly effects: readonly Effect[];
+  readonly running: readonly Running[];
+  /** Nodes that should have become ready after a recovery, and did not. */
+  readonly unreadyNodes: readonly string[];
+  /** For the cluster's whole life. */
+  readonly ledger: LedgerSummary;
+}
+
+export interface Report extends Observations {
+  /** What was done, then what was observed. */
+  readonly lines: readonly string[];
+}
+
+const RECOVERIES: readonly Operation["kind"][] = ["heal", "undo", "restart", "resume"];
+/** In a region whose own parts and links were left alone, a shorter gap is blamed on the machine. */
+const BYSTANDER_STALL_MS = 3_000;
+
+/** Runs `action`, which carries out `operation`, waits for whatever can recover, and reports what was observed. */
+export async function reportOn(cluster: Regions, operation: Operation, action: () => unknown): Promise<Report> {
+  const { regions } = cluster;
+  const before = await Promise.all(regions.map(listTasks));
+  const inspect = (watches: readonly Watch[]) =>
+    Promise.all([
+      findUnreachable(watches),
+      Promise.all(RECOVERIES.includes(operation.kind) ? watches.map(awaitNodes) : []),
+    ]);
+  const stallMs = (region: Region): number => (actsInside(operation, region) ? STALL_MS : BYSTANDER_STALL_MS);
+  const { effects, seen, summaries } = await observeSteps(regions, { action, inspect, stallMs });
+  const [reachability, unreadyNodes] = seen;
+  const after = await Promise.all(regions.map(listTasks));
+  const observations: Observations = {
+    effects,
+    ...reachability,
+    running: regions.map(({ name }, n) => compareTasks(name, before[n], after[n])),
+    unreadyNodes: unreadyNodes.flat(),
+    ledger: summaries[0] as LedgerSummary,
+  };
+  return { lines: describeReport({ operation, ...observations }), ...observations };
+}
+
+function actsInside(operation: Operation, { name }: Region): boolean {
+  if (!("target" in operation)) return true;
+  if (operation.kind !== "cut" && operation.kind !== "slow") return operation.target.split("/")[0] === name;
+  return [operation.target, operation.from].some((end) => end?.startsWith(`${name}/`));
+}

@@ -1,0 +1,148 @@
+// Every sentence that a report can print. Each row returns its sentence if the observations support it.
+import { describeOperation, type Operation } from "../operations.ts";
+import type { Running } from "./allocations.ts";
+import type { Effect } from "./observe.ts";
+import { NO_RESPONSE, type Unreachable } from "./reachability.ts";
+import type { Observations } from "./report.ts";
+import { counted, type LedgerSummary } from "./summary.ts";
+
+export interface Facts extends Observations {
+  readonly operation: Operation;
+}
+
+type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | false>>;
+
+const OPERATION: Table<Facts> = {
+  done: (facts) => !isReunited(facts) && describeOperation(facts.operation),
+  reunited: (facts) => isReunited(facts) && "All links are whole, and every region knows the others.",
+  apiFault: ({ operation }) =>
+    operation.kind.startsWith("api-") && "The test writes below bypass this fault: only your own clients meet it.",
+};
+
+const REGION: Table<Effect> = {
+  denied: (it) => it.isDenied && `${it.region} could not be observed: its access control rejects the test writes.`,
+  unwritable: ({ region, isWritable, isDenied, refusal }) =>
+    !isWritable && !isDenied && `${region} takes no writes${refusal === undefined ? "" : ` (${refusal})`}.`,
+  uninterrupted: (it) =>
+    it.isWritable && it.wasWritable && it.longestPauseMs === 0 && `${it.region} took writes all the time.`,
+  interrupted: ({ region, isWritable, wasWritable, longestPauseMs: ms }) =>
+    isWritable && wasWritable && ms > 0 && `${region} could not be written to for ${seconds(ms)}.`,
+  recovered: (it) =>
+    it.isWritable && !it.wasWritable && `${it.region} takes writes again after ${seconds(it.longestPauseMs)}.`,
+  silentServers: ({ isWritable, silentServers }) =>
+    isWritable && silentServers.length > 0 && `No write went through ${silentServers.join(" or ")}.`,
+  newLeader: ({ region, leader, formerLeader }) =>
+    leader !== undefined &&
+    leader !== formerLeader &&
+    `${leader} leads ${region} now${formerLeader === undefined ? "" : `, before it was ${formerLeader}`}.`,
+  noLeader: (it) => it.isWritable && it.leader === undefined && `No working leader of ${it.region} was seen.`,
+};
+
+const ROUTE: Table<Unreachable> = {
+  refused: ({ from, to, answer }) =>
+    answer !== NO_RESPONSE && `Requests for ${to} from ${from} are refused: ${answer}.`,
+  unanswered: ({ from, to, answer }) => answer === NO_RESPONSE && `Requests for ${to} from ${from} got no response.`,
+};
+
+const NODE: Table<string> = {
+  unreadyNode: (id) => `${id} runs, but its region does not list it as ready.`,
+};
+
+const LEDGER: Table<LedgerSummary> = {
+  nothingLost: ({ acknowledged, lost, unchecked }) =>
+    acknowledged > 0 && lost + unchecked === 0 && `Lost: nothing of ${counted(acknowledged, "acknowledged write")}.`,
+  lost: ({ acknowledged, lost }) => lost > 0 && `Lost: ${lost} of ${counted(acknowledged, "acknowledged write")}.`,
+  doubled: ({ acknowledged, doubled }) =>
+    doubled > 0 && `Doubled: ${doubled} of ${counted(acknowledged, "acknowledged write")}.`,
+  unchecked: ({ acknowledged, unchecked, confirmed }) =>
+    unchecked > 0 &&
+    `Unchecked: ${unchecked} of ${counted(acknowledged, "acknowledged write")}; ${confirmed} confirmed.`,
+};
+
+const ALL_TASKS: Table<readonly Running[]> = {
+  allRanOn: (regions) => {
+    const total = regions.reduce((sum, { ranOn }) => sum + ranOn, 0);
+    return total > 0 && regions.every((it) => it.ranOn === it.before) && `All ${total} running allocations ran on.`;
+  },
+};
+
+const TASKS: Table<Running> = {
+  unlisted: (it) =>
+    (it.before === undefined || it.after === undefined) && `The tasks in ${it.region} could not be listed.`,
+  ended: (it) => tasksOf(it, it.ended, "ended."),
+  restarted: (it) => tasksOf(it, it.restarted, "were restarted."),
+  frozen: (it) => tasksOf(it, it.frozen, "are frozen."),
+  thawed: (it) => tasksOf(it, it.thawed, "run again."),
+  someRanOn: (it) => it.ranOn !== it.before && tasksOf(it, it.ranOn - it.unattended, "ran on."),
+  unattended: (it) => tasksOf(it, it.unattended, "ran on without their agent; `crash` and `freeze` take tasks along."),
+};
+
+export const SENTENCES: readonly string[] = [OPERATION, REGION, ROUTE, NODE, LEDGER, ALL_TASKS, TASKS].flatMap(
+  Object.keys,
+);
+
+export interface Sentence {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Findings that a report prints; its JSON has all. */
+const FINDINGS_MAX = 10;
+
+export function sentencesOf(facts: Facts): Sentence[] {
+  return [
+    ...say(OPERATION, [facts]),
+    ...say(REGION, facts.effects),
+    ...say(ROUTE, joinSources([...facts.unreachable, ...facts.partlyUnreachable])),
+    ...say(NODE, facts.unreadyNodes),
+    ...ledgerSentences(facts.ledger),
+    ...say(ALL_TASKS, [facts.running]),
+    ...say(TASKS, facts.running),
+  ];
+}
+
+export function describeReport(facts: Facts): string[] {
+  return sentencesOf(facts).map(({ text }) => text);
+}
+
+export function describeLedger(summary: LedgerSummary): string[] {
+  return ledgerSentences(summary).map(({ text }) => text);
+}
+
+function ledgerSentences(summary: LedgerSummary): Sentence[] {
+  const findings = summary.findings.slice(0, FINDINGS_MAX).map(({ text }) => ({ name: "finding", text }));
+  return [...say(LEDGER, [summary]), ...findings];
+}
+
+function say<Subject>(table: Table<Subject>, subjects: readonly Subject[]): Sentence[] {
+  return subjects.flatMap((subject) =>
+    Object.entries(table).flatMap(([name, row]) => {
+      const text = row(subject);
+      return text === false ? [] : [{ name, text }];
+    }),
+  );
+}
+
+function isReunited({ operation, effects, unreachable, partlyUnreachable }: Facts): boolean {
+  const isConnected = unreachable.length + partlyUnreachable.length === 0;
+  return operation.kind === "heal" && isConnected && effects.every(({ isWritable }) => isWritable);
+}
+
+/** One route for all sources that got the same answer about a region. */
+function joinSources(routes: readonly Unreachable[]): Unreachable[] {
+  const joined = new Map<string, Unreachable>();
+  for (const route of routes) {
+    const key = `${route.to} ${route.answer}`;
+    const known = joined.get(key);
+    joined.set(key, known === undefined ? route : { ...route, from: `${known.from} and ${route.from}` });
+  }
+  return [...joined.values()];
+}
+
+function tasksOf({ region }: Running, count: number, fate: string): string | false {
+  return count > 0 && `The tasks of ${counted(count, "allocation")} in ${region} ${fate}`;
+}
+
+function seconds(ms: number): string {
+  return `${Math.max(0.1, ms / 1000).toFixed(1)} s`;
+}

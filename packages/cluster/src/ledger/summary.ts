@@ -1,0 +1,86 @@
+import type { Entry } from "./entries.ts";
+
+/** Each acknowledged write is counted in exactly one of the other four. */
+export interface WriteCounts {
+  readonly acknowledged: number;
+  readonly confirmed: number;
+  readonly lost: number;
+  readonly doubled: number;
+  readonly unchecked: number;
+}
+
+export interface Finding {
+  readonly kind: "lost" | "doubled" | "unchecked";
+  readonly region: string;
+  /** When the first write concerned was made, in ISO 8601. */
+  readonly time: string;
+  readonly text: string;
+}
+
+export interface LedgerSummary extends WriteCounts {
+  readonly regions: readonly (WriteCounts & { readonly region: string; readonly wasAsked?: boolean })[];
+  readonly findings: readonly Finding[];
+}
+
+export interface CheckedRegion {
+  readonly region: string;
+  readonly wasAsked: boolean;
+  readonly entries: readonly Entry[];
+}
+
+/** Objects that one finding names. */
+const NAMED_MAX = 5;
+
+export function summarize(regions: readonly CheckedRegion[]): LedgerSummary {
+  return {
+    ...countWrites(regions.flatMap(({ entries }) => entries)),
+    regions: regions.map(({ region, wasAsked, entries }) => ({ region, ...countWrites(entries), wasAsked })),
+    findings: regions.flatMap(findingsOf),
+  };
+}
+
+export function countWrites(entries: readonly Entry[]): WriteCounts {
+  const counts = { acknowledged: 0, confirmed: 0, lost: 0, doubled: 0, unchecked: 0 };
+  for (const { count, verdict = "unchecked", rolledBack = 0, doubled } of entries) {
+    const twice = doubled !== undefined && count > rolledBack ? 1 : 0;
+    counts.acknowledged += count;
+    counts.doubled += twice;
+    counts.lost += rolledBack;
+    counts[verdict] += count - twice - rolledBack;
+  }
+  return counts;
+}
+
+function findingsOf({ region, wasAsked, entries }: CheckedRegion): Finding[] {
+  const finding = (kind: Finding["kind"], among: readonly Entry[], say: (writes: string) => string): Finding[] => {
+    const found = among.filter((entry) => countWrites([entry])[kind] > 0);
+    if (found[0] === undefined) return [];
+    const writes = `${counted(countWrites(found)[kind], "write")} (${namesOf(found)})`;
+    return [{ kind, region, time: found[0].time, text: say(writes) }];
+  };
+  const queued = entries.filter(({ queue }) => queue !== undefined);
+  const applied = entries.filter(({ queue }) => queue === undefined);
+  return [
+    ...finding("lost", applied, (writes) => `${region} lost ${writes}.`),
+    ...entries.flatMap(({ time, doubled: text }): Finding[] => (text ? [{ kind: "doubled", region, time, text }] : [])),
+    ...finding("unchecked", applied, (writes) =>
+      wasAsked ? `${region} has no evidence for or against ${writes}.` : `${region} cannot be asked about ${writes}.`,
+    ),
+    ...finding("unchecked", queued, (writes) => `Queued for ${region}, and not seen to be applied: ${writes}.`),
+  ];
+}
+
+function namesOf(entries: readonly Entry[]): string {
+  const users = entries.filter(({ kind }) => kind !== "probe");
+  const names = [...new Set(users.map(nameOf))];
+  const more = names.length > NAMED_MAX ? [`${names.length - NAMED_MAX} more`] : [];
+  return [...names.slice(0, NAMED_MAX), ...more, ...(users.length < entries.length ? ["test writes"] : [])].join(", ");
+}
+
+function nameOf({ kind, namespace, name }: Entry): string {
+  return `${kind} ${JSON.stringify(name)}${namespace === "default" ? "" : ` in namespace ${namespace}`}`;
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}

@@ -1,0 +1,120 @@
+// Which of the requests that pass the API proxy enter the ledger: those on jobs and variables, which can be read back.
+import type { ApiWrite } from "../api-proxy/api-write.ts";
+import type { NewEntry } from "./entries.ts";
+
+const JOB_PATH =
+  /^\/v1\/(?:jobs|job\/(.+?)(?:\/(dispatch(?:\/payload)?|revert|scale|evaluate|periodic\/force|plan|stable|tag))?)$/;
+/** The others leave the job's modify index as it is. */
+const JOB_VERBS = ["", "dispatch", "dispatch/payload", "revert", "scale"];
+
+type Change = Pick<NewEntry, "kind" | "name" | "namespace" | "index" | "deletes" | "isCollectable">;
+
+export interface UserWrite {
+  /** Where it takes effect. */
+  readonly region: string;
+  /** The write itself, if it was acknowledged. */
+  readonly entry?: NewEntry;
+  /** Deletions that it may have caused without an acknowledgement. */
+  readonly excuses: readonly NewEntry[];
+  /** Equal for repetitions of one request, through whichever server. */
+  readonly fingerprint: string;
+  readonly isDispatch: boolean;
+  readonly isRestore: boolean;
+  /** The server did not say whether it took effect. */
+  readonly isOpen: boolean;
+}
+
+/** Undefined when its region cannot be told. */
+export function readUserWrite(write: ApiWrite, regions: readonly string[]): UserWrite | undefined {
+  const { method, status, part } = write;
+  const [rawPath = ""] = write.url.split("?", 1);
+  const [path, query] = [decode(rawPath), new URLSearchParams(write.url.slice(rawPath.length))];
+  const [origin = ""] = part.split("/");
+  const region = regionOf(write, query, origin, regions);
+  if (region === undefined) return undefined;
+  const change = path.startsWith("/v1/var/") ? variableChange(write, path, query) : jobChange(write, path, query);
+  const isOpen = status === undefined || status >= 500;
+  const queue = status === 202 ? { region: origin, id: text(write.response, "QueuedWriteID") } : undefined;
+  const isAccepted = status !== undefined && status < 300;
+  const isAcknowledged = change !== undefined && isAccepted && (change.index > 0 || queue !== undefined);
+  const reached = isOn(query.get("global")) ? regions : [region];
+  const unsure = isOpen ? reached : reached.filter((name) => isAccepted && name !== region);
+  return {
+    region,
+    ...(isAcknowledged && { entry: { ...change, region, count: 1, queue } }),
+    excuses: change?.deletes ? unsure.map((name) => ({ ...change, region: name, count: 0, index: 0 })) : [],
+    fingerprint: [method, region, change?.namespace, path, query.get("idempotency_token"), write.bodyDigest].join(" "),
+    isDispatch: JOB_PATH.exec(path)?.[2]?.startsWith("dispatch") === true,
+    isRestore: path === "/v1/operator/snapshot" && (isAccepted || isOpen),
+    isOpen,
+  };
+}
+
+/** As the API decides: the URL counts before the body, and the body before the job in it. */
+function regionOf(
+  write: ApiWrite,
+  query: URLSearchParams,
+  origin: string,
+  known: readonly string[],
+): string | undefined {
+  const body = optionsOf(write);
+  const job = field(body, "Job");
+  const asked = query.get("region") || text(body, "Region");
+  const multiregion = field(job, "Regions");
+  if (asked === "" && Array.isArray(multiregion) && multiregion.length > 0) {
+    return multiregion.includes(origin) ? origin : undefined;
+  }
+  const name = asked || text(job, "Region") || origin;
+  if (known.includes(name)) return name;
+  return name === "global" ? origin : undefined;
+}
+
+/** The body, unless it is data that cannot name a region. */
+function optionsOf({ url, request }: ApiWrite): unknown {
+  return /^\/v1\/var\/|\/dispatch\/payload(\?|$)/.test(url) ? {} : request;
+}
+
+function variableChange({ method, response, index }: ApiWrite, path: string, query: URLSearchParams): Change {
+  const namespace = text(response, "Namespace") || query.get("namespace") || "default";
+  return { kind: "variable", namespace, name: path.slice("/v1/var/".length), index, deletes: method === "DELETE" };
+}
+
+function jobChange(write: ApiWrite, path: string, query: URLSearchParams): Change | undefined {
+  const [matched, id, verb = ""] = JOB_PATH.exec(path) ?? [];
+  if (matched === undefined || !JOB_VERBS.includes(verb)) return undefined;
+  const body = optionsOf(write);
+  const job = field(body, "Job");
+  const isStop = write.method === "DELETE";
+  // The proxy does not read a very large body, which may name another region or namespace.
+  if (verb === "" && !isStop && job === undefined) return undefined;
+  const child = text(write.response, "DispatchedJobID");
+  return {
+    kind: "job",
+    namespace: query.get("namespace") || text(body, "Namespace") || text(job, "Namespace") || "default",
+    name: child || id || text(job, "ID"),
+    index: Number(write.response[child === "" ? "JobModifyIndex" : "JobCreateIndex"] ?? 0),
+    deletes: isStop && isOn(query.get("purge")),
+    isCollectable: isStop || child !== "" || text(job, "Type").endsWith("batch"),
+  };
+}
+
+/** The API ignores the case of field names. */
+function field(object: unknown, name: string): unknown {
+  return Object.entries(object ?? {}).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1];
+}
+
+function text(object: unknown, name: string): string {
+  return String(field(object, name) ?? "");
+}
+
+function isOn(flag: string | null): boolean {
+  return /^(1|t|true)$/i.test(flag ?? "");
+}
+
+function decode(path: string): string {
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    return path;
+  }
+}

@@ -1,0 +1,155 @@
+// What a region's clients notice of an action. Each server has a writer of its own, so that one server's trouble is
+// not taken for the region's.
+import type { Part } from "../part.ts";
+import type { Region } from "../region.ts";
+import { until } from "../until.ts";
+import { ask, fromAnyServer, viableServers } from "./direct.ts";
+import type { ProbeWriter } from "./probe-writer.ts";
+import { type Gap, gapsBetween, longest } from "./writer.ts";
+
+export interface Availability {
+  readonly region: string;
+  /** It took a write after the action, and before it. */
+  readonly isWritable: boolean;
+  readonly wasWritable: boolean;
+  /** The longest outage since the action began, including one that has not ended. */
+  readonly longestPauseMs: number;
+  /** The longest time without an acknowledged write, even if it was too short to count as an outage. */
+  readonly longestGapMs: number;
+  /** Test writes during this observation. */
+  readonly acknowledged: number;
+  /** The part that leads the region now, and that led it before. */
+  readonly leader: string | undefined;
+  readonly formerLeader: string | undefined;
+  /** Why the last failed attempt failed. */
+  readonly refusal: string | undefined;
+  /** Access control rejected the test writes, so the fields above say nothing about the region. */
+  readonly isDenied: boolean;
+  /** Running servers that took no write after the action. */
+  readonly silentServers: readonly string[];
+}
+
+/** Longer than a lease lasts, or an election of NATS. */
+export const RECOVERY_MS = 20_000;
+const BASELINE_MS = 5_000;
+/** For a server that the faults in effect should keep from serving, to show otherwise. */
+const GRACE_MS = 1_000;
+const POLL_MS = 20;
+
+export class Watch {
+  readonly region: Region;
+  #writers: readonly ProbeWriter[] = [];
+  /** When no server was able to serve. */
+  readonly #downTimes: number[] = [];
+  #sampler: NodeJS.Timeout | undefined;
+  #wasWritable = false;
+  #formerLeader: string | undefined;
+  #leader: string | undefined;
+  /** Only writes that started after this show that a server serves. */
+  #since = 0;
+
+  constructor(region: Region) {
+    this.region = region;
+  }
+
+  /** The servers that have taken a write. */
+  get serving(): readonly Part[] {
+    const served = this.#writers.filter(({ servedAt }) => servedAt > this.#since);
+    return served.map(({ server }) => server).filter(({ state }) => state === "running");
+  }
+
+  get isDenied(): boolean {
+    return (
+      this.serving.length === 0 && this.#writers.some(({ writer }) => writer.failedAttempts.at(-1)?.status === 403)
+    );
+  }
+
+  async begin(): Promise<void> {
+    const { region } = this;
+    await awaitKeys(region);
+    this.#writers = region.cluster.ledger.writeTo(region);
+    this.#sampler = setInterval(() => {
+      if (viableServers(region).length === 0) this.#downTimes.push(performance.now());
+    }, POLL_MS);
+    this.#formerLeader = await this.#awaitService(BASELINE_MS, 0);
+    this.#wasWritable = this.serving.length > 0;
+  }
+
+  /** After the action: waits until every server that can serve does, under a leader that is one of them. */
+  async settle(): Promise<void> {
+    this.#since = performance.now();
+    this.#leader = await this.#awaitService(RECOVERY_MS, GRACE_MS);
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#sampler);
+    await Promise.all(this.#writers.map((writer) => writer.stop()));
+  }
+
+  /** A gap is an outage if the region was down, if every writer failed, or if it lasted `stallMs`. */
+  result([from, to]: Gap, stallMs: number): Availability {
+    const { serving, region } = this;
+    const isWritable = serving.length > 0;
+    const failures = this.#writers.map(({ writer }) => writer.failedAttempts);
+    const acknowledged = this.#writers.flatMap(({ writer }) => writer.acknowledged);
+    const gaps = gapsBetween(acknowledged, from, to);
+    const outages = gaps.filter(([start, end]) => {
+      const isInside = (time: number): boolean => time > start && time < end;
+      if (end - start >= stallMs || (end === to && !isWritable) || (start === from && !this.#wasWritable)) return true;
+      return this.#downTimes.some(isInside) || failures.every((some) => some.some(({ time }) => isInside(time)));
+    });
+    const [lastFailure] = failures.flatMap((some) => some.slice(-1)).sort((a, b) => b.time - a.time);
+    return {
+      region: region.name,
+      isWritable,
+      wasWritable: this.#wasWritable,
+      longestPauseMs: Math.ceil(longest(outages)),
+      longestGapMs: Math.ceil(longest(gaps)),
+      acknowledged: acknowledged.length,
+      leader: this.#leader,
+      formerLeader: this.#formerLeader,
+      refusal: region.runningServers.length === 0 ? "no server is running" : lastFailure?.text,
+      isDenied: this.isDenied,
+      silentServers: region.runningServers.filter((server) => !serving.includes(server)).map(({ id }) => id),
+    };
+  }
+
+  /** Resolves with the leader. */
+  async #awaitService(timeoutMs: number, graceMs: number): Promise<string | undefined> {
+    const graceEnd = performance.now() + graceMs;
+    let leader: string | undefined;
+    const isSettled = async (): Promise<boolean> => {
+      const { serving, region } = this;
+      leader = await agreedLeader(region, serving);
+      const awaited = performance.now() < graceEnd ? region.runningServers : writableServers(region);
+      const watched = this.#writers.map(({ server }) => server).filter((server) => awaited.includes(server));
+      if (this.isDenied) return true;
+      return watched.every((server) => serving.includes(server)) && (serving.length === 0 || leader !== undefined);
+    };
+    await until("the region serves", isSettled, { timeoutMs, pauseMs: POLL_MS }).catch(() => undefined);
+    return leader;
+  }
+}
+
+/** A full disk acknowledges nothing. */
+function writableServers(region: Region): readonly Part[] {
+  const full = region.cluster.faults.flatMap(({ operation, parts }) => (operation.kind === "fill-disk" ? parts : []));
+  return viableServers(region).filter(({ id }) => !full.includes(id));
+}
+
+/** A leader that is cut off is still named until its lease expires, so only one that serves counts. */
+async function agreedLeader(region: Region, serving: readonly Part[]): Promise<string | undefined> {
+  const named = await Promise.all(serving.map((server) => ask<string>(region, server, "/v1/status/leader")));
+  return serving.find(({ rpc }) => named.every(({ body }) => body === rpc))?.id;
+}
+
+/** In a new region variables wait for the first key, which is no effect of the action. */
+async function awaitKeys(region: Region): Promise<void> {
+  const isSettled = async (): Promise<boolean> => {
+    const answer = await fromAnyServer(region, (server) =>
+      ask<{ keys: unknown[] }>(region, server, "/.well-known/jwks.json?stale"),
+    );
+    return answer?.status !== 200 || answer.body.keys.length > 0;
+  };
+  await until("the region has keys", isSettled, { timeoutMs: RECOVERY_MS }).catch(() => undefined);
+}

@@ -1,0 +1,109 @@
+import { setMaxListeners } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../until.ts";
+import { type FailedAttempt, FailoverClient, type FailoverOptions, type Outcome } from "./failover-client.ts";
+
+/** Times are from `performance.now()`. */
+export interface Written {
+  /** For a paced writer, when the write was due: a stall also counts for the writes queued behind it. */
+  readonly start: number;
+  readonly end: number;
+  readonly outcome: Outcome;
+}
+
+export interface WriterOptions extends FailoverOptions {
+  /** Makes write number `n`, in one request or several. If it throws, the writer ends and `stop()` rejects. */
+  readonly write: (client: FailoverClient, n: number) => Promise<{ readonly outcome: Outcome }>;
+  /** Between the end of one write and the start of the next. Default 10. */
+  readonly pauseMs?: number;
+  /** Starts writes at this rate instead, without waiting for responses. */
+  readonly perSecond?: number;
+}
+
+/** Writes in flight of a paced writer. A server allows one address 100 connections. */
+const PACED_CONNECTIONS = 32;
+
+/** Writes from its construction until it is stopped, and records what became of each write. */
+export class Writer implements AsyncDisposable {
+  /** In the order in which they ended. */
+  readonly writes: Written[] = [];
+  readonly #client: FailoverClient;
+  readonly #stopping = new AbortController();
+  readonly #aborting = new AbortController();
+  readonly #begun = performance.now();
+  readonly #loops: Promise<PromiseSettledResult<void>[]>;
+  #count = 0;
+
+  constructor(options: WriterOptions) {
+    setMaxListeners(0, this.#stopping.signal, this.#aborting.signal);
+    this.#client = new FailoverClient(options, this.#aborting.signal);
+    const length = options.perSecond === undefined ? 1 : PACED_CONNECTIONS;
+    const loop = () => this.#loop(options).finally(() => this.#stopping.abort());
+    this.#loops = Promise.allSettled(Array.from({ length }, loop));
+  }
+
+  get acknowledged(): readonly Written[] {
+    return this.writes.filter(({ outcome }) => outcome === "ok");
+  }
+
+  get failedAttempts(): readonly FailedAttempt[] {
+    return this.#client.failedAttempts;
+  }
+
+  /** Resolves when `count` more writes are acknowledged. */
+  async more(count: number): Promise<void> {
+    const wanted = this.acknowledged.length + count;
+    await until(`${count} more writes`, () => this.acknowledged.length >= wanted);
+  }
+
+  /** Latencies of the acknowledged writes that started in this period, in milliseconds. */
+  tookBetween(from: number, to: number): number[] {
+    return this.acknowledged.filter(({ start }) => start >= from && start < to).map(({ start, end }) => end - start);
+  }
+
+  /** The longest time in this period without an acknowledgement. */
+  longestGap(from: number, to: number): number {
+    return longest(gapsBetween(this.acknowledged, from, to));
+  }
+
+  /** Writes in flight get `graceMs` to finish, and are then aborted. */
+  async stop(graceMs = 2_000): Promise<void> {
+    this.#stopping.abort();
+    const timer = setTimeout(() => this.#aborting.abort(), graceMs);
+    const loops = await this.#loops;
+    clearTimeout(timer);
+    for (const loop of loops) if (loop.status === "rejected") throw loop.reason;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+  }
+
+  async #loop({ write, perSecond, pauseMs = 10 }: WriterOptions): Promise<void> {
+    const { signal } = this.#stopping;
+    for (;;) {
+      const n = this.#count++;
+      const due = perSecond === undefined ? undefined : this.#begun + (n * 1000) / perSecond;
+      const waitMs = due === undefined ? pauseMs : Math.max(0, due - performance.now());
+      await sleep(n === 0 ? 0 : waitMs, undefined, { signal }).catch(() => undefined);
+      if (signal.aborted) return;
+      // A timer may fire slightly early.
+      const start = Math.min(due ?? Number.POSITIVE_INFINITY, performance.now());
+      const { outcome } = await write(this.#client, n);
+      this.writes.push({ start, end: performance.now(), outcome });
+    }
+  }
+}
+
+export type Gap = readonly [from: number, to: number];
+
+/** Splits a period at the end of each write. */
+export function gapsBetween(writes: readonly Pick<Written, "end">[], from: number, to: number): Gap[] {
+  const ends = writes.map(({ end }) => end).filter((end) => end > from && end < to);
+  ends.sort((a, b) => a - b);
+  return [from, ...ends].map((start, n) => [start, ends[n] ?? to]);
+}
+
+export function longest(gaps: readonly Gap[]): number {
+  return gaps.reduce((most, [from, to]) => Math.max(most, to - from), 0);
+}
