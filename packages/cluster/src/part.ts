@@ -1,4 +1,5 @@
 // What a cluster consists of: servers, workers, node agents and NATS nodes.
+import type { AllocDir } from "./task-logs.ts";
 import type { LiveTask } from "./tasks/live-task.ts";
 
 export type Role = "nats" | "server" | "worker" | "client";
@@ -22,6 +23,8 @@ export interface Part {
   readonly rpc: string;
   readonly pid: number | undefined;
   readonly logFile: string;
+  /** Where a node agent keeps its tasks' files. */
+  readonly allocDir?: AllocDir;
   start(): Promise<void>;
   /** In order: it hands over what it does. */
   stop(): Promise<void>;

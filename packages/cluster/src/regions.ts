@@ -9,7 +9,7 @@ import { OPERATION_KINDS, OPERATIONS, type Operation, type OperationKind } from 
 import type { Part } from "./part.ts";
 import { parseOperation, readOperation } from "./read-operation.ts";
 import { Region } from "./region.ts";
-import { saveLogs } from "./save-logs.ts";
+import { keepTaskLogs, saveLogs } from "./save-logs.ts";
 import { partsInState, partsTargeted } from "./targets.ts";
 import { until } from "./until.ts";
 
@@ -134,6 +134,10 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     const operation = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
     // A signal to a process goes out before this returns, so that a test can time it.
     if (this.containers !== undefined) await this.refresh();
+    if (OPERATIONS[operation.kind].isDestructive) {
+      this.check(operation, { now: true });
+      await keepTaskLogs(this.folder, partsTargeted(this, operation));
+    }
     const fault = await this.#apply(operation);
     await this.#keepAccess(operation);
     return fault;
@@ -215,7 +219,7 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
 
   /** Copies the logs of all parts, and their tasks' output, into that folder. */
   async saveLogs(folder: string): Promise<void> {
-    await saveLogs(this.parts, folder);
+    await saveLogs(this, folder);
   }
 
   /** Calls the listener after each change of parts or faults. */
