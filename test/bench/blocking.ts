@@ -20,7 +20,7 @@ export const blocking: Scenario = {
   summary: "blocking queries: wake-up with up to 10,000 others waiting, 1,000 on one job, cost while idle",
   async run() {
     await using live = await regionOn("embedded", { environment: INSPECTED });
-    const { http, pid } = live.server;
+    const { directHttp: http, pid } = live.server;
     const requests = new Requests();
     await inParallel(MOST, 64, (n) =>
       requests.put(`${http}/v1/jobs`, { Job: mockTaskJob(`other-${n}`, { count: 0 }) }),

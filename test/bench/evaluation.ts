@@ -24,12 +24,12 @@ export const evaluation: Scenario = {
     await simulateNodes(cluster, region, NODES);
     const requests = new Requests();
     const rows: Table["rows"] = [];
-    await series(requests, server.http, "warm", WARM_UP);
+    await series(requests, server.directHttp, "warm", WARM_UP);
     rows.push(["empty", ...(await spread(requests, server, "empty"))]);
     await inParallel(PLACED / 1_000, 4, (n) =>
-      requests.put(`${server.http}/v1/jobs`, { Job: mockTaskJob(`base-${n}`, { count: 1_000, cpu: 20 }) }),
+      requests.put(`${server.directHttp}/v1/jobs`, { Job: mockTaskJob(`base-${n}`, { count: 1_000, cpu: 20 }) }),
     );
-    while ((await running(requests, server.http)) < PLACED) await pause(500);
+    while ((await running(requests, server.directHttp)) < PLACED) await pause(500);
     rows.push([`${PLACED.toLocaleString("en-US")} in place`, ...(await spread(requests, server, "full"))]);
     requests.close();
     return [{ title: "PUT to evaluation complete, ms", columns: ["allocations", "p50", "p99"], rows }];
@@ -41,7 +41,7 @@ async function spread(requests: Requests, server: Server, prefix: string) {
   // All reported healthy too, and no snapshot being made: what is measured is not to compete with that.
   await atRest(server);
   for (let round = 0; round < ROUNDS; round++) {
-    all.push(await series(requests, server.http, `${prefix}-${round}`, SAMPLES));
+    all.push(await series(requests, server.directHttp, `${prefix}-${round}`, SAMPLES));
   }
   return [0.5, 0.99].map((share) => median(all.map((times) => percentile(times, share))));
 }

@@ -16,14 +16,14 @@ export const forward: Scenario = {
     const other = firstServer(await addRegion(live.cluster, "other", "embedded"));
     const { server } = live;
     const requests = new Requests();
-    await requests.put(`${other.http}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
+    await requests.put(`${other.directHttp}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
     // The regions have to hear of each other first.
-    while (!(await requests.get<string[]>(`${server.http}/v1/regions`)).includes("other")) await pause(100);
+    while (!(await requests.get<string[]>(`${server.directHttp}/v1/regions`)).includes("other")) await pause(100);
     requests.close();
     const rows: Table["rows"] = [];
     for (const concurrency of [1, 32]) {
-      const direct = `${other.http}/v1/job/web`;
-      const forwarded = `${server.http}/v1/job/web?region=other`;
+      const direct = `${other.directHttp}/v1/job/web`;
+      const forwarded = `${server.directHttp}/v1/job/web?region=other`;
       for (const url of [direct, forwarded]) await wrk({ url, concurrency, seconds: 2 });
       // In turn, so that the machine is the same for both.
       const { directS, forwardedS, directP50, forwardedP50, added, p99, here, there } = await rounds(

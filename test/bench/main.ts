@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { access } from "./access.ts";
 import { against } from "./against.ts";
 import { blocking } from "./blocking.ts";
+import { cluster } from "./cluster.ts";
 import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
@@ -36,6 +37,7 @@ const SCENARIOS: readonly Scenario[] = [
   c1m,
   c2m,
   start,
+  cluster,
   soak,
   scheduler,
   packing,

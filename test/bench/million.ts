@@ -71,7 +71,7 @@ async function million(log: Log, type: string, jobs: number): Promise<Table["row
   const reached = await fill(requests, region, type, jobs, from);
   const after = cpu();
   const each = after.map((ms, i) => figure(((ms - (before[i] ?? 0)) * 1e3) / reached.placed.count));
-  const invariants = await verify(requests, server.http, reached.running.isAll ? jobs : undefined);
+  const invariants = await verify(requests, server.directHttp, reached.running.isAll ? jobs : undefined);
   requests.close();
   return [log, type, ...cells(reached.placed), ...cells(reached.running), ...each, figure(peak.mb), invariants];
 }
@@ -90,7 +90,7 @@ function cells({ count, ms, isAll }: Reached): [string, string] {
 
 /** Sends the jobs, and waits until all are placed, and until all are told running; no longer than the limit. */
 async function fill(requests: Requests, region: Region, Type: string, jobs: number, from: number) {
-  const { http } = firstServer(region);
+  const { directHttp: http } = firstServer(region);
   const total = jobs * COUNT;
   const isOver = () => performance.now() - from > LIMIT_MS;
   const reached = async (what: string, count: () => Promise<number>, everyMs: number): Promise<Reached> => {
@@ -189,7 +189,7 @@ export const c2m: Scenario = {
       ["the most at once, MB", figure(peak.mb)],
     ];
     const whole = running.isAll ? jobs : undefined;
-    for (const region of all) rows.push([region.name, await verify(requests, firstServer(region).http, whole)]);
+    for (const region of all) rows.push([region.name, await verify(requests, firstServer(region).directHttp, whole)]);
     const grown = await progress;
     requests.close();
     return [
@@ -216,7 +216,9 @@ async function growth(requests: Requests, regions: readonly Region[], total: num
   let [countBefore, cpuBefore] = [0, cpuMs(servers)];
   while (countBefore < total && !signal.aborted) {
     await pause(500);
-    const counts = await Promise.all(regions.map((it) => gauge(requests, firstServer(it).http, "state.allocations")));
+    const counts = await Promise.all(
+      regions.map((it) => gauge(requests, firstServer(it).directHttp, "state.allocations")),
+    );
     const count = counts.reduce((sum, it) => sum + it, 0);
     if (count - countBefore < total / 10 && count < total) continue;
     const cpu = cpuMs(servers);

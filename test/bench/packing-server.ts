@@ -53,9 +53,9 @@ async function nodesUsed(jobs: readonly Job[]): Promise<number> {
   const { cluster, region, server } = live;
   await simulateNodes(cluster, region, NODES, SHAPE);
   const requests = new Requests();
-  for (const Job of jobs) await requests.put(`${server.http}/v1/jobs`, { Job });
-  await placed(requests, server.http, TASKS);
-  const allocations = await requests.get<{ NodeID: string }[]>(`${server.http}/v1/allocations`);
+  for (const Job of jobs) await requests.put(`${server.directHttp}/v1/jobs`, { Job });
+  await placed(requests, server.directHttp, TASKS);
+  const allocations = await requests.get<{ NodeID: string }[]>(`${server.directHttp}/v1/allocations`);
   requests.close();
   return new Set(allocations.map(({ NodeID }) => NodeID)).size;
 }

@@ -40,17 +40,17 @@ async function readsOn(log: Log): Promise<Table["rows"]> {
   const { cluster, region, server } = live;
   await simulateNodes(cluster, region, NODES);
   const requests = new Requests();
-  await requests.put(`${server.http}/v1/jobs`, { Job: mockTaskJob("large", { count: ALLOCATIONS }) });
-  while ((await gauge(requests, server.http, "state.allocations")) < ALLOCATIONS) await pause(100);
+  await requests.put(`${server.directHttp}/v1/jobs`, { Job: mockTaskJob("large", { count: ALLOCATIONS }) });
+  while ((await gauge(requests, server.directHttp, "state.allocations")) < ALLOCATIONS) await pause(100);
   await inParallel(JOBS, 64, (n) =>
-    requests.put(`${server.http}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: 0 }) }),
+    requests.put(`${server.directHttp}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: 0 }) }),
   );
   requests.close();
   const rows: Table["rows"] = [];
   for (const [what, path, concurrencies] of PATHS) {
     for (const mode of MODES) {
       for (const concurrency of concurrencies) {
-        const url = `${server.http}${path}${mode === "default" ? "" : `?${mode}`}`;
+        const url = `${server.directHttp}${path}${mode === "default" ? "" : `?${mode}`}`;
         await wrk({ url, concurrency, seconds: 2 });
         const spread = await rounds(ROUNDS, async () => {
           const before = cpuMs([server.pid]);

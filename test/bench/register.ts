@@ -74,7 +74,7 @@ async function loadOfOwn(log: Log, concurrency: number, seconds: number) {
 
 const load = (server: Server, prefix: string, concurrency: number, seconds: number) =>
   wrk({
-    url: `${server.http}/v1/jobs`,
+    url: `${server.directHttp}/v1/jobs`,
     concurrency,
     seconds,
     register: { prefix: `${prefix}-${concurrency}`, body: BODY },
@@ -88,7 +88,7 @@ async function whereTimeGoes(logs: readonly Log[]): Promise<Table> {
     await using live = await regionOn(log, { environment: { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${folder}` } });
     const { server } = live;
     await load(server, "profile", 32, WARM_UP_SECONDS + SECONDS);
-    const leader = await call<string>("GET", `${server.http}/v1/status/leader`);
+    const leader = await call<string>("GET", `${server.directHttp}/v1/status/leader`);
     if (leader.status !== 200) throw new Error(`the server answers ${leader.status} after the load`);
     await server.stop();
     const { parts, idle } = sharesOf(folder);

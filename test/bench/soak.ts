@@ -52,7 +52,7 @@ export const soak: Scenario = {
     const { server, cluster, region } = live;
     await simulateNodes(cluster, region, 50);
     const requests = new Requests(AT_ONCE * 2);
-    const churn = new Churn(requests, server.http);
+    const churn = new Churn(requests, server.directHttp);
     await churn.run(WARM_UP_MS, Number.POSITIVE_INFINITY);
     const highest = await churn.run(CALIBRATION_MS, Number.POSITIVE_INFINITY);
     const rate = RATE ?? highest.perSecond / 2;
@@ -62,7 +62,7 @@ export const soak: Scenario = {
       const { perSecond, times } = await churn.run((MINUTES * 60_000) / SLICES, rate);
       const folder = join(cluster.folder, server.id, "data");
       const [resident, sizes] = [residentMb(server.pid), sizesMb(folder)];
-      const { Count } = await requests.get<{ Count: number }>(`${server.http}/v1/evaluations/count`);
+      const { Count } = await requests.get<{ Count: number }>(`${server.directHttp}/v1/evaluations/count`);
       rows.push([
         figure((MINUTES * (slice + 1)) / SLICES),
         ...[

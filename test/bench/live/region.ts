@@ -34,6 +34,7 @@ export async function regionOn(log: Log, options: LiveOptions = {}): Promise<Liv
 export async function startCluster(environment: NodeJS.ProcessEnv = {}, server: AgentConfig = {}): Promise<Cluster> {
   const cluster: Cluster = await Cluster.start({
     regions: [],
+    logFolder: false,
     env: () => environment,
     config({ id, role }) {
       const nats = cluster.region(id.split("/", 1)[0] as string).nats.map((node) => `nats://${ownAddress(node)}`);
