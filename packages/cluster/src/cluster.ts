@@ -216,8 +216,9 @@ export class Cluster extends Regions<ProcessNetwork> {
     this.#home.leave();
   }
 
-  async #erase(keepLogs?: boolean): Promise<void> {
+  async #erase(keepLogs: boolean = !this.#home.isHeld): Promise<void> {
     await this.#shutDown();
+    if (keepLogs) await this.#home.logs.saveTasks(this.parts);
     this.#home.erase(keepLogs);
   }
 
@@ -225,5 +226,6 @@ export class Cluster extends Regions<ProcessNetwork> {
     await Promise.all(this.#processes.map((part) => part.retire()));
     this.network.close();
     await this.apiProxy.close();
+    this.ledger.close();
   }
 }

@@ -5,6 +5,7 @@ import { PartProcess, type SavedProcess } from "./lifecycle/part-process.ts";
 import type { Door, Target } from "./network.ts";
 import type { Part, PartState, Role } from "./part.ts";
 import type { LogLine } from "./process.ts";
+import type { AllocDir } from "./task-logs.ts";
 import type { LiveTask } from "./tasks/live-task.ts";
 import { NodeTasks } from "./tasks/node-tasks.ts";
 
@@ -59,6 +60,7 @@ export class ProcessPart implements Part {
   readonly role: Role;
   readonly folder: string;
   readonly logFile: string;
+  readonly allocDir: AllocDir;
   readonly #options: ProcessOptions;
   readonly #onChange: () => void;
   readonly #tasks: NodeTasks;
@@ -79,6 +81,7 @@ export class ProcessPart implements Part {
     this.role = options.role;
     this.folder = options.folder;
     this.logFile = join(options.folder, "log");
+    this.allocDir = { path: join(options.folder, "data/alloc") };
     this.#options = options;
     this.#onChange = onChange;
     this.#tasks = new NodeTasks(join(options.folder, "data"));

@@ -28,12 +28,16 @@ export class ClusterHome {
     this.isHeld = isHeld(this.folder);
   }
 
-  /** Erases the cluster if this process ends first. A signal runs no exit handler, so a watchdog stands by as well. */
-  async guard(killParts: () => void): Promise<void> {
+  /**
+   * Erases the cluster if this process ends first. A watchdog does that afterwards; with `killParts`, which must be
+   * synchronous, an exit handler does it at once.
+   */
+  async guard(killParts?: () => void): Promise<void> {
     if (this.isHeld) return;
     const onExit = (): void => {
-      killParts();
-      this.erase();
+      killParts?.();
+      if (killParts === undefined) this.logs.save(partLogs(this.folder));
+      else this.erase();
     };
     const logs = this.logs.folder === undefined ? [] : [resolve(this.logs.folder, "..")];
     const dismiss = startWatchdog([...(await steppeCommand()), "cluster", "reap", this.folder, ...logs]);

@@ -4,6 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync } fr
 import { join, resolve } from "node:path";
 import { cacheFolder } from "../folders.ts";
 import type { Part } from "../part.ts";
+import { saveTaskLogs } from "../task-logs.ts";
 
 export type PartLog = Pick<Part, "id" | "logFile">;
 
@@ -32,6 +33,19 @@ export class KeptLogs {
       prune(defaultParent());
     } catch (error) {
       process.emitWarning(`The cluster's logs could not be kept: ${(error as Error).message}`);
+    }
+  }
+
+  /** Keeps the output of the node agents' tasks. Never rejects. */
+  async saveTasks(parts: readonly Part[]): Promise<void> {
+    for (const { name, role, allocDir } of parts) {
+      if (this.folder === undefined || role !== "client" || allocDir === undefined) continue;
+      try {
+        mkdirSync(this.folder, { recursive: true, mode: 0o700 });
+        await saveTaskLogs(allocDir, join(this.folder, name));
+      } catch (error) {
+        process.emitWarning(`The task logs of ${name} could not be kept: ${(error as Error).message}`);
+      }
     }
   }
 
