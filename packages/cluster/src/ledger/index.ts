@@ -9,7 +9,7 @@ export {
 export type { CheckOptions, Ledger } from "./ledger.ts";
 export { type Effect, observe } from "./observe.ts";
 export type { Unreachable } from "./reachability.ts";
-export { type Report, reportOn } from "./report.ts";
+export { type FaultReport, reportOn } from "./report.ts";
 export { describeLedger } from "./sentences.ts";
 export type { Finding, LedgerSummary, WriteCounts } from "./summary.ts";
 export { Writer, type WriterOptions, type Written } from "./writer.ts";

@@ -17,7 +17,7 @@ export interface Observations extends Reachability {
   readonly ledger: LedgerSummary;
 }
 
-export interface Report extends Observations {
+export interface FaultReport extends Observations {
   /** What was done, then what was observed. */
   readonly lines: readonly string[];
 }
@@ -27,7 +27,7 @@ const RECOVERIES: readonly Operation["kind"][] = ["heal", "undo", "restart", "re
 const BYSTANDER_STALL_MS = 3_000;
 
 /** Runs `action`, which carries out `operation`, waits for whatever can recover, and reports what was observed. */
-export async function reportOn(cluster: Regions, operation: Operation, action: () => unknown): Promise<Report> {
+export async function reportOn(cluster: Regions, operation: Operation, action: () => unknown): Promise<FaultReport> {
   const { regions } = cluster;
   const before = await Promise.all(regions.map(listTasks));
   const inspect = (watches: readonly Watch[]) =>
