@@ -11,7 +11,7 @@ import {
   StatusRequest,
 } from "@steppe/proto";
 import { createStepClock } from "@steppe/runtime/internal";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { routedServices } from "./routed-services.ts";
 import {
   Cleanup,
@@ -207,6 +207,29 @@ describe("region forward, time", () => {
     // Left for the next server, though the read itself might have been held for a minute.
     expect(await held).toMatchObject({ Meta: { Index: 9 } });
     await failed;
+  });
+
+  it("server that hangs under a call, is found by pings within 3 s", async ({ onTestFinished }) => {
+    // The pings are timed by grpc-js, which takes no clock.
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const entered = deferred();
+    const get = () => {
+      entered.resolve();
+      return new Promise<JobGetResponse>(() => {});
+    };
+    const hanging = await serve(cleanup, { region: services({ "jobs.get": get }) });
+    const proxy = await freezableProxy(cleanup, hanging.port);
+    const { router } = caller(cleanup, [proxy.port, (await answering(9)).port], { time: createStepClock() });
+    const held = router.route("eu").jobs.get(blocking, call());
+    await entered.promise;
+    proxy.freeze();
+
+    vi.advanceTimersByTime(3_000);
+    // Timers that are not due yet never fire.
+    vi.useRealTimers();
+
+    expect(await held).toMatchObject({ Meta: { Index: 9 } });
   });
 
   it("write to servers that all hang, fails within 5 s with its outcome unknown", async () => {
