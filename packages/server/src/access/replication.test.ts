@@ -1,8 +1,11 @@
 // Two regions in this process, replicated step by step. Recovery on real processes is tested in test/cluster.
+import { silentLogger } from "@steppe/model";
+import { createStepClock, seededRandom } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type GuardedRegion, openGuardedRegion } from "../testing/guarded-region.ts";
 import { type HttpRegion, openHttpRegion } from "../testing/http-region.ts";
 import { checkFirstBootstrap } from "./bootstrap.ts";
+import { runAclDuties } from "./duties.ts";
 import { planReplication, type ReplicationPlan, replicate } from "./replication.ts";
 
 const RAISE = { $case: "RaiseLogVersion", value: { Version: 5 } } as const;
@@ -65,4 +68,32 @@ test("a replication token restricts the bootstrap only where another region acce
   await expect(bootstrap("00000000-0000-4000-8000-000000000001", "")).resolves.toBeUndefined();
   await expect(bootstrap(source.management, "")).rejects.toThrow("replication_token");
   await expect(bootstrap(source.management, source.management)).resolves.toBeUndefined();
+});
+
+test("a global token and its deletion are replicated before any time passes", async () => {
+  for (const region of [source.region, copy]) await region.run(RAISE);
+  const over = new AbortController();
+  const config = { ...copy.config.acl, authoritativeRegion: "global", replicationToken: source.management };
+  const parts = { config, region: "eu", view: copy.replica.view, route: () => source.region.services };
+  const running = runAclDuties(
+    { ...parts, clock: createStepClock(), random: seededRandom(1), logger: silentLogger, propose: copy.run },
+    over.signal,
+  );
+  const tokens = () => copy.replica.view.acl.tokens.size;
+  const AccessorID = "00000000-0000-4000-8000-000000000001";
+  try {
+    await expect.poll(tokens).toBe(1);
+    await source.put("/v1/acl/token", {
+      AccessorID,
+      SecretID: AccessorID.replace(/1$/, "2"),
+      Type: "management",
+      Global: true,
+    });
+    await expect.poll(tokens).toBe(2);
+    await source.as(source.management, "DELETE", `/v1/acl/token/${AccessorID}`);
+    await expect.poll(tokens).toBe(1);
+  } finally {
+    over.abort();
+    await running;
+  }
 });
