@@ -196,14 +196,17 @@ test("delay: holds a request for its time, or until it is removed", async () => 
 test("reported write: has IDs, also from a compressed response, and no secrets", async () => {
   const { call, held, writes } = await api();
   const headers = { "X-Nomad-Token": "hush", "Idempotency-Key": "key" };
-  const body = { Job: { ID: "shop", VaultToken: "hush" }, Items: { Name: "hush" } };
+  const body = {
+    job: { ID: "shop", VaultToken: "hush", Multiregion: { regions: [{ Name: "eu" }] } },
+    Items: { Name: "hush" },
+  };
   const outcome = call("PUT", "/held?region=eu&X-Nomad-Token=hush", body, { headers });
   const answer = gzipSync(JSON.stringify({ EvalID: "e", SecretID: "hush" }));
   (await held()).writeHead(200, { "Content-Encoding": "gzip", "X-Nomad-Index": 7 }).end(answer);
   await outcome;
   const [write] = await writes();
   expect(write).toMatchObject({ url: "/held?region=eu", idempotencyKey: "key", index: 7 });
-  expect(write).toMatchObject({ request: { Job: { ID: "shop" } }, response: { EvalID: "e" } });
+  expect(write).toMatchObject({ request: { Job: { ID: "shop", Regions: ["eu"] } }, response: { EvalID: "e" } });
   expect(JSON.stringify(write)).not.toContain("hush");
 });
 

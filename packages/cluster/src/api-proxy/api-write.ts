@@ -29,7 +29,9 @@ export interface ApiWrite {
 }
 
 const BODY_MAX = 1024 * 1024;
-const FIELDS = /^(Name|Path|Namespace|Region|IdempotencyToken|(Job|Eval|DispatchedJob|Accessor)?ID|\w*Index)$/;
+/** The API reads field names in any case. */
+const FIELDS =
+  /^(Name|Type|Path|Namespace|Region|IdempotencyToken|(Job|Eval|DispatchedJob|Accessor|QueuedWrite)?ID|\w*Index)$/i;
 const SECRET_PARAMETER = /(?<!idempotency_)token|secret/i;
 /** These take a body, and change nothing. */
 const QUERIES = /^\/v1\/(jobs\/(parse|statuses)|validate\/job|search(\/fuzzy)?|job\/[^?]+\/plan)(\?|$)/;
@@ -95,11 +97,22 @@ class SmallBody {
     try {
       const text = head?.headers.has("content-encoding") ? unzipSync(bytes, { maxOutputLength: BODY_MAX }) : bytes;
       const body = JSON.parse(String(text));
-      return { ...publicFields(body), ...(body.Job && { Job: publicFields(body.Job) }) };
+      const job = field(body, "job");
+      return job ? { ...publicFields(body), Job: jobSummary(job) } : publicFields(body);
     } catch {
       return {};
     }
   }
+}
+
+function jobSummary(job: object): BodySummary {
+  const regions = field(field(job, "multiregion"), "regions");
+  const names = Array.isArray(regions) ? regions.map((region) => field(region, "name")) : [];
+  return { ...publicFields(job), ...(names.length > 0 && { Regions: names }) };
+}
+
+function field(value: unknown, lowerCaseName: string): unknown {
+  return Object.entries(value ?? {}).find(([key]) => key.toLowerCase() === lowerCaseName)?.[1];
 }
 
 function publicFields(body: object): BodySummary {
