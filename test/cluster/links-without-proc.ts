@@ -80,7 +80,8 @@ async function routes(): Promise<string> {
 
 async function tlsConfig(folder: string): Promise<object> {
   const authority = await createAuthority("test", 1);
-  const { cert, key } = await authority.sign({ commonName: "test", dnsNames: ["localhost"], ipAddresses: [], days: 1 });
+  const dnsNames = ["server.us.steppe", "server.eu.steppe"];
+  const { cert, key } = await authority.sign({ commonName: "test", dnsNames, ipAddresses: [], days: 1 });
   const file = (name: string, text: string): string => {
     writeFileSync(join(folder, name), text);
     return join(folder, name);
