@@ -3,6 +3,7 @@
 # folder given: FOLDER/<region>-<role>/{ca,cert,key}.pem. What is there already stays, so that it can run at
 # every start; to renew certificates delete all but FOLDER/authority and run it again, then
 # `docker compose kill -s HUP` (docs/operations.md, TLS, tells about replacing the authority).
+# REGIONS and ROLES, separated by spaces, replace the default lists.
 set -eu
 out="$1"
 owner="${2:-1000:1000}"
@@ -24,8 +25,8 @@ make_folder "$out/authority" "$out"
 cd "$out/authority"
 [ -f steppe-agent-ca.pem ] || $steppe tls ca create
 
-for region in us eu ap; do
-  for role in server client worker nats cli; do
+for region in ${REGIONS:-us eu ap}; do
+  for role in ${ROLES:-server client worker nats cli}; do
     folder="$out/$region-$role"
     make_folder "$folder" "$out"
     [ -f "$folder/cert.pem" ] && continue

@@ -24,6 +24,7 @@ const bundle = await rolldown({
     "copies-process": join(root, "packages/server/src/copies/copies-process.ts"),
     "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
     "job-file-thread": join(root, "packages/server/src/job-files/job-file-thread.ts"),
+    "router-process": join(root, "packages/cluster/src/containers/router/router-process.ts"),
     "snapshot-process": join(root, "packages/server/src/snapshots/snapshot-process.ts"),
     "proxy-thread": join(root, "packages/cluster/src/api-proxy/proxy-thread.ts"),
     "caller-preload": join(root, "packages/cluster/src/network/caller-preload.ts"),

@@ -5,6 +5,11 @@
 # NODE              1, 2 or 3
 # STEPPE_NATS_NODES nodes of the region: 1 or 3
 # STEPPE_TLS        off: clear text and no authentication (only to try upgrades from versions without TLS)
+#
+# Behind a proxy, as in `steppe cluster up -docker`, each as host:port:
+# CLIENT_ADVERTISE  where clients reach this node
+# ROUTE_ADVERTISE   where the other nodes reach it
+# ROUTES            the same for all nodes, separated by spaces
 set -eu
 umask 077
 nodes="${STEPPE_NATS_NODES:-1}"
@@ -33,14 +38,17 @@ fi
 cluster=""
 if [ "$nodes" -gt 1 ]; then
   routes=""
-  for n in $(seq 1 "$nodes"); do routes="$routes \"nats://$REGION-nats-$n:6222\","; done
-  cluster="cluster { name: $REGION, listen: \"0.0.0.0:6222\", routes: [$routes], $route_tls }"
+  direct=$(for n in $(seq 1 "$nodes"); do echo "$REGION-nats-$n:6222"; done)
+  for route in ${ROUTES:-$direct}; do routes="$routes \"nats://$route\","; done
+  advertise=""
+  [ -z "${ROUTE_ADVERTISE:-}" ] || advertise="advertise: \"$ROUTE_ADVERTISE\","
+  cluster="cluster { name: \"$REGION\", listen: \"0.0.0.0:6222\", $advertise routes: [$routes], $route_tls }"
 fi
 
 cat >/tmp/nats.conf <<CONF
-server_name: $name
+server_name: "$name"
 listen: "0.0.0.0:4222"
-client_advertise: "$name:4222"
+client_advertise: "${CLIENT_ADVERTISE:-$name:4222}"
 http: "127.0.0.1:8222"
 jetstream { store_dir: /data, max_memory_store: 64MB, max_file_store: 8GB
 $sync

@@ -1,0 +1,13 @@
+import type { PartState } from "../part.ts";
+import type { Inspection } from "./docker.ts";
+
+const EXIT_STATES: Readonly<Record<number, PartState>> = { 0: "stopped", 137: "killed", 143: "stopped" };
+
+/** The state that the last operation intended, unless the engine contradicts it. */
+export function stateOf(intended: PartState, { status, exitCode }: Pick<Inspection, "status" | "exitCode">): PartState {
+  if (status === "running") return intended === "starting" ? "starting" : "running";
+  if (status === "paused") return intended === "frozen" ? "frozen" : "paused";
+  // A node whose agent is down can be frozen, too: its tasks are.
+  const wasUp = intended === "starting" || intended === "running" || intended === "paused";
+  return wasUp ? (EXIT_STATES[exitCode] ?? "failed") : intended;
+}

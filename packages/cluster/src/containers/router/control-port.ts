@@ -1,0 +1,54 @@
+// The router's HTTP port. Tasks and other users of the host can reach it, so every request needs the secret.
+import { createHash, timingSafeEqual } from "node:crypto";
+import { createServer, type IncomingMessage, type Server } from "node:http";
+import { connect } from "node:net";
+import { type Duplex, pipeline } from "node:stream";
+import { json } from "node:stream/consumers";
+
+export interface ControlOptions {
+  readonly secret: string;
+  /** `POST /NAME` calls one, with the arguments in a JSON array. */
+  readonly commands: object;
+  /** Whether CONNECT may lead to this host. */
+  readonly mayReach: (host: string) => boolean;
+}
+
+export function createControlPort({ secret, commands, mayReach }: ControlOptions): Server {
+  const byPath = new Map(Object.entries(commands).map(([name, command]) => [`/${name}`, command]));
+  const hasSecret = ({ headers }: IncomingMessage): boolean =>
+    timingSafeEqual(digest(headers.authorization ?? ""), digest(`Bearer ${secret}`));
+
+  const server = createServer(async (request, response) => {
+    const command = byPath.get(request.url ?? "");
+    if (!hasSecret(request)) return response.writeHead(403).end("the secret is wrong");
+    if (command === undefined) return response.writeHead(404).end("there is no such command");
+    try {
+      const result = await command(...((await json(request)) as unknown[]));
+      return response.end(JSON.stringify(result ?? null));
+    } catch (error) {
+      return response.writeHead(500).end((error as Error).message);
+    }
+  });
+  return server.on("connect", (request: IncomingMessage, near: Duplex) => {
+    near.on("error", () => near.destroy());
+    const [, host = "", port] = /^(.+):(\d+)$/.exec(request.url ?? "") ?? [];
+    if (hasSecret(request) && mayReach(host) && Number(port) < 65536) tunnel(near, host, Number(port));
+    else near.end("HTTP/1.1 403 not an address of this cluster\r\n\r\n");
+  });
+}
+
+function tunnel(near: Duplex, host: string, port: number): void {
+  const far = connect({ host, port, noDelay: true, allowHalfOpen: true });
+  const refuse = ({ code }: NodeJS.ErrnoException) => near.end(`HTTP/1.1 502 ${code}\r\n\r\n`);
+  near.once("close", () => far.destroy());
+  far.once("error", refuse).once("connect", () => {
+    far.off("error", refuse);
+    near.write("HTTP/1.1 200 OK\r\n\r\n");
+    pipeline(near, far, () => undefined);
+    pipeline(far, near, () => undefined);
+  });
+}
+
+function digest(text: string): Buffer {
+  return createHash("sha256").update(text).digest();
+}
