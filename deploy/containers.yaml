@@ -1,24 +1,39 @@
-# Lets the first node agent of each region run containers, on this machine's own engine:
+# Lets every node agent run docker jobs, on this machine's own engine:
 #
 #   docker compose -f deploy/compose.yaml -f deploy/containers.yaml up
 #
-# Whoever can register a job then commands that engine, which is why compose.yaml alone does not allow it. The engine
-# mounts a task's folders by their paths on this machine, so an agent's data have the same path inside and outside.
+# Whoever can register a job then commands that engine, which is why compose.yaml alone does not allow it. A task's ports
+# are published on 127.0.0.1, or on STEPPE_TASK_ADDRESS, and /v1/service/NAME gives that address.
+
+x-socket: &socket ${STEPPE_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
 
 x-with-engine: &with-engine
   user: "0:0"
   cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
-  volumes:
-    - ${STEPPE_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
-    - /var/lib/steppe-demo:/var/lib/steppe-demo
+  # Root's files are kept apart, so that the volume still works without this file.
+  command: [agent, -config, /etc/steppe/client.hcl, -data-dir, /data/docker-jobs]
+  environment:
+    STEPPE_DOCKER_PUBLISH: ${STEPPE_TASK_ADDRESS:-127.0.0.1}
+  volumes: [*socket]
+  depends_on: { task-cleanup: { condition: service_started } }
 
 services:
-  us-client-1:
-    <<: *with-engine
-    command: [agent, -config, /etc/steppe/client.hcl, -data-dir, /var/lib/steppe-demo/us]
-  eu-client-1:
-    <<: *with-engine
-    command: [agent, -config, /etc/steppe/client.hcl, -data-dir, /var/lib/steppe-demo/eu]
-  ap-client-1:
-    <<: *with-engine
-    command: [agent, -config, /etc/steppe/client.hcl, -data-dir, /var/lib/steppe-demo/ap]
+  # Compose does not know the tasks' containers. This service stops after the node agents, and removes them.
+  task-cleanup:
+    image: ${STEPPE_IMAGE:-steppe:dev}
+    pull_policy: never
+    entrypoint: [node, /remove-tasks.mjs]
+    user: "0:0"
+    restart: unless-stopped
+    read_only: true
+    network_mode: none
+    stop_grace_period: 60s
+    healthcheck: { disable: true }
+    volumes: [*socket, "./remove-tasks.js:/remove-tasks.mjs:ro"]
+    depends_on: { certificates: { condition: service_completed_successfully } }
+  us-client-1: *with-engine
+  us-client-2: *with-engine
+  eu-client-1: *with-engine
+  eu-client-2: *with-engine
+  ap-client-1: *with-engine
+  ap-client-2: *with-engine

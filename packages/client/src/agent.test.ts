@@ -6,6 +6,8 @@ import { createRandom } from "@steppe/runtime";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createAgent, type NodeAgent } from "./agent.ts";
 import type { ClientConfig } from "./config.ts";
+import { AllocationStore } from "./runner/allocation-store.ts";
+import type { TaskSnapshot } from "./runner/task-runner.ts";
 import { assignedTo, jobOf, silent } from "./testing/fixtures.ts";
 import { createRegionData } from "./testing/region-data.ts";
 import { createServerDouble, type ServerDouble } from "./testing/server-double.ts";
@@ -233,4 +235,59 @@ test("agent: cut off for longer than a group allows, stops its allocations and n
   expect(agent.stats()).toMatchObject({ running: 2, terminal: 0 });
   await clock.advance(30_000);
   expect(agent.stats()).toMatchObject({ running: 1, terminal: 1 });
+});
+
+test("agent: the servers lost their data, the old allocation stops and a new one runs", async () => {
+  const agent = await startAgent();
+  server.index = 1000;
+  const { ID } = await assignOne();
+  await reconnect(() => {
+    server.remove(ID);
+    server.nodes.clear();
+    server.index = 0;
+  });
+  await clock.advance(15_000);
+  await assign(longRunning(), [assignedTo(longRunning(), 1)]);
+  expect(status(1)).toBe("running");
+  expect(agent.stats()).toMatchObject({ running: 1, terminal: 0 });
+});
+
+/** Leaves the state of a node whose task died with the machine. */
+async function losePower(): Promise<AssignedAllocation> {
+  const agent = await startAgent();
+  const assigned = await assignOne();
+  await agent.stop();
+  const store = new AllocationStore(join(dir, "client"), silent);
+  for (const { snapshot } of store.readAll(silent)) {
+    const { handle: _, state, ...task } = snapshot.tasks.main as TaskSnapshot;
+    store.write({ ...snapshot, tasks: { main: { ...task, state: { ...state, State: "pending" } } } });
+  }
+  store.close();
+  return assigned;
+}
+
+const startsOf = ({ ID }: AssignedAllocation) =>
+  server.updates.get(ID)?.TaskStates.main?.Events.filter(({ Type }) => Type === "Started").length;
+
+test.each([
+  ["run", 2],
+  ["stop", 1],
+])("agent: after a reboot, a task that the servers want to %s has started %i times", async (DesiredStatus, starts) => {
+  const assigned = await losePower();
+  server.assign(longRunning(), [{ ...assigned, DesiredStatus }]);
+  await startAgent();
+  await clock.advance(1000);
+  expect(startsOf(assigned)).toBe(starts);
+});
+
+test("agent: after a reboot without a list from the servers, a task starts after a while", async () => {
+  const assigned = await losePower();
+  server.intercept = (method) => {
+    if (method === "watchAllocations") throw new Error("unreachable");
+  };
+  await startAgent();
+  await clock.advance(14_000);
+  expect(startsOf(assigned)).toBe(1);
+  await clock.advance(2000);
+  expect(startsOf(assigned)).toBe(2);
 });

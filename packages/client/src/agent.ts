@@ -85,6 +85,11 @@ export interface NodeAgent {
 /** Allocations whose files were collected and that are still known to have ended here. */
 const COLLECTED_MAX = 10_000;
 const CUT_OFF_CHECK_MS = 1_000;
+/**
+ * Tasks that died with the machine may have been replaced elsewhere, so they wait for the servers' list. A node that
+ * reaches no server starts them after this long.
+ */
+const CONFIRMATION_MS = 15_000;
 /** How long a stopping agent tries to tell the servers the last it knows. */
 const LAST_WORDS_MS = 3_000;
 
@@ -204,6 +209,7 @@ class Agent implements NodeAgent {
       watchNeighbours(this.node, { consul: consul?.api, vault }, tellServers, clock, signal),
     ]);
     const seenIndex = await this.#takeUp();
+    if (this.#runners.size > 0) void pause(clock, CONFIRMATION_MS, signal).then(() => this.#proceed());
     consul?.start();
     this.#session = new NodeSession(
       {
@@ -289,8 +295,10 @@ class Agent implements NodeAgent {
       const runner = this.#newRunner(snapshot.assigned, job);
       if (runner === undefined) continue;
       seenIndex = Math.max(seenIndex, snapshot.assigned.AllocModifyIndex);
-      if (hasBegun(Object.values(snapshot.tasks).map(({ state }) => state))) await runner.resume(snapshot);
-      else waiting.push(runner);
+      if (hasBegun(Object.values(snapshot.tasks).map(({ state }) => state))) {
+        runner.hold();
+        await runner.resume(snapshot);
+      } else waiting.push(runner);
     }
     for (const runner of waiting) this.#start(runner);
     return seenIndex;
@@ -315,6 +323,11 @@ class Agent implements NodeAgent {
       const runner = this.#runners.get(id);
       if (runner !== undefined) this.#outbox.add(runner.currentUpdate());
     }
+    if (message.Full) this.#proceed();
+  }
+
+  #proceed(): void {
+    if (!this.#stopped) for (const runner of this.#runners.values()) runner.proceed();
   }
 
   /** One allocation a turn of the event loop: a server in the same process answers others in between. */

@@ -4,6 +4,7 @@
 // 2. Messages are handed on in order. After a reconnection the first one is complete again.
 // 3. A complete list older than what was seen before is not handed on: it comes from a server that
 //    lags behind, and would stop allocations it has not heard of yet. Another try is made instead.
+// 4. A registration is a write, so it cannot lag. If its index is older too, the region has started afresh.
 import type { Clock, Logger, Random } from "@steppe/model";
 import {
   type Node,
@@ -88,10 +89,15 @@ export class NodeSession {
   async #registerBatch(nodes: readonly Node[]): Promise<void> {
     const { pool, random, logger, introduction } = this.#parts;
     const RequestID = random.id();
+    const seenIndex = this.#lastIndex;
     await this.#untilDone(async () => {
       const Introduction = (await introduction?.()) ?? "";
       const request = NodeRegisterRequest.create({ Nodes: [...nodes], RequestID, Introduction });
       const response = await pool.call(this.#closing.signal, (server, signal) => server.register(request, signal));
+      if (response.Index < seenIndex) {
+        logger.warn({ index: response.Index, seenIndex }, "the region's index went back: its data were lost");
+        this.#lastIndex = response.Index;
+      }
       this.#heard(response);
       logger.info({ nodes: nodes.length, server: pool.current }, "registered");
     }, "registration failed; trying again");

@@ -130,6 +130,11 @@ export interface DriverStanding {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
+export interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface Driver {
   readonly name: string;
   readonly filesystem: Filesystem;
@@ -141,6 +146,8 @@ export interface Driver {
   recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined>;
   /** Tells how the driver stands, soon and at each change, until the signal aborts. Absent: it is always well. */
   watch?(tell: (standing: DriverStanding) => void, signal: AbortSignal): void;
+  /** Where a port of the node leads, if the driver relays it. */
+  relayTarget?(port: number): Endpoint | undefined;
   /** The agent ends. Resolves when nothing is left to clean up. */
   close?(): Promise<void>;
   /** Absent where the driver cannot. Throws `DriverError`. */

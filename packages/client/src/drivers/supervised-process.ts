@@ -72,6 +72,10 @@ export function recoverProcess(
 
 /** In the network that the group's tasks share. */
 export function joining({ network }: TaskContext, command: readonly string[]): readonly string[] {
+  if (network?.namespace === "") {
+    const remedy = 'use the docker driver, or network mode "host"';
+    throw new DriverError(`on a node in a container, only containers can join a group's network: ${remedy}`, false);
+  }
   return network === undefined ? command : ["/usr/bin/nsenter", `--net=${network.namespace}`, "--", ...command];
 }
 

@@ -8,7 +8,7 @@ import type { PrestartStep } from "../runner/prestart.ts";
 import type { CniNetworks } from "./cni-networks.ts";
 
 export interface GroupNetwork {
-  /** A file that names the network's namespace. */
+  /** A file that names the network's namespace; empty where only containers can join it. */
   readonly namespace: string;
   /** The container that holds it, where the engine does. */
   readonly container: string;

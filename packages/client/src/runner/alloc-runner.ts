@@ -88,6 +88,7 @@ export class AllocRunner {
   #stopping = false;
   #detached = false;
   #settling = false;
+  #isHeld = false;
   #finishedMs = 0;
   #receivedNs: number;
   readonly #runLimit: RunLimit;
@@ -226,6 +227,17 @@ export class AllocRunner {
     if (isNewDeployment) this.#settle();
   }
 
+  /** Until `proceed`, tasks that wait to start go on waiting. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
+  proceed(): void {
+    if (!this.#isHeld) return;
+    this.#isHeld = false;
+    if (!this.terminal) this.#settle();
+  }
+
   /** When it is stopped, it waits for no shutdown delay. */
   hurry(): void {
     this.#assigned = { ...this.#assigned, NoShutdownDelay: true };
@@ -342,7 +354,10 @@ export class AllocRunner {
   readonly #probe: Probe = (question, timeoutMs, signal) => {
     if (question.kind !== "script") {
       const host = question.host || this.#network.status?.Address || nodeAddress(this.#parts.node);
-      return this.#parts.probe({ ...question, host }, timeoutMs, signal);
+      // A relay accepts connections even when nothing listens behind it.
+      const isOfNode = host === nodeAddress(this.#parts.node);
+      const target = isOfNode ? this.#parts.drivers.get("docker")?.relayTarget?.(question.port) : undefined;
+      return this.#parts.probe({ ...question, host, ...target }, timeoutMs, signal);
     }
     return probeScript(
       question,
@@ -360,7 +375,7 @@ export class AllocRunner {
   #advance(): void {
     const step = nextStep(this.#standings());
     const stopping = this.#stopping;
-    for (const name of step.release) {
+    for (const name of this.#isHeld && !stopping ? [] : step.release) {
       const runner = this.#tasks.get(name);
       // While stopping, only what runs after all others is still started.
       if (!stopping || runner?.task.Lifecycle?.Hook === "poststop") runner?.release();

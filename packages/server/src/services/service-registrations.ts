@@ -4,6 +4,7 @@ import { jobKey, type StateView, serviceKey } from "@steppe/state";
 import { FoundOnce } from "./found-once.ts";
 import { REGISTRATIONS, SERVICES } from "./listings.ts";
 import { createPager } from "./paging.ts";
+import { withPublishedAddress } from "./published-address.ts";
 import { foundAt, inNamespace, namespaceOf, type Reader } from "./read.ts";
 import type { Writer } from "./write.ts";
 
@@ -33,13 +34,16 @@ export function createServiceRegistrations(reader: Reader, writer: Writer): Serv
       const choice = Choose === "" ? undefined : choiceOf(Choose);
       const page = createPager(query, REGISTRATIONS);
       const namespace = namespaceOf(query);
+      // Tasks are on the nodes' network, where the host's loopback address would be their own.
+      const isOfTemplate = query?.AuthToken.startsWith("alloc:") === true;
       const key = { kind: "service", id: serviceKey(namespace, ServiceName) } as const;
       const { value, meta } = await reader.read(query, call, key, (view) => {
         const index = view.services.changedAt.get(key.id);
+        const stored = [...(view.services.byService.get(key.id)?.values() ?? [])];
         return {
           changedAt: index ?? 0,
           index: index ?? view.indexes.changedAt("services"),
-          value: page(view.services.byService.get(key.id)?.values() ?? []),
+          value: page(isOfTemplate ? stored : stored.map((it) => withPublishedAddress(view, it))),
         };
       });
       const Registrations = choice === undefined ? value.items : chosen(value.items, choice);
@@ -79,7 +83,9 @@ export function createServiceRegistrations(reader: Reader, writer: Writer): Serv
 }
 
 function registrationsOf(view: StateView, allocationId: string): ServiceRegistration[] {
-  return [...(view.services.byAllocation.get(allocationId)?.values() ?? [])];
+  return [...(view.services.byAllocation.get(allocationId)?.values() ?? [])].map((it) =>
+    withPublishedAddress(view, it),
+  );
 }
 
 function stubOf(registrations: readonly ServiceRegistration[]): ServiceStub {

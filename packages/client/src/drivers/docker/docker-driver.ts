@@ -8,6 +8,7 @@ import {
   type Driver,
   DriverError,
   type DriverStanding,
+  type Endpoint,
   type ExitResult,
   type StartRequest,
   type TaskContext,
@@ -17,9 +18,9 @@ import {
 import { prepareOwnDirectories } from "../own-directories.ts";
 import { readOptions } from "../read-options.ts";
 import { containerName, containerOf } from "./container.ts";
+import { ContainerHost } from "./container-host.ts";
 import { removeDangling } from "./dangling.ts";
 import { Engine, EngineError } from "./engine.ts";
-import { recordEngine } from "./engine-record.ts";
 import { execInContainer } from "./exec.ts";
 import { watchEngine } from "./health.ts";
 import { Images } from "./images.ts";
@@ -55,6 +56,7 @@ export class DockerDriver implements Driver {
   readonly networks: DockerNetworks;
   readonly #parts: DockerParts;
   readonly #engine: Engine;
+  readonly #host: ContainerHost;
   readonly #images: Images;
   /** By allocation, how many of its tasks are here. */
   readonly #allocations = new Map<string, number>();
@@ -64,7 +66,8 @@ export class DockerDriver implements Driver {
     const { options, clock, logger } = parts;
     this.#parts = parts;
     this.#engine = new Engine(options.endpoint, options.tls);
-    this.networks = new DockerNetworks(this.#engine, options, (name, body) => this.#createContainer(name, body));
+    this.#host = new ContainerHost(this.#engine, parts);
+    this.networks = new DockerNetworks(this.#engine, options, this.#host);
     this.#images = new Images(this.#engine, options, clock, logger, parts.stateDir);
   }
 
@@ -80,6 +83,7 @@ export class DockerDriver implements Driver {
       const body = containerOf(context, task, { options, ...machine });
       const container = await this.#create(context, task, body);
       await this.#launch(container, this.#output(context, container, task.tty ?? false));
+      await this.#host.relays?.open(container);
       return this.#handle(context, container, image, task.tty ?? false);
     } catch (error) {
       this.#images.release(image, user);
@@ -97,6 +101,7 @@ export class DockerDriver implements Driver {
       if (error instanceof EngineError && error.status === 404) return undefined;
       // Rule 2.
     }
+    await this.#host.relays?.open(id);
     return this.#handle(context, id, image, state.tty === "yes");
   }
 
@@ -107,6 +112,10 @@ export class DockerDriver implements Driver {
 
   exec(context: TaskContext, command: readonly string[], tty: boolean): ReturnType<typeof execInContainer> {
     return execInContainer(this.#engine, containerName(context), command, tty);
+  }
+
+  relayTarget(port: number): Endpoint | undefined {
+    return this.#host.relays?.targetOf(port);
   }
 
   watch(tell: (standing: DriverStanding) => void, signal: AbortSignal): void {
@@ -122,7 +131,7 @@ export class DockerDriver implements Driver {
     const attempts = task.container_exists_attempts ?? this.#parts.options.containerExistsAttempts;
     for (let attempt = 0; ; attempt += 1) {
       try {
-        return await this.#createContainer(name, body);
+        return await this.#host.create(name, body);
       } catch (error) {
         if (!(error instanceof EngineError) || error.status !== 409 || attempt >= attempts) {
           throw failure("failed to create container", error);
@@ -130,13 +139,6 @@ export class DockerDriver implements Driver {
         await this.#remove(name);
       }
     }
-  }
-
-  /** For tasks and for the containers that hold their networks. Resolves with its ID. */
-  async #createContainer(name: string, body: object): Promise<string> {
-    const { stateDir, nodeId, options } = this.#parts;
-    if (stateDir !== undefined) recordEngine(stateDir, nodeId, options);
-    return (await this.#engine.post<{ readonly Id: string }>("/containers/create", { query: { name }, body })).Id;
   }
 
   /** Undefined where logs are not collected. */
@@ -178,6 +180,7 @@ export class DockerDriver implements Driver {
     const output = this.#output(context, container, tty);
     output?.follow(left.signal);
     const exited = this.#untilEnd(container, left.signal).then(async (result) => {
+      this.#host.relays?.close(container);
       await output?.drained();
       // The next agent copies the rest, so the end must not go on record yet.
       if (left.signal.aborted) return new Promise<never>(() => {});

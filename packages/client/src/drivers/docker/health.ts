@@ -47,6 +47,7 @@ async function standingOf(engine: Engine, options: DockerOptions, wasDetected: b
     };
     const gateway = bridge?.IPAM?.Config?.[0]?.Gateway;
     if (gateway) attributes.bridge_ip = gateway;
+    if (options.publishAddress !== undefined) attributes.publish_address = options.publishAddress;
     if (options.volumes.enabled) attributes["volumes.enabled"] = "true";
     if (options.allowPrivileged) attributes["privileged.enabled"] = "true";
     if (options.pidsLimit > 0) attributes["pids.limit"] = String(options.pidsLimit);

@@ -6,6 +6,7 @@ import { Readable } from "node:stream";
 import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "../../networks/group-network.ts";
 import { DriverError } from "../driver.ts";
 import { LABELS } from "./container.ts";
+import type { ContainerHost } from "./container-host.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import { bindingsOf } from "./published-ports.ts";
@@ -14,23 +15,26 @@ const EMPTY_IMAGE = { repo: "steppe/network", tag: "1" };
 /** The end of an archive that has no files. */
 const EMPTY_ARCHIVE = Buffer.alloc(1024);
 const HOST_PROGRAMS = ["/usr", "/bin", "/lib", "/lib64"];
+/** An agent in a container cannot see the host's programs. Not every busybox knows `infinity`. */
+const SLEEP_IN_AGENT_IMAGE = { Entrypoint: ["sleep", String(2 ** 31 - 1)], Healthcheck: { Test: ["NONE"] } };
 
 interface HolderFacts {
   readonly Id: string;
   readonly State: { readonly Running: boolean; readonly Pid: number };
-  readonly NetworkSettings: { readonly SandboxKey: string; readonly IPAddress?: string };
+  readonly NetworkSettings: {
+    readonly IPAddress?: string;
+    readonly Networks?: Readonly<Record<string, { readonly IPAddress?: string }>>;
+  };
 }
-
-type CreateContainer = (name: string, body: object) => Promise<string>;
 
 export class DockerNetworks implements NetworkMaker {
   readonly #engine: Engine;
   readonly #options: DockerOptions;
-  readonly #create: CreateContainer;
+  readonly #host: ContainerHost;
   readonly #held = new Set<string>();
 
-  constructor(engine: Engine, options: DockerOptions, create: CreateContainer) {
-    this.#create = create;
+  constructor(engine: Engine, options: DockerOptions, host: ContainerHost) {
+    this.#host = host;
     this.#engine = engine;
     this.#options = options;
   }
@@ -44,14 +48,11 @@ export class DockerNetworks implements NetworkMaker {
     const name = holderName(request.allocId);
     try {
       const known = await this.#find(name);
-      if (known?.State.Running === true) return networkOf(known);
-      if (known !== undefined) await this.#engine.delete(`/containers/${name}`, { query: { force: true } });
-      const Image = this.#options.infraImage ?? (await this.#emptyImage());
-      await this.#create(name, { Image, ...this.#holder(request) });
-      await this.#engine.post(`/containers/${name}/start`);
-      const made = await this.#find(name);
-      if (made?.State.Running !== true) throw new Error("its container has ended");
-      return networkOf(made);
+      const holder = known?.State.Running === true ? known : await this.#start(name, request, known !== undefined);
+      await this.#host.relays?.open(name);
+      const network = networkOf(holder);
+      // The engine's PIDs mean nothing inside the agent's container.
+      return this.#options.publishAddress === undefined ? network : { ...network, namespace: "" };
     } catch (error) {
       throw new DriverError(`network of the group could not be made: ${(error as Error).message}`, true, {
         cause: error,
@@ -61,6 +62,7 @@ export class DockerNetworks implements NetworkMaker {
 
   async close(allocId: string): Promise<void> {
     this.#held.delete(allocId);
+    this.#host.relays?.close(holderName(allocId));
     try {
       await this.#engine.delete(`/containers/${holderName(allocId)}`, { query: { force: true } });
     } catch (error) {
@@ -68,12 +70,29 @@ export class DockerNetworks implements NetworkMaker {
     }
   }
 
-  #holder({ allocId, nodeId, mode, ports, hostname, dns }: GroupNetworkRequest): object {
+  async #start(name: string, request: GroupNetworkRequest, replace: boolean): Promise<HolderFacts> {
+    if (replace) await this.#engine.delete(`/containers/${name}`, { query: { force: true } });
+    await this.#host.create(name, await this.#holder(request));
+    await this.#engine.post(`/containers/${name}/start`);
+    const made = await this.#find(name);
+    if (made?.State.Running !== true) throw new Error("its container has ended");
+    return made;
+  }
+
+  /** What the holder runs, and the host's directories that this needs. */
+  async #program(): Promise<readonly [program: object, hostPaths: readonly string[]]> {
+    if (this.#options.infraImage !== undefined) return [{ Image: this.#options.infraImage }, []];
+    const agent = await this.#host.agentContainer();
+    if (agent !== undefined) return [{ Image: agent.image, ...SLEEP_IN_AGENT_IMAGE }, []];
+    const program = { Image: await this.#emptyImage(), Entrypoint: ["/usr/bin/sleep", "infinity"] };
+    return [program, HOST_PROGRAMS.filter((path) => existsSync(path))];
+  }
+
+  async #holder({ allocId, nodeId, mode, ports, hostname, dns }: GroupNetworkRequest): Promise<object> {
+    const [program, hostPaths] = await this.#program();
     const bindings = mode === "none" ? {} : bindingsOf(ports.map((port) => [port, 0] as const));
-    const isOwnImage = this.#options.infraImage === undefined;
-    const programs = isOwnImage ? HOST_PROGRAMS.filter((path) => existsSync(path)) : [];
     return {
-      ...(isOwnImage && { Entrypoint: ["/usr/bin/sleep", "infinity"] }),
+      ...program,
       Hostname: hostname === "" ? undefined : hostname,
       Labels: { [LABELS.allocation]: allocId, [LABELS.node]: nodeId },
       ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
@@ -84,7 +103,7 @@ export class DockerNetworks implements NetworkMaker {
         DnsSearch: dns.searches,
         DnsOptions: dns.options,
         RestartPolicy: { Name: "unless-stopped" },
-        Mounts: programs.map((path) => ({ Type: "bind", Source: path, Target: path, ReadOnly: true })),
+        Mounts: hostPaths.map((path) => ({ Type: "bind", Source: path, Target: path, ReadOnly: true })),
       },
     };
   }
@@ -114,5 +133,6 @@ export class DockerNetworks implements NetworkMaker {
 const holderName = (allocId: string): string => `nomad_init_${allocId}`;
 
 function networkOf({ Id, State, NetworkSettings }: HolderFacts): GroupNetwork {
-  return { namespace: `/proc/${State.Pid}/ns/net`, container: Id, address: NetworkSettings.IPAddress ?? "" };
+  const address = NetworkSettings.IPAddress || Object.values(NetworkSettings.Networks ?? {})[0]?.IPAddress || "";
+  return { namespace: `/proc/${State.Pid}/ns/net`, container: Id, address };
 }

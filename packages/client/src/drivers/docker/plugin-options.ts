@@ -1,4 +1,5 @@
 // What the agent's configuration says of Docker: `plugin "docker" { config { … } }`.
+import { isIP } from "node:net";
 import { parseDuration } from "@steppe/model";
 import { DriverError } from "../driver.ts";
 import { type OptionTable, readOptions } from "../read-options.ts";
@@ -39,6 +40,8 @@ const PLUGIN_OPTIONS = {
 export interface DockerOptions {
   /** `unix:///path`, `tcp://host:port` or `https://host:port`. */
   readonly endpoint: string;
+  /** Set for an agent in a container: the address of the engine's host at which its tasks' ports are published. */
+  readonly publishAddress: string | undefined;
   /** Paths of PEM files. */
   readonly tls: { readonly cert?: string; readonly key?: string; readonly ca?: string };
   readonly auth: { readonly config?: string; readonly helper?: string };
@@ -83,6 +86,7 @@ export function compileDockerOptions(
   const dangling = gc.dangling_containers ?? {};
   return {
     endpoint: options.endpoint || environment.DOCKER_HOST || "unix:///var/run/docker.sock",
+    publishAddress: publishAddressOf(environment.STEPPE_DOCKER_PUBLISH),
     tls: options.tls ?? {},
     auth: options.auth ?? {},
     extraLabels: options.extra_labels ?? [],
@@ -120,6 +124,11 @@ export function compileDockerOptions(
       uts: modes.uts ?? [],
     },
   };
+}
+
+function publishAddressOf(text = ""): string | undefined {
+  if (text === "" || isIP(text) !== 0) return text || undefined;
+  throw new DriverError(`STEPPE_DOCKER_PUBLISH must be an IP address of the engine's host, not "${text}"`, false);
 }
 
 export function capability(name: string): string {

@@ -2,12 +2,13 @@
 import * as is from "../../shape.ts";
 
 const names = is.optional(is.array(is.name));
+const address = { IPAddress: is.optional(is.name) };
 const figure = is.optional(is.number);
 
 const CONTAINER = is.object({
   Id: is.id,
   State: is.object({ Running: is.boolean, ExitCode: is.int32, OOMKilled: is.boolean, Pid: is.count }),
-  NetworkSettings: is.object({ IPAddress: is.optional(is.name) }),
+  NetworkSettings: is.object({ ...address, Networks: is.optional(is.map(is.object(address))) }),
 });
 const LISTED_CONTAINER = is.object({ Id: is.id, Names: names, Labels: is.map(is.string), Created: is.number });
 const STATS = is.object({

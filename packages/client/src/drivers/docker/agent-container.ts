@@ -1,0 +1,77 @@
+// For an agent that itself runs in a container of the engine. Its tasks' containers are then siblings of its own, and the
+// engine knows neither the agent's paths nor its address. Each request to create a container is translated here.
+import { join, relative } from "node:path";
+import { readIfThere } from "../../durable-files.ts";
+import { isInside } from "../../inside-dir.ts";
+import * as is from "../../shape.ts";
+import type { Engine } from "./engine.ts";
+import type { PortBindings } from "./published-ports.ts";
+
+export interface AgentContainer {
+  readonly image: string;
+  readonly network: string;
+  readonly mounts: readonly { readonly Source: string; readonly Destination: string }[];
+  /** For its tasks' containers, so that they can be found when the agent is gone. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** On the engine's host. */
+  readonly publishAddress: string;
+}
+
+/** The fields that are translated. */
+export interface CreateRequest {
+  readonly Labels?: Readonly<Record<string, string>>;
+  readonly HostConfig?: {
+    readonly NetworkMode?: string | undefined;
+    readonly Binds?: readonly string[];
+    readonly Mounts?: readonly { readonly Type: string; readonly Source?: string; readonly BindOptions?: object }[];
+    readonly PortBindings?: PortBindings;
+  };
+}
+
+const INSPECTED = is.object({
+  Name: is.name,
+  Image: is.id,
+  Config: is.object({ Labels: is.optional(is.map(is.string)) }),
+  HostConfig: is.object({ NetworkMode: is.name }),
+  Mounts: is.array(is.object({ Source: is.string, Destination: is.string })),
+});
+
+export async function inspectAgentContainer(engine: Engine, publishAddress: string): Promise<AgentContainer> {
+  // The host name may be any, but the engine mounts its file from a directory that is named after the container.
+  const id = /\/([0-9a-f]{64})\/\S*hostname \/etc\/hostname /.exec(readIfThere("/proc/self/mountinfo") ?? "")?.[1];
+  if (id === undefined) throw new Error("STEPPE_DOCKER_PUBLISH is only for a node agent in a container: unset it");
+  const { Name, Image, Config, HostConfig, Mounts } = INSPECTED(await engine.get(`/containers/${id}/json`));
+  const labels = {
+    "steppe.agent_container": Name.replace(/^\//, ""),
+    "steppe.compose_project": Config.Labels?.["com.docker.compose.project"] ?? "",
+  };
+  return { image: Image, network: HostConfig.NetworkMode, mounts: Mounts, labels, publishAddress };
+}
+
+export function asSibling(request: CreateRequest, agent: AgentContainer): CreateRequest {
+  const { NetworkMode, Binds = [], Mounts = [], PortBindings = {} } = request.HostConfig ?? {};
+  const HostConfig = {
+    ...request.HostConfig,
+    NetworkMode: NetworkMode === "default" || NetworkMode === "bridge" ? agent.network : NetworkMode,
+    Binds: Binds.map((bind) => bind.replace(/^\/[^:]*/, (path) => enginePath(path, agent))),
+    Mounts: Mounts.map((mount) => {
+      const Source = mount.Type === "bind" && enginePath(mount.Source ?? "", agent);
+      // The engine refuses private propagation below its own root, where volumes are.
+      return Source && Source !== mount.Source ? { ...mount, Source, BindOptions: {} } : mount;
+    }),
+    PortBindings: Object.fromEntries(
+      Object.entries(PortBindings).map(([port, bindings]) => [
+        port,
+        bindings.map(({ HostPort }) => ({ HostIp: agent.publishAddress, HostPort })),
+      ]),
+    ),
+  };
+  return { ...request, Labels: { ...request.Labels, ...agent.labels }, HostConfig };
+}
+
+/** A path outside the agent's mounts is taken to be the host's already. */
+function enginePath(path: string, { mounts }: AgentContainer): string {
+  const above = mounts.filter(({ Source, Destination }) => Source !== "" && isInside(Destination, path));
+  const [mount] = above.sort((a, b) => b.Destination.length - a.Destination.length);
+  return mount === undefined ? path : join(mount.Source, relative(mount.Destination, path));
+}
