@@ -80,15 +80,9 @@ test("a global token and its deletion are replicated before any time passes", as
     over.signal,
   );
   const tokens = () => copy.replica.view.acl.tokens.size;
-  const AccessorID = "00000000-0000-4000-8000-000000000001";
   try {
     await expect.poll(tokens).toBe(1);
-    await source.put("/v1/acl/token", {
-      AccessorID,
-      SecretID: AccessorID.replace(/1$/, "2"),
-      Type: "management",
-      Global: true,
-    });
+    const { AccessorID } = (await source.put("/v1/acl/token", { Type: "management", Global: true })).json;
     await expect.poll(tokens).toBe(2);
     await source.as(source.management, "DELETE", `/v1/acl/token/${AccessorID}`);
     await expect.poll(tokens).toBe(1);
