@@ -79,7 +79,11 @@ async function answer(
     case "POST /v1/operations":
       return reply(response, 200, await operate(controls, readOperation(await bodyOf(request)), url.searchParams));
     case "GET /v1/ledger":
-      return reply(response, 200, await controls.cluster.ledger.check());
+      return reply(
+        response,
+        200,
+        await controls.cluster.ledger.check({ since: url.searchParams.get("since") ?? undefined }),
+      );
     case "POST /v1/ledger/writer":
       return await writeWhileOpen(controls.cluster, request, response);
     case "POST /v1/logs": {
