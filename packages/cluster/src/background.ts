@@ -1,117 +1,136 @@
-// A cluster that goes on after the command that started it: a process of its own holds it, and its file tells where that
-// process listens.
-import { spawn } from "node:child_process";
-import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
+// A cluster that outlives the command that started it: how commands start, find and stop its holder.
+import { type ChildProcess, spawn } from "node:child_process";
+import { closeSync, openSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   claimFolder,
-  hasManifest,
+  FolderInUse,
   isInUse,
-  MANIFEST,
+  leaveFolder,
   readManifest,
-  releaseFolder,
   reserveEntry,
   resetFolder,
 } from "./cluster-folder.ts";
 import { steppeCommand } from "./command.ts";
-import { openControls } from "./control-server.ts";
-import { Controls } from "./controls.ts";
-import { endProcesses } from "./end-processes.ts";
-import { HOLDER_FILE, type Holder, readHolder } from "./holder-file.ts";
-import { request } from "./http.ts";
-import { hasOtherFiles } from "./legacy-folder.ts";
-import { isAlive } from "./lifecycle/identity.ts";
-import type { Regions } from "./regions.ts";
+import { answers, NoCluster, readHolder } from "./holder-file.ts";
+import type { HolderMessage } from "./lifecycle/holder.ts";
+import { isRunning } from "./lifecycle/identity.ts";
+import { readState } from "./lifecycle/state-file.ts";
+import { discardFailedStart, endEverything, killParts, terminate } from "./lifecycle/take-down.ts";
 
-/** Nobody holds a cluster in that folder. */
-export class NoCluster extends Error {
-  constructor() {
-    super("no cluster is up: `steppe cluster up` starts one");
-    this.name = "NoCluster";
-  }
+export interface HolderOptions {
+  /** Undoes the start. */
+  readonly signal?: AbortSignal;
+  readonly onMessage?: (message: HolderMessage) => void;
 }
 
-/** Address of the controls of the cluster in that folder. */
+const HOLDER_TIMEOUT_MS = 60_000;
+
+/** Address of the controls of the cluster in that folder. Replaces a holder that has died. */
 export async function findControls(folder: string): Promise<string> {
-  const url = readHolder(folder)?.url;
-  if (url === undefined) throw new NoCluster();
-  try {
-    await request("GET", `${url}/v1/events`, undefined, { timeoutMs: 5_000 });
-    return url;
-  } catch {
-    throw new NoCluster();
+  const deadline = performance.now() + HOLDER_TIMEOUT_MS;
+  for (;;) {
+    const [state, holder] = [readState(folder), readHolder(folder)];
+    if (holder !== undefined && (await answers(holder, state?.holder))) return holder.url;
+    if (state?.holder === undefined) throw new NoCluster(isChanging(folder) ? "changing" : state && "stopped");
+    if (performance.now() > deadline) {
+      throw new Error(
+        `the cluster's holder, process ${state.holder.pid}, does not answer: kill it, and a new one takes over`,
+      );
+    }
+    if (!isRunning(state.holder)) await replaceHolder(state.folder);
+    await sleep(50);
   }
 }
 
-/** Starts the holder by `steppe cluster hold`; resolves when its cluster is ready. An earlier cluster's data are removed. */
-export async function startHolder(folder: string, args: readonly string[]): Promise<void> {
+/** Starts a cluster with these flags of `up`, or resumes the one that was stopped. Resolves when it is ready. */
+export async function startHolder(folder: string, args: readonly string[], options: HolderOptions = {}): Promise<void> {
   claimFolder(folder, { forChild: true });
-  endProcesses(folder);
-  resetFolder(folder);
-  const log = openSync(reserveEntry(folder, "log"), "a", 0o600);
+  const state = readState(folder);
+  if (state === undefined && readHolder(folder) !== undefined) {
+    leaveFolder(folder);
+    throw new Error(
+      `${folder} holds the data of an older release's cluster, which cannot be resumed: \`up -fresh\` erases them`,
+    );
+  }
+  try {
+    // An earlier start may have been killed halfway.
+    if (state === undefined) await endEverything(folder).then(() => resetFolder(folder));
+    else if (state.holder === undefined) await killParts(folder);
+    if (!(await runHolder(folder, args, options))) throw new Error("the start was cancelled");
+  } catch (error) {
+    await discardFailedStart(folder);
+    throw error;
+  }
+}
+
+/** Stops the cluster with its tasks, and keeps its data. */
+export async function suspendCluster(folder: string): Promise<void> {
+  try {
+    await findControls(folder);
+  } catch (error) {
+    if (error instanceof NoCluster && error.reason === "stopped") return;
+    throw error;
+  }
+  const state = readState(folder);
+  if (state === undefined) throw new Error("an older release runs this cluster and cannot keep it: `down` erases it");
+  if (state.holder !== undefined) await terminate(state.holder);
+  if (readState(folder)?.holder !== undefined) throw new Error(`the cluster did not stop: see ${folder}/log`);
+}
+
+/** Whether a command or a holder is at work in the folder. */
+function isChanging(folder: string): boolean {
+  const manifest = readManifest(folder);
+  return manifest?.isHeld === true && isInUse(folder, manifest);
+}
+
+async function replaceHolder(folder: string): Promise<void> {
+  try {
+    claimFolder(folder, { forChild: true });
+  } catch (error) {
+    if (error instanceof FolderInUse) return;
+    throw error;
+  }
+  try {
+    // It may have been stopped or erased just before the claim.
+    if (readState(folder)?.holder !== undefined) await runHolder(folder, [], {});
+  } finally {
+    await discardFailedStart(folder);
+  }
+}
+
+/** Resolves with whether the holder serves the cluster. Otherwise it has ended. */
+async function runHolder(folder: string, args: readonly string[], options: HolderOptions): Promise<boolean> {
   const [command = "", ...first] = await steppeCommand();
-  const child = spawn(command, [...first, "cluster", "hold", ...args], {
+  if (options.signal?.aborted) return false;
+  const log = openSync(reserveEntry(folder, "log"), "a", 0o600);
+  const child = spawn(command, [...first, "cluster", "hold", "-dir", folder, ...args], {
     detached: true,
     stdio: ["ignore", log, log, "ipc"],
   });
-  const failure = await new Promise<string>((resolve) => {
-    child.once("message", (message) => resolve(String(message)));
-    child.once("close", () => resolve(readFileSync(join(folder, "log"), "utf8").trim() || "it ended without a word"));
+  closeSync(log);
+  return await untilReady(child, options);
+}
+
+function untilReady(child: ChildProcess, { signal, onMessage }: HolderOptions): Promise<boolean> {
+  const disconnect = () => child.connected && child.disconnect();
+  signal?.addEventListener("abort", disconnect);
+  return new Promise((resolve, reject) => {
+    let failure: string | undefined;
+    child.on("message", (message: HolderMessage) => {
+      onMessage?.(message);
+      if (message.kind === "failed") failure = message.text;
+      if (message.kind !== "ready" || !child.connected) return;
+      child.send("keep", () => {
+        disconnect();
+        child.unref();
+        resolve(true);
+      });
+    });
+    child.once("error", reject);
+    child.once("exit", (code, killedBy) => {
+      if (code === 0 || signal?.aborted) resolve(false);
+      else reject(new Error(failure ?? `the cluster's holder ended during the start (${killedBy ?? `exit ${code}`})`));
+    });
   });
-  if (failure !== "") throw new Error(failure);
-  child.disconnect();
-  child.unref();
-}
-
-/**
- * What the holder does: starts the cluster, serves its controls, and resolves when it was taken down. `start` gets their
- * address.
- */
-export async function hold(start: (controls: string) => Promise<Regions>, folder: string): Promise<void> {
-  const tell = (failure: string) => new Promise((resolve) => process.send?.(failure, resolve));
-  const over = Promise.withResolvers<void>();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => over.resolve());
-  const server = await openControls();
-  try {
-    await using cluster = await start(server.url);
-    server.serve(new Controls(cluster), over.resolve);
-    const holder: Holder = { pid: process.pid, url: server.url };
-    await writeFile(reserveEntry(folder, HOLDER_FILE), JSON.stringify(holder), { mode: 0o600 });
-    await tell("");
-    await over.promise;
-  } catch (error) {
-    await tell(error instanceof Error ? error.message : String(error));
-    throw error;
-  } finally {
-    server.close();
-  }
-}
-
-/** Ends the cluster in that folder, also one whose holder is gone. Resolves with the names that remain in the folder. */
-export async function takeDown(folder: string): Promise<string[]> {
-  const manifest = readManifest(folder);
-  const holder = readHolder(folder);
-  // A folder that is in use without a holder is a test's, or that of a cluster that is still starting.
-  if (manifest === undefined || (holder === undefined && isInUse(folder, manifest))) throw new NoCluster();
-  const url = await findControls(folder).catch(() => undefined);
-  if (holder !== undefined && url !== undefined) {
-    if (!hasManifest(folder) && hasOtherFiles(folder, manifest.entries)) killLegacyHolder(folder, holder);
-    else await request("POST", `${url}/v1/down`);
-    while (isAlive(holder.pid)) await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  endProcesses(folder);
-  releaseFolder(folder, manifest);
-  return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
-}
-
-/** Asked to end, the holder of a release without manifests would remove the whole folder, with the user's files. */
-function killLegacyHolder(folder: string, { pid }: Holder): void {
-  const commandLine = `/proc/${pid}/cmdline`;
-  const isHolder = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
-  // Only the holder can end containers, or processes on a system without /proc.
-  if (!isHolder || existsSync(join(folder, "compose.json"))) {
-    throw new Error(`an older Steppe runs this cluster and would remove all of ${folder}: move your files out first`);
-  }
-  process.kill(pid, "SIGKILL");
 }

@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, w
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { NoCluster, startHolder, takeDown } from "./background.ts";
 import { Cluster } from "./cluster.ts";
 import { claimFolder, releaseFolder, reserveEntry } from "./cluster-folder.ts";
-import { ContainerCluster } from "./container-cluster.ts";
+import { ContainerCluster } from "./containers/container-cluster.ts";
+import { NoCluster, startHolder, takeDown } from "./lifecycle/index.ts";
 
 let dir: string;
 beforeEach(() => {
@@ -36,7 +36,7 @@ test.each<Record<string, string>>([
   const before = tree();
   await expect(startHolder(dir, [])).rejects.toThrow("is not empty");
   await expect(Cluster.start({ folder: dir })).rejects.toThrow("is not empty");
-  await expect(ContainerCluster.start({ folder: dir, regions: ["us"], ha: false })).rejects.toThrow("is not empty");
+  await expect(ContainerCluster.start({ folder: dir, regions: ["us"] })).rejects.toThrow("is not empty");
   await expect(takeDown(dir)).rejects.toThrow(NoCluster);
   expect(tree()).toEqual(before);
 });

@@ -1,12 +1,13 @@
 // Regions of Steppe on this machine, to be broken on purpose: by tests, by `steppe cluster`, by a page that asks its
 // control server.
-export { findControls, hold, NoCluster, startHolder, takeDown } from "./background.ts";
-export { ContainerCluster } from "./container-cluster.ts";
+
+export { ContainerCluster } from "./containers/container-cluster.ts";
 export { type ControlServer, openControls } from "./control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type PartStatus } from "./controls.ts";
 export { demo, demoJob } from "./demo.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export { defaultFolder } from "./folders.ts";
+export * from "./lifecycle/index.ts";
 export { OPERATION_KINDS, OPERATIONS } from "./operations.ts";
 export { type Parameter, VALUE_TYPES } from "./parameters.ts";
 export { formatOperation, parseOperation } from "./read-operation.ts";

@@ -2,6 +2,7 @@
 export { steppeCommand } from "./command.ts";
 export { composeCommand, SHAPES } from "./compose.ts";
 export { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
+export { identify, isRunning } from "./lifecycle/identity.ts";
 export { findNatsServer } from "./nats-binary.ts";
 export { type LogLine, Process } from "./process.ts";
 export { ProcessPart } from "./process-part.ts";

@@ -14,7 +14,7 @@ import {
   VALUE_TYPES,
 } from "@steppe/cluster";
 import { readArguments, UsageError } from "../../command-line.ts";
-import { print } from "./common.ts";
+import { print } from "./print.ts";
 
 /** A region of containers may take minutes to start on a small machine. */
 const TIMEOUT_MS = 600_000;

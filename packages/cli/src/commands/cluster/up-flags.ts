@@ -1,16 +1,25 @@
 // The flags that describe a cluster, for every command that starts one.
-import { Cluster, type ClusterOptions, ContainerCluster, type Regions } from "@steppe/cluster";
+import {
+  type AnyCluster,
+  Cluster,
+  type ClusterOptions,
+  ContainerCluster,
+  DEFAULT_REGIONS,
+  type Regions,
+} from "@steppe/cluster";
 import { type Flags, UsageError } from "../../command-line.ts";
 
 export const UP_HELP = `    -regions us,eu,ap    Their names. Default us,eu,ap.
     -servers N           Servers of each region. Default 2.
-    -workers N           Processes of each that only schedule. Default 0: servers schedule.
+    -workers N           Processes of each that only schedule. Default 0: servers schedule. With -docker, 1.
     -clients N           Node agents of each. Default 1.
     -nats-nodes N        NATS nodes of each, 1 or 3; 0: none, with one server. Default 1.
     -http-port N         HTTP API of the first server of the first region; each further region has 1000
                          more, each further server 10 more. 0: any that are free. Default 4646.
-    -docker              In containers, with mutual TLS between all parts: those of deploy/compose.yaml.
-                         Only links between regions can then be cut or slow.`;
+    -acl                 Enable access control, with one management token for all regions.
+    -docker              In containers, with mutual TLS between all parts.
+    -docker-jobs         With -docker: jobs may run containers on this machine's engine.
+    -disk-size 256MB     With -docker: the size of each part's disk, for fill-disk.`;
 
 export const UP_FLAGS = {
   regions: "list",
@@ -19,47 +28,103 @@ export const UP_FLAGS = {
   clients: "number",
   "nats-nodes": "number",
   "http-port": "number",
-  docker: "switch",
+  acl: "toggle",
+  docker: "toggle",
+  "docker-jobs": "toggle",
+  "disk-size": "text",
 } as const;
 
 export type UpFlags = Flags<typeof UP_FLAGS>;
 
+/** Values of flags in a form that can be stored and compared. */
+type Settings = Readonly<Record<string, string>>;
+
 const HTTP_PORT = 4646;
 
-export function start(flags: UpFlags, more: ClusterOptions & { readonly folder: string }): Promise<Regions> {
-  const options = checkUpFlags(flags);
-  if (!flags.docker) return Cluster.start({ ...options, ...more });
-  const regions = flags.regions.length > 0 ? flags.regions : ["us", "eu", "ap"];
-  return ContainerCluster.start({ folder: more.folder, regions, ha: options.natsNodes === 3 });
+export function start(flags: UpFlags, more: ClusterOptions = {}): Promise<AnyCluster> {
+  const options = { ...checkUpFlags(flags), ...more };
+  if (!flags.docker) return Cluster.start(options);
+  return ContainerCluster.start({ ...options, dockerJobs: flags["docker-jobs"], diskSizeMb: diskSizeMb(flags) });
 }
 
+/** Throws `UsageError` unless the flags describe a cluster. */
 export function checkUpFlags(flags: UpFlags): ClusterOptions {
-  const options = clusterOptions(flags);
-  const { servers = 2, natsNodes = 1 } = options;
-  if (flags.docker && !(servers === 2 && natsNodes === 1) && !(servers === 3 && natsNodes === 3)) {
-    throw new UsageError("with -docker a region has -servers 2 -nats-nodes 1 or -servers 3 -nats-nodes 3");
+  if (flags["docker-jobs"] && !flags.docker) {
+    throw new UsageError("-docker-jobs needs -docker: without it, node agents already use this machine's engine");
   }
-  return options;
-}
-
-function clusterOptions(flags: UpFlags): ClusterOptions {
-  const names = flags.regions.length > 0 ? flags.regions : ["us", "eu", "ap"];
-  const wrong = names.find((name, i) => !/^[a-z0-9][a-z0-9-]*$/i.test(name) || names.indexOf(name) !== i);
-  if (wrong !== undefined)
-    throw new UsageError(`-regions needs different names of letters, digits and dashes, got ${JSON.stringify(wrong)}`);
-  const natsNodes = ([0, 1, 3] as const).find((count) => count === (flags["nats-nodes"] ?? 1));
-  if (natsNodes === undefined) throw new UsageError("-nats-nodes must be 0, 1 or 3");
-  const port = flags["http-port"] ?? HTTP_PORT;
+  if (diskSizeMb(flags) !== undefined && !flags.docker) throw new UsageError("-disk-size needs -docker");
+  const natsNodes = ([0, 1, 3] as const).find((count) => count === flags["nats-nodes"]);
+  if (natsNodes !== flags["nats-nodes"]) throw new UsageError("-nats-nodes must be 0, 1 or 3");
   return {
-    regions: names.map((name, i) => ({ name, httpPort: port && port + 1000 * i })),
-    servers: count("servers", flags.servers, 1),
-    workers: count("workers", flags.workers, 0),
-    clients: count("clients", flags.clients, 0),
+    regions: regionsOf(flags),
+    servers: inRange("servers", flags.servers, 1, 9),
+    workers: inRange("workers", flags.workers, 0, 9),
+    clients: inRange("clients", flags.clients, 0, 9),
     natsNodes,
+    acl: flags.acl,
   };
 }
 
-function count(name: string, value: number | undefined, min: number): number | undefined {
-  if (value === undefined || (Number.isInteger(value) && value >= min && value <= 9)) return value;
-  throw new UsageError(`-${name} must be a whole number from ${min} to 9`);
+/** Such as `-servers`. */
+export function givenUpFlags(flags: UpFlags): string[] {
+  return Object.keys(givenSettings(flags)).map((name) => `-${name}`);
+}
+
+/** The flags that a cluster was started with, and what the others came to. */
+export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
+  const [region] = regions;
+  return {
+    regions: regions.map(({ name }) => name).join(","),
+    servers: String(region?.servers.length),
+    workers: String(region?.workers.length),
+    clients: String(region?.clients.length),
+    "nats-nodes": String(region?.nats.length),
+    "http-port": String(HTTP_PORT),
+    acl: "false",
+    docker: "false",
+    "docker-jobs": "false",
+    ...givenSettings(flags),
+  };
+}
+
+/** Describes each given flag that differs from a cluster's settings. */
+export function conflicts(flags: UpFlags, settings: Settings): string[] {
+  const kept = new Map(Object.entries(settings));
+  return Object.entries(givenSettings(flags))
+    .filter(([name, value]) => kept.get(name) !== value)
+    .map(([name, value]) => `-${name} is ${kept.get(name) ?? "unset"}, not ${value}`);
+}
+
+function givenSettings(flags: UpFlags): Settings {
+  const size = diskSizeMb(flags);
+  const texts = Object.entries({ ...flags, "disk-size": size && `${size}MB` }).map(
+    ([name, value]) => [name, String(value ?? "")] as const,
+  );
+  return Object.fromEntries(texts.filter(([name, text]) => Object.hasOwn(UP_FLAGS, name) && text !== ""));
+}
+
+function regionsOf(flags: UpFlags): ClusterOptions["regions"] {
+  const names = flags.regions.length > 0 ? flags.regions : DEFAULT_REGIONS;
+  const wrong = names.find((name, i) => !/^[a-z0-9][a-z0-9-]*$/i.test(name) || names.indexOf(name) !== i);
+  if (wrong !== undefined) {
+    throw new UsageError(`-regions needs different names of letters, digits and dashes, got ${JSON.stringify(wrong)}`);
+  }
+  const given = inRange("http-port", flags["http-port"], 0, 65_535);
+  const port = given ?? HTTP_PORT;
+  // In containers, us, eu and ap have the ports of deploy/compose.yaml, in whatever order they are named.
+  const isAsCompose = flags.docker && given === undefined && names.every((name) => DEFAULT_REGIONS.includes(name));
+  const order = isAsCompose ? DEFAULT_REGIONS : names;
+  return names.map((name) => ({ name, httpPort: port && port + 1000 * order.indexOf(name) }));
+}
+
+function diskSizeMb({ "disk-size": text }: UpFlags): number | undefined {
+  if (text === undefined) return undefined;
+  const [, number, unit = "m"] = /^([1-9]\d*)(?:([mg])(?:i?b)?)?$/.exec(text.toLowerCase()) ?? [];
+  if (number === undefined) throw new UsageError(`-disk-size needs a size such as 256MB, got ${JSON.stringify(text)}`);
+  return Number(number) * (unit === "g" ? 1024 : 1);
+}
+
+function inRange(name: string, value: number | undefined, min: number, max: number): number | undefined {
+  if (value === undefined || (Number.isInteger(value) && value >= min && value <= max)) return value;
+  throw new UsageError(`-${name} must be a whole number from ${min} to ${max}`);
 }

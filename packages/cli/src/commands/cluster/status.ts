@@ -1,0 +1,65 @@
+import { type ClusterStatus, findControls, formatOperation, readState, request } from "@steppe/cluster";
+import { argumentsOf } from "./arguments.ts";
+import { print } from "./print.ts";
+
+/** The controls answer every local user, so the token comes from the state file, which only its owner can read. */
+type Status = ClusterStatus & { readonly token: string | undefined };
+
+const BROKEN = 3;
+const HEAD = ["Part", "State", "HTTP API", "PID"];
+
+export async function status(args: readonly string[]): Promise<number> {
+  const { folder, flags } = argumentsOf(args, { json: "switch" });
+  const now = await statusOf(folder);
+  print(flags, now, [...describeStatus(now), ...section("Warnings", now.warnings)]);
+  const isWhole = now.regions.every(({ parts }) => parts.every(({ state }) => state === "running"));
+  return isWhole && now.links.length === 0 && now.faults.length === 0 ? 0 : BROKEN;
+}
+
+export async function statusOf(folder: string): Promise<Status> {
+  const { status, body } = await request<ClusterStatus & { error: string }>(
+    "GET",
+    `${await findControls(folder)}/v1/cluster`,
+  );
+  if (status !== 200) throw new Error(body.error);
+  // The holder of an older release sends neither.
+  const { faults = [], warnings = [] } = body;
+  return { ...body, faults, warnings, token: readState(folder)?.token };
+}
+
+export function describeStatus({ regions, links, faults, token }: Status): string[] {
+  const faultLines = faults.map(({ id, operation }) => `${id}  ${formatOperation(operation)}`);
+  return [
+    ...partsTable(regions),
+    ...section("Links", links.map(describeLink)),
+    ...section("Faults (`steppe cluster undo ID` ends one)", faultLines),
+    ...section("Management token", token === undefined ? [] : [`export NOMAD_TOKEN=${token}`]),
+  ];
+}
+
+function partsTable(regions: Status["regions"]): string[] {
+  const rows = regions.flatMap(({ leader, parts }) =>
+    parts.map(({ id, state, http, pid }) => [
+      id,
+      id === leader ? `${state}, leads` : state,
+      http || "-",
+      String(pid ?? "-"),
+    ]),
+  );
+  const widths = HEAD.map((_, column) => Math.max(...[HEAD, ...rows].map((row) => row[column]?.length ?? 0)));
+  return [HEAD, ...rows].map((row) =>
+    row
+      .map((cell, i) => cell.padEnd(widths[i] ?? 0))
+      .join("  ")
+      .trimEnd(),
+  );
+}
+
+function describeLink({ from, to, cut, latencyMs, loss }: Status["links"][number]): string {
+  const named = (name: string): string => (name === "*" ? "all others" : name);
+  return `${named(from)} -> ${named(to)}: ${cut ? "cut" : `${latencyMs} ms, ${Math.round(loss * 1000) / 10}% lost`}`;
+}
+
+function section(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : ["", title, ...lines];
+}

@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { readFlags } from "../../command-line.ts";
+import { checkUpFlags, conflicts, UP_FLAGS } from "./up-flags.ts";
+
+const flags = (line: string) => readFlags(line.split(" "), UP_FLAGS);
+
+test.each([
+  ["-docker-jobs", "needs -docker"],
+  ["-disk-size 1GB", "needs -docker"],
+  ["-docker -disk-size big", "such as 256MB"],
+  ["-http-port 70000", "from 0 to 65535"],
+  ["-nats-nodes 2", "0, 1 or 3"],
+  ["-regions us,us", "different names"],
+])("%s is refused", (line, message) => {
+  expect(() => checkUpFlags(flags(line))).toThrow(message);
+});
+
+test.each([
+  ["-regions eu", 4646],
+  ["-regions eu -docker", 5646],
+  ["-regions eu -docker -http-port 7000", 7000],
+])("%s serves on %i", (line, httpPort) => {
+  expect(checkUpFlags(flags(line)).regions).toEqual([{ name: "eu", httpPort }]);
+});
+
+test("only flags that are given and differ conflict with a stopped cluster", () => {
+  const settings = { regions: "us,eu", clients: "1", acl: "true", "disk-size": "1024MB" };
+  expect(conflicts(flags("-regions us,eu -disk-size 1GB"), settings)).toEqual([]);
+  expect(conflicts(flags("-clients 0 -acl=false"), settings)).toEqual([
+    "-clients is 1, not 0",
+    "-acl is true, not false",
+  ]);
+});

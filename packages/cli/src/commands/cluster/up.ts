@@ -1,0 +1,71 @@
+import { constants } from "node:os";
+import { findControls, hold, NoCluster, readState, startHolder, takeDown } from "@steppe/cluster";
+import { argumentsOf, warn } from "./arguments.ts";
+import { print } from "./print.ts";
+import { describeStatus, statusOf } from "./status.ts";
+import { checkUpFlags, conflicts, settingsOf, start, UP_FLAGS, type UpFlags } from "./up-flags.ts";
+
+const FLAGS = { ...UP_FLAGS, fresh: "switch", json: "switch" } as const;
+
+export async function up(args: readonly string[]): Promise<number> {
+  const { folder, flags } = argumentsOf(args, FLAGS);
+  const isResumed = !flags.fresh && readState(folder) !== undefined;
+  if (!isResumed) checkUpFlags(flags);
+  if (flags.fresh) await takeDown(folder).catch(unlessNoCluster);
+  else await refuseExisting(folder, flags);
+
+  const begun = performance.now();
+  const seconds = (): string => ((performance.now() - begun) / 1000).toFixed(1);
+  const progress = (line: string): void => {
+    if (!flags.json) process.stderr.write(`${seconds().padStart(5)} s  ${line}\n`);
+  };
+  const signal = interruption(() => progress("Interrupted: stopping what was started"));
+  progress(`${isResumed ? "Resuming the" : "Creating a"} cluster in ${folder}`);
+  try {
+    await startHolder(folder, args, {
+      signal,
+      onMessage({ kind, text }) {
+        if (kind === "progress") progress(text);
+        if (kind === "warning") warn(text);
+      },
+    });
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    return signal.reason;
+  }
+  const ready = `Ready after ${seconds()} s. It runs until \`steppe cluster down\`.`;
+  const now = await statusOf(folder);
+  return print(flags, now, [...describeStatus(now), "", ready]);
+}
+
+/** The background process that `up` starts. */
+export async function holder(args: readonly string[]): Promise<number> {
+  const { folder, flags } = argumentsOf(args, FLAGS);
+  await hold(folder, { start: (options) => start(flags, options), settings: (cluster) => settingsOf(flags, cluster) });
+  return 0;
+}
+
+async function refuseExisting(folder: string, flags: UpFlags): Promise<void> {
+  if (await findControls(folder).catch(unlessNoCluster)) {
+    throw new Error("a cluster is up already: `steppe cluster status` shows it, `steppe cluster down` ends it");
+  }
+  const stopped = readState(folder);
+  const differences = stopped === undefined ? [] : conflicts(flags, stopped.settings);
+  if (differences.length === 0) return;
+  throw new Error(
+    `${folder} holds a stopped cluster whose ${differences.join("; ")}. Leave such flags out to resume it, or add -fresh to erase it`,
+  );
+}
+
+/** Aborts with the exit code that a shell gives for the signal. */
+function interruption(onInterrupt: () => void): AbortSignal {
+  const controller = new AbortController();
+  controller.signal.addEventListener("abort", onInterrupt);
+  for (const name of ["SIGINT", "SIGTERM"] as const)
+    process.once(name, () => controller.abort(128 + constants.signals[name]));
+  return controller.signal;
+}
+
+function unlessNoCluster(error: unknown): undefined {
+  if (!(error instanceof NoCluster)) throw error;
+}

@@ -1,0 +1,127 @@
+// Erasing a cluster, with or without its holder.
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  claimFolder,
+  FolderInUse,
+  hasManifest,
+  isInUse,
+  leaveFolder,
+  MANIFEST,
+  type Manifest,
+  readManifest,
+  releaseFolder,
+} from "../cluster-folder.ts";
+import { removeContainers } from "../containers/project.ts";
+import { endProcesses } from "../end-processes.ts";
+import { answers, type Holder, NoCluster, readHolder } from "../holder-file.ts";
+import { request } from "../http.ts";
+import { hasOtherFiles } from "../legacy-folder.ts";
+import { partLogs } from "./cluster-home.ts";
+import { type Identity, identify, sendSignal, untilEnded } from "./identity.ts";
+import { KeptLogs } from "./kept-logs.ts";
+import { killRecorded } from "./part-process.ts";
+import { DamagedState, type HeldState, readState } from "./state-file.ts";
+
+const HOLDER_GRACE_MS = 120_000;
+
+/** Erases the cluster in that folder, whatever state it is in. Resolves with the names that remain in the folder. */
+export async function takeDown(given: string): Promise<string[]> {
+  const state = intactState(given);
+  const folder = state?.folder ?? given;
+  const manifest = readManifest(folder);
+  const holder = readHolder(folder);
+  // A folder that is in use without a holder is a test's.
+  if (manifest === undefined || (holder === undefined && !manifest.isHeld && isInUse(folder, manifest)))
+    throw new NoCluster();
+  if (holder !== undefined && (await answers(holder, state?.holder))) await dismissHolder(folder, manifest, holder);
+  // A watchdog or another command may start a holder at any moment, until the folder is ours.
+  while (!(await eraseIfUnused(folder))) await endOwner(folder);
+  return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
+}
+
+/** Cleans up after a process that died with a cluster of the library. */
+export async function reap(folder: string, logFolder: string | undefined): Promise<void> {
+  if (!hasManifest(folder)) return;
+  claimFolder(folder);
+  new KeptLogs(logFolder ?? false).save(partLogs(folder));
+  await endEverything(folder);
+  releaseFolder(folder);
+}
+
+/** Leaves alone a cluster that was ever ready, and one that another process has started meanwhile. */
+export async function discardFailedStart(folder: string): Promise<void> {
+  leaveFolder(folder);
+  if (readState(folder) === undefined) await eraseIfUnused(folder);
+}
+
+/** Ends the parts and tasks of a claimed folder, and removes its containers. Throws if a container remains. */
+export async function endEverything(folder: string): Promise<void> {
+  await killParts(folder);
+  endProcesses(folder);
+  await removeContainers(folder);
+}
+
+export async function killParts(folder: string): Promise<void> {
+  await Promise.all(partLogs(folder).map(({ logFile }) => killRecorded(dirname(logFile))));
+}
+
+async function eraseIfUnused(folder: string): Promise<boolean> {
+  if (readManifest(folder) === undefined) return true;
+  try {
+    claimFolder(folder, { forChild: true });
+    await endEverything(folder);
+    releaseFolder(folder);
+    return true;
+  } catch (error) {
+    if (error instanceof FolderInUse) return false;
+    leaveFolder(folder);
+    throw error;
+  }
+}
+
+async function dismissHolder(folder: string, { entries }: Manifest, holder: Holder): Promise<void> {
+  const identity = identify(holder.pid);
+  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyHolder(folder, holder);
+  // Another `down` may have been first.
+  else await request("POST", `${holder.url}/v1/down`).catch(() => undefined);
+  await untilEnded(identity, HOLDER_GRACE_MS);
+}
+
+/** Ends a holder that is still starting, or does not answer. A command that owns the folder is waited for. */
+async function endOwner(folder: string): Promise<void> {
+  const { owner, ownerStart, isHeld, forChild } = readManifest(folder) ?? {};
+  if (owner === undefined || forChild) return await sleep(50);
+  if (!isHeld || ownerStart === undefined) throw new Error(`${folder} is in use by process ${owner}: end it first`);
+  await terminate({ pid: owner, start: ownerStart });
+}
+
+/** A holder that gets SIGTERM stops its cluster and keeps the data. */
+export async function terminate(holder: Identity): Promise<void> {
+  sendSignal(holder, "SIGTERM");
+  sendSignal(holder, "SIGCONT");
+  if (await untilEnded(holder, HOLDER_GRACE_MS)) return;
+  sendSignal(holder, "SIGKILL");
+  await untilEnded(holder, HOLDER_GRACE_MS);
+}
+
+function intactState(folder: string): HeldState | undefined {
+  try {
+    return readState(folder);
+  } catch (error) {
+    if (error instanceof DamagedState) return undefined;
+    throw error;
+  }
+}
+
+/** Asked to end, the holder of a release without manifests would remove the whole folder, with the user's files. */
+function killLegacyHolder(folder: string, { pid }: Holder): void {
+  const commandLine = `/proc/${pid}/cmdline`;
+  const isHolder = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
+  // Only the holder can end containers, or processes on a system without /proc.
+  if (!isHolder || existsSync(join(folder, "compose.json"))) {
+    throw new Error(`an older Steppe runs this cluster and would remove all of ${folder}: move your files out first`);
+  }
+  process.kill(pid, "SIGKILL");
+}
