@@ -282,7 +282,7 @@ export class ContainerCluster extends Regions<Router> {
 
   /** Ends what runs in this process. */
   async #release(): Promise<void> {
-    await this.ledger.close();
+    this.ledger.close();
     await Promise.all(this.parts.map((part) => part.release()));
     this.network.close();
     await this.apiProxy.close();

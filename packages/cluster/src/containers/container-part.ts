@@ -191,8 +191,13 @@ export class ContainerPart implements Part {
     await setTimeout(CLOCK_DELAY_MS);
   }
 
+  /** Freeing it restarts a part that it made fail, and a NATS node that hit it, which would refuse writes for ever. */
   async setDiskFull(isFull: boolean): Promise<void> {
     if (hasDisk(this)) await this.#context.router.call("setDiskFull", this.name, isFull);
+    const isStuck = this.role === "nats" && this.#state === "running" && this.#log?.sawFullDisk;
+    if (isFull || !(isStuck || this.#state === "failed")) return;
+    await this.stop();
+    await this.start();
   }
 
   /** Runs a command in the container and resolves with its output. Rejects unless it exits with 0. */
@@ -260,8 +265,7 @@ export class ContainerPart implements Part {
 
   async #follow(startedAt: string): Promise<void> {
     await this.#log?.drain();
-    const readyText = this.role === "nats" ? "Server is ready" : "worker started";
-    this.#log = new LogFollower(this.container, this.logFile, readyText, this.#log && startedAt);
+    this.#log = new LogFollower(this.container, this.logFile, this.#log && startedAt);
     this.#startedAt = startedAt;
     // A failure shows again at the next refresh, which somebody awaits.
     this.#log.ended.then(() => this.refresh()).catch(() => undefined);

@@ -78,12 +78,17 @@ function natsArguments(part: PartPlan, plan: Plan, image: string = defaultImages
 }
 
 function agentArguments({ role, env }: PartPlan, { project, plan }: Site, image: string | undefined): string[] {
+  // The default image may be one that an earlier release built, so it only supplies Node.
+  const ownCode = [
+    project.mount("code", CODE, "readonly"),
+    "--entrypoint=node",
+    defaultImages().steppe,
+    `${CODE}/steppe.js`,
+  ];
   return [
     ...(role === "client" && plan.dockerJobs ? dockerJobsArguments() : []),
     ...variables({ ...env, NODE_OPTIONS: `--require=${ETC}/clock.cjs ${env.NODE_OPTIONS ?? ""}`.trim() }),
-    // The default image may be one that an earlier release built, so it only supplies Node.
-    ...(image === undefined ? [project.mount("code", CODE, "readonly")] : []),
-    image ?? defaultImages().steppe,
+    ...(image === undefined ? ownCode : [image]),
     role === "worker" ? "worker" : "agent",
     `-config=${ETC}/common.hcl`,
     `-config=${ETC}/agent.json`,

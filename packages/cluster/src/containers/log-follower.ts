@@ -11,11 +11,12 @@ export class LogFollower {
   readonly stop: () => void;
   readonly lastLines: string[] = [];
   isOver = false;
-  /** Whether a line contained `readyText`. */
+  /** Whether a NATS node or a worker, which have no API to ask, said that it has started. */
   sawReady = false;
+  sawFullDisk = false;
 
   /** `since`: a time of the engine. Without it, the file is replaced by all that the engine has. */
-  constructor(container: string, logFile: string, readyText: string, since: string | undefined) {
+  constructor(container: string, logFile: string, since: string | undefined) {
     const file = openSync(logFile, since === undefined ? "w" : "a", 0o600);
     // Through pipes, so that the follower of a holder that died does not write beside the next holder's.
     const child = spawn("docker", ["logs", "--follow", `--since=${since ?? 0}`, container], {
@@ -23,7 +24,8 @@ export class LogFollower {
     });
     const note = (line: string): void => {
       appendFileSync(file, `${line}\n`);
-      this.sawReady ||= line.includes(readyText);
+      this.sawReady ||= /Server is ready|worker started/.test(line);
+      this.sawFullDisk ||= /no space left|out of .*resources|disk is full/i.test(line);
       if (this.lastLines.push(line) > LAST_LINES) this.lastLines.shift();
     };
     for (const input of [child.stdout, child.stderr]) createInterface({ input }).on("line", note);

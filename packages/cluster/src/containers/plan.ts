@@ -42,12 +42,12 @@ export interface PartPlan {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** What each role listens on for other parts: NATS for its clients and its peers, agents for gRPC. */
+/** What each role listens on for other parts: NATS for its clients and its peers, servers for gRPC. */
 const PORTS: Readonly<Record<Role, readonly number[]>> = {
   nats: [4222, 6222],
   server: [4647],
   worker: [],
-  client: [4647],
+  client: [],
 };
 const DISK_SIZE_MB_MIN = 16;
 
