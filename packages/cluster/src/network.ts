@@ -2,7 +2,7 @@
 import { createServer, Socket } from "node:net";
 import { Door } from "./network/door.ts";
 import { Flow } from "./network/flow.ts";
-import { GOOD, qualityOf, type Rule } from "./network/rules.ts";
+import { qualityOf, type Rule } from "./network/rules.ts";
 import { reservePort } from "./reserve-port.ts";
 
 export type { Door, Target } from "./network/door.ts";
@@ -16,17 +16,9 @@ export interface Links {
 }
 
 export interface NetworkOptions {
-  /** The part that has this IP address. Asked whenever a rule is applied, so the answer may come late. */
+  /** The part that has this IP address. Asked again and again, so it may become known after it has connected. */
   readonly callerAt?: (address: string) => string | undefined;
 }
-
-export interface Ends {
-  readonly host: string;
-  readonly from: number;
-  readonly to: number;
-}
-
-export type CallersOf = (connections: readonly Ends[]) => Map<Ends, string>;
 
 interface Connection {
   readonly sockets: readonly Socket[];
@@ -35,7 +27,7 @@ interface Connection {
 
 export class Network implements Links {
   readonly #host: string;
-  readonly #options: NetworkOptions | CallersOf;
+  readonly #options: NetworkOptions;
   readonly #onClose: (() => void)[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<Connection>();
@@ -43,21 +35,9 @@ export class Network implements Links {
   #isClosed = false;
 
   /** `host`: address of this machine that all parts reach. */
-  constructor(host: string, options: NetworkOptions | CallersOf = {}) {
+  constructor(host: string, options: NetworkOptions = {}) {
     this.#host = host;
     this.#options = options;
-  }
-
-  get rules(): readonly Rule[] {
-    return this.#rules;
-  }
-
-  add(...rules: readonly Rule[]): void {
-    this.setRules([...this.#rules, ...rules]);
-  }
-
-  heal(): void {
-    this.setRules([]);
   }
 
   setRules(rules: readonly Rule[]): void {
@@ -72,14 +52,8 @@ export class Network implements Links {
   async open(part: string, port = 0): Promise<Door> {
     const accept = async (socket: Socket): Promise<void> => {
       const { remoteAddress = "" } = socket;
-      let caller = await door.readCaller?.(socket);
-      const ends = { host: remoteAddress, from: socket.remotePort ?? 0, to: door.port };
-      const options = this.#options;
-      await this.join(socket, door, () => {
-        caller ??=
-          typeof options === "function" ? (options([ends]).get(ends) ?? "") : options.callerAt?.(remoteAddress);
-        return caller ?? "";
-      });
+      const caller = await door.readCaller?.(socket);
+      await this.join(socket, door, () => caller ?? this.#options.callerAt?.(remoteAddress) ?? "");
     };
     const door = new Door(part, this.#host, await this.listen(port, accept));
     return door;
@@ -108,12 +82,8 @@ export class Network implements Links {
     const target = await door.target;
     if (near.destroyed) return;
     const far = this.#track(new Socket().setNoDelay());
-    const inbound = new Flow(near, far, () =>
-      this.#rules.length === 0 ? GOOD : qualityOf(this.#rules, caller(), door.part),
-    );
-    const outbound = new Flow(far, near, () =>
-      this.#rules.length === 0 ? GOOD : qualityOf(this.#rules, door.part, caller()),
-    );
+    const inbound = new Flow(near, far, () => qualityOf(this.#rules, caller(), door.part));
+    const outbound = new Flow(far, near, () => qualityOf(this.#rules, door.part, caller()));
     const connection = { sockets: [near, far], flows: [inbound, outbound] };
     this.#connections.add(connection);
     for (const socket of connection.sockets) {
