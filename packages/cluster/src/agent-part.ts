@@ -111,6 +111,12 @@ export function aclConfig(token: string, authoritativeRegion: string): AgentConf
   return { acl: { enabled: true, replication_token: token }, server: { authoritative_region: authoritativeRegion } };
 }
 
+/** Whether it puts an agent's data outside the part's folder. */
+export function movesData({ data_dir, server, client }: AgentConfig): boolean {
+  const blocks = [server, client].flat().filter(isBlock);
+  return data_dir !== undefined || blocks.some((it) => (it.data_dir ?? it.alloc_dir ?? it.state_dir) !== undefined);
+}
+
 /** Blocks are joined, all else is replaced. */
 export function overlaid(base: AgentConfig, more: AgentConfig): AgentConfig {
   const options = new Map(Object.entries(base));

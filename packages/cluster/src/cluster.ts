@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
+import { movesData } from "./agent-part.ts";
 import { portInUse, refuseBusyPort } from "./busy-port.ts";
 import { reserveEntry } from "./cluster-folder.ts";
 import { ClusterHome } from "./lifecycle/cluster-home.ts";
@@ -15,6 +16,7 @@ import { agent, natsNodes, type Site } from "./lifecycle/part-factory.ts";
 import { fixedPorts, planRegion, type RegionPlan, shapeWarning } from "./lifecycle/shape.ts";
 import { provideNatsServer } from "./nats-binary.ts";
 import { ProcessNetwork } from "./network/process-network.ts";
+import type { Operation } from "./operations.ts";
 import type { Part, Role } from "./part.ts";
 import { type ProcessOptions, ProcessPart, type SavedPart } from "./process-part.ts";
 import type { Region } from "./region.ts";
@@ -137,6 +139,18 @@ export class Cluster extends Regions<ProcessNetwork> {
   close(): Promise<void> {
     this.#ended ??= this.#erase();
     return this.#ended;
+  }
+
+  protected override limitation(operation: Operation): string | undefined {
+    const { kind } = operation;
+    if (kind !== "crash" && kind !== "freeze" && kind !== "wipe") return undefined;
+    const moved = this.partsOf(operation.target)
+      .filter(({ role }) => (kind === "wipe" ? role !== "nats" : role === "client"))
+      .find(({ id, role }) => movesData(this.#options.config?.({ id, role }) ?? {}));
+    return (
+      moved &&
+      `${kind} cannot find the data and tasks of ${moved.id}: remove data_dir, alloc_dir and state_dir from its config`
+    );
   }
 
   #guard(): Promise<void> {

@@ -9,7 +9,7 @@ import { type ControlServer, openControls } from "../control-server.ts";
 import { Controls } from "../controls.ts";
 import { HOLDER_FILE } from "../holder-file.ts";
 import type { Regions } from "../regions.ts";
-import { identify } from "./identity.ts";
+import { identify, openFifo } from "./identity.ts";
 import type { ClusterOptions, RestoreOptions } from "./options.ts";
 import { type HeldState, readState, writeState } from "./state-file.ts";
 import { discardFailedStart } from "./take-down.ts";
@@ -79,6 +79,7 @@ async function serve(
 ): Promise<void> {
   const { folder } = cluster;
   const { signal } = ending;
+  const holder = { ...identify(process.pid), fifo: openFifo(reserveEntry(folder, ".holder"))?.path };
   const state = (): HeldState => ({
     folder,
     kind: cluster instanceof Cluster ? "processes" : "containers",
@@ -90,7 +91,6 @@ async function serve(
     faults: cluster.faults,
     cluster: cluster.state(),
   });
-  const holder = identify(process.pid);
   const steppe = await steppeCommand();
   if (!signal.aborted) {
     writeFileSync(reserveEntry(folder, HOLDER_FILE), JSON.stringify({ pid: holder.pid, url: server.url }), {

@@ -1,11 +1,16 @@
 // A PID that is read from a file may belong to another process by now, so it is stored with the process's start time.
-import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isHeldOpen } from "../tasks/process-groups.ts";
 
 export interface Identity {
   readonly pid: number;
   readonly start: string;
+  /** Where start times cannot be read: a FIFO that only this process holds open. */
+  readonly fifo?: string | undefined;
 }
 
 /** The start time on a system with neither /proc nor a working `ps`. */
@@ -15,14 +20,27 @@ export function identify(pid: number): Identity {
   return { pid, start: startOf(pid) ?? "ended" };
 }
 
+let hasStartTimes: boolean | undefined;
+
+/** Creates and opens the FIFO of an `Identity`, on a system that needs one. */
+export function openFifo(folder: string): { readonly path: string; readonly fd: number } | undefined {
+  hasStartTimes ??= startOf(process.pid) !== UNKNOWN;
+  if (hasStartTimes) return undefined;
+  const path = join(folder, `${randomUUID()}.fifo`);
+  mkdirSync(folder, { recursive: true });
+  execFileSync("mkfifo", ["-m", "600", path]);
+  return { path, fd: openSync(path, "r+") };
+}
+
 export function isRunning(identity: Identity | undefined): boolean {
+  if (identity?.fifo !== undefined) return isHeldOpen(identity.fifo);
   return identity !== undefined && startOf(identity.pid) === identity.start;
 }
 
 /** Does nothing if the process has ended. */
 export function sendSignal(identity: Identity, signal: NodeJS.Signals): void {
   if (!isRunning(identity)) return;
-  if (identity.start === UNKNOWN) {
+  if (identity.start === UNKNOWN && identity.fifo === undefined) {
     throw new Error(
       `cannot verify that process ${identity.pid} is this cluster's without /proc or ps: end it yourself`,
     );

@@ -22,6 +22,9 @@ export interface Site {
   readonly onPortTaken: (id: string, port: number) => void;
 }
 
+/** Access control turns these off by default, but the same jobs should run with it as without. */
+const DRIVERS = { client: { options: { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" } } };
+
 export async function natsNodes(
   site: Site,
   region: string,
@@ -58,7 +61,9 @@ export async function agent(
 
 function contextOf({ cluster, options }: Site, region: Region, part: PartName): AgentContext {
   const { regions, token } = cluster;
-  const acl = options.acl && token !== undefined ? aclConfig(token, (regions[0] ?? region).name) : {};
+  const drivers = part.role === "client" ? DRIVERS : {};
+  const acl =
+    options.acl && token !== undefined ? { ...aclConfig(token, (regions[0] ?? region).name), ...drivers } : {};
   return {
     nats: region.nats.map(({ rpc }) => rpc),
     servers: (part.role === "server" ? regions : [region]).flatMap(({ servers }) => servers.map(({ rpc }) => rpc)),

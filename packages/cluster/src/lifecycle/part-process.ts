@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readJson } from "../holder-file.ts";
 import { LINES_KEPT, type LogLine, parseLine } from "../process.ts";
-import { type Identity, identify, isRunning, sendSignal, untilEnded } from "./identity.ts";
+import { type Identity, identify, isRunning, openFifo, sendSignal, untilEnded } from "./identity.ts";
 import { LogReader, sizeOf } from "./log-reader.ts";
 import { isSameFolder } from "./state-file.ts";
 
@@ -38,19 +38,22 @@ export class PartProcess {
 
   static spawn(command: string, args: readonly string[], env: NodeJS.ProcessEnv, logFile: string): PartProcess {
     const logOffset = sizeOf(logFile);
+    const folder = dirname(logFile);
+    const fifo = openFifo(folder);
     const log = openSync(logFile, "a");
     try {
       // In its own session: when a parent dies, the kernel hangs up a process group that has a paused member.
       const child = spawn(command, args, {
-        stdio: ["ignore", log, log],
+        stdio: [fifo?.fd ?? "ignore", log, log],
         env: { ...process.env, ...env },
         detached: true,
       });
-      const [folder, identity] = [dirname(logFile), identify(child.pid ?? 0)];
+      const identity = { ...identify(child.pid ?? 0), fifo: fifo?.path };
       writeFileSync(join(folder, PID_FILE), JSON.stringify({ folder, identity }));
       return new PartProcess({ ...identity, logOffset }, logFile, child);
     } finally {
       closeSync(log);
+      if (fifo !== undefined) closeSync(fifo.fd);
     }
   }
 

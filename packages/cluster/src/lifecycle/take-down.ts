@@ -18,6 +18,7 @@ import { endProcesses } from "../end-processes.ts";
 import { answers, type Holder, NoCluster, readHolder } from "../holder-file.ts";
 import { request } from "../http.ts";
 import { hasOtherFiles } from "../legacy-folder.ts";
+import { NodeTasks } from "../tasks/node-tasks.ts";
 import { partLogs } from "./cluster-home.ts";
 import { type Identity, identify, sendSignal, untilEnded } from "./identity.ts";
 import { KeptLogs } from "./kept-logs.ts";
@@ -37,7 +38,7 @@ export async function takeDown(given: string): Promise<string[]> {
     throw new NoCluster();
   if (holder !== undefined && (await answers(holder, state?.holder))) await dismissHolder(folder, manifest, holder);
   // A watchdog or another command may start a holder at any moment, until the folder is ours.
-  while (!(await eraseIfUnused(folder))) await endOwner(folder);
+  while (!(await ifUnused(folder, erase))) await endOwner(folder);
   return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
 }
 
@@ -46,14 +47,14 @@ export async function reap(folder: string, logFolder: string | undefined): Promi
   if (!hasManifest(folder)) return;
   claimFolder(folder);
   new KeptLogs(logFolder ?? false).save(partLogs(folder));
-  await endEverything(folder);
-  releaseFolder(folder);
+  await erase(folder);
 }
 
-/** Leaves alone a cluster that was ever ready, and one that another process has started meanwhile. */
+/** Keeps the data of a cluster that was ever ready. Leaves alone one that another process has started meanwhile. */
 export async function discardFailedStart(folder: string): Promise<void> {
   leaveFolder(folder);
-  if (readState(folder) === undefined) await eraseIfUnused(folder);
+  const state = readState(folder);
+  if (state?.holder === undefined) await ifUnused(folder, state === undefined ? erase : killParts);
 }
 
 /** Ends the parts and tasks of a claimed folder, and removes its containers. Throws if a container remains. */
@@ -64,21 +65,30 @@ export async function endEverything(folder: string): Promise<void> {
 }
 
 export async function killParts(folder: string): Promise<void> {
-  await Promise.all(partLogs(folder).map(({ logFile }) => killRecorded(dirname(logFile))));
+  // A container has only a log file here, and no folder.
+  const parts = partLogs(folder)
+    .map(({ logFile }) => dirname(logFile))
+    .filter((it) => it !== folder);
+  await Promise.all(parts.map(killRecorded));
+  await Promise.all(parts.map((part) => new NodeTasks(join(part, "data")).kill()));
 }
 
-async function eraseIfUnused(folder: string): Promise<boolean> {
+async function erase(folder: string): Promise<void> {
+  await endEverything(folder);
+  releaseFolder(folder);
+}
+
+/** Runs the action with the folder claimed. Resolves with false when another process has it. */
+async function ifUnused(folder: string, action: (folder: string) => Promise<void>): Promise<boolean> {
   if (readManifest(folder) === undefined) return true;
   try {
     claimFolder(folder, { forChild: true });
-    await endEverything(folder);
-    releaseFolder(folder);
-    return true;
   } catch (error) {
     if (error instanceof FolderInUse) return false;
-    leaveFolder(folder);
     throw error;
   }
+  await action(folder).finally(() => leaveFolder(folder));
+  return true;
 }
 
 async function dismissHolder(folder: string, { entries }: Manifest, holder: Holder): Promise<void> {
