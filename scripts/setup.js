@@ -1,6 +1,6 @@
 // Brings a bare clone to where it runs: npm dependencies, generated code, nats-server. Plain
 // JavaScript without dependencies, so that any Node from 20 on can run it. Does only what is
-// missing or stale, so every other script may call it first. Installs nothing outside the clone.
+// missing or stale, so every other script may call it first. Installs no system package.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -10,9 +10,11 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,15 +25,11 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const stamps = join(root, "node_modules/.steppe");
 /** npm puts this folder first on the `PATH` of all that it runs. */
 const binaries = join(root, "node_modules/.bin");
+const NODE = "node_modules/node/bin/node";
 
-step("npm dependencies", ["package.json", "package-lock.json", ...workspaces()], () => {
-  // Not `npm ci`: the lock file was made where the registry has no packages for other platforms, and
-  // `ci` refuses to add what is missing there.
-  run("npm", ["install", "--no-save", "--no-audit", "--no-fund", "--loglevel=error"], {
-    // The install scripts of two packages are needed: node (its binary) and buf.
-    env: { ...process.env, npm_config_ignore_scripts: "false" },
-  });
-});
+if (process.platform === "win32") fail("Windows is not supported. Run `wsl --install`, and clone Steppe inside WSL 2.");
+
+step("npm dependencies", ["package.json", "package-lock.json", ...workspaces()], installDependencies, NODE);
 
 step(
   "generated code",
@@ -44,7 +42,7 @@ step(
     ...files("proto", ".proto"),
   ],
   () => {
-    run(join(root, "node_modules/node/bin/node"), [join(root, "scripts/generate.js")]);
+    run(join(root, NODE), [join(root, "scripts/generate.js")]);
   },
   "packages/proto/gen/index.js",
 );
@@ -53,7 +51,7 @@ step(
   "web page",
   ["package-lock.json", "packages/ui/build.js", ...[".html", ".svg", ".css", ".ts", ".tsx"].flatMap(pageFiles)],
   () => {
-    run(join(root, "node_modules/node/bin/node"), [join(root, "packages/ui/build.js")]);
+    run(join(root, NODE), [join(root, "packages/ui/build.js")]);
   },
   "packages/ui/dist/index.html",
 );
@@ -74,6 +72,38 @@ function step(name, inputs, work, output) {
   mkdirSync(stamps, { recursive: true });
   writeFileSync(stamp, digest);
   say(`${name}: ready after ${((Date.now() - begun) / 1000).toFixed(1)} s`);
+}
+
+function installDependencies() {
+  const substitute = canRunPinnedNode() ? undefined : findNode();
+  // Not `npm ci`: the lock file was made where the registry has no packages for other platforms, and
+  // `ci` refuses to add what is missing there.
+  run("npm", ["install", "--no-save", "--no-audit", "--no-fund", "--loglevel=error"], {
+    // An install script downloads the pinned Node, and all later scripts run on it.
+    env: { ...process.env, npm_config_ignore_scripts: String(substitute !== undefined) },
+  });
+  if (substitute === undefined) return;
+  say(`the pinned Node needs glibc and libatomic, so this checkout uses ${substitute}`);
+  for (const link of [join(root, NODE), join(binaries, "node")]) {
+    mkdirSync(dirname(link), { recursive: true });
+    rmSync(link, { force: true });
+    symlinkSync(substitute, link);
+  }
+}
+
+/** Slim images lack libatomic, and Alpine lacks glibc. The loader names a library that it cannot preload. */
+function canRunPinnedNode() {
+  if (process.platform !== "linux") return true;
+  const { stderr } = spawnSync(process.execPath, ["--version"], {
+    env: { ...process.env, LD_PRELOAD: "libatomic.so.1" },
+  });
+  return !stderr.includes("libatomic") && "glibcVersionRuntime" in process.report.getReport().header;
+}
+
+function findNode() {
+  const path = run("sh", ["bin/find-node.sh"], { stdio: ["ignore", "pipe", "inherit"], encoding: "utf8" });
+  // It may be the link that an earlier run made.
+  return realpathSync(path.trim());
 }
 
 /**
@@ -132,10 +162,12 @@ function has(command) {
   );
 }
 
+/** Output goes to stderr: stdout belongs to the caller, such as `npm pack` or `bin/steppe`. */
 function run(command, args, options = {}) {
-  const result = spawnSync(command, args, { cwd: root, stdio: ["ignore", "inherit", "inherit"], ...options });
+  const result = spawnSync(command, args, { cwd: root, stdio: ["ignore", 2, 2], ...options });
   if (result.error !== undefined) fail(`${command}: ${result.error.message}`);
   if (result.status !== 0) fail(`${command} ${args.join(" ")} failed (exit ${result.status})`);
+  return result.stdout;
 }
 
 /** What the command says. Throws with its complaint when it fails. */

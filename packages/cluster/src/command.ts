@@ -18,11 +18,20 @@ export function steppeCommand(): Promise<readonly string[]> {
 }
 
 async function findCommand(): Promise<readonly string[]> {
+  if (process.platform === "win32") {
+    throw new Error("clusters do not run on Windows. Run `wsl --install`, and install Node and Steppe inside WSL 2.");
+  }
   const here = import.meta.dirname;
   if (!existsSync(join(here, "steppe.js"))) return [process.execPath, NO_WARNING, await built(join(here, "../../.."))];
-  // A test may run on a Node that is too old for servers; that script knows a better one.
-  if (Number.parseInt(process.versions.node, 10) < 24) return [join(here, "../bin/steppe")];
-  return [process.execPath, NO_WARNING, join(here, "steppe.js")];
+  return [await nodeForServers(), NO_WARNING, join(here, "steppe.js")];
+}
+
+/** A test may run on a Node that is too old for servers. A newer one is then downloaded once, before any part starts. */
+async function nodeForServers(): Promise<string> {
+  if (Number.parseInt(process.versions.node, 10) >= 24) return process.execPath;
+  const finding = run("sh", [join(import.meta.dirname, "../bin/find-node.sh")]);
+  finding.child.stderr?.pipe(process.stderr);
+  return (await finding).stdout.trim();
 }
 
 /** The command joined from the sources of a checkout, unless that was done since they last changed. */
