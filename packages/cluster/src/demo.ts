@@ -16,8 +16,7 @@ const RUN_TIMEOUT_MS = 60_000;
 
 /** `say` gets each line as soon as it is true. */
 export async function demo(say: (line: string) => void): Promise<void> {
-  say("Starting three regions on this machine …");
-  await using cluster = await Cluster.start({ regions: ["us", "eu", "ap"], servers: 2, clients: 1 });
+  await using cluster = await Cluster.start({ regions: ["us", "eu", "ap"], logFolder: false, onProgress: say });
   const [us, eu] = [cluster.region("us"), cluster.region("eu")];
   for (const { name, nats, servers, clients } of cluster.regions) {
     const parts = [counted(nats, "nats-server"), counted(servers, "server"), counted(clients, "node agent")];
@@ -26,8 +25,7 @@ export async function demo(say: (line: string) => void): Promise<void> {
   await registerAcross(us, eu, "hello", say);
   const [victim, survivor] = eu.servers;
   if (victim === undefined || survivor === undefined) {
-    say("There is no nats-server, so that each region has one server on its embedded log. With one (apt-get install");
-    say("nats-server) a region has several, and the story goes on: one is killed, and nothing stops.");
+    say("With nats-server, a region has several servers, and the demo goes on to kill one.");
     return;
   }
   await victim.kill();

@@ -49,10 +49,6 @@ export async function provideNatsServer(options: DownloadOptions = {}): Promise<
   return await downloadNatsServer(options);
 }
 
-export async function fetchNatsServer(): Promise<string | undefined> {
-  return (await provideNatsServer()).path;
-}
-
 /** Tries the makers' release, then apt, which may have a mirror where the internet is out of reach. Needs no root. */
 export async function downloadNatsServer(options: DownloadOptions): Promise<NatsBinary> {
   const failures = new Set<string>();
