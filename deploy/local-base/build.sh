@@ -5,15 +5,24 @@
 #   deploy/local-base/build.sh [TAG]      steppe:TAG and steppe-nats:TAG (dev unless set)
 #
 # BASES=keep takes the base images that are there.
-# Needs: Debian's nats-server and busybox-static, and the project's own node_modules. With Debian's faketime, too,
+# Works in a checkout and in the installed package. Needs nats-server and busybox. With Debian's faketime, too,
 # tests can let clocks jump.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 tag="${1:-dev}"
-node="$root/node_modules/node/bin/node"
-nats=$(PATH="$PATH:/usr/sbin:/usr/local/sbin" command -v nats-server) || { echo "nats-server is not installed: npm run setup" >&2; exit 1; }
-busybox=$(command -v busybox) || { echo "busybox is not installed: apt-get install busybox-static" >&2; exit 1; }
+fail() { echo "build.sh: $*" >&2; exit 1; }
+[ "$(uname)" = Linux ] || fail "this copies the machine's own programs into images, so it needs Linux"
+docker version >/dev/null || fail "no Docker engine answers. Start one, or set DOCKER_HOST."
+# Sets up a fresh checkout.
+[ ! -d "$root/packages" ] || "$root/bin/steppe" version >/dev/null
+node=$(PATH="$root/node_modules/node/bin:$PATH" sh "$root/bin/find-node.sh")
+# A version manager may put a script on the PATH.
+node=$("$node" -p process.execPath)
+folders="$PATH:$root/node_modules/.bin:${XDG_CACHE_HOME:-$HOME/.cache}/steppe/nats/bin:/usr/local/sbin:/usr/sbin"
+nats=$(PATH="$folders" command -v "${NATS_SERVER:-nats-server}") ||
+  fail "nats-server was not found. Install it, set NATS_SERVER, or let \`steppe demo\` download it."
+busybox=$(command -v busybox) || fail "busybox was not found: apt-get install busybox-static"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
@@ -28,7 +37,7 @@ rootfs() {
   cp "$busybox" "$fs/bin/busybox"
   for applet in $("$busybox" --list | grep -vx busybox); do ln -sf /bin/busybox "$fs/bin/$applet"; done
   cp "$2" "$fs/usr/local/bin/$3"
-  ldd "$2" 2>/dev/null | grep -o '/[^ )]*' | while read -r library; do
+  { ldd "$busybox" || true; ldd "$2"; } 2>/dev/null | grep -o '/[^ )]*' | while read -r library; do
     mkdir -p "$fs$(dirname "$library")"
     cp -L "$library" "$fs$library"
   done

@@ -1,14 +1,20 @@
-// A region in one container, for tests that only need the API. In a project of your own:
-//   npm install --save-dev testcontainers vitest && npx vitest run
+// A region in one container, for tests that only need the API. Copy this file into a project that has Steppe
+// (docs/install.md). The image is in no registry, so build it first:
+//   docker build -t steppe:dev -f node_modules/steppe/deploy/Dockerfile node_modules/steppe
+//   npm install --save-dev testcontainers@11 vitest@4 && npx vitest run
+// These versions run on Node 20; later ones need a later Node.
 import { GenericContainer, Wait } from "testcontainers";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 
 test("a job is registered in a container of its own", async () => {
-  await using container = await new GenericContainer("steppe:dev")
+  const container = await new GenericContainer("steppe:dev")
     .withCommand(["agent", "-dev", "-bind", "0.0.0.0"])
     .withExposedPorts(4646)
     .withWaitStrategy(Wait.forHttp("/v1/agent/health", 4646))
     .start();
+  onTestFinished(async () => {
+    await container.stop();
+  });
   const url = `http://${container.getHost()}:${container.getMappedPort(4646)}`;
 
   const job = {
@@ -18,4 +24,4 @@ test("a job is registered in a container of its own", async () => {
   const registered = await fetch(`${url}/v1/job/hello`, { method: "PUT", body: JSON.stringify({ Job: job }) });
 
   expect(await registered.json()).toMatchObject({ JobModifyIndex: expect.any(Number) });
-});
+}, 600_000);

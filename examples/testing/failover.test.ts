@@ -1,7 +1,8 @@
-// How an application of yours bears the loss of a region, on real processes. In a project of your own:
-//   npm install --save-dev steppe vitest && npx vitest run
+// A region is cut off, on real processes. Copy this file into a project that has Steppe (docs/install.md), and run:
+//   npm install --save-dev vitest@4 && npx vitest run
+// vitest 4 runs on Node 20; later versions need a later Node.
 import { Cluster, observe, until } from "steppe/testing";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 
 const job = {
   ID: "web",
@@ -16,7 +17,8 @@ const job = {
 };
 
 test("eu is cut off: it runs on, us is told so at once, and both agree afterwards", async () => {
-  await using cluster = await Cluster.start({ regions: ["us", "eu"] });
+  const cluster = await Cluster.start({ regions: ["us", "eu"] });
+  onTestFinished(() => cluster.close());
   const [us, eu] = [cluster.region("us"), cluster.region("eu")];
   await us.request("PUT", "/v1/job/web?region=eu", { Job: job });
   const running = async () => {
