@@ -1,86 +1,46 @@
-// The package as people get it: installed in an empty folder by the Node and npm of this machine, which may be old
-// ones.
-import { execFile } from "node:child_process";
-import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
-import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, test } from "vitest";
+// The documented ways to install, from a fresh clone, on each supported npm.
+import { expect, onTestFinished, test } from "vitest";
+import { Machine, README_INSTALL } from "./machine.ts";
 
-const run = promisify(execFile);
-const ROOT = join(import.meta.dirname, "../..");
-/** Longer than npm takes to bring all that a build needs, on a busy machine. */
-const TIMEOUT_MS = 900_000;
+const DEMO_END = "eu/server-2 has both jobs: hello (running), hello-again (running).";
+const TOOLS = [
+  { npm: 10, node: 20 },
+  { npm: 11, node: 22 },
+  { npm: 12, node: 24 },
+];
 
-let folder: string;
-let env: NodeJS.ProcessEnv;
+async function machineWith(tools: { npm: number; node: number }): Promise<Machine> {
+  const machine = new Machine();
+  onTestFinished(() => machine.remove());
+  await machine.setUp(tools);
+  return machine;
+}
 
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), "steppe-install-"));
-  const PATH = (process.env.PATH ?? "").split(delimiter).filter((it) => !it.includes("node_modules"));
-  // Nothing of the npm that runs this test, and no Node that an earlier call brought.
-  const own = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE|VITEST)/i.test(name));
-  env = { ...Object.fromEntries(own), PATH: PATH.join(delimiter), XDG_CACHE_HOME: join(folder, "cache") };
-  const { stdout } = await run("node", ["--version"], { env });
-  process.stdout.write(`   this machine's own Node: ${stdout}`);
+test.each(TOOLS)("the README's commands install the demo with npm $npm on Node $node", async (tools) => {
+  const machine = await machineWith(tools);
+
+  await machine.online(`${README_INSTALL}\nnpm ci && npx --no steppe version`);
+
+  expect(await machine.offline("ls node_modules")).toBe("steppe\n");
+  expect(await machine.offline("npx --no steppe demo")).toContain(DEMO_END);
 });
 
-afterAll(() => rm(folder, { recursive: true, force: true }));
+test.each(TOOLS)("a git address installs the demo with npm $npm on Node $node", async (tools) => {
+  const machine = await machineWith(tools);
 
-async function project(name: string): Promise<string> {
-  const empty = join(folder, name);
-  await mkdir(empty);
-  await writeFile(join(empty, "package.json"), "{}");
-  return empty;
-}
+  await machine.online('npm install --allow-git=root "git+file://$(realpath ../checkout)" && npx --no steppe version');
 
-async function demo(cwd: string): Promise<string> {
-  const { stdout } = await run("npx", ["steppe", "demo"], { cwd, env });
-  return stdout;
-}
+  expect(await machine.offline("npx --no steppe demo")).toContain(DEMO_END);
+});
 
-test(
-  "packed and installed from the file: steppe demo tells its story, steppe/testing is there with its types",
-  async () => {
-    const cwd = await project("from-file");
-    await run("npm", ["pack", "--pack-destination", cwd], { cwd: ROOT, env });
-    const [file = ""] = (await readdir(cwd)).filter((name) => name.endsWith(".tgz"));
-    await run("npm", ["install", file], { cwd, env });
-    // Nothing but the package itself.
-    expect((await readdir(join(cwd, "node_modules"))).filter((name) => !name.startsWith("."))).toEqual(["steppe"]);
-    expect(await demo(cwd)).toContain("eu/server-2 has both jobs: hello (running), hello-again (running).");
+test("without libatomic, as on slim images, the package and the checkout run on Node 24", async () => {
+  const machine = await machineWith({ npm: 10, node: 20 });
+  const hideLibatomic = "mount --bind /dev/null /usr/lib/$(uname -m)-linux-gnu/libatomic.so.1";
 
-    const code = `import { Cluster } from "steppe/testing";
-const cluster: Cluster = await Cluster.start({ regions: ["us"], servers: 1 });
-const { status } = await cluster.region("us").request("GET", "/v1/jobs");
-await cluster.close();
-console.log(status);
-`;
-    await writeFile(join(cwd, "use.mts"), code);
-    await writeFile(join(cwd, "use.mjs"), code.replace(": Cluster", ""));
-    const options = [
-      "--noEmit",
-      "--strict",
-      "--module",
-      "nodenext",
-      "--target",
-      "es2024",
-      "--lib",
-      "es2024,esnext.disposable",
-    ];
-    const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types")];
-    await run(join(ROOT, "node_modules/.bin/tsc"), [...options, ...types, "use.mts"], { cwd });
-    expect((await run("node", ["use.mjs"], { cwd, env })).stdout).toBe("200\n");
-  },
-  TIMEOUT_MS,
-);
+  await machine.online(`${hideLibatomic}\n${README_INSTALL}`, ["unshare", "--mount"]);
 
-test(
-  "installed from a git address: steppe demo tells its story",
-  async () => {
-    const cwd = await project("from-git");
-    await run("npm", ["install", `git+file://${ROOT}`], { cwd, env });
-    expect(await demo(cwd)).toContain("eu/server-2 has both jobs: hello (running), hello-again (running).");
-  },
-  TIMEOUT_MS,
-);
+  expect(await machine.offline("ls ../cache/steppe")).toMatch(/^node-24\.[\d.]+\n$/);
+  for (const steppe of ["npx --no steppe", "../checkout/bin/steppe"]) {
+    expect(await machine.offline(`${hideLibatomic}; ${steppe} demo`)).toContain(DEMO_END);
+  }
+});

@@ -1,0 +1,61 @@
+// A user's machine: an empty cache, and nothing of the Node and npm that run these tests. Needs root on Linux.
+import { execFile } from "node:child_process";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+
+export const ROOT = join(import.meta.dirname, "../..");
+
+/** The first two commands of the README. */
+export const README_INSTALL = readFileSync(join(ROOT, "README.md"), "utf8")
+  .split("\n")
+  .filter((line) => line.startsWith("npm "))
+  .slice(0, 2)
+  .join("\n")
+  .replace("/path/to/checkout", "../checkout");
+
+export class Machine {
+  readonly #folder = mkdtempSync(join(tmpdir(), "steppe-install-"));
+  /** Empty at first. `../checkout` is a fresh clone of the last commit. */
+  readonly project = join(this.#folder, "project");
+
+  async setUp({ node, npm }: { node: number; npm: number }): Promise<void> {
+    chmodSync(this.#folder, 0o755);
+    mkdirSync(this.project);
+    writeFileSync(join(this.project, "package.json"), "{}");
+    await this.online(`git clone --quiet "$ROOT" ../checkout
+      npm install --prefix ../tools node-linux-${process.arch}@${node} npm@${npm}
+      node --version | grep ^v${node} && npm --version | grep ^${npm}`);
+  }
+
+  /** Runs shell commands in the project, under `wrapper` if given. Returns their output, or throws with it. */
+  online(script: string, wrapper: readonly string[] = []): Promise<string> {
+    const [command = "", ...args] = [...wrapper, "bash", "-ec", script];
+    return new Promise((resolve, reject) => {
+      execFile(command, args, { cwd: this.project, env: this.#env(), maxBuffer: 2 ** 26 }, (error, stdout) =>
+        error === null ? resolve(stdout) : reject(new Error(`${error.message}\n${stdout}`)),
+      );
+    });
+  }
+
+  offline(script: string): Promise<string> {
+    return this.online(script, [join(ROOT, "scripts/isolated.sh")]);
+  }
+
+  remove(): void {
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  #env(): NodeJS.ProcessEnv {
+    const inherited = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE(?!_EXTRA_CA)|VITEST)/i.test(name));
+    const system = (process.env.PATH ?? "").split(delimiter).filter((it) => !it.includes("node_modules"));
+    return {
+      // Not in the repository, which an ordinary user may be unable to read.
+      STEPPE_DOCKER_PROGRAMS: join(this.#folder, "docker"),
+      ...Object.fromEntries(inherited),
+      ROOT,
+      PATH: [join(this.#folder, "tools/node_modules/.bin"), ...system].join(delimiter),
+      XDG_CACHE_HOME: join(this.#folder, "cache"),
+    };
+  }
+}
