@@ -9,7 +9,8 @@ has() { command -v "$1" >/dev/null; }
 packages=()
 # PROGRAM:PACKAGE, or one name for both.
 for entry in nats-server chromium ip:iproute2 iptables busybox:busybox-static dockerd:docker.io faketime prometheus \
-  /usr/lib/cni/bridge:containernetworking-plugins java:default-jre-headless git curl python3 bzip2 xz:xz-utils zstd; do
+  /usr/lib/cni/bridge:containernetworking-plugins java:default-jre-headless git curl python3 bzip2 xz:xz-utils zstd \
+  lsof ps:procps; do
   has "${entry%:*}" || packages+=("${entry#*:}")
 done
 docker compose version >/dev/null 2>&1 || has docker-compose || packages+=(docker-compose)
