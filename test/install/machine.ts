@@ -24,8 +24,8 @@ export class Machine {
     mkdirSync(this.project);
     writeFileSync(join(this.project, "package.json"), "{}");
     await this.online(`git clone --quiet "$ROOT" ../checkout
-      npm install --prefix ../tools node-linux-${process.arch}@${node} npm@${npm}
-      node --version | grep ^v${node} && npm --version | grep ^${npm}`);
+      npm install --prefix ../tools node-linux-${process.arch}@${node} npm@${npm}`);
+    await this.offline(`node --version | grep ^v${node} && npm --version | grep ^${npm}`);
   }
 
   /** Runs shell commands in the project, under `wrapper` if given. Returns their output, or throws with it. */
