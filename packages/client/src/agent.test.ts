@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { AssignedAllocation, Job } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { createAgent, type NodeAgent } from "./agent.ts";
 import type { ClientConfig } from "./config.ts";
 import { AllocationStore } from "./runner/allocation-store.ts";
@@ -290,4 +290,39 @@ test("agent: after a reboot without a list from the servers, a task starts after
   expect(startsOf(assigned)).toBe(1);
   await clock.advance(2000);
   expect(startsOf(assigned)).toBe(2);
+});
+
+/** Returns a function that frees it. */
+function fillDisk(): () => void {
+  const write = vi.spyOn(AllocationStore.prototype, "write").mockImplementation(() => {
+    throw new Error("database or disk is full");
+  });
+  onTestFinished(() => write.mockRestore());
+  return () => write.mockRestore();
+}
+
+test("agent: an allocation that arrives while the disk is full fails without starting, and says why", async () => {
+  await startAgent();
+  fillDisk();
+  const { ID } = await assignOne();
+
+  const events = Object.values(server.updates.get(ID)?.TaskStates ?? {}).flatMap(({ Events }) => Events);
+  expect(status()).toBe("failed");
+  expect(events.map(({ Type }) => Type)).not.toContain("Started");
+  expect(JSON.stringify(events)).toContain("disk is full");
+});
+
+test("agent: a task that ends while the disk is full is reported at once, and stored when there is space", async () => {
+  await startAgent();
+  await assignOne(jobOf([{ Config: { run_for: "5s" } }], { Type: "batch" }));
+  const free = fillDisk();
+  await clock.advance(6_000);
+  expect(status()).toBe("complete");
+
+  free();
+  await clock.advance(1_000);
+  const store = new AllocationStore(join(dir, "client"), silent);
+  const tasks = store.readAll(silent).flatMap(({ snapshot }) => Object.values(snapshot.tasks));
+  store.close();
+  expect(tasks).toMatchObject([{ state: { State: "dead" } }]);
 });

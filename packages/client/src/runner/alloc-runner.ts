@@ -2,7 +2,8 @@
 //
 // 1. The status is a function of the tasks' states; terminal once every task is dead.
 // 2. `report` is called after every change, with all there is to tell; the newest outweighs older ones.
-// 3. What is needed to take the allocation up again is on disk before `report` is called.
+// 3. What is needed to take the allocation up again is on disk before `report` is called. If the disk refuses it, a
+//    new allocation fails; one that runs goes on, and is written as soon as it can be.
 
 import { type Clock, coreSpeed, type Logger, own, type Random, setOwn } from "@steppe/model";
 import {
@@ -67,6 +68,8 @@ export interface AllocRunnerParts {
   readonly logger: Logger;
 }
 
+const STORE_RETRY_MS = 1_000;
+
 export class AllocRunner {
   readonly #parts: AllocRunnerParts;
   readonly #dir: AllocationDir;
@@ -90,6 +93,9 @@ export class AllocRunner {
   #settling = false;
   #isHeld = false;
   #finishedMs = 0;
+  #storedJob: Job | undefined;
+  #isRetryingStore = false;
+  #isRemoved = false;
   #receivedNs: number;
   readonly #runLimit: RunLimit;
 
@@ -168,16 +174,17 @@ export class AllocRunner {
 
   /** `previous`: an allocation on this node that this one replaces, which is to end first. */
   async start(previous?: Pick<AllocRunner, "ended" | "root">): Promise<void> {
-    this.#parts.store.writeJob(this.id, this.#job, this.#group);
-    this.#parts.store.write(this.#snapshot());
+    const refusal = this.#store();
     await Promise.race([previous?.ended, this.#stopAsked.promise]);
-    const problem = this.#stopping || this.#detached ? undefined : await this.#takeDisk(previous?.root);
+    const problem = this.#stopping || this.#detached || refusal ? undefined : await this.#takeDisk(previous?.root);
     if (this.#detached) return;
     this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
     this.#settling = true;
     for (const task of this.#tasks.values()) {
       task.begin();
       if (problem !== undefined) task.tell(happen.hookMessage(problem));
+      // After a restart the agent would not know of the task, and would start it a second time.
+      if (refusal) void task.kill(happen.setupFailure(refusal), true, true);
     }
     this.#settling = false;
     this.#settle();
@@ -196,6 +203,7 @@ export class AllocRunner {
   }
 
   async resume(snapshot: AllocationSnapshot): Promise<void> {
+    this.#storedJob = this.#job;
     this.#health.restore(snapshot.deployment);
     this.#receivedNs = snapshot.receivedNs ?? this.#receivedNs;
     this.#settling = true;
@@ -219,8 +227,7 @@ export class AllocRunner {
       this.#job = job;
       this.#checkPlans = this.#plannedChecks();
       this.#followChecks();
-      this.#parts.store.writeJob(this.id, job, this.#group);
-      this.#parts.store.write(this.#snapshot());
+      this.#store();
       if (!this.#stopping) this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
     }
     // The new deployment waits to hear how it fares, though its tasks run on.
@@ -294,6 +301,7 @@ export class AllocRunner {
     const mounts = await removeTree(this.root);
     if (mounts.length > 0)
       this.#parts.logger.warn({ mounts }, "mounts in the allocation's directory were left in place");
+    this.#isRemoved = true;
     this.#parts.store.remove(this.id);
   }
 
@@ -385,8 +393,31 @@ export class AllocRunner {
     for (const name of step.kill.names) void this.#tasks.get(name)?.kill(because);
   }
 
+  /** Returns why it failed, if it did. */
+  #store(): string | undefined {
+    const { store } = this.#parts;
+    try {
+      if (this.#storedJob !== this.#job) store.writeJob(this.id, this.#job, this.#group);
+      this.#storedJob = this.#job;
+      store.write(this.#snapshot());
+      return undefined;
+    } catch (error) {
+      if (!this.#isRetryingStore) void this.#retryStore(error);
+      return `failed to store the allocation's state: ${(error as Error).message}`;
+    }
+  }
+
+  async #retryStore(err: unknown): Promise<void> {
+    const { clock, logger } = this.#parts;
+    logger.error({ err, alloc: this.id }, "cannot store the allocation's state; retrying");
+    this.#isRetryingStore = true;
+    do await clock.after(STORE_RETRY_MS);
+    while (!this.#detached && !this.#isRemoved && this.#store() !== undefined);
+    this.#isRetryingStore = false;
+  }
+
   #tell(): void {
-    this.#parts.store.write(this.#snapshot());
+    this.#store();
     this.#parts.report(this.currentUpdate());
     if (!this.terminal || this.#finishedMs !== 0) return;
     this.#finishedMs = this.#parts.clock.monotonicMs();
