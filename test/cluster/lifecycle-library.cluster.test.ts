@@ -1,0 +1,72 @@
+// How a cluster of the library starts and ends.
+import { spawnSync } from "node:child_process";
+import { existsSync, globSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Cluster, request, until } from "@steppe/cluster";
+import { identify, isRunning } from "@steppe/cluster/internal";
+import { afterEach, beforeEach, expect, test } from "vitest";
+
+const SMALL = { regions: ["us"], natsNodes: 0 } as const;
+const SLOW = { tags: ["slow"], timeout: 300_000 };
+let logFolder: string;
+
+beforeEach(() => {
+  logFolder = mkdtempSync(join(tmpdir(), "steppe-logs-"));
+});
+afterEach(() => rmSync(logFolder, { recursive: true, force: true }));
+
+const keptLogs = () => globSync("*/us-server-1.log", { cwd: logFolder });
+
+/** Runs the code after a start, in a process of its own, and checks that only the logs remain. */
+async function runScript(code: string): Promise<{ status: number | null; stderr: string }> {
+  const script = `
+    import { Cluster } from "@steppe/cluster";
+    const cluster = await Cluster.start(${JSON.stringify({ ...SMALL, clients: 0, logFolder })});
+    console.log(JSON.stringify([cluster.folder, cluster.parts[0].pid]));
+    ${code}`;
+  const options = { env: { ...process.env, VITEST: undefined }, encoding: "utf8", timeout: 200_000 } as const;
+  const { status, stdout, stderr } = spawnSync(process.execPath, ["-e", script], options);
+  const [folder, pid] = JSON.parse(stdout.split("\n", 1)[0] ?? "");
+  await until("the cluster is gone", () => !existsSync(folder) && !isRunning(identify(pid)));
+  expect(keptLogs()).toHaveLength(1);
+  return { status, stderr };
+}
+
+test("addresses stay through a restart, also those that agents advertise; ACL by config needs no token", async () => {
+  await using cluster = await Cluster.start({ ...SMALL, logFolder, config: () => ({ acl: { enabled: true } }) });
+  const us = cluster.region("us");
+  cluster.token = (await us.request<{ SecretID: string }>("PUT", "/v1/acl/bootstrap")).body.SecretID;
+  const before = cluster.parts.map(({ http }) => http);
+  await cluster.restart("us");
+  await cluster.ready();
+  for (const http of before) expect((await request("GET", `${http}/v1/regions`)).status).toBe(200);
+  const [node] = (await us.request<{ ID: string }[]>("GET", "/v1/nodes")).body;
+  const { body } = await us.request<{ HTTPAddr: string }>("GET", `/v1/node/${node?.ID}`);
+  expect(`http://${body.HTTPAddr}`).toBe(before[1]);
+}, 300_000);
+
+test("a failed start says where its logs are", async () => {
+  const config = () => ({ ports: { rpc: "none" } });
+  await expect(Cluster.start({ ...SMALL, clients: 0, logFolder, config })).rejects.toThrow(logFolder);
+  expect(keptLogs()).toHaveLength(1);
+}, 300_000);
+
+test("close lets the process end, without a word about logs", async () => {
+  const code = "cluster.ledger.startWriting(); await cluster.close()";
+  expect(await runScript(code)).toEqual({ status: 0, stderr: expect.not.stringContaining(logFolder) });
+}, 300_000);
+
+test.for([
+  ["an uncaught error", "throw new Error()"],
+  [
+    "a failure in node:test",
+    '(await import("node:test")).test(async () => { await cluster.close(); throw new Error() })',
+  ],
+] as const)("%s says where the logs are", SLOW, async ([, code]) => {
+  expect(await runScript(code)).toEqual({ status: 1, stderr: expect.stringContaining(logFolder) });
+});
+
+test("a process that is killed leaves only logs", SLOW, async () => {
+  expect((await runScript('process.kill(process.pid, "SIGKILL")')).status).toBeNull();
+});
