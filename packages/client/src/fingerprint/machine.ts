@@ -40,6 +40,8 @@ export interface Core {
 
 /** A core whose speed the system does not tell (many virtual machines). */
 const GUESSED_MHZ = 2000;
+/** These come and go with containers, so the address of a machine without a network would change at each start. */
+const CONTAINER_BRIDGE = /^(docker\d+|br-[0-9a-f]{12}|steppe)$/;
 
 /**
  * `storagePath` is on the disk that allocations use; `device` names the network interface, empty: the one that others
@@ -109,7 +111,7 @@ function defaultDevice(): string | undefined {
 function networkOf(wanted: string): Machine["network"] {
   const first = defaultDevice();
   const all = Object.entries(os.networkInterfaces())
-    .filter(([device]) => wanted === "" || device === wanted)
+    .filter(([device]) => (wanted === "" ? device === first || !CONTAINER_BRIDGE.test(device) : device === wanted))
     .sort(([a], [b]) => Number(b === first) - Number(a === first))
     .flatMap(([device, addresses]) => (addresses ?? []).map((address) => ({ device, ...address })));
   if (wanted !== "" && all.length === 0) {

@@ -11,7 +11,7 @@ import type { GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
 import { hostNetworks } from "./host-networks.ts";
 
 const own = hostNetworks();
-/** Ports are not forwarded from 127.0.0.1, so the test's network namespace gets another address. */
+/** Ports on 127.0.0.1 need rules of their own, so the test's network namespace gets an ordinary address. */
 const ADDRESS = "192.0.2.1";
 const changeAddress = (verb: string) => void execFileSync("ip", ["address", verb, `${ADDRESS}/32`, "dev", "lo"]);
 beforeAll(() => changeAddress("add"));

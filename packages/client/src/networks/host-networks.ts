@@ -13,6 +13,7 @@ export const BRIDGE = "steppe";
 const SUBNET = { prefix: [172, 26], first: 64, count: 16, bits: 20 } as const;
 const GATEWAY = "172.26.64.1";
 export const RANGE = "172.26.64.0/20";
+const LOOPBACK = "127.0.0.0/8";
 const CHAIN = "STEPPE-PORTS";
 
 /** Undefined where the agent is not root, or the machine lacks the tools. */
@@ -55,13 +56,14 @@ async function open({ allocId, mode, ports }: GroupNetworkRequest): Promise<Grou
     await run("ip", "-n", name, "link", "set", "lo", "up");
     if (mode === "none") return networkOf(name, "");
     await makeBridge();
-    const address = await freeAddress();
+    const address = await freeAddress(allocId);
     const outside = `st${allocId.replaceAll("-", "").slice(0, 12)}`;
     await run("ip", "link", "add", outside, "type", "veth", "peer", "name", "eth0", "netns", name);
     await run("ip", "link", "set", outside, "master", BRIDGE, "up");
     await run("ip", "-n", name, "addr", "add", `${address}/${SUBNET.bits}`, "dev", "eth0");
     await run("ip", "-n", name, "link", "set", "eth0", "up");
     await run("ip", "-n", name, "route", "add", "default", "via", GATEWAY);
+    if (ports.some(({ hostIp }) => hostIp.startsWith("127."))) await routeLoopback();
     for (const port of ports) await lead(port, address, allocId);
     return networkOf(name, address);
   } catch (error) {
@@ -90,10 +92,22 @@ async function lead(port: GivenPort, address: string, allocId: string): Promise<
   }
 }
 
+/** The kernel sends nothing from a loopback address to the bridge unless told to. */
+async function routeLoopback(): Promise<void> {
+  // The setting would also let groups reach what the host serves on loopback only.
+  const unasked = ["-m", "conntrack", "!", "--ctstate", "RELATED,ESTABLISHED"];
+  await ensure("filter", "INPUT", "-i", BRIDGE, "-d", LOOPBACK, ...unasked, "-j", "DROP");
+  await ensure("nat", "POSTROUTING", "-s", LOOPBACK, "-o", BRIDGE, "-j", "MASQUERADE");
+  writeFileSync(`/proc/sys/net/ipv4/conf/${BRIDGE}/route_localnet`, "1");
+}
+
 async function makeBridge(): Promise<void> {
   if (!existsSync(`/sys/class/net/${BRIDGE}`)) {
-    await run("ip", "link", "add", BRIDGE, "type", "bridge");
-    await run("ip", "addr", "add", `${GATEWAY}/${SUBNET.bits}`, "dev", BRIDGE);
+    await run("ip", "link", "add", BRIDGE, "type", "bridge").catch((error: Error) => {
+      // Another agent of the machine was quicker.
+      if (!error.message.includes("File exists")) throw error;
+    });
+    await run("ip", "addr", "replace", `${GATEWAY}/${SUBNET.bits}`, "dev", BRIDGE);
     await run("ip", "link", "set", BRIDGE, "up");
     writeFileSync("/proc/sys/net/ipv4/ip_forward", "1");
   }
@@ -110,11 +124,14 @@ async function ensure(table: string, chain: string, ...rule: readonly string[]):
   await run("iptables", ...first, "-C", chain, ...rule).catch(() => run("iptables", ...first, "-I", chain, ...rule));
 }
 
-async function freeAddress(): Promise<string> {
+/** The search starts at a place of the allocation's own, because other agents of the machine may be choosing too. */
+async function freeAddress(allocId: string): Promise<string> {
   const names = (await run("ip", "netns", "list")).split("\n").map((line) => line.split(" ")[0] ?? "");
   const taken = new Set([GATEWAY]);
   for (const name of names.filter((it) => it.startsWith(`${BRIDGE}-`))) taken.add((await addressIn(name)) ?? "");
-  for (let n = 2; n < SUBNET.count * 256 - 1; n += 1) {
+  // In the first quarter: the CNI plugins use the upper half.
+  const start = (Number.parseInt(allocId.slice(0, 8), 16) || 0) % (SUBNET.count * 64);
+  for (let n = 2 + start; n < SUBNET.count * 256 - 1; n += 1) {
     const address = [...SUBNET.prefix, SUBNET.first + Math.floor(n / 256), n % 256].join(".");
     if (!taken.has(address)) return address;
   }
