@@ -1,0 +1,61 @@
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { NodeTasks } from "./node-tasks.ts";
+import { readWithTools } from "./process-table.ts";
+
+/** A group leader that has made its records in a new data directory, and has then run `then`. */
+async function leader(then = ":") {
+  const dataDir = mkdtempSync(join(tmpdir(), "steppe tasks "));
+  const cwd = join(dataDir, "alloc/a1/.supervisor");
+  mkdirSync(cwd, { recursive: true });
+  const script = `r=web.v2.0.exit.$$; mkfifo $r.fifo; exec 8<>$r.fifo 9>>$r.mark; ${then}; echo; exec cat`;
+  const child = spawn("sh", ["-c", script], { cwd, detached: true });
+  onTestFinished(() => {
+    child.kill("SIGKILL");
+    rmSync(dataDir, { recursive: true });
+  });
+  await once(child.stdout, "data");
+  return { dataDir, child };
+}
+
+test("a process that only has a recorded PID is left alone, and so is another node's task", async () => {
+  const [stranger, neighbour] = await Promise.all([leader("exec 8<&- 9>&-"), leader()]);
+  const tasks = new NodeTasks(stranger.dataDir);
+  expect(await tasks.list()).toEqual([]);
+
+  await tasks.kill();
+
+  for (const { child } of [stranger, neighbour]) {
+    child.stdin.end();
+    expect(await once(child, "exit")).toEqual([0, null]);
+  }
+});
+
+test("tasks are listed, frozen and killed without /proc", { tags: ["system"] }, async () => {
+  const { dataDir, child } = await leader();
+  const program = `import { NodeTasks } from ${JSON.stringify(join(import.meta.dirname, "node-tasks.ts"))};
+    const tasks = new NodeTasks(${JSON.stringify(dataDir)});
+    await tasks.freeze();
+    console.log(JSON.stringify(await tasks.list()));
+    await tasks.kill();`;
+  const hidden = ["--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "sh"];
+
+  const output = execFileSync("unshare", [...hidden, process.execPath, "--input-type=module", "-e", program]);
+
+  const instance = String(child.pid);
+  expect(JSON.parse(String(output))).toEqual([{ allocation: "a1", task: "web.v2", instance, state: "frozen" }]);
+  expect(await once(child, "exit")).toEqual([null, "SIGKILL"]);
+});
+
+test("ps and lsof show a process's parent, group and mark", { tags: ["system"] }, async () => {
+  const { dataDir, child } = await leader();
+  expect(readWithTools().find(({ pid }) => pid === child.pid)).toMatchObject({
+    parent: process.pid,
+    group: child.pid,
+    mark: join(dataDir, `alloc/a1/.supervisor/web.v2.0.exit.${child.pid}.mark`),
+  });
+});
