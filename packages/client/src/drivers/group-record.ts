@@ -10,7 +10,7 @@ import { closeSync, constants, existsSync, openSync, rmSync } from "node:fs";
 /** A shell command. `prefix` is expanded by the shell. If it fails, as on a full disk, the script goes on. */
 export function recordGroupScript(prefix: string): string {
   const path = `${prefix}$$`;
-  return `command -p mkfifo -m 600 "${path}.fifo" 2>/dev/null && command exec 8<>"${path}.fifo" 9>>"${path}.mark"`;
+  return `command -p mkfifo "${path}.fifo" 2>/dev/null && command exec 8<>"${path}.fifo" 9>>"${path}.mark"`;
 }
 
 /** `record`: the path of the files without their extension. False where the leader has not made them, or not yet. */

@@ -52,7 +52,7 @@ export function readMachine(storagePath: string, device = ""): Machine {
   return {
     hostname: os.hostname(),
     arch: architecture(os.arch()),
-    cores: os.cpus().map((cpu, id) => ({ id, mhz: coreMhz(id, cpu.speed) })),
+    cores: readCores(),
     cpuModel: os.cpus()[0]?.model.trim() ?? "",
     memoryBytes: os.totalmem(),
     kernelName: os.platform(),
@@ -66,6 +66,13 @@ export function readMachine(storagePath: string, device = ""): Machine {
     addresses: allAddresses(),
     storage: storageOf(storagePath),
   };
+}
+
+function readCores(): Core[] {
+  const cpus = os.cpus();
+  // Linux lists none without /proc.
+  const length = cpus.length || os.availableParallelism();
+  return Array.from({ length }, (_, id) => ({ id, mhz: coreMhz(id, cpus[id]?.speed ?? 0) }));
 }
 
 function cgroupsVersion(): number {

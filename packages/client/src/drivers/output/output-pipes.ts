@@ -2,7 +2,7 @@
 //
 // A pipe, unlike a file, is not truncated by `> /dev/stdout`, and lets its reader decide where a log file ends.
 import { execFile } from "node:child_process";
-import { closeSync, constants, mkdirSync, openSync } from "node:fs";
+import { chmodSync, closeSync, constants, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Clock, pause } from "@steppe/model";
@@ -36,8 +36,11 @@ export class OutputPipes {
       writer.remove();
       mkdirSync(writer.dir, { mode: 0o700 });
     }
+    const paths = this.#pipes.map(({ path }) => path);
+    await promisify(execFile)("mkfifo", paths, { env: TOOL_ENV });
     // A task of any user may reopen its pipe as /dev/stdout. The directory keeps everybody else out.
-    await promisify(execFile)("mkfifo", ["-m", "666", ...this.#pipes.map(({ path }) => path)], { env: TOOL_ENV });
+    // GNU's `mkfifo -m` would fail without /proc.
+    for (const path of paths) chmodSync(path, 0o666);
     const ends: number[] = [];
     try {
       for (const { path } of this.#pipes) ends.push(openEnd(path, constants.O_WRONLY));
