@@ -133,6 +133,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   monitor: command("Follow an agent's log", () => import("./commands/monitor.ts")),
   "system gc": command("Take away what has ended", () => import("./commands/system-gc.ts")),
   cluster: command("Run regions on this machine, and break them on purpose", () => import("./commands/cluster.ts")),
+  "chaos run": command(
+    "Inject faults while probing a service, and judge the result",
+    () => import("./commands/chaos/run.ts"),
+  ),
   demo: command("See three regions at work, and a server of one killed", () => import("./commands/demo.ts")),
   operator: command("Manage snapshots, the keyring and a region's log", () => import("./commands/operator.ts")),
   tls: command("Make certificates for mutual TLS", () => import("./commands/tls.ts")),

@@ -1,4 +1,5 @@
 // What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
+import type { WriteCounts } from "../ledger/summary.ts";
 
 /** `error`: the run could not be carried out as written, whatever its expectations say. */
 export type Verdict = "passed" | "violated" | "error" | "interrupted";
@@ -24,6 +25,8 @@ export interface ChaosResult {
   /** What the reader should know and is no violation, such as writes that could not be checked. */
   readonly notes: readonly string[];
   readonly logs: readonly LogFile[];
+  /** The report folder, if one was written. */
+  readonly report?: string | undefined;
 }
 
 export interface ExpectationResult {
@@ -96,13 +99,7 @@ export interface RegionSample {
   readonly allocations: number | "unknown";
 }
 
-export interface WriteCounts {
-  readonly acknowledged: number;
-  readonly confirmed: number;
-  readonly lost: number;
-  readonly doubled: number;
-  readonly unchecked: number;
-}
+export type { WriteCounts };
 
 export interface WriteSummary extends WriteCounts {
   readonly regions: readonly (WriteCounts & { readonly region: string })[];

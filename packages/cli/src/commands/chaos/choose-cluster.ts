@@ -1,0 +1,87 @@
+// Which cluster a run takes: the one that is up, or a new one.
+import { resolve } from "node:path";
+import { defaultFolder, findControls, NoCluster, readState } from "@steppe/cluster";
+import {
+  type ChaosOptions,
+  type ChaosResult,
+  checkForNewCluster,
+  checkPlan,
+  layoutOf,
+  type Plan,
+  RemoteTarget,
+  runPlan,
+  shapeDifferences,
+} from "@steppe/cluster/chaos";
+import { UsageError } from "../../command-line.ts";
+import { checkUpFlags, givenUpFlags, start } from "../cluster/up-flags.ts";
+import { type ChaosFlags, upFlagsOf } from "./flags.ts";
+
+type Runner = (options: ChaosOptions) => Promise<ChaosResult>;
+type Tell = (line: string) => void;
+
+const USUAL_HTTP_PORT = 4646;
+/** An API address of a cluster on its usual ports: 4646, 4656, 5646 and so on. */
+const USUAL_ADDRESS = /(localhost|127\.0\.0\.1):[4-6]6[4-6]6\b/;
+
+/** Checks the plan against the cluster that it will get. Nothing is started or changed until the result is called. */
+export async function chooseCluster(plan: Plan, flags: ChaosFlags, tell: Tell): Promise<Runner> {
+  const folder = resolve(flags.dir ?? defaultFolder());
+  const running = await findRunning(folder, flags);
+  if (running === undefined) return onNewCluster(plan, flags.dir && folder, tell);
+  const given = givenUpFlags(flags).join(", ");
+  if (given !== "") {
+    throw new UsageError(
+      `${given} cannot change the cluster that is up in ${folder}: leave that out, or give another -dir for a new cluster`,
+    );
+  }
+  const differences = shapeDifferences(plan.cluster, layoutOf(running).shape);
+  if (differences.length > 0 && flags.dir === undefined) {
+    tell(`The running cluster is left alone, because it does not fit the scenario: ${differences.join("; ")}`);
+    return onNewCluster(plan, undefined, tell);
+  }
+  const checked = await checkPlan(running, plan);
+  return (options) => {
+    tell(`Using the cluster in ${folder}${plan.jobs.length > 0 ? "; the jobs will stay in it" : ""}`);
+    return runPlan(running, checked, options);
+  };
+}
+
+async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteTarget | undefined> {
+  try {
+    const target = new RemoteTarget(await findControls(folder), readState(folder)?.token);
+    await target.refresh();
+    return target;
+  } catch (error) {
+    if (!(error instanceof NoCluster) || error.reason === "changing") throw error;
+    if (error.reason === "absent" || dir === undefined) return undefined;
+    throw new Error(`${folder} holds a stopped cluster: resume it with \`steppe cluster up\`, or give another -dir`);
+  }
+}
+
+/** Without a folder it gets a temporary one, so that runs do not collide with each other or with a stopped cluster. */
+function onNewCluster(plan: Plan, folder: string | undefined, tell: Tell): Runner {
+  const { image, docker } = plan.cluster;
+  const httpPort = USUAL_ADDRESS.test(JSON.stringify([plan.probes, plan.jobs])) ? USUAL_HTTP_PORT : 0;
+  const flags = upFlagsOf({ httpPort, ...plan.cluster });
+  checkUpFlags(flags);
+  if (image !== undefined && !docker) throw new Error("the scenario's image needs a cluster in containers");
+  checkForNewCluster(plan);
+  return async (options) => {
+    const cluster = await start(flags, {
+      folder,
+      signal: options.signal,
+      onProgress: tell,
+      logFolder: false,
+      ...(image && { image }),
+    });
+    try {
+      return await runPlan(cluster, await checkPlan(cluster, plan), { ...options, isDisposable: true });
+    } finally {
+      tell("Removing the cluster");
+      // The verdict and its report stand.
+      await cluster
+        .close()
+        .catch((error) => tell(`Warning: the cluster in ${cluster.folder} was not removed: ${error.message}`));
+    }
+  };
+}

@@ -1,0 +1,59 @@
+import { mkdtemp } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { errorIn } from "./errors.ts";
+import { Experiment, type ExperimentOptions } from "./experiment.ts";
+import { readScenario } from "./files.ts";
+import { fitPlan } from "./fit.ts";
+import { formatScenario } from "./format-scenario.ts";
+import { type Plan, planScenario } from "./plan.ts";
+import { nameOf } from "./plan-steps.ts";
+import { beginReport, writeReport } from "./report/write-report.ts";
+import type { ChaosResult } from "./result.ts";
+import type { Scenario } from "./scenario.ts";
+import { type ChaosTarget, layoutOf } from "./target.ts";
+
+export interface ChaosOptions extends ExperimentOptions {
+  /** A folder for the report, the scenario and the logs. Default: a temporary folder if the run does not pass, else none. */
+  readonly report?: string | undefined;
+}
+
+/**
+ * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. A string is the path of a
+ * scenario file. It rejects, before anything is done, if the scenario is invalid; otherwise check the result's `verdict`.
+ */
+export async function runChaos(
+  cluster: ChaosTarget,
+  scenario: Scenario | string,
+  options: ChaosOptions = {},
+): Promise<ChaosResult> {
+  const plan = await planScenario(typeof scenario === "string" ? await readScenario(scenario) : scenario);
+  return await runPlan(cluster, await checkPlan(cluster, plan), options);
+}
+
+/** The plan as it will run on this cluster. Rejects if the cluster cannot do all of it. */
+export async function checkPlan(target: ChaosTarget, plan: Plan): Promise<Plan> {
+  await target.refresh();
+  const fitted = fitPlan(plan, layoutOf(target));
+  for (const step of fitted.steps) {
+    try {
+      if (step.do !== undefined) await target.check(step.do);
+    } catch (error) {
+      throw errorIn(step, `step "${nameOf(step)}"`, error);
+    }
+  }
+  return fitted;
+}
+
+export async function runPlan(target: ChaosTarget, plan: Plan, options: ChaosOptions): Promise<ChaosResult> {
+  const secrets = [target.token];
+  if (options.report !== undefined) await beginReport(options.report, formatScenario(plan), secrets);
+  const result = await new Experiment(target, plan, options).run();
+  if (options.report === undefined && result.verdict === "passed") return result;
+  const report = options.report ?? (await temporaryReportFolder());
+  return { ...(await writeReport(result, report, { saveLogs: (folder) => target.saveLogs(folder), secrets })), report };
+}
+
+export function temporaryReportFolder(): Promise<string> {
+  return mkdtemp(join(tmpdir(), "steppe-chaos-"));
+}

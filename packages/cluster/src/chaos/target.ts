@@ -1,0 +1,82 @@
+import type { Duplex } from "node:stream";
+import type { Fault } from "../faults.ts";
+import { request } from "../http.ts";
+import type { Operation } from "../operations.ts";
+import type { Part } from "../part.ts";
+import type { ContainerSettings } from "../regions.ts";
+import { messageOf } from "./errors.ts";
+import { countParts, type Layout } from "./layout.ts";
+import type { WriteSummary } from "./result.ts";
+import type { ClusterShape } from "./scenario.ts";
+
+export type TargetPart = Pick<Part, "id" | "region" | "role" | "state" | "http" | "directHttp" | "rpc">;
+
+/** What a chaos run needs of a cluster. `Cluster`, `ContainerCluster` and a client of the controls' API all have it. */
+export interface ChaosTarget {
+  readonly token: string | undefined;
+  readonly containers: ContainerSettings | undefined;
+  /** Like `faults`, as of the last `refresh` or `apply`. */
+  readonly parts: readonly TargetPart[];
+  readonly faults: readonly Fault[];
+  readonly ledger: {
+    check(options: { readonly since: string }): Promise<WriteSummary>;
+    startWriting(): { stop(): Promise<unknown> };
+  };
+  refresh(): Promise<void>;
+  check(operation: Operation): void | Promise<void>;
+  apply(operation: Operation): Promise<Fault | undefined>;
+  connect(host: string, port: number): Promise<Duplex>;
+  saveLogs(folder: string): Promise<void>;
+}
+
+const READ_TIMEOUT_MS = 3_000;
+
+export function layoutOf({ parts, token, containers }: ChaosTarget): Layout {
+  const http = parts.find(({ role }) => role === "server")?.http;
+  const settings = {
+    httpPort: http && Number(new URL(http).port),
+    acl: Boolean(token),
+    docker: Boolean(containers),
+    ...containers,
+  };
+  const set: ClusterShape = Object.fromEntries(Object.entries(settings).filter(([, value]) => value));
+  return { parts, shape: { ...countParts(parts), ...set } };
+}
+
+export function runningServers({ parts }: ChaosTarget, region: string): TargetPart[] {
+  return parts.filter((it) => it.region === region && it.role === "server" && it.state === "running");
+}
+
+/** Tries all of a region's servers at once, so that one that hangs delays nothing. Resolves with the first success. */
+export async function onAnyServer<T>(
+  target: ChaosTarget,
+  region: string,
+  attempt: (server: TargetPart) => Promise<T>,
+): Promise<T> {
+  const servers = runningServers(target, region);
+  if (servers.length === 0) throw new Error(`no server of ${region} is running`);
+  return await Promise.any(servers.map(attempt));
+}
+
+export function readRegion<Body>(target: ChaosTarget, region: string, path: string): Promise<Body> {
+  return onAnyServer(target, region, (server) => callServer<Body>(target, server, path));
+}
+
+/** GET, or PUT with a body. It goes past the API proxy, whose faults are meant for the user's client. Rejects unless 200. */
+export async function callServer<Body>(
+  { token }: ChaosTarget,
+  { id, directHttp }: TargetPart,
+  path: string,
+  { body, timeoutMs = READ_TIMEOUT_MS }: { readonly body?: object; readonly timeoutMs?: number } = {},
+): Promise<Body> {
+  const headers = token === undefined ? {} : { "X-Nomad-Token": token };
+  const answer = await request<Body>(body ? "PUT" : "GET", `${directHttp}${path}`, body, { headers, timeoutMs }).catch(
+    (cause) => {
+      throw new Error(`${id} did not answer (${cause.name === "AbortError" ? "timed out" : messageOf(cause)})`, {
+        cause,
+      });
+    },
+  );
+  if (answer.status !== 200) throw new Error(`${id} answered ${answer.status}: ${answer.text.trim()}`);
+  return answer.body;
+}

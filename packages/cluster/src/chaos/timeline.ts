@@ -1,0 +1,112 @@
+// The timed part of a run. Its schedule stands still while a step or check is under way, so that a slow machine changes
+// neither the order of steps nor how long a fault lasts.
+import { setTimeout as sleep } from "node:timers/promises";
+import { formatDuration } from "../duration.ts";
+import { describeCheck, runCheck } from "./checks.ts";
+import type { RunContext } from "./context.ts";
+import { Injector } from "./injector.ts";
+import { judgeProbe, unchecked } from "./judge.ts";
+import { regionNames } from "./layout.ts";
+import { nameOf, type TimelineEvent, timelineOf } from "./plan-steps.ts";
+import { Prober } from "./prober.ts";
+import type { ChaosResult, ExpectationResult, RegionTimeline } from "./result.ts";
+import type { Check } from "./scenario.ts";
+import { SteadyState } from "./steady-state.ts";
+import { watchRegion } from "./watch-region.ts";
+
+export type Observations = Pick<ChaosResult, "durationMs" | "expectations" | "faults" | "probes" | "regions">;
+
+const REFRESH_MS = 1_000;
+const TELL_EVERY_MS = 10_000;
+const OVERTIME_MAX_MS = 10_000;
+const OVERTIME_POLL_MS = 200;
+
+export class Timeline {
+  readonly injector: Injector;
+  readonly steadyState: SteadyState;
+  readonly #context: RunContext;
+  readonly #probers: readonly Prober[];
+  readonly #checked = new Map<Check, ExpectationResult>();
+  #regions: readonly RegionTimeline[] = [];
+  #positionMs = 0;
+  #isComplete = false;
+
+  constructor(context: RunContext) {
+    this.#context = context;
+    this.#probers = context.plan.probes.map((probe) => new Prober(context, probe));
+    this.injector = new Injector(context);
+    this.steadyState = new SteadyState(context, this.#probers);
+  }
+
+  /** Rejects at the first step that fails. */
+  async play(): Promise<void> {
+    const { target, plan, signal } = this.#context;
+    this.#regions = regionNames(target).map((name) => watchRegion(this.#context, name));
+    for (const prober of this.#probers) prober.start();
+    try {
+      for (const event of timelineOf(plan.steps, plan.checks)) {
+        await this.#advanceTo(event.atMs);
+        signal.throwIfAborted();
+        await this.#perform(event);
+      }
+      await this.#advanceTo(plan.durationMs);
+    } finally {
+      await Promise.all(this.#probers.map((prober) => prober.stop()));
+    }
+    await this.#overtime();
+    signal.throwIfAborted();
+    this.#isComplete = true;
+  }
+
+  /** Up to now, however far the run has come. */
+  observations(): Observations {
+    const { plan, now } = this.#context;
+    const [durationMs, faults, isComplete] = [now(), this.injector.records, this.#isComplete];
+    const measured = this.#probers.map((prober) => ({ probe: prober.result(durationMs), limits: prober.limits }));
+    const expectations = [
+      ...measured.flatMap(({ probe, limits }) => judgeProbe(probe, limits, { faults, isComplete })),
+      ...plan.checks.map((check) => this.#checked.get(check) ?? unchecked(describeCheck(check), "not reached")),
+    ];
+    return { durationMs, expectations, faults, probes: measured.map(({ probe }) => probe), regions: this.#regions };
+  }
+
+  async #perform(event: TimelineEvent): Promise<void> {
+    if (event.kind === "check") {
+      const result = await runCheck(this.#context, event.check, this.#probers);
+      this.#checked.set(event.check, result);
+      return this.#context.tell(`check ${result.status} ${result.name}`);
+    }
+    if (event.kind === "undo") return await this.injector.undo(event.step);
+    if (event.step.settle) await this.steadyState.regain();
+    await this.injector.apply(event.step);
+  }
+
+  async #advanceTo(atMs: number): Promise<void> {
+    const { target, signal } = this.#context;
+    while (this.#positionMs < atMs) {
+      const strideMs = Math.min(atMs - this.#positionMs, REFRESH_MS - (this.#positionMs % REFRESH_MS));
+      await Promise.all([sleep(strideMs, undefined, { signal }), target.refresh()]);
+      this.injector.noticeEnded();
+      this.#positionMs += strideMs;
+      if (this.#positionMs % TELL_EVERY_MS === 0) this.#tellProgress();
+    }
+  }
+
+  /** An outage that began just before the end gets the time to show whether it is within its limit. */
+  async #overtime(): Promise<void> {
+    const { now, signal, tell } = this.#context;
+    const isUndecided = (): boolean => !signal.aborted && this.#probers.some((prober) => prober.isUndecided);
+    if (isUndecided()) tell("waiting for an outage to end or to exceed its limit");
+    for (const endMs = now() + OVERTIME_MAX_MS; isUndecided() && now() < endMs; ) {
+      await sleep(OVERTIME_POLL_MS, undefined, { signal });
+      await Promise.all(this.#probers.map((prober) => prober.attempt()));
+    }
+  }
+
+  #tellProgress(): void {
+    const { plan, tell } = this.#context;
+    const passing = `${this.#probers.filter(({ isPassing }) => isPassing).length} of ${this.#probers.length}`;
+    const faults = this.injector.activeSteps.map(nameOf).join(", ") || "none";
+    tell(`${formatDuration(plan.durationMs - this.#positionMs)} left; probes passing: ${passing}; faults: ${faults}`);
+  }
+}

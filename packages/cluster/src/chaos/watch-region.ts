@@ -1,0 +1,45 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { RunContext } from "./context.ts";
+import type { RegionSample, RegionTimeline } from "./result.ts";
+import { type ChaosTarget, callServer, onAnyServer, readRegion } from "./target.ts";
+
+const POLL_MS = 500;
+
+/** The timeline grows until the run is over. */
+export function watchRegion({ target, signal, now }: RunContext, name: string): RegionTimeline {
+  const samples: RegionSample[] = [];
+  const watch = async (): Promise<void> => {
+    while (!signal.aborted) {
+      const atMs = now();
+      const [leader, allocations] = await Promise.all([leaderOf(target, name), countRunning(target, name)]);
+      const last = samples.at(-1);
+      const hasChanged = leader !== last?.leader || allocations !== last.allocations;
+      if (hasChanged && !signal.aborted) samples.push({ atMs, leader, allocations });
+      await sleep(POLL_MS, undefined, { ref: false });
+    }
+  };
+  void watch();
+  return { name, samples };
+}
+
+/** As the region's servers see it: they learn of a dead node only when it misses its heartbeat. */
+export async function countRunning(target: ChaosTarget, region: string, job?: string): Promise<number | "unknown"> {
+  const path = `/v1/allocations?namespace=*&task_states=false&filter=${encodeURIComponent('ClientStatus == "running"')}`;
+  const read = (query: string): Promise<{ JobID: string }[]> => readRegion(target, region, `${path}${query}`);
+  // A server that is cut off from the log has an old count, so its word is taken only if no other answers.
+  const running = await read("")
+    .catch(() => read("&stale"))
+    .catch(() => undefined);
+  const isCounted = (id: string): boolean => job === undefined || id === job || id.startsWith(`${job}/`);
+  return running?.filter(({ JobID }) => isCounted(JobID)).length ?? "unknown";
+}
+
+async function leaderOf(target: ChaosTarget, region: string): Promise<string> {
+  let fallback = "unknown";
+  return await onAnyServer(target, region, async (server) => {
+    const address = await callServer<string>(target, server, "/v1/status/leader");
+    fallback = "none";
+    if (address === "") throw new Error("another server may know a leader");
+    return target.parts.find(({ rpc }) => rpc === address)?.id ?? address;
+  }).catch(() => fallback);
+}
