@@ -1,12 +1,12 @@
 // What can be done to a cluster that is up, as data: for the command line, for a page, for any other language.
 
 import type { Fault } from "./faults.ts";
-import { type Report, reportOn } from "./ledger/report.ts";
+import { type FaultReport, reportOn } from "./ledger/report.ts";
 import type { Operation, OperationKind } from "./operations.ts";
 import type { ContainerSettings, Regions } from "./regions.ts";
 
 /** Something that was done, with what came of it. */
-export interface ClusterEvent extends Report {
+export interface ClusterEvent extends FaultReport {
   readonly id: number;
   /** ISO 8601. */
   readonly time: string;
