@@ -1,7 +1,7 @@
 // A PID that is read from a file may belong to another process by now, so it is stored with the process's start time.
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isHeldOpen } from "../tasks/process-groups.ts";
@@ -28,7 +28,9 @@ export function openFifo(folder: string): { readonly path: string; readonly fd: 
   if (hasStartTimes) return undefined;
   const path = join(folder, `${randomUUID()}.fifo`);
   mkdirSync(folder, { recursive: true });
-  execFileSync("mkfifo", ["-m", "600", path]);
+  execFileSync("mkfifo", [path]);
+  // GNU `mkfifo -m` needs /proc.
+  chmodSync(path, 0o600);
   return { path, fd: openSync(path, "r+") };
 }
 
