@@ -19,7 +19,7 @@ export function renderPage(result: ChaosResult): string {
   const sections = [
     section("Timeline", durationMs > 0 ? renderTimeline(result) : absent("The run ended before its timeline began.")),
     section("Probes", probeTable(probes) ?? absent("No probe results were recorded.")),
-    section("Outages", outageTable(probes)),
+    section("Outages", outageTable(result)),
     section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
     section("Ledger of acknowledged writes", ledger ? ledgerTables(ledger) : absent("The ledger was not checked.")),
     section("Replay", result.scenario !== "" && replay(result.scenario)),

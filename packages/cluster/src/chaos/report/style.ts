@@ -31,7 +31,7 @@ summary { cursor: pointer }
 table { width: 100%; min-width: 40rem; border-collapse: collapse; font-variant-numeric: tabular-nums }
 th, td { padding: .35rem 1.25rem .35rem 0; text-align: left; vertical-align: top }
 th { color: var(--faint); font-size: .83rem; font-weight: 500; white-space: nowrap }
-td { min-width: 7rem; border-top: 1px solid var(--line); white-space: pre-wrap }
+td { min-width: 6rem; border-top: 1px solid var(--line); white-space: pre-wrap }
 td p { margin: 0; color: var(--tone) }
 strong { color: var(--tone); white-space: nowrap }
 .passed, .held { --tone: var(--good) }
@@ -68,6 +68,6 @@ strong { color: var(--tone); white-space: nowrap }
 .passing b { opacity: 0 }
 .failing { z-index: 2; background: var(--bad); color: var(--sheet) }
 .value { background: linear-gradient(to top, color-mix(in srgb, var(--value) 25%, var(--sheet)) var(--level, 100%), var(--sheet) 0); box-shadow: inset 1px -1px var(--value) }
-.unknown { z-index: 1; background: repeating-linear-gradient(-45deg, var(--faint) 0 1px, var(--sheet) 1px 5px) }
+.unknown { z-index: 1; background: repeating-linear-gradient(-45deg, var(--faint) 0 10%, var(--sheet) 0 50%) 0 0 / 6px 6px }
 .unknown b { margin: 3px 0; background: var(--sheet); line-height: 16px }
 `;

@@ -2,7 +2,7 @@
 import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteCounts, WriteSummary } from "../result.ts";
 import { formatShare, formatTime, formatViolation } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-import { percentile } from "./spans.ts";
+import { faultSpan, percentile } from "./spans.ts";
 
 /** A longer list is folded. */
 const ROWS_MAX = 15;
@@ -41,7 +41,12 @@ export function probeTable(probes: readonly ProbeResult[]): Content {
   return table(["Probe", "Availability", "Failed attempts", "Longest outage", "Latency p50", "p99", "max"], rows);
 }
 
-export function outageTable(probes: readonly ProbeResult[]): Content {
+export function outageTable({ probes, faults, durationMs }: ChaosResult): Content {
+  const during = (outage: Outage) =>
+    faults
+      .map((it) => faultSpan(it, durationMs))
+      .filter((it) => it.startMs <= outage.endMs && outage.startMs <= it.endMs)
+      .map(({ text }) => text);
   const rows = probes
     .flatMap(({ name, outages }) => outages.map((outage) => ({ name, ...outage })))
     .sort((a, b) => a.startMs - b.startMs)
@@ -50,9 +55,10 @@ export function outageTable(probes: readonly ProbeResult[]): Content {
       formatTime(it.startMs),
       it.isOpen ? "still failing at the end" : formatTime(it.endMs),
       lengthOf(it),
+      during(it).join(", ") || "none",
       it.detail,
     ]);
-  return longTable("outages", ["Probe", "From", "Until", "Length", "First error"], rows);
+  return longTable("outages", ["Probe", "From", "Until", "Length", "Faults meanwhile", "First error"], rows);
 }
 
 function lengthOf({ startMs, endMs, isOpen }: Outage): string {

@@ -1,0 +1,80 @@
+// Made-up results for the report's tests.
+import type { ChaosResult, ProbeResult, WriteCounts, WriteSummary } from "../../result.ts";
+
+/** A run of ten seconds that recorded nothing. */
+export function resultWith(fields: Partial<ChaosResult> = {}): ChaosResult {
+  const lists = { expectations: [], faults: [], probes: [], regions: [], notes: [], logs: [] };
+  const run = {
+    name: "shop",
+    startedAt: "2030-01-01T00:00:00.000Z",
+    durationMs: 10_000,
+    scenario: 'duration = "10s"\n',
+  };
+  return { verdict: "passed", ...run, ...lists, ...fields };
+}
+
+/** Ten attempts a second, which fail during the outages. */
+export function probeWith(periods: readonly [startMs: number, endMs: number][], durationMs = 10_000): ProbeResult {
+  const outages = periods.map(([startMs, endMs]) => ({ startMs, endMs, isOpen: endMs === durationMs }));
+  const samples = Array.from({ length: durationMs / 100 }, (_, n) => ({
+    atMs: n * 100,
+    latencyMs: 2 + (n % 7),
+    ok: !periods.some(([startMs, endMs]) => startMs <= n * 100 && n * 100 < endMs),
+  }));
+  return {
+    name: "service:shop/",
+    samples,
+    outages,
+    availability: samples.filter(({ ok }) => ok).length / samples.length,
+  };
+}
+
+export function ledgerWith(fields: Partial<WriteCounts> = {}): WriteSummary {
+  const counts = { acknowledged: 9, confirmed: 9, lost: 0, doubled: 0, unchecked: 0, ...fields };
+  return { ...counts, regions: [{ region: "eu", ...counts }], findings: [] };
+}
+
+/** Has that text wherever a user's text can be. */
+export function resultSaying(text: string): ChaosResult {
+  const outage = { startMs: 0, endMs: 5000, isOpen: false, detail: text };
+  const expectation = { name: text, observed: text, violations: [{ atMs: 0, text }] };
+  return resultWith({
+    name: text,
+    verdict: "error",
+    error: text,
+    scenario: `# ${text}`,
+    expectations: (["held", "violated", "unchecked"] as const).map((status) => ({ ...expectation, status })),
+    faults: [{ text, region: text, startMs: 0, error: text }],
+    probes: [{ ...probeWith([[0, 5000]]), name: text, outages: [outage] }],
+    regions: [{ name: text, samples: [{ atMs: 0, leader: `server ${text}`, allocations: 1 }] }],
+    ledger: { ...ledgerWith(), findings: [{ kind: "lost", region: text, time: "", text }] },
+    notes: [text],
+    logs: [{ name: text, path: "logs/a.log" }],
+  });
+}
+
+/** An hour with 200 faults, and one outage of 100 ms in the middle. */
+export function longResult(): ChaosResult {
+  const durationMs = 3_600_000;
+  const names = ["us", "eu", "ap"];
+  const faults = Array.from({ length: 200 }, (_, n) => {
+    const [region, startMs] = [names[n % 3], n * 17_500 + 5000];
+    return {
+      text: `${n % 5 === 0 ? "crash" : "cut"} ${region}`,
+      region,
+      startMs,
+      endMs: startMs + 500 + (n % 11) * 6000,
+    };
+  });
+  const regions = names.map((name) => {
+    const changes = faults
+      .filter(({ text }) => text === `crash ${name}`)
+      .flatMap(({ startMs, endMs }, n) => [
+        { atMs: startMs, leader: "unknown", allocations: "unknown" as const },
+        { atMs: endMs, leader: "none", allocations: 0 },
+        { atMs: endMs + 2000, leader: `${name}/server-${1 + (n % 2)}`, allocations: 2 + (n % 2) },
+      ]);
+    return { name, samples: [{ atMs: 0, leader: `${name}/server-1`, allocations: 3 }, ...changes] };
+  });
+  return resultWith({ durationMs, faults, regions, probes: [probeWith([[1_800_000, 1_800_100]], durationMs)] });
+}

@@ -1,0 +1,122 @@
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { beforeEach, expect, test } from "vitest";
+import { resultSaying, resultWith } from "./testing/results.ts";
+import { beginReport, type ReportOptions, writeReport } from "./write-report.ts";
+
+const TOKEN = "3f2b8c1e-7a4d-4e9b-8c55-0d1e2f3a4b5c";
+const REPORT = [".steppe-report", "index.html", "junit.xml", "result.json", "scenario.hcl"];
+
+let folder: string;
+beforeEach(() => {
+  const root = mkdtempSync(join(tmpdir(), "steppe-report-"));
+  folder = join(root, "out");
+  return () => rmSync(root, { recursive: true });
+});
+
+function put(root: string, files: Record<string, string | Buffer>): void {
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), content);
+  }
+}
+
+const logs = (files: Record<string, string | Buffer>): ReportOptions => ({ saveLogs: async (to) => put(to, files) });
+const entries = () => readdirSync(folder, { recursive: true, encoding: "utf8" }).sort();
+const read = (path: string) => readFileSync(join(folder, path), "latin1");
+
+test("a report links its logs, which keep their bytes", async () => {
+  const written = await writeReport(resultWith(), folder, logs({ "eu/server-1.log": Buffer.from([0, 255, 10]) }));
+  expect(written).toEqual(resultWith({ logs: [{ name: "eu/server-1", path: "logs/eu/server-1.log" }] }));
+  expect(JSON.parse(read("result.json"))).toEqual(written);
+  expect(read("index.html")).toContain('href="./logs/eu/server-1.log"');
+  expect(read("logs/eu/server-1.log")).toBe("\0\xff\n");
+});
+
+test("a second run leaves nothing of the first, from its beginning on", async () => {
+  await writeReport(resultWith(), folder, logs({ "eu/client-1/a/web.log": "old" }));
+  await beginReport(folder, "second");
+  expect(entries()).toEqual([".steppe-report", "scenario.hcl"]);
+  await writeReport(resultWith(), folder);
+  expect(entries()).toEqual(REPORT);
+});
+
+test("the user's files stay, also one with a log's name and a log that was edited", async () => {
+  await writeReport(resultWith(), folder, logs({ "edited.log": "first" }));
+  const own = { "notes.txt": "mine", "logs/a.log": "mine", "logs/edited.log": "mine" };
+  put(folder, own);
+  await writeReport(resultWith(), folder, logs({ "a.log": "second" }));
+  expect(Object.keys(own).map(read)).toEqual(Object.values(own));
+  expect(read("logs/a-2.log")).toBe("second");
+});
+
+test.each([...REPORT.slice(1), "logs"])("the user's own %s is refused, and nothing changes", async (name) => {
+  await writeReport(resultWith(), folder);
+  put(folder, { [name]: "mine" });
+  const before = entries().map(read);
+  await expect(beginReport(folder, "")).rejects.toThrow(`edited since: ${name}. Move`);
+  expect(entries().map(read)).toEqual(before);
+});
+
+test("a file in place of the folder is refused", async () => {
+  writeFileSync(folder, "mine");
+  await expect(beginReport(folder, "")).rejects.toThrow(`cannot write the report to ${folder}`);
+});
+
+test("nothing is removed or written through a link", async () => {
+  await writeReport(resultWith(), folder, logs({ "eu/a.log": "first" }));
+  renameSync(join(folder, "logs/eu"), join(folder, "../kept"));
+  symlinkSync("../../kept", join(folder, "logs/eu"));
+  const { notes } = await writeReport(resultWith(), folder, logs({ "eu/b.log": "second" }));
+  expect(readdirSync(join(folder, "../kept"))).toEqual(["a.log"]);
+  expect(notes).toEqual(["Not all logs could be saved: logs/eu is not a plain directory"]);
+});
+
+test("logs get portable names, each its own", async () => {
+  const names = ["a:b", "a?b", "a\nb", '"><img>#%', "-rf", "page.html", "x".repeat(255)];
+  const written = await writeReport(resultWith(), folder, logs(Object.fromEntries(names.map((it) => [it, it]))));
+  expect(written.logs.map(({ path }) => read(path))).toEqual(names.toSorted());
+  for (const { path } of written.logs) expect(path).toMatch(/^logs\/\w[\w.-]*\.log$/);
+});
+
+test("when saving logs fails, the report says so and has the others", async () => {
+  const saveLogs = async (to: string) => {
+    put(to, { "a.log": "" });
+    throw new Error("the engine is gone");
+  };
+  expect((await writeReport(resultWith(), folder, { saveLogs })).logs).toHaveLength(1);
+  expect(read("index.html")).toContain("Not all logs could be saved: the engine is gone");
+});
+
+test.each([
+  [TOKEN, [undefined, TOKEN]],
+  [`curl -H 'X-Nomad-Token: ${TOKEN}'`, []],
+  [`NOMAD_TOKEN = "${TOKEN}"`, []],
+  [`nomad status -token=${TOKEN}`, []],
+  [`{"SecretID":"${TOKEN}"}`, []],
+  [`Secret ID    = ${TOKEN}`, []],
+  [`Authorization: Bearer ${TOKEN}`, []],
+  [`eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhIn0.${TOKEN}`, []],
+])("the token of %s is in no file and no name", async (text, secrets) => {
+  await writeReport(resultSaying(text), folder, { ...logs({ [text]: text }), secrets });
+  const files = entries().filter((path) => statSync(join(folder, path)).isFile());
+  expect([...files, ...files.map(read)].join()).not.toContain(TOKEN);
+  expect(read("index.html")).toContain("A token was redacted from scenario.hcl.");
+});
+
+test("IDs and references to tokens are not redacted", async () => {
+  const scenario = `allocation ${TOKEN} -idempotency-token=${TOKEN} "Authorization: Bearer $NOMAD_TOKEN"`;
+  const { notes } = await writeReport(resultWith({ scenario }), folder, { secrets: [""] });
+  expect([read("scenario.hcl"), notes]).toEqual([scenario, []]);
+});
