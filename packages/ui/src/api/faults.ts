@@ -1,48 +1,68 @@
-// The controls of `steppe cluster`, where this page is served by an agent of one: see docs/cluster.md.
+// The controls of `steppe cluster`, where this page is served by an agent of one: see docs/ui.md. They have an address of
+// their own, so faults can be undone while that agent is down.
 import { signal } from "@preact/signals";
 import type { ClusterEvent, ClusterStatus, Operation } from "@steppe/cluster";
 import { about } from "../regions.ts";
 
 export type { ClusterEvent, Operation };
 
-/** Undefined where nothing can be broken from here. */
+/** No event tells of a fault that runs out, of a part that dies by itself, or of the steps of a chaos run. */
+const POLL_MS = 2000;
+
+/** Undefined where nothing can be broken from here. It names no leaders: asking for them waits for stalled servers. */
 export const cluster = signal<ClusterStatus | undefined>(undefined);
 /** Newest first. */
 export const events = signal<readonly ClusterEvent[]>([]);
-/** What is being done now: it takes until it is known what came of it. */
-export const underWay = signal<Operation | undefined>(undefined);
+/** What this tab asked for, until its report is there. The controls work through it in order. */
+export const underWay = signal<readonly Operation[]>([]);
 
 /** Follows them until the signal aborts. From another machine they cannot be reached, and nothing is shown of them. */
 export function followFaults(signal: AbortSignal): void {
   const { Controls } = about.value;
   if (Controls === null) return;
   const source = new EventSource(`${Controls}/v1/events`);
-  source.onopen = () => void learn(Controls);
+  source.onopen = () => {
+    // Every stream begins with all events so far, and a new holder counts from 1 again.
+    events.value = [];
+    void refresh();
+  };
   source.onmessage = ({ data }) => {
-    const event = JSON.parse(String(data)) as ClusterEvent;
-    if (events.value.some(({ id }) => id === event.id)) return;
-    events.value = [event, ...events.value];
-    void learn(Controls);
+    events.value = [JSON.parse(String(data)) as ClusterEvent, ...events.value];
   };
   source.onerror = () => (cluster.value = undefined);
-  signal.addEventListener("abort", () => source.close());
+  const timer = setInterval(() => document.hidden || source.readyState !== source.OPEN || void refresh(), POLL_MS);
+  signal.addEventListener("abort", () => {
+    source.close();
+    clearInterval(timer);
+  });
 }
 
-async function learn(controls: string): Promise<void> {
-  const response = await fetch(`${controls}/v1/cluster`);
-  if (response.ok) cluster.value = (await response.json()) as ClusterStatus;
-}
-
+/** Rejects with the reason when it is refused. */
 export async function perform(operation: Operation): Promise<void> {
-  underWay.value = operation;
+  underWay.value = [...underWay.value, operation];
   try {
-    const response = await fetch(`${about.value.Controls}/v1/operations`, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(operation),
-    });
-    if (!response.ok) throw new Error(((await response.json()) as { error: string }).error);
+    const headers = { "content-type": "application/json" };
+    await ask("operations", { method: "POST", headers, body: JSON.stringify(operation) });
   } finally {
-    underWay.value = undefined;
+    await refresh();
+    underWay.value = underWay.value.filter((it) => it !== operation);
   }
+}
+
+export async function killLeader(region: string): Promise<void> {
+  const target = (await ask<ClusterStatus>("cluster")).regions.find(({ name }) => name === region)?.leader;
+  if (target === undefined) throw new Error(`${region} has no leader now.`);
+  await perform({ kind: "kill", target });
+}
+
+async function refresh(): Promise<void> {
+  cluster.value = await ask<ClusterStatus>("cluster?leaders=false").catch(() => cluster.value);
+}
+
+async function ask<T>(path: string, options?: RequestInit): Promise<T> {
+  const response = await fetch(`${about.value.Controls}/v1/${path}`, options).catch(() => {
+    throw new Error("The cluster's controls do not answer. Try `steppe cluster status`.");
+  });
+  if (!response.ok) throw new Error(((await response.json()) as { error: string }).error);
+  return (await response.json()) as T;
 }

@@ -1,12 +1,13 @@
 import { useEffect } from "preact/hooks";
 import type { Members } from "../api/contract.ts";
-import { followFaults } from "../api/faults.ts";
+import { cluster, followFaults } from "../api/faults.ts";
 import { get } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
 import { regions } from "../regions.ts";
 import { Faults } from "./regions/faults.tsx";
 import { RegionCard } from "./regions/region-card.tsx";
+import { OtherServers } from "./regions/region-controls.tsx";
 import { RegionMap } from "./regions/region-map.tsx";
 
 /** All regions side by side, and what is between them. */
@@ -27,10 +28,11 @@ export function Regions() {
   const known = (members.value?.Members ?? []).filter(({ Status }) => Status !== "left");
   // Until it is known which there are, those of the last visit.
   const names = stored.value?.map(({ Name }) => Name) ?? [...regions.value.keys()];
-  const sorted = [...new Set(names)].sort();
+  const sorted = [...new Set([...names, ...(cluster.value?.regions.map(({ name }) => name) ?? [])])].sort();
   return (
     <>
       <h1>Regions</h1>
+      <OtherServers />
       <Problem of={members} what="the servers" />
       <div class="cards">
         {sorted.map((name) => (
@@ -39,7 +41,7 @@ export function Regions() {
       </div>
       <div class="beside">
         <RegionMap names={sorted} />
-        <Faults names={sorted} />
+        <Faults />
       </div>
     </>
   );

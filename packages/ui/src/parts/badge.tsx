@@ -5,10 +5,12 @@ export type Tone = "good" | "busy" | "warn" | "bad" | "off";
 const TONES: ReadonlyMap<string, Tone> = new Map([
   ...["running", "ready", "healthy", "alive", "successful", "success", "eligible"].map((it) => [it, "good"] as const),
   ...["pending", "deploying", "starting", "initializing", "draining"].map((it) => [it, "busy"] as const),
-  ...["blocked", "paused", "degraded", "recovering", "ineligible", "unknown", "queued"].map(
+  ...["blocked", "paused", "frozen", "degraded", "recovering", "ineligible", "unknown", "queued"].map(
     (it) => [it, "warn"] as const,
   ),
-  ...["failed", "lost", "down", "failure", "dark", "disconnected"].map((it) => [it, "bad"] as const),
+  ...["failed", "killed", "crashed", "lost", "down", "failure", "dark", "disconnected"].map(
+    (it) => [it, "bad"] as const,
+  ),
 ]);
 
 export function toneOf(status: string): Tone {

@@ -1,13 +1,12 @@
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import type { Member, RegionLog, RegionSummary } from "../../api/contract.ts";
-import { cluster, perform } from "../../api/faults.ts";
 import { ApiError, get } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
-import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
+import { RegionControls } from "./region-controls.tsx";
 
 interface RegionCardProps {
   readonly name: string;
@@ -34,14 +33,14 @@ export function RegionCard({ name, members }: RegionCardProps) {
             "Nothing is known of it yet."
           ) : (
             <>
-              Shown as it was <Ago ms={seen.atMs} />. What runs there goes on.
+              Shown as it was <Ago ms={seen.atMs} />.
             </>
           )}
         </p>
       )}
       {seen && <Numbers seen={seen} name={name} />}
       <Servers members={members} leader={seen?.summary.Leader} />
-      {cluster.value !== undefined && <Buttons name={name} />}
+      <RegionControls name={name} />
     </section>
   );
 }
@@ -127,26 +126,4 @@ function Servers({ members, leader }: { readonly members: readonly Member[]; rea
 /** The lease names its holder with or without the region. */
 function isSame(member: string, leader = ""): boolean {
   return leader !== "" && (member === leader || member.startsWith(`${leader}.`));
-}
-
-function Buttons({ name }: { readonly name: string }) {
-  const parts = cluster.value?.regions.find((it) => it.name === name)?.parts ?? [];
-  const leader = cluster.value?.regions.find((it) => it.name === name)?.leader;
-  const isCut = cluster.value?.links.some(({ from, to, cut }) => cut && (from === name || to === name));
-  const stopped = parts.filter(({ state }) => state !== "running");
-  return (
-    <fieldset class="buttons" aria-label={`Break ${name}`}>
-      {isCut ? (
-        <Action run={() => perform({ kind: "heal" })}>Heal</Action>
-      ) : (
-        <Action run={() => perform({ kind: "cut", target: name })}>Cut off</Action>
-      )}
-      {leader !== undefined && <Action run={() => perform({ kind: "kill", target: leader })}>Kill leader</Action>}
-      {stopped.map(({ id }) => (
-        <Action key={id} run={() => perform({ kind: "restart", target: id })}>
-          Restart {id.slice(name.length + 1)}
-        </Action>
-      ))}
-    </fieldset>
-  );
 }

@@ -1,0 +1,125 @@
+import { useSignal } from "@preact/signals";
+import type { ClusterStatus } from "@steppe/cluster";
+import {
+  OPERATIONS,
+  type OperationKind,
+  type Parameter,
+  parseOperation,
+  VALUE_TYPES,
+} from "@steppe/cluster/operations";
+import { perform } from "../../api/faults.ts";
+import { Action } from "../../parts/action.tsx";
+
+/** Any operation that the cluster can do. It builds a command line, so it accepts and refuses what the command does. */
+export function OperationForm({ status }: { readonly status: ClusterStatus }) {
+  const chosen = useSignal<OperationKind>("crash");
+  const entered = useSignal<Readonly<Record<string, string>>>({});
+  const kind = chosen.value;
+  const { summary, parameters, isDestructive } = OPERATIONS[kind];
+  const fields = parameters.map((parameter, n) => {
+    const choices = choicesOf(status, kind, parameter);
+    const text = entered.value[parameter.field] ?? "";
+    // By position, so that the two ends of a link start out different.
+    return { parameter, choices, text: choices === undefined || choices.includes(text) ? text : (choices[n] ?? "") };
+  });
+  const words = [kind, ...fields.flatMap(({ parameter, text }) => wordsOf(parameter, text.trim()))];
+  const line = words.join(" ");
+  const groups = Map.groupBy(status.operations, (it) => OPERATIONS[it].group);
+  return (
+    <fieldset class="operation" aria-label="Run an operation">
+      <div class="buttons">
+        <select
+          aria-label="Operation"
+          value={kind}
+          onChange={({ currentTarget }) => {
+            chosen.value = currentTarget.value as OperationKind;
+            entered.value = { target: entered.value.target ?? "" };
+          }}
+        >
+          {[...groups].map(([group, kinds]) => (
+            <optgroup key={group} label={group}>
+              {kinds.map((it) => (
+                <option key={it}>{it}</option>
+              ))}
+            </optgroup>
+          ))}
+        </select>
+        {summary}
+      </div>
+      {fields.map((it) => (
+        <Field
+          key={`${kind} ${it.parameter.field}`}
+          {...it}
+          set={(text) => (entered.value = { ...entered.value, [it.parameter.field]: text })}
+        />
+      ))}
+      <p class="faint mono">steppe cluster {line}</p>
+      {/* The key withdraws a question or a refusal when the operation changes. */}
+      <Action
+        key={line}
+        tone={isDestructive ? "danger" : "main"}
+        {...(isDestructive && { confirm: `Really ${line}? This destroys data and cannot be undone.` })}
+        run={() => perform(parseOperation(words))}
+      >
+        Apply
+      </Action>
+    </fieldset>
+  );
+}
+
+/** Undefined where the value is typed. */
+function choicesOf({ regions }: ClusterStatus, kind: OperationKind, parameter: Parameter): string[] | undefined {
+  if (parameter.type !== "name") return undefined;
+  const parts = regions
+    .flatMap((it) => it.parts)
+    .filter(({ role }) => OPERATIONS[kind].roles?.some((it) => it === role) ?? true);
+  return [...(parameter.isRequired ? [] : [""]), ...regions.map(({ name }) => name), ...parts.map(({ id }) => id)];
+}
+
+function wordsOf({ flag, type }: Parameter, text: string): string[] {
+  if (text === "") return [];
+  if (flag === undefined) return [text];
+  return type === "switch" ? [`-${flag}`] : [`-${flag}`, text];
+}
+
+interface FieldProps {
+  readonly parameter: Parameter;
+  readonly choices: readonly string[] | undefined;
+  /** Empty: not given. */
+  readonly text: string;
+  readonly set: (text: string) => void;
+}
+
+function Field(props: FieldProps) {
+  const { field, flag = field, help } = props.parameter;
+  const id = `parameter-${field}`;
+  return (
+    <div class="parameter">
+      <label for={id}>{flag}</label>
+      <Input id={id} {...props} />
+      <span id={`${id}-help`} class="faint">
+        {help}
+      </span>
+    </div>
+  );
+}
+
+function Input({ id, parameter: { type, isRequired }, choices, text, set }: FieldProps & { readonly id: string }) {
+  const shared = { id, required: isRequired, "aria-describedby": `${id}-help` };
+  if (choices !== undefined) {
+    return (
+      <select {...shared} value={text} onChange={({ currentTarget }) => set(currentTarget.value)}>
+        {choices.map((it) => (
+          <option key={it} value={it}>
+            {it || "(all)"}
+          </option>
+        ))}
+      </select>
+    );
+  }
+  if (type === "switch") {
+    return <input {...shared} type="checkbox" checked={text !== ""} onChange={() => set(text === "" ? "true" : "")} />;
+  }
+  const { placeholder } = VALUE_TYPES[type];
+  return <input {...shared} value={text} placeholder={placeholder} onInput={(it) => set(it.currentTarget.value)} />;
+}

@@ -1,0 +1,77 @@
+import type { PartStatus } from "@steppe/cluster";
+import { OPERATIONS } from "@steppe/cluster/operations";
+import { cluster, killLeader, perform } from "../../api/faults.ts";
+import { Action } from "../../parts/action.tsx";
+import { Badge } from "../../parts/badge.tsx";
+
+/** On a cluster that `steppe cluster` runs: the parts of a region that do not run, and the most common faults. */
+export function RegionControls({ name }: { readonly name: string }) {
+  const parts = cluster.value?.regions.find((it) => it.name === name)?.parts;
+  if (parts === undefined) return null;
+  const cut = cluster.value?.faults.find(({ operation }) => operation.kind === "cut" && operation.target === name);
+  const broken = parts.filter(({ state }) => state !== "running");
+  return (
+    <>
+      {broken.length > 0 && (
+        <ul class="in-effect" aria-label={`Parts of ${name} that do not run`}>
+          {broken.map((part) => (
+            <BrokenPart key={part.id} part={part} />
+          ))}
+        </ul>
+      )}
+      <fieldset class="buttons" aria-label={`Break ${name}`}>
+        {cut === undefined ? (
+          <Action run={() => perform({ kind: "cut", target: name })}>Cut off</Action>
+        ) : (
+          <Action run={() => perform({ kind: "undo", id: cut.id })}>Heal</Action>
+        )}
+        {parts.some(({ role, state }) => role === "server" && state === "running") && (
+          <Action run={() => killLeader(name)}>Kill leader</Action>
+        )}
+        {parts.some(({ state }) => state !== "crashed") && (
+          <Action run={() => perform({ kind: "crash", target: name })}>Crash</Action>
+        )}
+      </fieldset>
+    </>
+  );
+}
+
+function BrokenPart({ part: { id, state } }: { readonly part: PartStatus }) {
+  const isStalled = OPERATIONS.resume.states?.some((it) => it === state);
+  const verb = isStalled ? "Resume" : "Restart";
+  return (
+    <li class="buttons">
+      {id} <Badge status={state} />
+      <Action
+        label={`${verb} ${id}`}
+        disabled={state === "starting"}
+        run={() => perform({ kind: isStalled ? "resume" : "restart", target: id })}
+      >
+        {verb}
+      </Action>
+    </li>
+  );
+}
+
+/** For when the agent that serves this page fails: a reload would lose the page, but other servers have it too. */
+export function OtherServers() {
+  const { regions = [], faults = [] } = cluster.value ?? {};
+  const unusable = faults.flatMap(({ operation, parts }) => (OPERATIONS[operation.kind].requests ? parts : []));
+  const isUsable = ({ id, role, state }: PartStatus) =>
+    role === "server" && state === "running" && !unusable.includes(id);
+  const isOwn = ({ http }: PartStatus) => http.endsWith(`:${location.port}`);
+  const own = regions.flatMap(({ parts }) => parts).find(isOwn);
+  if (own === undefined || (own.state === "running" && !unusable.includes(own.id))) return null;
+  const others = regions.flatMap(({ parts }) => parts.find(isUsable) ?? []);
+  return (
+    <p class="card buttons" role="status">
+      This page sees all regions through {own.id},{" "}
+      {own.state === "running" ? "whose API has a fault" : `which is ${own.state}`}. Faults can still be undone here.
+      {others.map(({ id, http }) => (
+        <a key={id} href={`${http}/ui/`}>
+          Open it on {id}
+        </a>
+      ))}
+    </p>
+  );
+}

@@ -1,0 +1,91 @@
+// Breaking a cluster from the web page, and mending it from a page whose own server is broken.
+import { formatOperation, OPERATIONS } from "@steppe/cluster/operations";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { type Stage, startStage } from "./browser.ts";
+
+let stage: Stage;
+let page: Page;
+beforeAll(async () => {
+  stage = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0 });
+  page = await stage.open("us");
+  page.setDefaultTimeout(90_000);
+});
+afterAll(async () => {
+  await stage[Symbol.asyncDispose]();
+  expect(stage.complaints).toEqual([]);
+});
+
+const form = () => page.getByRole("group", { name: "Run an operation" });
+const field = (name: string) => form().getByLabel(name, { exact: true });
+const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
+const inEffect = () => stage.cluster.faults.map(({ operation }) => formatOperation(operation));
+const notice = () => page.getByText("Faults can still be undone here.");
+
+test("the form offers what this cluster can do, each with its parameters", async () => {
+  await page.getByText("No fault is in effect.").waitFor();
+  const offered = await field("Operation").locator("option").allTextContents();
+  expect(offered).toEqual(stage.cluster.operations);
+  expect(offered).not.toContain("fill-disk");
+  for (const kind of stage.cluster.operations) {
+    await field("Operation").selectOption(kind);
+    const labels = OPERATIONS[kind].parameters.map((it) => it.flag ?? it.field);
+    await expect.poll(() => form().locator("label").allTextContents()).toEqual(labels);
+  }
+  expect(await notice().count()).toBe(0);
+});
+
+test("a bad value is refused, with the reason", async () => {
+  await field("Operation").selectOption("slow");
+  await field("latency").fill("<b>soon</b>");
+  await click("Apply");
+  expect(await form().getByRole("alert").textContent()).toMatch(/-latency needs a time .*"<b>soon<\/b>"/);
+  expect(inEffect()).toEqual([]);
+});
+
+test("wipe asks first, asks again for another target, and shows the cluster's refusal", async () => {
+  const posted: unknown[] = [];
+  page.on("request", (it) => it.method() === "POST" && posted.push(it.postDataJSON()));
+  await field("Operation").selectOption("wipe");
+  await click("Apply");
+  await form().getByText("Really wipe us?").waitFor();
+  await field("target").selectOption("eu");
+  await click("Apply");
+  await click("No");
+  await click("Apply");
+  await click("Yes");
+  expect(await form().getByRole("alert").textContent()).toContain("cannot wipe eu");
+  expect(posted).toEqual([{ kind: "wipe", target: "eu" }]);
+});
+
+test("one fault is undone alone, although it breaks the page's own API", async () => {
+  await stage.cluster.apply("slow us eu -latency 1ms");
+  await field("Operation").selectOption("api-reset");
+  await field("target").selectOption("us");
+  await field("path").fill("/v1/");
+  await click("Apply");
+  await notice().getByRole("link", { name: "Open it on eu/server-1" }).waitFor();
+  await click("Undo api-reset us -path /v1/");
+  await notice().waitFor({ state: "detached" });
+  expect(inEffect()).toEqual(["slow us eu -latency 1ms"]);
+});
+
+test.for([
+  ["crash", "crashed", "Restart"],
+  ["freeze", "frozen", "Resume"],
+])(
+  "%s of the region that served the page is shown, and undone from it",
+  { tags: ["slow"], timeout: 300_000 },
+  async ([kind, state, remedy]) => {
+    await stage.cluster.apply(`${kind} us`);
+    const part = page.getByRole("listitem").filter({ hasText: `us/server-1 ${state}` });
+    await part.getByRole("button", { name: `${remedy} us/server-1` }).waitFor();
+    await page.getByRole("link", { name: "Jobs", exact: true }).click();
+    await page.getByRole("link", { name: "Regions", exact: true }).click();
+    await click(`Undo ${kind} us`);
+    await notice().waitFor({ state: "detached" });
+    await page.getByText("Waiting for the report").waitFor({ state: "detached" });
+    await page.getByRole("region", { name: "Region us" }).getByText("in reach").waitFor();
+    expect(inEffect()).not.toContain(`${kind} us`);
+  },
+);
