@@ -2,8 +2,8 @@
 import { Cluster } from "@steppe/cluster";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
-import { PacedWriter } from "../kit/paced-writer.ts";
 import { simulateNodes } from "../kit/simulate-nodes.ts";
+import { variableWriter } from "../kit/writers.ts";
 import { childrenOf, residentMb } from "./live/processes.ts";
 import { firstServer } from "./live/region.ts";
 import { ROUNDS, rounds, SECONDS } from "./live/rounds.ts";
@@ -48,10 +48,10 @@ async function localP99(follow: readonly string[]): Promise<number> {
     federation: { follow: id.startsWith("here/") ? follow : [] },
   });
   await using cluster = await Cluster.start({ ...SMALL, regions: ["here", "there"], config });
-  const { http } = firstServer(cluster.region("here"));
+  const { directHttp: http } = firstServer(cluster.region("here"));
   await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
   if (follow.length > 0) await untilCopied(http, 0);
-  await using _writer = new PacedWriter([firstServer(cluster.region("there")).http], WRITES_PER_SECOND);
+  await using _writer = variableWriter([firstServer(cluster.region("there")).directHttp], WRITES_PER_SECOND);
   const load = { url: `${http}/v1/job/web`, concurrency: 32, seconds: SECONDS };
   await wrk(load);
   return (await wrk(load)).p99Ms;
@@ -63,16 +63,16 @@ async function firstContact(): Promise<Table["rows"]> {
   const [here, there] = [firstServer(cluster.region("here")), firstServer(cluster.region("there"))];
   await simulateNodes(cluster, cluster.region("there"), 500);
   for (let n = 0; n < JOBS; n++)
-    await call("PUT", `${there.http}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: COUNT, cpu: 20 }) });
+    await call("PUT", `${there.directHttp}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: COUNT, cpu: 20 }) });
   const allRun = (jobs: Json[]) => jobs.every(({ JobSummary }) => JobSummary.Summary.group.Running === COUNT);
-  const { index } = await watchUntil(`${there.http}/v1/jobs`, allRun, 300_000);
+  const { index } = await watchUntil(`${there.directHttp}/v1/jobs`, allRun, 300_000);
   cluster.slow("here", "there", LINE);
   // A copy is kept in memory only: each start is a first contact.
   const { seconds, mb } = await rounds(ROUNDS, async () => {
     await here.stop();
     await here.start();
     const begun = performance.now();
-    await untilCopied(here.http, index);
+    await untilCopied(here.directHttp, index);
     return { seconds: (performance.now() - begun) / 1000, mb: residentMb(childrenOf(here.pid)[0] ?? 0) };
   });
   return [

@@ -3,7 +3,7 @@ import { Cluster } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call, eventually } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
-import { SteadyWriter } from "../kit/steady-writer.ts";
+import { jobWriter } from "../kit/writers.ts";
 
 async function timed(method: string, url: string, body?: object) {
   const start = performance.now();
@@ -18,8 +18,8 @@ test("link between regions slow, losing packets, then silent one way: requests a
     const { status, text } = await call("GET", `${euHttp}/v1/jobs?region=us`);
     if (status !== 200) throw new Error(text);
   });
-  await using inUs = new SteadyWriter("local", [usHttp], { pauseMs: 50, timeoutMs: 30_000 });
-  await using inEu = new SteadyWriter("local", [euHttp], { pauseMs: 50, timeoutMs: 30_000 });
+  await using inUs = jobWriter("local", [usHttp], { pauseMs: 50, timeoutMs: 30_000 });
+  await using inEu = jobWriter("local", [euHttp], { pauseMs: 50, timeoutMs: 30_000 });
 
   cluster.slow("us", "eu", { latencyMs: 50, rate: 200_000, loss: 0.2 });
   const answers: Awaited<ReturnType<typeof timed>>[] = [];
@@ -33,7 +33,7 @@ test("link between regions slow, losing packets, then silent one way: requests a
   cluster.cut("eu", { from: "us", oneWay: true });
   expect(await call("GET", `${euHttp}/v1/jobs?region=us`)).toMatchObject({ status: 500, text: "No path to region" });
   await Promise.all([inUs.more(20), inEu.more(20)]);
-  expect([inUs.failedAttempts, inEu.failedAttempts]).toEqual([0, 0]);
+  expect([inUs.failedAttempts.length, inEu.failedAttempts.length]).toEqual([0, 0]);
 
   cluster.heal();
   await eventually("eu reaches us again", 20_000, async () => {

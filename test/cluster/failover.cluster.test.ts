@@ -2,8 +2,7 @@
 import { Cluster, type Part, type Region, until } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call } from "../kit/api.ts";
-import { SteadyProber } from "../kit/steady-prober.ts";
-import { SteadyWriter } from "../kit/steady-writer.ts";
+import { evaluationWriter, jobWriter } from "../kit/writers.ts";
 
 /** Longer than these tests wait, so what goes on after a fault has not waited for one of these to expire. */
 const NO_EXPIRY = { lease_ttl: "2m", eval_nack_timeout: "2m" };
@@ -20,11 +19,11 @@ test("kill -9 of a follower, then of the leader: a client that retries elsewhere
   const leader = await leaderOf(region);
   const [follower, survivor] = region.servers.filter((server) => server !== leader) as [Part, Part];
   for (const victim of [follower, leader]) {
-    await using writer = new SteadyWriter("steady", [victim.http, survivor.http], { timeoutMs: 30_000 });
+    await using writer = jobWriter("steady", [victim.http, survivor.http], { timeoutMs: 30_000 });
     await writer.more(20);
     await victim.kill();
     await writer.more(20);
-    expect(writer.failedAttempts).toBe(1);
+    expect(writer.failedAttempts.length).toBe(1);
   }
 });
 
@@ -33,15 +32,11 @@ test("a worker, then the leader, stop gracefully: evaluations wait for no timeou
   const region = cluster.region("us");
   const leader = await leaderOf(region);
   const survivor = region.servers.find((server) => server !== leader) as Part;
-  await using prober = new SteadyProber("probe", [survivor.http]);
-  const evaluationsComplete = () => {
-    const wanted = prober.processed.length + 10;
-    return until("evaluations complete", () => prober.processed.length >= wanted);
-  };
-  await evaluationsComplete();
+  await using prober = evaluationWriter("probe", [survivor.http]);
+  await prober.more(10);
   for (const leaving of [region.workers[0], leader]) {
     await leaving?.stop();
-    await evaluationsComplete();
+    await prober.more(10);
   }
   expect(await region.leader()).toBe(survivor.id);
 });
@@ -53,13 +48,13 @@ test.each(["kill", "pause"] as const)(
     const { http } = cluster.region("us");
     const jobsOfEu = () => call("GET", `${http}/v1/jobs?region=eu`);
     await until("us reaches eu", async () => (await jobsOfEu()).status === 200);
-    await using writer = new SteadyWriter("steady", [http], { timeoutMs: 30_000 });
+    await using writer = jobWriter("steady", [http], { timeoutMs: 30_000 });
     await writer.more(20);
 
     await Promise.all(cluster.region("eu").servers.map((server) => server[fault]()));
 
     await until("us refuses requests for eu", async () => (await jobsOfEu()).text === "No path to region");
     await writer.more(20);
-    expect(writer.failedAttempts).toBe(0);
+    expect(writer.failedAttempts.length).toBe(0);
   },
 );

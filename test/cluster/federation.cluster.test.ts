@@ -3,7 +3,7 @@ import { Cluster, type Region } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
-import { PacedWriter } from "../kit/paced-writer.ts";
+import { variableWriter } from "../kit/writers.ts";
 
 let cluster: Cluster;
 let us: Region;
@@ -81,8 +81,8 @@ test("cut for a minute under writes: the copy never goes back or ahead, tells it
 }, async () => {
   const copied = () => call("GET", `${http(us)}/v1/vars?region=eu&max_stale=1h`);
   const original = () => call("GET", `${http(eu)}/v1/vars`);
-  const writer = new PacedWriter([http(eu)], 20);
-  onTestFinished(() => writer[Symbol.asyncDispose]());
+  const writer = variableWriter([http(eu)], 20);
+  onTestFinished(() => writer.stop());
   const indexes: number[] = [];
   const look = async () => {
     const { index, headers } = await copied();
@@ -99,8 +99,8 @@ test("cut for a minute under writes: the copy never goes back or ahead, tells it
   const atHeal = (await original()).index;
   cluster.heal();
   await expect.poll(async () => (await look()).index, { timeout: 30_000 }).toBeGreaterThanOrEqual(atHeal);
-  await writer[Symbol.asyncDispose]();
+  await writer.stop(30_000);
   await expect.poll(async () => (await copied()).body, { timeout: 30_000 }).toEqual((await original()).body);
   expect(indexes).toEqual(indexes.toSorted((a, b) => a - b));
-  expect(writer.failed).toEqual([]);
+  expect(writer.failedAttempts).toEqual([]);
 });

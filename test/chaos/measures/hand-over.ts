@@ -2,7 +2,7 @@
 import { Cluster, type Region, until } from "@steppe/cluster";
 import { eventually } from "../../kit/api.ts";
 import { percentile } from "../../kit/samples.ts";
-import { SteadyProber } from "../../kit/steady-prober.ts";
+import { evaluationWriter } from "../../kit/writers.ts";
 
 const OBSERVED_MS = 12_000;
 
@@ -33,12 +33,12 @@ async function one(region: Region, way: Way, whom: "the leader" | "a worker"): P
   const victim = region.parts.find(({ id }) => id === (whom === "a worker" ? "us/worker-1" : leader));
   if (victim === undefined) throw new Error(`no ${whom}`);
   const others = region.servers.filter((server) => server !== victim);
-  await using prober = new SteadyProber(
+  await using prober = evaluationWriter(
     "probe",
-    others.map(({ http }) => http),
+    others.map(({ directHttp }) => directHttp),
   );
   await eventually("evaluations are dealt with", 30_000, async () => {
-    if (prober.processed.length < 20) throw new Error(`${prober.processed.length}`);
+    if (prober.acknowledged.length < 20) throw new Error(`${prober.acknowledged.length}`);
   });
   const from = performance.now();
   await (way === "stop" ? victim.stop() : victim.kill());

@@ -4,10 +4,10 @@
 // silent: nobody is told, as with a network that drops everything. Local writes go on at a light, steady rate, and users ask
 // for the other region the whole time.
 import { readFileSync } from "node:fs";
-import { Cluster } from "@steppe/cluster";
+import { Cluster, type Writer } from "@steppe/cluster";
 import { call, eventually } from "../../kit/api.ts";
-import { PacedWriter } from "../../kit/paced-writer.ts";
 import { percentile } from "../../kit/samples.ts";
+import { variableWriter } from "../../kit/writers.ts";
 
 const NAMES = ["us", "eu"] as const;
 const WRITES_PER_SECOND = 40;
@@ -29,13 +29,13 @@ interface Phase {
 /** `phaseMs`: of each of before, during and after. */
 export async function neighbourCut(rounds: number, phaseMs: number): Promise<void> {
   await using cluster = await Cluster.start({ regions: NAMES, servers: 2, workers: 1, clients: 0 });
-  const urls = NAMES.map((name) => cluster.region(name).servers.map(({ http }) => http));
+  const urls = NAMES.map((name) => cluster.region(name).servers.map(({ directHttp }) => directHttp));
   await using asking = askAcross(urls);
   await eventually("the regions know each other", 30_000, async () => {
     if (asking.failing()) throw new Error("not yet");
   });
-  await using inUs = new PacedWriter(urls[0] as string[], WRITES_PER_SECOND);
-  await using inEu = new PacedWriter(urls[1] as string[], WRITES_PER_SECOND);
+  await using inUs = variableWriter(urls[0] as string[], WRITES_PER_SECOND);
+  await using inEu = variableWriter(urls[1] as string[], WRITES_PER_SECOND);
   const writers = [inUs, inEu];
   await sleep(WARM_UP_MS);
   const ratios: number[] = [];
@@ -53,7 +53,7 @@ export async function neighbourCut(rounds: number, phaseMs: number): Promise<voi
     const [begun = 0, cut = 0, healed = 0, end = 0] = moments;
     const half = (begun + cut) / 2;
     for (const [i, name] of NAMES.entries()) {
-      const phase = (from: number, to: number) => phaseOf(writers[i] as PacedWriter, from, to);
+      const phase = (from: number, to: number) => phaseOf(writers[i] as Writer, from, to);
       const [before, during, after] = [phase(begun, cut), phase(cut, healed), phase(healed, end)];
       const [first, second] = [phase(begun, half), phase(half, cut)];
       const during99 = during.p99OfWindows / before.p99OfWindows;
@@ -70,10 +70,10 @@ export async function neighbourCut(rounds: number, phaseMs: number): Promise<voi
       if (asking.failing()) throw new Error("not yet");
     });
   }
-  const failed = writers.flatMap((writer) => writer.failed);
+  const failed = writers.flatMap((writer) => writer.failedAttempts.map(({ text }) => text));
   process.stdout.write(
     `neighbour cut, ${rounds} rounds, two regions: p99 (windows) while cut against before: median x ${percentile(ratios, 0.5).toFixed(2)}, most x ${Math.max(...ratios).toFixed(2)}; ` +
-      `${writers.reduce((sum, { written }) => sum + written.length, 0)} writes, ${failed.length} failed ${[...new Set(failed)].join(" | ")}\n`,
+      `${writers.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0)} writes, ${failed.length} failed ${[...new Set(failed)].join(" | ")}\n`,
   );
 }
 
@@ -98,7 +98,7 @@ function askAcross(urls: readonly (readonly string[])[]): AsyncDisposable & { fa
   };
 }
 
-function phaseOf(writer: PacedWriter, from: number, to: number): Phase {
+function phaseOf(writer: Writer, from: number, to: number): Phase {
   const took = writer.tookBetween(from, to);
   const windows: number[] = [];
   for (let at = from; at + WINDOW_MS <= to + 1; at += WINDOW_MS) {

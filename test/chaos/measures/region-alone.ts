@@ -7,8 +7,7 @@ import { buildImages, findEngine } from "../../docker/engine.ts";
 import { SCENARIOS, type Scenario } from "../../docker/scenarios.ts";
 import { eventually } from "../../kit/api.ts";
 import { percentile } from "../../kit/samples.ts";
-import { SteadyProber } from "../../kit/steady-prober.ts";
-import { SteadyWriter } from "../../kit/steady-writer.ts";
+import { evaluationWriter, jobWriter } from "../../kit/writers.ts";
 
 const REGION: Region = "us";
 const BEFORE_MS = 3_000;
@@ -58,11 +57,12 @@ async function watched(cluster: DockerCluster): Promise<void> {
 async function one(cluster: DockerCluster, scenario: Scenario, n: number): Promise<Gaps> {
   const urls = await Promise.all(cluster.names(REGION, "server").map((name) => cluster.url(name)));
   // One begins at each server, so that one is at whichever is lost.
-  const writers = urls.map((_, first) => new SteadyWriter(`writer-${first}-${n}`, urls, { first }));
-  await using prober = new SteadyProber(`probe-${n}`, urls);
+  const writers = urls.map((_, first) => jobWriter(`writer-${first}-${n}`, urls, { first }));
+  await using prober = evaluationWriter(`probe-${n}`, urls);
   try {
     await eventually("all write", 30_000, async () => {
-      if (writers.some(({ written }) => written.length < 20) || prober.processed.length < 5) throw new Error("not yet");
+      if (writers.some(({ acknowledged }) => acknowledged.length < 20) || prober.acknowledged.length < 5)
+        throw new Error("not yet");
     });
     const from = performance.now();
     await sleep(BEFORE_MS);
@@ -77,7 +77,7 @@ async function one(cluster: DockerCluster, scenario: Scenario, n: number): Promi
     const worst = (since: number, until: number) => Math.max(...writers.map((it) => it.longestGap(since, until)));
     return { before: worst(from, fault), writes: worst(fault, end), evaluations: prober.longestGap(fault, end) };
   } finally {
-    for (const writer of writers) await writer[Symbol.asyncDispose]();
+    for (const writer of writers) await writer.stop();
   }
 }
 

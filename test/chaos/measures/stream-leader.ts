@@ -6,10 +6,10 @@
 // server of the region writes again.
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { Cluster, type Region } from "@steppe/cluster";
+import { Cluster, type Region, type Writer } from "@steppe/cluster";
 import { eventually } from "../../kit/api.ts";
 import { percentile } from "../../kit/samples.ts";
-import { SteadyWriter } from "../../kit/steady-writer.ts";
+import { jobWriter } from "../../kit/writers.ts";
 
 const REGION = "us";
 const STREAM = `STEPPE_${REGION}`;
@@ -77,12 +77,13 @@ async function one(how: "dies" | "hangs", region: Region, nodes: NatsConnection[
   const leading = nats.find(({ name }) => name === victim);
   if (leading === undefined) throw new Error(`no node ${victim}`);
   const left = nodes.filter((_, i) => i !== at) as [NatsConnection, NatsConnection];
-  const urls = servers.map(({ http }) => http);
-  await using anywhere = new SteadyWriter(`any-${n}`, urls);
-  const alone = urls.map((url, i) => new SteadyWriter(`server-${i}-${n}`, [url]));
+  const urls = servers.map(({ directHttp }) => directHttp);
+  await using anywhere = jobWriter(`any-${n}`, urls);
+  const alone = urls.map((url, i) => jobWriter(`server-${i}-${n}`, [url]));
   const all = [anywhere, ...alone];
   await eventually("all write", 30_000, async () => {
-    if (all.some(({ written }) => written.length < 20)) throw new Error(all.map((it) => it.written.length).join(" "));
+    if (all.some(({ acknowledged }) => acknowledged.length < 20))
+      throw new Error(all.map((it) => it.acknowledged.length).join(" "));
   });
   const fault = performance.now();
   const broken = leading[how === "dies" ? "kill" : "pause"]();
@@ -93,9 +94,9 @@ async function one(how: "dies" | "hangs", region: Region, nodes: NatsConnection[
   ]);
   await new Promise((resolve) => setTimeout(resolve, Math.max(2_000, OBSERVED_MS - (performance.now() - fault))));
   const end = performance.now();
-  const gap = (writer: SteadyWriter) => writer.longestGap(fault, end);
+  const gap = (writer: Writer) => writer.longestGap(fault, end);
   const round = { electedMs, bareMs, writesMs: gap(anywhere), serversMs: alone.map(gap) };
-  for (const writer of alone) await writer[Symbol.asyncDispose]();
+  for (const writer of alone) await writer.stop();
   await leading[how === "dies" ? "start" : "resume"]();
   await eventually("all copies are current", 60_000, async () => {
     for (const stream of [STREAM, BARE]) {
