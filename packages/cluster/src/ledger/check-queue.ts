@@ -19,6 +19,7 @@ export async function checkQueue(region: Region, store: Entries): Promise<void> 
     // A 202 promises an attempt, not success.
     else if (status === "refused" || status === "expired") store.update(id, { count: 0 });
     // It may have been delivered before the queue was erased, so only its own region can tell.
-    else if (status === undefined && beganAnew(log, found.log)) store.update(id, { queue: undefined, log: undefined });
+    else if (status === undefined && beganAnew(log, found.log))
+      store.update(id, { queue: undefined, log: undefined, mayBeUndelivered: true });
   }
 }

@@ -6,7 +6,7 @@ import { fromAnyServer, read, readLog } from "./direct.ts";
 import { findUnansweredDispatches, type JobStub } from "./dispatches.ts";
 import { type Entries, type Entry, keyOf, type Subject, type Verdict } from "./entries.ts";
 import { tokenHeader } from "./failover-client.ts";
-import { beforeRollback, type Contents, judge, type Stored } from "./judge.ts";
+import { beforeRollback, beganAnew, type Contents, judge, type Stored, withLog } from "./judge.ts";
 import type { ProbeVariable } from "./probe.ts";
 import type { CheckedRegion } from "./summary.ts";
 
@@ -30,7 +30,7 @@ export async function checkRegion(region: Region, store: Entries, active: Readon
   const get = async <Body>(path: string) => (await read<Body>(region, reading.server, path)).body;
   await findUnansweredDispatches(store, region.name, reading.jobs, get).catch(() => undefined);
   const measured: Entry[] = [];
-  for (const entry of applied) measured.push(await measureRollback(store, entry, reading, get));
+  for (const entry of applied) measured.push(await measureRollback(store, withLog(entry, reading.log), reading, get));
   const judged = judgeAndStore(store, measured, reading);
   for (const probe of idle) await retire(region, store, probe, reading);
   return { region: region.name, wasAsked: true, entries: [...judged, ...queued] };
@@ -75,7 +75,8 @@ function judgeAndStore(store: Entries, entries: readonly Entry[], contents: Cont
   }
   return entries.map((entry, n) => {
     const verdict = verdicts[n] as Verdict;
-    const log = verdict === "confirmed" && entry.count > 0 ? contents.log : entry.log;
+    const isHeld = verdict === "confirmed" && entry.count > 0 && !beganAnew(entry.log, contents.log);
+    const log = isHeld ? contents.log : entry.log;
     store.update(entry.id, { verdict, ...(log !== undefined && { log }) });
     return { ...entry, verdict, doubled: store.get(entry.id).doubled };
   });

@@ -19,11 +19,11 @@ export async function read<Body>(...args: Parameters<typeof ask>): Promise<Answe
   return answer;
 }
 
-/** Identifies the log that a server follows. */
+/** Identifies the log that a server follows. Empty for a release that does not tell. */
 export async function readLog(region: Region, server: Part, options?: RequestOptions): Promise<string> {
   type Members = { ServerName: string; Members: { Name: string; Tags: { log?: string } }[] };
   const { ServerName, Members } = (await read<Members>(region, server, "/v1/agent/members", options)).body;
-  return Members.find(({ Name }) => Name === `${ServerName}.${region.name}`)?.Tags.log ?? "";
+  return Members.find(({ Name }) => Name === ServerName)?.Tags.log ?? "";
 }
 
 /** The first result from any server that may have one. */

@@ -5,6 +5,8 @@ import type { Entries } from "./entries.ts";
 
 /** As long as servers remember an Idempotency-Key. A later repetition is taken to be deliberate. */
 const RETRY_WINDOW_MS = 600_000;
+/** The proxy may see a retry before it notices that the client hung up on the first attempt. */
+const HANG_UP_MS = 100;
 
 interface Attempt {
   readonly write: ApiWrite;
@@ -48,14 +50,14 @@ export class Dispatches {
       it.id === undefined ? key && key === it.write.idempotencyKey : it.id === id,
     );
     if (replayed.length > 0) return replayed;
-    const earlier = attempts.filter((it) => it.write.end <= write.start);
+    const earlier = attempts.filter((it) => it.write.end <= write.start + (it.id === undefined ? HANG_UP_MS : 0));
     const first = earlier.find((it) => it.id !== undefined);
     if (first?.id !== undefined) {
       this.#retries.set(first.id, id);
       entries.update(id, { doubled: describeDouble(entries.get(first.id).name, entries.get(id).name) });
       return [first];
     }
-    if (earlier[0] !== undefined) entries.update(id, { unanswered: { from: earlier[0].write.start, to: write.end } });
+    if (earlier[0] !== undefined) entries.update(id, { unanswered: earlier[0].write.start });
     return earlier;
   }
 }
@@ -84,14 +86,19 @@ export async function findUnansweredDispatches(
     return { Meta, Payload };
   };
   for (const { id, name, namespace, unanswered } of entries) {
-    const retry = unanswered && jobs.find(({ ID, Namespace }) => ID === name && Namespace === namespace);
-    if (unanswered === undefined || retry === undefined) continue;
+    if (unanswered === undefined) continue;
+    const retry = jobs.find(({ ID, Namespace }) => ID === name && Namespace === namespace);
+    if (retry === undefined) continue;
     const siblings = jobs.filter(({ ParentID, Namespace }) => ParentID === retry.ParentID && Namespace === namespace);
     for (const job of siblings) {
-      const isInTime = job.SubmitTime / 1e6 >= unanswered.from - 1 && job.SubmitTime / 1e6 <= unanswered.to + 1;
+      // A server that was paused executes the first attempt after the retry.
+      const laterMs = Math.ceil(job.SubmitTime / 1e6) - unanswered;
+      const isInTime = laterMs >= 0 && laterMs < RETRY_WINDOW_MS;
       if (named.has(job.ID) || !isInTime || !isDeepStrictEqual(await inputOf(job), await inputOf(retry))) continue;
+      // Its response may have come during those reads.
+      if (store.of(region).some((entry) => entry.name === job.ID)) continue;
       named.add(job.ID);
-      store.update(id, { doubled: describeDouble(job.ID, name), unanswered: undefined });
+      store.update(id, { doubled: describeDouble(job.ID, name) });
       break;
     }
   }

@@ -31,14 +31,16 @@ export interface Entry extends Subject {
   readonly isCollectable?: boolean;
   /** Where it waits for its region. */
   readonly queue?: { readonly region: string; readonly id: string } | undefined;
+  /** Its queue was erased, so that its job may exist without it. */
+  readonly mayBeUndelivered?: boolean;
   /** Of a probe: how many of its newest writes were lost while earlier ones survived. */
   readonly rolledBack?: number;
   /** Of a probe: the ledger has read it back and deleted it. */
   readonly isRetired?: boolean;
   /** The evidence that a write was executed twice. */
   readonly doubled?: string | undefined;
-  /** Of a dispatch: identical ones got no response from their server in this period (Unix milliseconds). */
-  readonly unanswered?: { readonly from: number; readonly to: number } | undefined;
+  /** Of a dispatch: an identical one that was sent at this time got no response from its server (Unix milliseconds). */
+  readonly unanswered?: number;
 }
 
 export type NewEntry = Omit<Entry, "id" | "time">;

@@ -23,8 +23,7 @@ type Evidence = "present" | "contradicted" | "silent" | "missing";
 /** One verdict for each of a region's entries, which are in order. */
 export function judge(entries: readonly Entry[], contents: Contents): Verdict[] {
   const newest = new Map(entries.map((entry) => [keyOf(entry), entry]));
-  const deletions = new Map(entries.filter(({ deletes }) => deletes).map((entry) => [keyOf(entry), entry.id]));
-  const isDeleted = (entry: Entry): boolean => (deletions.get(keyOf(entry)) ?? 0) >= entry.id;
+  const deletions = nextDeletions(entries);
   const evidence = entries.map((entry) => evidenceFor(entry, newest.get(keyOf(entry)) as Entry, contents));
   const survived = new Map<string | undefined, number>();
   for (const [n, { log, index }] of entries.entries()) {
@@ -33,13 +32,15 @@ export function judge(entries: readonly Entry[], contents: Contents): Verdict[] 
 
   return entries.map((entry, n): Verdict => {
     const found = evidence[n];
-    if (found === "present") return "confirmed";
+    if (found === "present") return entry.mayBeUndelivered ? "unchecked" : "confirmed";
     if (found === "contradicted") return "lost";
     if (entry.index > 0 && entry.index <= (survived.get(entry.log) ?? 0) && entry.log !== contents.log) {
       return "confirmed";
     }
     if (entry.verdict === "lost") return "lost";
-    if (isDeleted(entry)) return "confirmed";
+    // A deletion excuses only what was still there to be deleted.
+    const deletion = deletions.get(entry);
+    if (deletion !== undefined && !beganAnew(entry.log, deletion.log ?? "")) return "confirmed";
     const changedAt = entry.kind === "job" ? contents.jobsIndex : contents.variablesIndex;
     if (changedAt < entry.index || beganAnew(entry.log, contents.log)) return "lost";
     const isExplained = found === "silent" || newest.get(keyOf(entry))?.isCollectable === true;
@@ -50,23 +51,42 @@ export function judge(entries: readonly Entry[], contents: Contents): Verdict[] 
   });
 }
 
-function evidenceFor(entry: Entry, newest: Entry, { objects }: Contents): Evidence {
+/** For each entry, the first deletion of its subject from there on. */
+function nextDeletions(entries: readonly Entry[]): Map<Entry, Entry | undefined> {
+  const next = new Map<string, Entry>();
+  return new Map(
+    entries.toReversed().map((entry) => {
+      if (entry.deletes) next.set(keyOf(entry), entry);
+      return [entry, next.get(keyOf(entry))];
+    }),
+  );
+}
+
+function evidenceFor(entry: Entry, newest: Entry, { objects, log }: Contents): Evidence {
   if (entry.isRetired || entry.count === 0) return "silent";
   const stored = objects.get(keyOf(entry));
   if (stored === undefined) return "missing";
   // Indexes of different logs cannot be compared.
   const isRewritten = entry.log !== undefined && newest.log !== undefined && entry.log !== newest.log;
   if (entry.index > 0 && stored.createIndex > entry.index) return "missing";
-  if (isRewritten) return "silent";
+  const isNamesake = entry.kind !== "probe" && beganAnew(entry.log, log) && newest.index !== stored.modifyIndex;
+  if (isRewritten || isNamesake) return "silent";
   if (stored.modifyIndex < entry.index) return "contradicted";
   if (entry.deletes) return entry.index > 0 ? "contradicted" : "silent";
   // A lost write returns only with a backup, which has its very index.
   return entry.verdict === "lost" && (newest !== entry || stored.modifyIndex !== entry.index) ? "silent" : "present";
 }
 
+/** Where a region went down before it could be asked for its log, the age of its present log tells. */
+export function withLog(entry: Entry, now: string): Entry {
+  if (entry.log !== undefined || entry.index === 0) return entry;
+  const createdMs = Number(now.split("/")[2]);
+  return { ...entry, log: createdMs > Date.parse(entry.time) && entry.kind !== "probe" ? "earlier" : now };
+}
+
 /** A rebuilt or restored log has a higher epoch. Another log of epoch 0 started empty. */
 export function beganAnew(before: string | undefined, now: string): boolean {
-  return before !== undefined && !before.startsWith(now) && now.split("/")[1] === "0";
+  return before !== undefined && before !== "" && !before.startsWith(now) && now.split("/")[1] === "0";
 }
 
 /** Renames a log that went back in time but kept its tag, so that later writes do not vouch for earlier ones. */

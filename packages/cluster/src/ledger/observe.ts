@@ -11,6 +11,8 @@ interface Steps<Seen> {
   readonly action: () => unknown;
   /** Runs once the regions have settled, while they are still being written to. */
   readonly inspect: (watches: readonly Watch[]) => Promise<Seen>;
+  /** Whether the action can bring back a region that took no writes before it. Default: yes. */
+  readonly mayRecover?: (region: Region) => boolean;
   /** From which length a gap without any failure counts as an outage. */
   readonly stallMs: (region: Region) => number;
 }
@@ -44,14 +46,14 @@ export async function observeSteps<Seen>(
 
 async function watch<Seen>(
   regions: readonly Region[],
-  { action, inspect, stallMs }: Steps<Seen>,
+  { action, inspect, stallMs, mayRecover = () => true }: Steps<Seen>,
 ): Promise<{ results: Availability[]; seen: Seen }> {
   const watches = regions.map((region) => new Watch(region));
   try {
     await Promise.all(watches.map((it) => it.begin()));
     const start = performance.now();
     await action();
-    await Promise.all(watches.map((it) => it.settle()));
+    await Promise.all(watches.map((it) => it.settle(mayRecover(it.region))));
     const seen = await inspect(watches);
     const end = performance.now();
     return { results: watches.map((it) => it.result([start, end], stallMs(it.region))), seen };

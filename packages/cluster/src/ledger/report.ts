@@ -30,13 +30,12 @@ const BYSTANDER_STALL_MS = 3_000;
 export async function reportOn(cluster: Regions, operation: Operation, action: () => unknown): Promise<FaultReport> {
   const { regions } = cluster;
   const before = await Promise.all(regions.map(listTasks));
+  const isRecovery = RECOVERIES.includes(operation.kind);
+  const mayRecover = (region: Region): boolean => isRecovery && actsInside(operation, region);
   const inspect = (watches: readonly Watch[]) =>
-    Promise.all([
-      findUnreachable(watches),
-      Promise.all(RECOVERIES.includes(operation.kind) ? watches.map(awaitNodes) : []),
-    ]);
+    Promise.all([findUnreachable(watches), Promise.all(isRecovery ? watches.map(awaitNodes) : [])]);
   const stallMs = (region: Region): number => (actsInside(operation, region) ? STALL_MS : BYSTANDER_STALL_MS);
-  const { effects, seen, summaries } = await observeSteps(regions, { action, inspect, stallMs });
+  const { effects, seen, summaries } = await observeSteps(regions, { action, inspect, stallMs, mayRecover });
   const [reachability, unreadyNodes] = seen;
   const after = await Promise.all(regions.map(listTasks));
   const observations: Observations = {

@@ -76,9 +76,9 @@ export class Watch {
   }
 
   /** After the action: waits until every server that can serve does, under a leader that is one of them. */
-  async settle(): Promise<void> {
+  async settle(mayRecover: boolean): Promise<void> {
     this.#since = performance.now();
-    this.#leader = await this.#awaitService(RECOVERY_MS, GRACE_MS);
+    this.#leader = await this.#awaitService(this.#wasWritable || mayRecover ? RECOVERY_MS : GRACE_MS, GRACE_MS);
   }
 
   async stop(): Promise<void> {
@@ -123,7 +123,8 @@ export class Watch {
       leader = await agreedLeader(region, serving);
       const awaited = performance.now() < graceEnd ? region.runningServers : writableServers(region);
       const watched = this.#writers.map(({ server }) => server).filter((server) => awaited.includes(server));
-      if (this.isDenied) return true;
+      // With a token it is temporary: a wiped region has yet to replicate it.
+      if (this.isDenied && region.token === undefined) return true;
       return watched.every((server) => serving.includes(server)) && (serving.length === 0 || leader !== undefined);
     };
     await until("the region serves", isSettled, { timeoutMs, pauseMs: POLL_MS }).catch(() => undefined);
@@ -134,6 +135,7 @@ export class Watch {
 /** A full disk acknowledges nothing. */
 function writableServers(region: Region): readonly Part[] {
   const full = region.cluster.faults.flatMap(({ operation, parts }) => (operation.kind === "fill-disk" ? parts : []));
+  if (region.nats.filter(({ id }) => full.includes(id)).length > region.nats.length / 2) return [];
   return viableServers(region).filter(({ id }) => !full.includes(id));
 }
 

@@ -1,0 +1,147 @@
+import { expect, test } from "vitest";
+import { compareTasks, type SeenTask } from "./allocations.ts";
+import type { Entry } from "./entries.ts";
+import type { Effect } from "./observe.ts";
+import { NO_RESPONSE } from "./reachability.ts";
+import { type Facts, SENTENCES, sentencesOf } from "./sentences.ts";
+import { summarize } from "./summary.ts";
+
+type Case = Partial<Facts>;
+
+const HEALTHY: Effect = {
+  region: "eu",
+  isWritable: true,
+  wasWritable: true,
+  isDenied: false,
+  longestPauseMs: 0,
+  longestGapMs: 50,
+  acknowledged: 2,
+  lost: 0,
+  leader: "eu/server-1",
+  formerLeader: "eu/server-1",
+  refusal: undefined,
+  silentServers: [],
+};
+const QUIET: Facts = {
+  operation: { kind: "heal" },
+  effects: [HEALTHY],
+  unreachable: [],
+  partlyUnreachable: [],
+  unreadyNodes: [],
+  running: [],
+  ledger: summarize([]),
+};
+const WRITE: Entry = {
+  id: 1,
+  kind: "job",
+  namespace: "default",
+  name: "web",
+  region: "eu",
+  time: "",
+  count: 1,
+  index: 5,
+};
+const TASK: SeenTask = { allocation: "a", task: "main", instance: "1", state: "running", hasAgent: true };
+const FROZEN: SeenTask = { ...TASK, state: "frozen" };
+const ORPHAN: SeenTask = { ...TASK, hasAgent: false };
+const OTHER: SeenTask = { ...TASK, allocation: "b" };
+
+const region = (effect: Partial<Effect>): Case => ({ effects: [{ ...HEALTHY, ...effect }] });
+const route = (answer: string): Case => ({ unreachable: [{ from: "us", to: "eu", answer }] });
+const tasks = (before: SeenTask[], after?: SeenTask[]): Case => ({ running: [compareTasks("eu", before, after)] });
+const write = (entry: Partial<Entry>, wasAsked = true): Case => ({
+  ledger: summarize([
+    {
+      region: "eu",
+      wasAsked,
+      entries: [
+        { ...WRITE, verdict: "confirmed" },
+        { ...WRITE, ...entry },
+      ],
+    },
+  ]),
+});
+
+const down = region({
+  isWritable: false,
+  leader: undefined,
+  longestPauseMs: 9,
+  refusal: "full",
+  silentServers: ["eu/server-1"],
+});
+const denied = region({ isWritable: false, isDenied: true });
+const stalled = region({ longestPauseMs: 1_500 });
+const back = region({ wasWritable: false, longestPauseMs: 2_000 });
+const [confirmed, lost, unchecked] = [write({ verdict: "confirmed" }), write({ verdict: "lost" }), write({}, false)];
+const queued = write({ queue: { region: "us", id: "q" } });
+const [same, replaced] = [tasks([TASK], [TASK]), tasks([TASK], [{ ...TASK, instance: "2" }])];
+
+type Cases = readonly [text: string, isTrue: Case, isFalse: Case, ...alsoFalse: Case[]];
+
+const CASES: Readonly<Record<string, Cases>> = {
+  done: ["All links are whole.", down, {}],
+  reunited: ["All links are whole, and every region knows the others.", {}, down, route("no"), denied],
+  apiFault: [
+    "The test writes below bypass this fault: only your own clients meet it.",
+    { operation: { kind: "api-reset", target: "eu" } },
+    {},
+  ],
+  denied: ["eu could not be observed: its access control rejects the test writes.", denied, down],
+  unwritable: ["eu takes no writes (full).", down, denied, stalled],
+  uninterrupted: ["eu took writes all the time.", {}, stalled, down, back, denied],
+  interrupted: ["eu could not be written to for 1.5 s.", stalled, {}, down, back],
+  recovered: ["eu takes writes again after 2.0 s.", back, stalled, down],
+  silentServers: ["No write went through eu/server-2.", region({ silentServers: ["eu/server-2"] }), {}, down],
+  newLeader: ["eu/server-2 leads eu now, before it was eu/server-1.", region({ leader: "eu/server-2" }), {}, down],
+  noLeader: ["No working leader of eu was seen.", region({ leader: undefined }), {}, down],
+  refused: ["Requests for eu from us are refused: No path to region.", route("No path to region"), route(NO_RESPONSE)],
+  unanswered: ["Requests for eu from us got no response.", route(NO_RESPONSE), route("no")],
+  unreadyNode: ["eu/client-1 runs, but its region does not list it as ready.", { unreadyNodes: ["eu/client-1"] }, {}],
+  nothingLost: ["Lost: nothing of 2 acknowledged writes.", confirmed, lost, unchecked, {}],
+  lost: ["Lost: 1 of 2 acknowledged writes.", lost, confirmed, unchecked],
+  doubled: ["Doubled: 1 of 2 acknowledged writes.", write({ doubled: "Twice." }), confirmed],
+  unchecked: ["Unchecked: 1 of 2 acknowledged writes; 1 confirmed.", unchecked, confirmed, lost],
+  allRanOn: [
+    "All 1 running allocations ran on.",
+    same,
+    replaced,
+    tasks([TASK], [OTHER]),
+    tasks([TASK], [FROZEN]),
+    tasks([TASK]),
+  ],
+  unlisted: ["The tasks in eu could not be listed.", tasks([TASK]), tasks([TASK], [])],
+  ended: ["The tasks of 1 allocation in eu ended.", tasks([TASK], []), tasks([TASK]), replaced],
+  restarted: ["The tasks of 1 allocation in eu were restarted.", replaced, same],
+  frozen: ["The tasks of 1 allocation in eu are frozen.", tasks([TASK], [FROZEN]), tasks([TASK], [ORPHAN])],
+  thawed: ["The tasks of 1 allocation in eu run again.", tasks([FROZEN], [TASK]), tasks([FROZEN], [FROZEN]), same],
+  someRanOn: ["The tasks of 1 allocation in eu ran on.", tasks([TASK, OTHER], [TASK]), tasks([TASK], [])],
+  unattended: [
+    "The tasks of 1 allocation in eu ran on without their agent; `crash` and `freeze` take tasks along.",
+    tasks([TASK], [ORPHAN]),
+    same,
+    tasks([TASK], []),
+  ],
+};
+
+const said = (name: string, facts: Case): string[] =>
+  sentencesOf({ ...QUIET, ...facts }).flatMap((it) => (it.name === name ? [it.text] : []));
+
+test("every sentence has its cases", () => {
+  expect(Object.keys(CASES)).toEqual(SENTENCES);
+});
+
+test.each(Object.entries(CASES))("%s is said only when it is true", (name, [text, isTrue, ...others]) => {
+  expect(said(name, isTrue)).toEqual([text]);
+  for (const facts of others) expect(said(name, facts)).toEqual([]);
+});
+
+test.each<[string[], Case]>([
+  [[], confirmed],
+  [['eu lost 1 write (job "web").'], lost],
+  [["eu lost 2 writes (test writes)."], write({ kind: "probe", count: 5, rolledBack: 2, verdict: "confirmed" })],
+  [['eu cannot be asked about 1 write (job "web").'], unchecked],
+  [['eu has no evidence for or against 1 write (job "web").'], write({})],
+  [['Queued for eu, and not seen to be applied: 1 write (job "web").'], queued],
+])("the findings are exactly %j", (texts, facts) => {
+  expect(said("finding", facts)).toEqual(texts);
+});

@@ -1,0 +1,66 @@
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { createServer, type RequestListener } from "node:http";
+import type { AddressInfo } from "node:net";
+import { json } from "node:stream/consumers";
+import { expect, onTestFinished, test } from "vitest";
+import { Entries } from "./entries.ts";
+import { FailoverClient } from "./failover-client.ts";
+import { Probe } from "./probe.ts";
+import { countWrites } from "./summary.ts";
+import { Writer } from "./writer.ts";
+
+const timeoutMs = 60_000;
+const write = (client: FailoverClient) => client.send("PUT", "/");
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, "127.0.0.1");
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test("a write fails over with its key, and the next stays with the server that answered", async () => {
+  const keys: unknown[] = [];
+  const answering = (status: number) =>
+    serve(({ headers }, response) => {
+      keys.push(headers["idempotency-key"]);
+      response.writeHead(status).end();
+    });
+  await using writer = new Writer({ servers: [await answering(503), await answering(200)], write, timeoutMs });
+  await writer.more(2);
+  expect(writer.failedAttempts).toMatchObject([{ status: 503 }]);
+  expect(keys.slice(0, 3).map((key) => keys.indexOf(key))).toEqual([0, 0, 2]);
+});
+
+test.each([
+  [{}, "failed"],
+  [{ "Steppe-Outcome": "unknown" }, "unknown"],
+])("a 503 with %j is %s", async (headers, outcome) => {
+  const servers = [await serve((_, response) => response.writeHead(503, headers).end())];
+  expect(await write(new FailoverClient({ servers, retryForMs: 0, timeoutMs }))).toMatchObject({ outcome });
+});
+
+test("a paced writer holds few connections to a server that hangs, and stops", async () => {
+  let requests = 0;
+  const writer = new Writer({ servers: [await serve(() => requests++)], write, perSecond: 10_000, timeoutMs });
+  await expect.poll(() => requests).toBe(32);
+  await writer.stop(0);
+  expect(writer.writes.map(({ outcome }) => outcome)).toEqual(Array(32).fill("unknown"));
+});
+
+test.each([
+  ["replays its response", 200, 0],
+  ["executes it again", 409, 1],
+])("a probe's write is retried, and the server %s", async (_, status, doubled) => {
+  let stored: object | undefined;
+  const server = await serve(async (request, response) => {
+    if (stored)
+      return void response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(stored));
+    stored = { ...((await json(request)) as object), ModifyIndex: 5 };
+    response.destroy();
+  });
+  const entries = new Entries(randomUUID());
+  await new Probe(entries, "eu").write(new FailoverClient({ servers: [server], isFinal: () => true, timeoutMs }));
+  expect(countWrites(entries.all())).toMatchObject({ acknowledged: 1, doubled });
+});
