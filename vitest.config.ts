@@ -47,7 +47,7 @@ export default defineConfig({
       suite("smoke", { env: ONLY_NODE, testTimeout: 120_000 }),
       suite("sim"),
       suite("cluster", {
-        include: ["{packages/*/src,test}/**/*.cluster.test.ts", "examples/testing/failover.test.ts"],
+        include: ["{packages/*/src,test}/**/*.cluster.test.ts", "examples/testing/{failover,retry}.test.ts"],
         globalSetup: ["test/runner/prepare-processes.ts"],
         testTimeout: 120_000,
         hookTimeout: 120_000,
