@@ -58,7 +58,9 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     isPredictable &&= operation !== undefined;
     if (operation === undefined) continue;
     about(step, `step "${nameOf(step)}"`, () => {
-      const { states, isDestructive, lastsWhile: [state] = [], group } = OPERATIONS[operation.kind];
+      const { states, isDestructive, lastsWhile, group } = OPERATIONS[operation.kind];
+      // A state is named after the fault that leads to it, as "crashed" is; "frozen" comes last of its kind.
+      const state = lastsWhile?.find((it) => it.startsWith(operation.kind)) ?? lastsWhile?.at(-1);
       const named = targetsOf(operation, layout);
       const hit = named.filter((id) => states?.includes(stateOf(id)) ?? true);
       if (isPredictable && states !== undefined && hit.length < (isDestructive ? named.length : 1)) {

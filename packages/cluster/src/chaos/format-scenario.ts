@@ -53,11 +53,9 @@ function indent(lines: readonly string[]): string {
   return `  ${lines.join("\n").replaceAll("\n", "\n  ")}`;
 }
 
-const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\t": "\\t", '"': '\\"', "\\": "\\\\" };
-
+/** HCL has JSON's escapes, except for `\b` and `\f`, and would interpolate `${` and `%{`. */
 function quote(text: string): string {
-  const escaped = text
-    .replace(/["\\\p{Cc}]/gu, (it) => ESCAPES[it] ?? `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`)
+  return JSON.stringify(text)
+    .replace(/\\./g, (it) => it.replace("b", "u0008").replace("f", "u000c"))
     .replace(/[$%](?=\{)/g, "$&$&");
-  return `"${escaped}"`;
 }

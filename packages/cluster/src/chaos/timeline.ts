@@ -96,10 +96,13 @@ export class Timeline {
   async #overtime(): Promise<void> {
     const { now, signal, tell } = this.#context;
     const isUndecided = (): boolean => !signal.aborted && this.#probers.some((prober) => prober.isUndecided);
+    const attemptAll = (): Promise<unknown> => Promise.all(this.#probers.map((prober) => prober.attempt()));
+    // A probe with a long interval may not have seen the last step yet.
+    await attemptAll();
     if (isUndecided()) tell("waiting for an outage to end or to exceed its limit");
     for (const endMs = now() + OVERTIME_MAX_MS; isUndecided() && now() < endMs; ) {
       await sleep(OVERTIME_POLL_MS, undefined, { signal });
-      await Promise.all(this.#probers.map((prober) => prober.attempt()));
+      await attemptAll();
     }
   }
 

@@ -1,0 +1,151 @@
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { type ChaosResult, Cluster, describeResult, runChaos } from "steppe/testing";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { type Ended, EXAMPLES, ONLY_IN_EU, SHOP, steppeIn } from "../kit/chaos-command.ts";
+import { mockTaskJob } from "../kit/jobs.ts";
+
+const SMALL = ["-regions", "us,eu", "-nats-nodes", "0"];
+const CRASH_EU = ["-fault", "crash eu", "-duration", "1s"];
+const SLOW = { tags: ["slow"], timeout: 300_000 };
+
+const root = mkdtempSync(join(tmpdir(), "steppe-chaos-test-"));
+afterAll(() => removeTreeSync(root));
+
+const newFolder = (): string => mkdtempSync(join(root, "run-"));
+const chaos = (cwd: string, ...args: string[]): Promise<Ended> =>
+  steppeIn(cwd, ["chaos", "run", "-report", "out", ...args]);
+const resultIn = (cwd: string): ChaosResult => JSON.parse(readFileSync(join(cwd, "out/result.json"), "utf8"));
+
+function expectExit({ code, stdout, stderr }: Ended, expected: number, output: string | RegExp): void {
+  expect(code, `${stderr}${stdout}`).toBe(expected);
+  expect(expected === 1 ? stderr : stdout).toMatch(output);
+}
+
+function interruptedAt(line: string, cwd: string, ...args: string[]): Promise<Ended> {
+  return steppeIn(cwd, ["chaos", "run", "-report", "out", "-duration", "1h", ...args], (stderr, child) => {
+    if (stderr.includes(line) && !child.killed) child.kill("SIGINT");
+  });
+}
+
+test("a service only in eu fails `crash eu`, on a cluster that is started and removed", async () => {
+  const cwd = newFolder();
+  const ended = await chaos(cwd, ...SMALL, ...SHOP, ...ONLY_IN_EU, ...CRASH_EU, "-max-outage", "500ms");
+  expectExit(ended, 3, /VIOLATED +service:shop\/health: no outage longer than 500ms[\s\S]*at .*still down at the end/);
+  const { regions, logs, ledger } = resultIn(cwd);
+  expect(regions[0]?.samples).toContainEqual({ atMs: expect.any(Number), leader: "us/server-1", allocations: 0 });
+  expect(logs.map(({ name }) => name)).toContain("eu/server-1");
+  expect(ledger).toMatchObject({ lost: 0, unchecked: 0 });
+  expect(existsSync(join(cwd, "cluster"))).toBe(false);
+});
+
+test.each([
+  [["-fault", "crash", "eu"], "needs quotes"],
+  [["-fault", "crash mars"], "no region mars"],
+  [["-seed", "1", "-duration", "5"], "-duration must be a duration"],
+  [[...SHOP, "-var", "region=eu"], "no variable region: there are regions"],
+])("%j is refused before anything is created", async (args, message) => {
+  const cwd = newFolder();
+  expectExit(await chaos(cwd, ...args), 1, message);
+  expect(existsSync(join(cwd, "out"))).toBe(false);
+});
+
+describe("on a running cluster with access control", () => {
+  const cwd = newFolder();
+  const faults = async (): Promise<unknown> =>
+    JSON.parse((await steppeIn(cwd, ["cluster", "status", "-json"])).stdout).faults;
+  beforeAll(async () =>
+    expectExit(await steppeIn(cwd, ["cluster", "up", ...SMALL, "-acl", "-http-port", "0"]), 0, "Ready"),
+  );
+  afterAll(async () => void (await steppeIn(cwd, ["cluster", "down"])));
+
+  test("a service in us and eu survives `crash eu`, which is undone afterwards", async () => {
+    const command = 'test -n "$NOMAD_TOKEN" && test "$NOMAD_ADDR" = "$NOMAD_ADDR_US"';
+    const ended = await chaos(cwd, ...SHOP, "-probe", command, ...CRASH_EU, "-max-outage", "1m", "-json");
+    expectExit(ended, 0, '"verdict": "passed"');
+    expect(JSON.parse(ended.stdout).probes[0].samples.at(-1).detail).toMatch(/ in us$/);
+    expect(await faults()).toEqual([]);
+  });
+
+  test("flags for a new cluster are refused", async () => {
+    expectExit(await chaos(cwd, ...CRASH_EU, "-servers", "3"), 1, "-servers cannot change the cluster");
+  });
+
+  test("Ctrl-C undoes the faults and leaves a report", async () => {
+    expectExit(await interruptedAt("freeze eu", cwd, "-fault", "freeze eu -at 0s"), 130, "Interrupted");
+    expect(resultIn(cwd)).toMatchObject({ verdict: "interrupted", faults: [{ text: "freeze eu" }] });
+    expect(await faults()).toEqual([]);
+  });
+
+  test("a wipe loses writes, for which the next run is not blamed", async () => {
+    writeFileSync(
+      join(cwd, "job.json"),
+      JSON.stringify({ Job: { ...mockTaskJob("kept"), Region: "eu", Namespace: "shop" } }),
+    );
+    const ended = await chaos(cwd, "-job", "job.json", ...CRASH_EU, "-fault", "wipe eu", "-fault", "restart eu");
+    expectExit(ended, 3, /VIOLATED +no lost writes/);
+    expectExit(await chaos(cwd, "-probe", "true", "-duration", "200ms"), 0, "Passed");
+  });
+
+  test("once it is stopped, it is refused and not erased", SLOW, async () => {
+    await steppeIn(cwd, ["cluster", "down", "-keep"]);
+    expectExit(await chaos(cwd, ...CRASH_EU), 1, "holds a stopped cluster");
+    expect(existsSync(join(cwd, "cluster/us/server-1"))).toBe(true);
+  });
+});
+
+test("jobs that cannot run end the run with their reasons, long before its timeout", async () => {
+  await using cluster = await Cluster.start({ regions: ["eu"], natsNodes: 0, logFolder: false });
+  const job = (ID: string, task: object) => ({
+    job: {
+      ID,
+      TaskGroups: [
+        {
+          Name: "g",
+          RestartPolicy: { Attempts: 0, Mode: "fail" },
+          Tasks: [{ Name: "t", Driver: "raw_exec", Config: { command: "/no/such/program" }, ...task }],
+        },
+      ],
+    },
+  });
+  const errorOf = async (source: { job: object }) =>
+    (
+      await runChaos(
+        cluster,
+        { jobs: [source], steps: ["crash eu"], readyTimeoutMs: 3_600_000 },
+        { report: newFolder() },
+      )
+    ).error;
+  const jobs = [
+    job("huge", { Resources: { MemoryMB: 99_000_000 } }),
+    job("broken", {}),
+    job("invalid", { Driver: "" }),
+  ];
+  expect(await Promise.all(jobs.map(errorOf))).toEqual([
+    expect.stringContaining('group g cannot be placed: "memory" is exhausted'),
+    expect.stringMatching(/task t: .*\/no\/such\/program/),
+    expect.stringMatching(/^job invalid: .*driver/is),
+  ]);
+});
+
+test.each(["Starting", "freeze eu"])("Ctrl-C at %j removes a cluster that the run started", SLOW, async (line) => {
+  const cwd = newFolder();
+  expectExit(await interruptedAt(line, cwd, ...SMALL, ...SHOP, "-fault", "freeze eu"), 130, "Interrupted");
+  expect([resultIn(cwd).verdict, existsSync(join(cwd, "cluster"))]).toEqual(["interrupted", false]);
+});
+
+test("a seeded run replays from another folder", SLOW, async () => {
+  const [first, second] = [newFolder(), newFolder()];
+  expectExit(await chaos(first, ...SMALL, ...SHOP, "-seed", "7", "-duration", "5s"), 0, "Passed");
+  expectExit(await chaos(second, join(first, "out/scenario.hcl")), 0, "Passed");
+  const [drawn, replayed] = [first, second].map((cwd) => resultIn(cwd).faults.map(({ text }) => text));
+  expect(replayed).toEqual(drawn);
+});
+
+test("the example scenario passes", SLOW, async () => {
+  await using cluster = await Cluster.start({ regions: ["us", "eu"] });
+  const result = await runChaos(cluster, join(EXAMPLES, "scenario.hcl"));
+  expect(result.verdict, describeResult(result)).toBe("passed");
+});
