@@ -1,10 +1,11 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Cluster } from "./cluster.ts";
 import { claimFolder, releaseFolder, reserveEntry } from "./cluster-folder.ts";
 import { ContainerCluster } from "./containers/container-cluster.ts";
+import { Project } from "./containers/project.ts";
 import { NoCluster, startHolder, takeDown } from "./lifecycle/index.ts";
 
 let dir: string;
@@ -83,8 +84,18 @@ test("folders of a release without manifests go down, and keep the user's files"
   const processes = { "us/server-1/agent.json": JSON.stringify(config), "us/nats-1/log": "" };
   const compose = { services: { "us-server-1": { environment: { STEPPE_LOCAL_CONFIG: "{}" } } } };
   const containers = { "compose.json": JSON.stringify(compose), "certificates/a/ca.pem": "", "us-nats-1.log": "" };
+  const remove = vi.spyOn(Project.prototype, "remove").mockResolvedValue();
+  onTestFinished(() => remove.mockRestore());
   for (const files of [processes, containers]) {
     put({ "cluster.json": HOLDER, log: "", notes: "", ...files });
     expect(await takeDown(dir)).toEqual(["notes"]);
   }
+  expect(remove).toHaveBeenCalledOnce();
+
+  // While a container remains, so does the folder, for another attempt.
+  put({ "cluster.json": HOLDER, ...containers });
+  remove.mockRejectedValueOnce(new Error("the engine is down"));
+  await expect(takeDown(dir)).rejects.toThrow("the engine is down");
+  expect(await takeDown(dir)).toEqual(["notes"]);
+  expect(remove).toHaveBeenCalledTimes(3);
 });

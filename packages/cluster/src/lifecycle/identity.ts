@@ -39,10 +39,14 @@ export function isRunning(identity: Identity | undefined): boolean {
   return identity !== undefined && startOf(identity.pid) === identity.start;
 }
 
+export function isVerifiable({ start, fifo }: Identity): boolean {
+  return start !== UNKNOWN || fifo !== undefined;
+}
+
 /** Does nothing if the process has ended. */
 export function sendSignal(identity: Identity, signal: NodeJS.Signals): void {
   if (!isRunning(identity)) return;
-  if (identity.start === UNKNOWN && identity.fifo === undefined) {
+  if (!isVerifiable(identity)) {
     throw new Error(
       `cannot verify that process ${identity.pid} is this cluster's without /proc or ps: end it yourself`,
     );

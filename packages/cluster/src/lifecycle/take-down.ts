@@ -20,7 +20,7 @@ import { request } from "../http.ts";
 import { hasOtherFiles } from "../legacy-folder.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
 import { partLogs } from "./cluster-home.ts";
-import { type Identity, identify, sendSignal, untilEnded } from "./identity.ts";
+import { type Identity, identify, isVerifiable, sendSignal, untilEnded } from "./identity.ts";
 import { KeptLogs } from "./kept-logs.ts";
 import { killRecorded } from "./part-process.ts";
 import { DamagedState, type HeldState, readState } from "./state-file.ts";
@@ -37,8 +37,9 @@ export async function takeDown(given: string): Promise<string[]> {
   if (manifest === undefined || (holder === undefined && !manifest.isHeld && isInUse(folder, manifest)))
     throw new NoCluster();
   if (holder !== undefined && (await answers(holder, state?.holder))) await dismissHolder(folder, manifest, holder);
+  const deadline = performance.now() + 2 * HOLDER_GRACE_MS;
   // A watchdog or another command may start a holder at any moment, until the folder is ours.
-  while (!(await ifUnused(folder, erase))) await endOwner(folder);
+  while (!(await ifUnused(folder, erase))) await endOwner(folder, deadline);
   return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
 }
 
@@ -100,11 +101,14 @@ async function dismissHolder(folder: string, { entries }: Manifest, holder: Hold
 }
 
 /** Ends a holder that is still starting, or does not answer. A command that owns the folder is waited for. */
-async function endOwner(folder: string): Promise<void> {
-  const { owner, ownerStart, isHeld, forChild } = readManifest(folder) ?? {};
-  if (owner === undefined || forChild) return await sleep(50);
-  if (!isHeld || ownerStart === undefined) throw new Error(`${folder} is in use by process ${owner}: end it first`);
-  await terminate({ pid: owner, start: ownerStart });
+async function endOwner(folder: string, deadline: number): Promise<void> {
+  const { owner: pid, ownerStart: start = "", isHeld, forChild } = readManifest(folder) ?? {};
+  if (pid === undefined) return;
+  if (!isHeld || performance.now() > deadline) throw new Error(`${folder} is in use by process ${pid}: end it first`);
+  const holder = intactState(folder)?.holder;
+  const owner = holder?.pid === pid && holder.start === start ? holder : { pid, start };
+  if (!forChild && isVerifiable(owner)) await terminate(owner);
+  await sleep(50);
 }
 
 /** A holder that gets SIGTERM stops its cluster and keeps the data. */
