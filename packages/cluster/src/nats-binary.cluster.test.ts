@@ -1,4 +1,4 @@
-// Downloads come from a server on loopback, and apt-get is a script.
+// Downloads come from a server on loopback, apt is a script, and only `mirror.test` resolves.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
@@ -10,6 +10,10 @@ import { dirname, join, relative } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { downloadNatsServer, findNatsServer, natsClusterWarning, provideNatsServer } from "./nats-binary.ts";
 import { releaseName } from "./nats-release.ts";
+
+vi.mock("node:dns/promises", () => ({
+  lookup: (host: string) => (host === "mirror.test" ? Promise.resolve({}) : Promise.reject(new Error("EAI_AGAIN"))),
+}));
 
 type Reply = (response: ServerResponse) => void;
 
@@ -118,13 +122,20 @@ test("an aborted download throws and leaves nothing", async () => {
   expect(cached()).toEqual([]);
 });
 
-test("apt's package is used when the release cannot be downloaded", async () => {
+test.each([
+  ["is used when its mirror resolves", "http://mirror.test/", "", { version: "2.9.10" }],
+  ["is used with a local mirror", "file:/srv/debian/", "", { version: "2.9.10" }],
+  ["is used behind a proxy", "http://other.test/", "Acquire::http::Proxy", { version: "2.9.10" }],
+  ["is not waited for offline", "http://other.test/", "", { reason: expect.stringContaining("mirrors resolves") }],
+])("without a release, apt %s", async (_name, mirror, config, expected) => {
   replies.clear();
+  vi.stubEnv("http_proxy", "").stubEnv("https_proxy", "");
   script("package/usr/sbin/nats-server", "echo nats-server: v2.9.10");
-  script("bin/apt-get", `tar -cf nats-server.deb -C ${folder}/package usr`);
+  script("bin/apt-get", `[ $1 = indextargets ] && echo ${mirror} || tar -cf nats.deb -C ${folder}/package usr`);
+  script("bin/apt-config", `echo ${config}`);
   script("bin/dpkg-deb", 'tar -xf "$2" -C "$3"');
 
-  expect(await downloadNatsServer({})).toEqual({ path: join(folder, CACHED), version: "2.9.10" });
+  expect(await downloadNatsServer({})).toMatchObject(expected);
 });
 
 test("the PATH comes before the cache, and a program that does not run is skipped", async () => {

@@ -1,9 +1,10 @@
 // Finds nats-server on this machine, or downloads it into the user's cache.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { delimiter, join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { unpackPackage } from "./apt.ts";
 import { cacheFolder } from "./folders.ts";
 import { type DownloadOptions, downloadRelease, releaseName } from "./nats-release.ts";
 
@@ -123,10 +124,7 @@ async function fromRelease(folder: string, options: DownloadOptions): Promise<st
 
 async function fromApt(folder: string, { onProgress, signal }: DownloadOptions): Promise<string> {
   onProgress?.("Downloading nats-server with apt-get …");
-  // Offline, apt's retries take seven seconds.
-  const impatient = ["-o", "Acquire::Retries=0", "-o", "Acquire::http::Timeout=3"];
-  await run("apt-get", ["-qq", ...impatient, "download", "nats-server"], { cwd: folder, signal });
-  await run("dpkg-deb", ["-x", ...(await readdir(folder)), "."], { cwd: folder });
+  await unpackPackage("nats-server", folder, signal);
   return join(folder, "usr/sbin/nats-server");
 }
 
