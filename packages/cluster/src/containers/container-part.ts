@@ -8,7 +8,7 @@ import { ContainerNodeTasks } from "../tasks/container-tasks.ts";
 import type { LiveTask } from "../tasks/live-task.ts";
 import { until } from "../until.ts";
 import { partArguments, type Site } from "./create-arguments.ts";
-import { docker, inspect, isUp } from "./docker.ts";
+import { docker, type Inspection, inspect, isUp } from "./docker.ts";
 import { defaultImages, ensureImage } from "./images.ts";
 import { LogFollower } from "./log-follower.ts";
 import { stateOf } from "./part-state.ts";
@@ -62,6 +62,7 @@ export class ContainerPart implements Part {
   #image: string | undefined;
   #status = "removed";
   #startedAt = "";
+  #finishedAt = "0";
   #pid: number | undefined;
   #directHttp = "";
   #log: LogFollower | undefined;
@@ -249,9 +250,10 @@ export class ContainerPart implements Part {
     const now = await inspect(this.container);
     const { router, api } = this.#context;
     const hasRun = now.status !== "removed" && now.status !== "created";
-    if (hasRun && now.startedAt !== this.#startedAt) await this.#follow(now.startedAt);
+    if (hasRun && now.startedAt !== this.#startedAt) await this.#follow(now);
     if (!isUp(now)) await this.#log?.drain();
     this.#status = now.status;
+    this.#finishedAt = now.finishedAt;
     this.#pid = isUp(now) ? now.pid : undefined;
     const port = isUp(now) ? now.publishedPort : 0;
     if (port !== 0) this.#directHttp = `http://127.0.0.1:${port}`;
@@ -263,10 +265,12 @@ export class ContainerPart implements Part {
     });
   }
 
-  async #follow(startedAt: string): Promise<void> {
+  async #follow(now: Inspection): Promise<void> {
     await this.#log?.drain();
-    this.#log = new LogFollower(this.container, this.logFile, this.#log && startedAt);
-    this.#startedAt = startedAt;
+    // From the end of its previous run: the engine may note the start only after the first lines.
+    const since = isUp(now) ? now.finishedAt : this.#finishedAt;
+    this.#log = new LogFollower(this.container, this.logFile, this.#log && since);
+    this.#startedAt = now.startedAt;
     // A failure shows again at the next refresh, which somebody awaits.
     this.#log.ended.then(() => this.refresh()).catch(() => undefined);
   }

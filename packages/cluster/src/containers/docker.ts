@@ -28,6 +28,8 @@ export interface Inspection {
   readonly exitCode: number;
   readonly pid: number;
   readonly startedAt: string;
+  /** When it last ended, even if it runs again; "0" if it never has. */
+  readonly finishedAt: string;
   /** The host's port for the one that the container publishes; 0: none. */
   readonly publishedPort: number;
   /** `NAME=value`. */
@@ -40,10 +42,11 @@ export async function inspect(container: string): Promise<Inspection> {
     const bindings = Object.values<{ HostPort: string }[] | null>(NetworkSettings.Ports ?? {});
     const publishedPort = Number(bindings.flatMap((it) => it ?? [])[0]?.HostPort ?? 0);
     const { Status: status, ExitCode: exitCode, Pid: pid, StartedAt: startedAt } = State;
-    return { status, exitCode, pid, startedAt, publishedPort, env: Config.Env };
+    const finishedAt = State.FinishedAt.startsWith("0001-") ? "0" : State.FinishedAt;
+    return { status, exitCode, pid, startedAt, finishedAt, publishedPort, env: Config.Env };
   } catch (error) {
     if (!/no such container/i.test(String(error))) throw error;
-    return { status: "removed", exitCode: -1, pid: 0, startedAt: "", publishedPort: 0, env: [] };
+    return { status: "removed", exitCode: -1, pid: 0, startedAt: "", finishedAt: "0", publishedPort: 0, env: [] };
   }
 }
 

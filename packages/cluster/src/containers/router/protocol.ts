@@ -25,6 +25,7 @@ export interface Route {
 }
 
 export interface Commands {
+  ping(): void;
   /** Opens the ports that are not open yet. Tunnels may lead into the subnet only. */
   route(subnet: string, routes: readonly Route[]): Promise<void>;
   /** Connections to a part that is down are refused. */

@@ -23,6 +23,7 @@ const network = new Network("0.0.0.0", { callerAt: (address) => routes.find((it)
 const disks = new Disks();
 
 const commands: Commands = {
+  ping() {},
   async route(newSubnet, newRoutes) {
     subnet = newSubnet;
     routes = newRoutes;

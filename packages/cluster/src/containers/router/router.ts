@@ -16,7 +16,8 @@ const CONNECT_TIMEOUT_MS = 30_000;
 export class Router implements Links {
   readonly container: string;
   readonly #inOrder = createSerial();
-  #rules: readonly Rule[] = [];
+  /** Undefined: a router that was taken over keeps those that it has. */
+  #rules: readonly Rule[] | undefined;
   #control: { readonly url: string; readonly headers: Record<string, string> } | undefined;
 
   constructor(container: string) {
@@ -41,19 +42,21 @@ export class Router implements Links {
     const what = `${this.container} answers at ${this.#control.url} (the engine must publish ports on this machine)`;
     await until(what, async () => (await this.answers()) || hasEnded(), { timeoutMs: TIMEOUT_MS, pauseMs: 100 });
     if (!(await this.answers())) throw new Error(`${this.container} ended at its start: is its image one of Steppe?`);
+    if (this.#rules !== undefined) await this.setRules(this.#rules);
   }
 
-  /** Asks by sending the rules, which a router that was restarted needs anyway. */
   answers(): Promise<boolean> {
-    return this.setRules(this.#rules).then(
+    return this.call("ping").then(
       () => true,
       () => false,
     );
   }
 
   setRules(rules: readonly Rule[]): Promise<void> {
-    this.#rules = rules;
-    return this.#inOrder(() => this.call("setRules", rules));
+    return this.#inOrder(async () => {
+      await this.call("setRules", rules);
+      this.#rules = rules;
+    });
   }
 
   async call<Name extends keyof Commands>(
