@@ -1,15 +1,15 @@
 // npm run chaos.
 //
-// Starts the ha shape of deploy/compose.yaml and breaks it for as long as asked: faults in an order that
-// the seed gives, each in a region that it gives. Writes an HTML report; ends with 1 when a checker objects.
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+// Breaks a container cluster for as long as asked: scenarios in an order that the seed gives, each in a region that it
+// gives, each with a report of its own. Ends with 1 when a checker objects.
+import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { DockerCluster, REGIONS, type Region } from "../docker/cluster.ts";
+import type { ContainerCluster } from "@steppe/cluster";
+import { chooser, dealer } from "@steppe/cluster/internal";
 import { buildImages, findEngine } from "../docker/engine.ts";
 import { describeOutcome, type Outcome, runScenario } from "../docker/run-scenario.ts";
 import { SCENARIOS, type Scenario } from "../docker/scenarios.ts";
-import { htmlReport } from "./report.ts";
+import { REGIONS, startRegions } from "../docker/three-regions.ts";
 
 const HELP = `Usage: npm run chaos -- [options]
 
@@ -22,8 +22,7 @@ Options:
   --only TEXT        only scenarios whose name has this text
   --shape ha|usual   how many of each part a region has (default ha)
   --fresh            build the images again
-  --attach PROJECT   break the compose project that is up, instead of starting one
-  --out FILE         the report (default .cache/chaos.html)
+  --out DIR          gets a report folder for each scenario (default .cache/chaos)
   --help             this text
 `;
 
@@ -32,10 +31,9 @@ const { values } = parseArgs({
     help: { type: "boolean", default: false },
     minutes: { type: "string", default: "10" },
     seed: { type: "string", default: "1" },
-    out: { type: "string", default: ".cache/chaos.html" },
+    out: { type: "string", default: ".cache/chaos" },
     only: { type: "string", default: "" },
     fresh: { type: "boolean", default: false },
-    attach: { type: "string", default: "" },
     shape: { type: "string", default: "ha" },
   },
 });
@@ -49,18 +47,19 @@ const say = (text: string) => process.stdout.write(`${new Date().toISOString().s
 
 async function main(): Promise<void> {
   process.env.DOCKER_HOST = findEngine();
-  await using cluster = await start();
+  if (fitting().length === 0) throw new Error(`no scenario of this shape has "${values.only}" in its name`);
+  buildImages("dev", values.fresh);
+  await using cluster = await startRegions(values.shape);
   say("all regions are ready");
   const end = performance.now() + Number(values.minutes) * 60_000;
   const outcomes: Outcome[] = [];
-  const random = seeded(Number(values.seed));
+  const choose = chooser(Number(values.seed));
+  const nextScenario = dealer(fitting(), choose);
   let failures = 0;
-  for (let deck: Scenario[] = []; performance.now() < end; ) {
-    if (deck.length === 0) deck = shuffled(fitting(), random);
-    const scenario = deck.pop() as Scenario;
-    const region = REGIONS[Math.floor(random() * REGIONS.length)] as Region;
+  for (let n = 1; performance.now() < end; n++) {
+    const [scenario, region] = [nextScenario(), choose(REGIONS)];
     try {
-      const outcome = await runScenario(cluster, scenario, region);
+      const outcome = await runScenario(cluster, scenario, region, { report: join(values.out, String(n)) });
       outcomes.push(outcome);
       process.stdout.write(describeOutcome(outcome));
     } catch (error) {
@@ -68,20 +67,18 @@ async function main(): Promise<void> {
       say(
         `"${scenario.name}" in ${region} did not come to an end: ${error instanceof Error ? error.stack : String(error)}`,
       );
-      await cluster.restore().catch((cause: unknown) => say(`and the cluster is not well: ${String(cause)}`));
+      await repair(cluster).catch((cause: unknown) => say(`and the cluster is not well: ${String(cause)}`));
     }
-    save(outcomes);
   }
   summarize(outcomes, failures);
-  if (failures > 0 || outcomes.some(({ figures }) => figures.objections.length > 0)) process.exitCode = 1;
+  if (failures > 0 || outcomes.some(({ result }) => result.verdict !== "passed")) process.exitCode = 1;
 }
 
-async function start(): Promise<DockerCluster> {
-  const shape = values.shape === "ha" ? "ha" : "usual";
-  if (values.attach !== "") return DockerCluster.attach(values.attach, shape);
-  buildImages("dev", values.fresh);
-  say("starting three regions of containers");
-  return DockerCluster.up({ project: `steppe-chaos-${process.pid}`, shape });
+/** Mends whatever a scenario that failed left broken. */
+async function repair(cluster: ContainerCluster): Promise<void> {
+  for (const { id } of cluster.faults) await cluster.undo(id);
+  await Promise.all(cluster.parts.map((part) => part.start()));
+  await cluster.ready();
 }
 
 /** In the usual shape a region has one NATS node, so that nobody can be cut from it or follow it. */
@@ -90,37 +87,14 @@ function fitting(): Scenario[] {
   return values.shape === "ha" ? [...named] : named.filter(({ name }) => !/a NATS node|stream leader/.test(name));
 }
 
-function save(outcomes: readonly Outcome[]): void {
-  mkdirSync(dirname(values.out), { recursive: true });
-  writeFileSync(values.out, htmlReport(outcomes, { seed: values.seed, minutes: values.minutes }));
-}
-
 function summarize(outcomes: readonly Outcome[], failures: number): void {
   const sum = (pick: (outcome: Outcome) => number) => outcomes.reduce((total, outcome) => total + pick(outcome), 0);
   const of = (name: "tried" | "acknowledged" | "refused" | "unknown" | "lost" | "doubled") =>
     sum(({ figures }) => figures[name]);
   say(
     `${outcomes.length} scenarios (${failures} more did not come to an end), seed ${values.seed}: writes tried ${of("tried")}, acknowledged ${of("acknowledged")}, refused ${of("refused")}, ` +
-      `unknown ${of("unknown")}, lost ${of("lost")}, doubled ${of("doubled")}; report: ${values.out}`,
+      `unknown ${of("unknown")}, lost ${of("lost")}, doubled ${of("doubled")}; reports: ${values.out}`,
   );
-}
-
-function shuffled<T>(items: readonly T[], random: () => number): T[] {
-  return items
-    .map((item) => ({ item, rank: random() }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ item }) => item);
-}
-
-/** mulberry32: the same numbers for the same seed, on every machine. */
-function seeded(seed: number): () => number {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let bits = Math.imul(state ^ (state >>> 15), 1 | state);
-    bits = (bits + Math.imul(bits ^ (bits >>> 7), 61 | bits)) ^ bits;
-    return ((bits ^ (bits >>> 14)) >>> 0) / 4_294_967_296;
-  };
 }
 
 await main();

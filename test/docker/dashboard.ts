@@ -1,8 +1,10 @@
 // Whether Prometheus, as deploy/ configures it, gets what the dashboard shows.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import type { ContainerCluster } from "@steppe/cluster/testing";
 import { call, eventually } from "../kit/api.ts";
 import { ROOT } from "./engine.ts";
+import { docker } from "./sleepers.ts";
 
 /** Five scrapes for the rates, and a busy machine. */
 const SEEN_TIMEOUT_MS = 120_000;
@@ -16,6 +18,17 @@ interface Answer {
   readonly status: string;
   readonly error?: string;
   readonly data: { readonly result: readonly unknown[] };
+}
+
+export async function startPrometheus(cluster: ContainerCluster): Promise<{ readonly url: string } & Disposable> {
+  const config = `--volume=${join(ROOT, "deploy/monitoring/prometheus.yaml")}:/etc/prometheus/prometheus.yml:ro`;
+  const { container, port } = await cluster.runContainer(
+    "prometheus",
+    config,
+    "--publish=127.0.0.1::9090",
+    "steppe-local/prometheus",
+  );
+  return { url: `http://127.0.0.1:${port}`, [Symbol.dispose]: () => void docker("stop", container) };
 }
 
 export function dashboardPanels(): readonly Panel[] {

@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { htmlReport } from "../chaos/report.ts";
 import { longestGap, percentile } from "../kit/samples.ts";
 import { figuresOf } from "./figures.ts";
 import { type Done, STEADY, type Step } from "./load.ts";
@@ -103,22 +102,8 @@ describe("figures", () => {
     expect(figures.objections).toEqual(["lost: a", "doubled: b", expect.stringMatching(/^us\/j is not linearizable/)]);
   });
 
-  test("report, shows each scenario with its plot and its objections, escaped", () => {
-    const outcome = {
-      name: "kill <one>",
-      region: "us" as const,
-      what: "killed",
-      figures: figuresOf({ done: [], history: [], steadiness: [] }, ["ghost"], ["us"], ["us"], MOMENTS),
-      targets: [],
-      moments: MOMENTS,
-      timeline: [{ at: 1_000, text: "fault" }],
-      done: [done({ start: 900, end: 905 }), done({ start: 1_500, end: 2_400, outcome: "unknown" })],
-      history: [],
-    };
-    const html = htmlReport([outcome], { seed: "7", minutes: "1" });
-
-    expect(html).toContain("kill &lt;one&gt; (us)");
-    expect(html.match(/<circle/g)).toHaveLength(2);
-    expect(html).toContain("OBJECTION invented: ghost");
+  test("an effect that nobody asked for is an objection", () => {
+    const { objections } = figuresOf({ done: [], history: [], steadiness: [] }, ["ghost"], ["us"], ["us"], MOMENTS);
+    expect(objections).toEqual(["invented: ghost"]);
   });
 });

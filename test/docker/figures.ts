@@ -1,7 +1,6 @@
 // From what clients wrote down to the figures of a scenario. Pure.
 import { checkExactlyOnce, checkLinearizable, jobRegister } from "@steppe/sim";
 import { longestGap, percentile } from "../kit/samples.ts";
-import type { Region } from "./cluster.ts";
 import { type Done, type Load, STEADY, type Steadiness } from "./load.ts";
 
 /** When what happened, on the clock of the operations. */
@@ -12,7 +11,7 @@ export interface Moments {
 }
 
 export interface RegionFigures {
-  readonly region: Region;
+  readonly region: string;
   readonly faulted: boolean;
   /** Longest time without an acknowledged write, from the fault to the end. */
   readonly longestGapMs: number;
@@ -47,8 +46,8 @@ const WRITES: readonly Done["kind"][] = ["write", "dispatch"];
 export function figuresOf(
   load: Pick<Load, "done" | "history" | "steadiness">,
   effects: readonly string[],
-  faulted: readonly Region[],
-  regions: readonly Region[],
+  faulted: readonly string[],
+  regions: readonly string[],
   moments: Moments,
 ): Figures {
   const writes = load.done.filter(({ kind }) => WRITES.includes(kind));
@@ -75,8 +74,8 @@ export function figuresOf(
 
 function regionFigures(
   load: Pick<Load, "done" | "steadiness">,
-  region: Region,
-  faulted: readonly Region[],
+  region: string,
+  faulted: readonly string[],
   moments: Moments,
 ): RegionFigures {
   const own = load.done.filter((done) => done.region === region);
@@ -84,7 +83,7 @@ function regionFigures(
     own.filter(({ kind, outcome }) => kinds.includes(kind) && outcome === "ok").map(({ end }) => end);
   const during = ({ start }: Done) => start >= moments.fault && start < moments.healed;
   const local = own.filter(({ kind, outcome }) => outcome === "ok" && (WRITES.includes(kind) || kind === "read"));
-  const forwards = own.filter((done) => done.kind === "forward" && faulted.includes(done.to as Region) && during(done));
+  const forwards = own.filter((done) => done.kind === "forward" && faulted.includes(done.to ?? "") && during(done));
   return {
     region,
     faulted: faulted.includes(region),
@@ -102,7 +101,7 @@ function regionFigures(
   };
 }
 
-export function tookMs({ start, end }: Done): number {
+function tookMs({ start, end }: Done): number {
   return end - start;
 }
 

@@ -4,13 +4,15 @@
 // again. Times depend on the machine, which may run thirty processes on two cores: they are printed, met
 // or missed, and not asserted.
 /** @module-tag slow */
+
+import type { ContainerCluster } from "@steppe/cluster";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { call } from "../kit/api.ts";
-import { DockerCluster, REGIONS, type Region } from "./cluster.ts";
-import { dashboardPanels, scraped, seriesOfDashboard } from "./dashboard.ts";
+import { dashboardPanels, scraped, seriesOfDashboard, startPrometheus } from "./dashboard.ts";
 import { buildImages, findEngine } from "./engine.ts";
 import { describeOutcome, runScenario } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
+import { REGIONS, startRegions } from "./three-regions.ts";
 
 /** Of each kind of fault the one that asks most. All of them: STEPPE_DOCKER_SELECTION=all, or `npm run chaos`. */
 const SELECTIONS: Readonly<Record<string, readonly string[]>> = {
@@ -31,33 +33,32 @@ const SELECTIONS: Readonly<Record<string, readonly string[]>> = {
 };
 const selection = SELECTIONS[process.env.STEPPE_DOCKER_SELECTION ?? "usual"] ?? SCENARIOS.map(({ name }) => name);
 
-let cluster: DockerCluster | undefined;
+let cluster: ContainerCluster;
 beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
   buildImages("dev", process.env.STEPPE_DOCKER_KEEP_IMAGES === undefined);
-  cluster = await DockerCluster.up({ acl: true });
+  cluster = await startRegions("ha", { acl: true });
 });
 afterAll(async () => {
-  await cluster?.[Symbol.asyncDispose]();
+  await cluster?.close();
 });
 
 describe("three regions in containers", () => {
   it.each(REGIONS)("%s refuses a request without a token", async (region) => {
-    expect(await call("GET", `${await cluster?.url(`${region}-server-1`)}/v1/jobs`)).toMatchObject({ status: 403 });
+    expect(await call("GET", `${cluster.region(region).http}/v1/jobs`)).toMatchObject({ status: 403 });
   });
 
   it("Prometheus as deploy/ has it: reaches every server and node agent, and every query of the dashboard has series", async () => {
     const all = REGIONS.flatMap((region) =>
       ["server-1", "server-2", "server-3", "client-1", "client-2"].map((it) => `${region}-${it}:4646`),
     );
-    const prometheus = await (cluster as DockerCluster).startPrometheus("steppe-local/prometheus");
-    const targets = await scraped(prometheus, all);
-    const series = await seriesOfDashboard(prometheus);
+    using prometheus = await startPrometheus(cluster);
+    const targets = await scraped(prometheus.url, all);
+    const series = await seriesOfDashboard(prometheus.url);
     for (const [query, count] of series) process.stdout.write(`   ${String(count).padStart(3)} series  ${query}\n`);
 
     expect(targets.toSorted()).toEqual(all.map((it) => `${it} up`).toSorted());
     expect(series.size).toBeGreaterThanOrEqual(dashboardPanels().length);
-    await (cluster as DockerCluster).stop("prometheus");
   });
 
   it.each(
@@ -67,11 +68,12 @@ describe("three regions in containers", () => {
       n,
     })),
   )("$name: nothing is lost or doubled, and all recovers", async ({ scenario, n }) => {
-    const region = REGIONS[n % REGIONS.length] as Region;
-    const outcome = await runScenario(cluster as DockerCluster, scenario, region);
+    const region = REGIONS[n % REGIONS.length] as string;
+    const outcome = await runScenario(cluster, scenario, region);
     process.stdout.write(describeOutcome(outcome));
 
     expect(outcome.figures.objections).toEqual([]);
+    expect(outcome.result.verdict).toBe("passed");
     expect(outcome.figures.acknowledged).toBeGreaterThan(0);
   });
 });

@@ -1,33 +1,28 @@
 // What is broken, one row a scenario. The region under fault is the caller's choice.
-import { call, eventually } from "../kit/api.ts";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { type ContainerCluster, type Part, type Region, request, until } from "@steppe/cluster/testing";
+import type { Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
-import { AS_MANAGEMENT, type DockerCluster, type Region } from "./cluster.ts";
-import {
-  clockJump,
-  cutOff,
-  type Fault,
-  kill,
-  lossyLinks,
-  partition,
-  partitionRegion,
-  pause,
-  slowLinks,
-  stop,
-} from "./faults.ts";
 import type { Figures, RegionFigures } from "./figures.ts";
+import { ask } from "./load.ts";
 
-export interface Injected extends Fault {
+const run = promisify(execFile);
+const PATIENT = { timeoutMs: 60_000, pauseMs: 200 };
+
+export interface Injected {
   /** What was broken, in words. */
   readonly what: string;
   /** When, by `performance.now()`; absent: as soon as it was asked for. */
   readonly at?: number;
+  heal(): Promise<unknown>;
 }
 
 export interface Scenario {
   readonly name: string;
   /** How long the fault lasts. */
   readonly holdMs: number;
-  inject(cluster: DockerCluster, region: Region): Promise<Injected>;
+  inject(cluster: ContainerCluster, region: Region): Promise<Injected>;
   readonly targets: readonly Target[];
 }
 
@@ -76,79 +71,53 @@ const SERVER_LOST = [writesWithin(200), UNNOTICED];
 const LEADER_LOST = [writesWithin(5_000), schedulesWithin(10_000), UNNOTICED];
 const REGION_DEAD = [forwardsWithin(2_000), UNNOTICED, SAME_P99];
 const REGION_HANGS = [forwardsWithin(5_000), UNNOTICED, SAME_P99];
-
+const LOCALLY_UNNOTICED = [UNNOTICED, writesWithin(500)];
 const CLOCK_JUMPS = [writesWithin(500), schedulesWithin(10_000), UNNOTICED];
 
-type Act = (cluster: DockerCluster, ...services: string[]) => Promise<Fault>;
+type Operation = Parameters<ContainerCluster["apply"]>[0];
+/** The operations on one part or region. */
+type Act = (name: string, region: Region) => readonly Operation[];
+type Choose = (region: Region, cluster: ContainerCluster) => Promise<readonly string[]> | readonly string[];
 
-/** One service, chosen when the fault comes. */
-function on(
-  name: string,
-  act: Act,
-  choose: (cluster: DockerCluster, region: Region) => Promise<string[]> | string[],
-  targets: readonly Target[],
-  holdMs = 8_000,
-): Scenario {
+/** Its parts are chosen when the fault comes. */
+function on(name: string, act: Act, choose: Choose, targets: readonly Target[], holdMs = 8_000): Scenario {
   return {
     name,
     holdMs,
     targets,
     async inject(cluster, region) {
-      const services = await choose(cluster, region);
+      const names = await choose(region, cluster);
+      if (names.length === 0) throw new Error(`${region.name} has no part for "${name}"`);
       const at = performance.now();
-      const { heal } = await act(cluster, ...services);
-      return { at, what: `${name}: ${services.length > 4 ? `all of ${region}` : services.join(", ")}`, heal };
+      const faults = await Promise.all(names.flatMap((it) => act(it, region)).map((it) => cluster.apply(it)));
+      const heal = () => Promise.all(faults.map((fault) => fault && cluster.undo(fault.id)));
+      return { at, what: `${name}: ${names.join(", ")}`, heal };
     },
   };
 }
 
-const restart: Act = async (cluster, ...services) => {
-  const stopped = await stop(cluster, ...services);
-  await stopped.heal();
-  return { heal: async () => undefined };
-};
-
-const leader = async (cluster: DockerCluster, region: Region) => [await cluster.leader(region)];
-const streamLeader = async (cluster: DockerCluster, region: Region) => [await cluster.streamLeader(region)];
-const followingServer = async (cluster: DockerCluster, region: Region) => {
-  const holder = await cluster.leader(region);
-  return cluster
-    .names(region, "server")
-    .filter((server) => server !== holder)
-    .slice(0, 1);
-};
-const followingNats = async (cluster: DockerCluster, region: Region) => {
-  const holder = await cluster.streamLeader(region);
-  return cluster
-    .names(region, "nats")
-    .filter((node) => node !== holder)
-    .slice(0, 1);
-};
-const firstOf = (role: "worker" | "client") => (cluster: DockerCluster, region: Region) =>
-  cluster.names(region, role).slice(0, 1);
-const allNats = (cluster: DockerCluster, region: Region) => cluster.names(region, "nats");
-const everything = (cluster: DockerCluster, region: Region) => cluster.all(region);
-const allServers = (cluster: DockerCluster, region: Region) => cluster.names(region, "server");
-
-/** A link broken by packet rules. */
-function link(
-  name: string,
-  targets: readonly Target[],
-  make: (cluster: DockerCluster, region: Region) => Promise<Fault>,
-  holdMs = 12_000,
-): Scenario {
-  return {
-    name,
-    holdMs,
-    targets,
-    inject: async (cluster, region) => ({ what: `${name}: ${region}`, heal: (await make(cluster, region)).heal }),
-  };
-}
-
+const verb =
+  (kind: string, flags = ""): Act =>
+  (name) => [`${kind} ${name} ${flags}`.trim()];
+const [kill, stop, pause, restart] = [verb("kill"), verb("stop"), verb("pause"), verb("restart")];
 const fromNats =
-  (both: boolean, choose: (cluster: DockerCluster, region: Region) => Promise<string[]>) =>
-  async (cluster: DockerCluster, region: Region) =>
-    partition(cluster, await choose(cluster, region), cluster.names(region, "nats"), region, both);
+  (oneWay: boolean): Act =>
+  (target, { nats }) =>
+    nats.map(({ id }) => ({ kind: "cut", target, from: id, oneWay }));
+
+const ids = (parts: readonly Part[]): string[] => parts.map(({ id }) => id);
+const anyBut = (parts: readonly Part[], [other]: readonly string[]) =>
+  ids(parts)
+    .filter((id) => id !== other)
+    .slice(0, 1);
+const leader: Choose = async (region) => [await until(`${region.name} has a leader`, () => region.leader(), PATIENT)];
+const streamLeader: Choose = async (region, cluster) => [await findStreamLeader(region, cluster)];
+const followingServer: Choose = async (region, cluster) => anyBut(region.servers, await leader(region, cluster));
+const followingNats: Choose = async (region, cluster) => anyBut(region.nats, await streamLeader(region, cluster));
+const firstNode: Choose = ({ name }) => [`${name}/client-1`];
+const allNats: Choose = ({ nats }) => ids(nats);
+const allServers: Choose = ({ servers }) => ids(servers);
+const everything: Choose = ({ name }) => [name];
 
 export const SCENARIOS: readonly Scenario[] = [
   on("kill -9 a server", kill, followingServer, SERVER_LOST),
@@ -163,26 +132,20 @@ export const SCENARIOS: readonly Scenario[] = [
   on("kill -9 the stream leader", kill, streamLeader, LEADER_LOST),
   on("pause the stream leader", pause, streamLeader, LEADER_LOST, 15_000),
   on("kill -9 all NATS nodes of a region", kill, allNats, [UNNOTICED], 6_000),
-  on("kill -9 a node agent", kill, firstOf("client"), [writesWithin(500), UNNOTICED], 20_000),
-  on("pause a node agent", pause, firstOf("client"), [writesWithin(500), UNNOTICED], 15_000),
+  on("kill -9 a node agent", kill, firstNode, [writesWithin(500), UNNOTICED], 20_000),
+  on("pause a node agent", pause, firstNode, [writesWithin(500), UNNOTICED], 15_000),
   on("kill -9 a whole region", kill, everything, REGION_DEAD, 10_000),
   on("pause all servers of a region", pause, allServers, REGION_HANGS, 12_000),
-  link("network disconnect of a region", [...REGION_HANGS, writesWithin(500)], cutOff),
-  link("partition a region from the others", [...REGION_HANGS, writesWithin(500)], (cluster, region) =>
-    partitionRegion(cluster, region, true),
-  ),
-  link("one-way cut: a region hears no other", [UNNOTICED, writesWithin(500)], (cluster, region) =>
-    partitionRegion(cluster, region, false),
-  ),
-  link("partition a server from NATS", [writesWithin(5_000), UNNOTICED], fromNats(true, followingServer)),
-  link("partition the leader from NATS", LEADER_LOST, fromNats(true, leader), 15_000),
-  link("one-way cut: the leader hears no NATS", LEADER_LOST, fromNats(false, leader), 15_000),
-  link("lossy links between regions (20 %)", [UNNOTICED, writesWithin(500)], lossyLinks),
-  link("slow links between regions (50 packets/s)", [UNNOTICED, writesWithin(500)], (cluster, region) =>
-    slowLinks(cluster, region, 50),
-  ),
-  on("clock jump: the leader, 90 s ahead", (cluster, it = "") => clockJump(cluster, 90, it), leader, CLOCK_JUMPS),
-  on("clock jump: the leader, 90 s behind", (cluster, it = "") => clockJump(cluster, -90, it), leader, CLOCK_JUMPS),
+  disconnect(),
+  on("partition a region from the others", verb("cut"), everything, [...REGION_HANGS, writesWithin(500)], 12_000),
+  on("one-way cut: a region hears no other", verb("cut", "-one-way"), everything, LOCALLY_UNNOTICED, 12_000),
+  on("partition a server from NATS", fromNats(false), followingServer, [writesWithin(5_000), UNNOTICED], 12_000),
+  on("partition the leader from NATS", fromNats(false), leader, LEADER_LOST, 15_000),
+  on("one-way cut: the leader hears no NATS", fromNats(true), leader, LEADER_LOST, 15_000),
+  on("lossy links between regions (20 %)", verb("slow", "* -loss 20%"), everything, LOCALLY_UNNOTICED, 12_000),
+  on("slow links between regions (4 kB/s)", verb("slow", "* -rate 4000"), everything, LOCALLY_UNNOTICED, 12_000),
+  on("clock jump: the leader, 90 s ahead", verb("clock", "-offset 90s"), leader, CLOCK_JUMPS),
+  on("clock jump: the leader, 90 s behind", verb("clock", "-offset -90s"), leader, CLOCK_JUMPS),
   rollingRestart(),
   drain(),
 ];
@@ -194,17 +157,46 @@ function midEvaluation(): Scenario {
     holdMs: 8_000,
     targets: [writesWithin(500), schedulesWithin(10_000), UNNOTICED],
     async inject(cluster, region) {
-      const url = await cluster.url(cluster.names(region, "server")[0] as string);
       const job = mockTaskJob("burst", { count: 300, type: "batch", cpu: 1, config: { run_for: "1ms" } });
-      const { status, text } = await call("PUT", `${url}/v1/jobs`, { Job: job }, AS_MANAGEMENT);
-      if (status !== 200) throw new Error(`registering the burst answered ${text}`);
-      const [worker] = cluster.names(region, "worker") as [string];
-      const killed = await kill(cluster, worker);
+      const worker = cluster.part(`${region.name}/worker-1`);
+      await ask(region, "PUT", "/v1/jobs", { Job: job });
+      await worker.kill();
       return {
-        what: `killed ${worker} just after 300 placements were asked for`,
+        what: `killed ${worker.id} just after 300 placements were asked for`,
         async heal() {
-          await killed.heal();
-          await call("DELETE", `${url}/v1/job/burst?purge=true`, undefined, AS_MANAGEMENT);
+          await worker.start();
+          await ask(region, "DELETE", "/v1/job/burst?purge=true");
+        },
+      };
+    },
+  };
+}
+
+/** The servers lose their network interfaces, which no fault of a proxy can imitate. */
+function disconnect(): Scenario {
+  return {
+    name: "network disconnect of a region",
+    holdMs: 12_000,
+    targets: REGION_HANGS,
+    async inject(cluster, region) {
+      const servers = region.servers.map(({ id }) => cluster.part(id));
+      for (const { container } of servers)
+        await run("docker", ["network", "disconnect", cluster.networkName, container]);
+      return {
+        what: `took the servers of ${region.name} off the network`,
+        async heal() {
+          for (const server of servers) {
+            const { address, name, container } = server;
+            await run("docker", [
+              "network",
+              "connect",
+              `--ip=${address}`,
+              `--alias=${name}`,
+              cluster.networkName,
+              container,
+            ]);
+            await server.refresh();
+          }
         },
       };
     },
@@ -215,20 +207,17 @@ function midEvaluation(): Scenario {
 function rollingRestart(): Scenario {
   return {
     name: "rolling restart of a region",
-    holdMs: 0,
+    holdMs: 1_000,
     targets: [writesWithin(5_000), schedulesWithin(10_000), UNNOTICED],
     async inject(cluster, region) {
-      for (const role of ["server", "worker", "nats"] as const) {
-        for (const service of cluster.names(region, role)) {
-          await cluster.stop(service);
-          await cluster.start(service);
-          if (role === "server") await serves(cluster, service);
-          if (role === "worker") await works(cluster, service);
-          if (role === "nats") await eventually(`${service} is healthy`, 60_000, () => natsIsHealthy(cluster, service));
-        }
+      for (const part of [...region.servers, ...region.workers, ...region.nats]) {
+        await cluster.restart(part.id);
+        if (part.role === "server") await serves(cluster, part);
+        if (part.role === "nats")
+          await until(`${part.id} is healthy`, () => monitor(cluster, part, "/healthz"), PATIENT);
       }
       return {
-        what: `restarted the servers, workers and NATS nodes of ${region}, one by one`,
+        what: `restarted the servers, workers and NATS nodes of ${region.name}, one by one`,
         heal: async () => undefined,
       };
     },
@@ -240,42 +229,35 @@ function drain(): Scenario {
     name: "drain a node",
     holdMs: 8_000,
     targets: [writesWithin(500), UNNOTICED],
-    async inject(cluster, region) {
-      const url = await cluster.url(cluster.names(region, "server")[0] as string);
-      const { body } = await call("GET", `${url}/v1/nodes`, undefined, AS_MANAGEMENT);
-      const [node] = body;
-      const set = (spec: object) => call("PUT", `${url}/v1/node/${node.ID}/drain`, spec, AS_MANAGEMENT);
+    async inject(_cluster, region) {
+      const [node] = await ask(region, "GET", "/v1/nodes");
+      const set = (spec: object) => ask(region, "PUT", `/v1/node/${node.ID}/drain`, spec);
       await set({ DrainSpec: { Deadline: 60_000_000_000 } });
-      return {
-        what: `drained ${node.Name}`,
-        heal: async () => void (await set({ DrainSpec: null, MarkEligible: true })),
-      };
+      return { what: `drained ${node.Name}`, heal: () => set({ DrainSpec: null, MarkEligible: true }) };
     },
   };
 }
 
-export async function serves(cluster: DockerCluster, server: string): Promise<void> {
-  await eventually(`${server} serves`, 60_000, async () => {
-    const { status, text } = await call("GET", `${await cluster.url(server)}/v1/jobs?prefix=none`, undefined, {
-      ...AS_MANAGEMENT,
-      timeoutMs: 2_000,
-    });
-    if (status !== 200) throw new Error(text);
-  });
+export async function serves({ token = "" }: ContainerCluster, { id, http }: Part): Promise<void> {
+  const options = { headers: { "X-Nomad-Token": token }, timeoutMs: 2_000 };
+  const list = () => request("GET", `${http}/v1/jobs?prefix=none`, undefined, options);
+  await until(`${id} serves`, async () => (await list()).status === 200, PATIENT);
 }
 
-/** A worker has no port; it says in its log that it has begun. */
-async function works(cluster: DockerCluster, worker: string): Promise<void> {
-  const since = (await cluster.place(worker)).startedAt;
-  await eventually(`${worker} works`, 60_000, async () => {
-    const text = await cluster.output(worker, since);
-    if (!text.includes("worker started")) throw new Error(text);
-  });
+/** What NATS tells of itself, on a port that only its own container reaches. Rejects for any status but 200. */
+async function monitor(cluster: ContainerCluster, { id }: Part, path: string): Promise<Json> {
+  return JSON.parse(await cluster.part(id).exec("wget", "-qO-", `http://127.0.0.1:8222${path}`));
 }
 
-async function natsIsHealthy(cluster: DockerCluster, node: string): Promise<void> {
-  const answer = await cluster.monitor(node, "/healthz");
-  if (!answer.includes('"ok"')) throw new Error(answer);
+function findStreamLeader({ name, nats }: Region, cluster: ContainerCluster): Promise<string> {
+  const askNode = async (node: Part): Promise<string> => {
+    const accounts: Json[] = (await monitor(cluster, node, "/jsz?streams=1")).account_details ?? [];
+    const stream = accounts.flatMap((it) => it.stream_detail ?? []).find((it) => it.name.startsWith("STEPPE_"));
+    const found = nats.find((it) => it.name === stream?.cluster?.leader);
+    if (found === undefined) throw new Error(`${node.id} knows of none`);
+    return found.id;
+  };
+  return until(`${name}'s stream has a leader`, () => Promise.any(nats.map(askNode)), PATIENT);
 }
 
 /** One line a target: met or missed, and by how much. */

@@ -4,11 +4,11 @@
 // are replaced one by one by those of this checkout. In clear text, since older versions know no TLS.
 import { execFileSync, spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { DockerCluster as Docker, type DockerCluster, REGIONS, type Region } from "./cluster.ts";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
-import { describeOutcome, runScenario } from "./run-scenario.ts";
+import { describeOutcome, HISTORY_CHECK, runScenario } from "./run-scenario.ts";
 import { type Scenario, serves } from "./scenarios.ts";
 import { sharedIndexes } from "./shared-index.ts";
+import { REGIONS, startRegions } from "./three-regions.ts";
 
 const HELP = `Usage: npm run test:upgrade -- [options]
 
@@ -40,15 +40,13 @@ function upgradeTo(image: string): Scenario {
     name: `rolling upgrade from ${values.from}`,
     holdMs: 3_000,
     targets: [],
-    async inject(cluster: DockerCluster, region: Region) {
-      for (const role of ["server", "worker", "client"] as const) {
-        for (const service of cluster.names(region, role)) {
-          await cluster.upgrade(service, image);
-          if (role === "server") await serves(cluster, service);
-        }
+    async inject(cluster, region) {
+      for (const part of [...region.servers, ...region.workers, ...region.clients]) {
+        await cluster.part(part.id).replaceImage(image);
+        if (part.role === "server") await serves(cluster, part);
       }
       return {
-        what: `replaced the servers, workers and node agents of ${region}, one by one`,
+        what: `replaced the servers, workers and node agents of ${region.name}, one by one`,
         heal: async () => undefined,
       };
     },
@@ -66,11 +64,7 @@ if (!values.keep) {
     stdio: ["ignore", "ignore", "inherit"],
   });
 }
-await using cluster = await Docker.up({
-  image: "steppe:previous",
-  tls: false,
-  shape: values.shape === "ha" ? "ha" : "usual",
-});
+await using cluster = await startRegions(values.shape, { image: "steppe:previous", tls: false });
 for (const region of REGIONS.filter((it) => values.region === "" || it === values.region)) {
   // Versions to upgrade from may know no dispatches.
   const outcome = await runScenario(cluster, upgradeTo("steppe:dev"), region, { dispatches: false });
@@ -85,7 +79,11 @@ for (const region of REGIONS.filter((it) => values.region === "" || it === value
   }
   // Of versions from 0227e0e on nothing is excused.
   const excused = explained && outcome.figures.objections.length === 1 && sharesIndexes(values.from);
-  if (outcome.figures.objections.length > 0 && !excused) process.exitCode = 1;
+  const { expectations, verdict } = outcome.result;
+  const violated = expectations.filter(
+    ({ status, name }) => status === "violated" && !(excused && name.endsWith(HISTORY_CHECK)),
+  );
+  if (violated.length > 0 || verdict === "error") process.exitCode = 1;
 }
 
 /** Whether that commit is older than the one that gave each registration an entry of its own. */

@@ -1,12 +1,5 @@
-// `deploy/compose.yaml` and what runs it.
+// What runs `deploy/compose.yaml`.
 import { spawnSync } from "node:child_process";
-import type { Role } from "./part.ts";
-
-/** How many of each part a region has: as the file is, and with its profile `ha`. */
-export const SHAPES = {
-  usual: { nats: 1, server: 2, worker: 1, client: 1 },
-  ha: { nats: 3, server: 3, worker: 2, client: 2 },
-} as const satisfies Record<string, Readonly<Record<Role, number>>>;
 
 let found: readonly string[] | undefined;
 

@@ -1,6 +1,7 @@
 // For this repository's own tests: a lone agent, and what a cluster is made of.
+export { chooser, dealer } from "./chaos/random-steps.ts";
 export { steppeCommand } from "./command.ts";
-export { composeCommand, SHAPES } from "./compose.ts";
+export { composeCommand } from "./compose.ts";
 export { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
 export { identify, isRunning } from "./lifecycle/identity.ts";
 export { findNatsServer } from "./nats-binary.ts";

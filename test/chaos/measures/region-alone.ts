@@ -1,15 +1,16 @@
 // Scenarios of the chaos run on one region of the ha shape that has the machine for itself: what is measured then is
 // not what thirty containers do to two cores. Nothing is judged here; the chaos run does that.
 
-import { DockerCluster, type Region } from "../../docker/cluster.ts";
-import { scraped, seriesOfDashboard } from "../../docker/dashboard.ts";
+import type { ContainerCluster } from "@steppe/cluster";
+import { scraped, seriesOfDashboard, startPrometheus } from "../../docker/dashboard.ts";
 import { buildImages, findEngine } from "../../docker/engine.ts";
 import { SCENARIOS, type Scenario } from "../../docker/scenarios.ts";
+import { startRegions } from "../../docker/three-regions.ts";
 import { eventually } from "../../kit/api.ts";
 import { percentile } from "../../kit/samples.ts";
 import { evaluationWriter, jobWriter } from "../../kit/writers.ts";
 
-const REGION: Region = "us";
+const REGION = "us";
 const BEFORE_MS = 3_000;
 const AFTER_MS = 3_000;
 
@@ -25,7 +26,7 @@ export async function regionAlone(only: string, rounds: number, monitoring: bool
   const scenarios = SCENARIOS.filter(({ name }) => name.includes(only));
   process.env.DOCKER_HOST = findEngine();
   buildImages("dev", false);
-  await using cluster = await DockerCluster.up({ project: `steppe-measure-${process.pid}`, regions: [REGION] });
+  await using cluster = await startRegions("ha", { regions: [REGION] });
   if (monitoring) await watched(cluster);
   for (const scenario of scenarios) {
     const seen: Gaps[] = [];
@@ -44,18 +45,17 @@ export async function regionAlone(only: string, rounds: number, monitoring: bool
   }
 }
 
-async function watched(cluster: DockerCluster): Promise<void> {
-  const prometheus = await cluster.startPrometheus("steppe-local/prometheus");
-  const agents = [...cluster.names(REGION, "server"), ...cluster.names(REGION, "client")].map((it) => `${it}:4646`);
-  const targets = await scraped(prometheus, agents);
+async function watched(cluster: ContainerCluster): Promise<void> {
+  using prometheus = await startPrometheus(cluster);
+  const agents = cluster.parts.filter(({ http }) => http !== "").map(({ name }) => `${name}:4646`);
+  const targets = await scraped(prometheus.url, agents);
   for (const target of targets.filter((it) => it.startsWith(REGION))) process.stdout.write(`Prometheus: ${target}\n`);
-  for (const [query, count] of await seriesOfDashboard(prometheus))
+  for (const [query, count] of await seriesOfDashboard(prometheus.url))
     process.stdout.write(`Prometheus: ${String(count).padStart(3)} series  ${query}\n`);
-  await cluster.stop("prometheus");
 }
 
-async function one(cluster: DockerCluster, scenario: Scenario, n: number): Promise<Gaps> {
-  const urls = await Promise.all(cluster.names(REGION, "server").map((name) => cluster.url(name)));
+async function one(cluster: ContainerCluster, scenario: Scenario, n: number): Promise<Gaps> {
+  const urls = cluster.region(REGION).servers.map(({ http }) => http);
   // One begins at each server, so that one is at whichever is lost.
   const writers = urls.map((_, first) => jobWriter(`writer-${first}-${n}`, urls, { first }));
   await using prober = evaluationWriter(`probe-${n}`, urls);
@@ -67,7 +67,7 @@ async function one(cluster: DockerCluster, scenario: Scenario, n: number): Promi
     const from = performance.now();
     await sleep(BEFORE_MS);
     const asked = performance.now();
-    const injected = await scenario.inject(cluster, REGION);
+    const injected = await scenario.inject(cluster, cluster.region(REGION));
     const fault = injected.at ?? asked;
     await sleep(scenario.holdMs);
     await injected.heal();

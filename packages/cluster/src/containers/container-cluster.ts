@@ -97,6 +97,7 @@ export class ContainerCluster extends Regions<Router> {
       }
       if (!options.adopt) {
         await allEnded(cluster.parts.map(reset));
+        await cluster.network.setRules([]);
         await cluster.#startParts();
       }
       await cluster.#home.guard();
@@ -111,6 +112,11 @@ export class ContainerCluster extends Regions<Router> {
   /** Where the parts' logs are once it is closed. */
   get logFolder(): string | undefined {
     return this.#home.logs.folder;
+  }
+
+  /** Of the Docker network that all its containers are on. */
+  get networkName(): string {
+    return this.#project.name;
   }
 
   override get parts(): readonly ContainerPart[] {

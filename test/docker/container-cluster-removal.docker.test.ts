@@ -1,0 +1,75 @@
+// However a container cluster ends, it leaves nothing, or says what it left.
+/** @module-tag slow */
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { takeDown } from "@steppe/cluster";
+import { ContainerCluster, until } from "@steppe/cluster/testing";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { buildImages, findEngine, ROOT } from "./engine.ts";
+import { docker } from "./sleepers.ts";
+
+const SMALLEST = { regions: ["us"], natsNodes: 0, clients: 0, logFolder: false } as const;
+
+beforeAll(() => {
+  process.env.DOCKER_HOST = findEngine();
+  buildImages("dev", false);
+});
+
+function leftOf(project: string): string {
+  const lists = [
+    ["ps", "--all"],
+    ["volume", "ls"],
+    ["network", "ls"],
+  ];
+  return lists.map((list) => docker(...list, "--quiet", `--filter=name=${project}`)).join("");
+}
+
+test("a test process that is killed leaves nothing", async () => {
+  const script = `import { ContainerCluster } from "@steppe/cluster/testing";
+    const { folder, networkName } = await ContainerCluster.start(${JSON.stringify(SMALLEST)});
+    process.stdout.write(JSON.stringify([folder, networkName]), () => process.kill(process.pid, "SIGKILL"));`;
+  const { stdout } = spawnSync(process.execPath, ["--input-type=module", "-e", script], {
+    cwd: ROOT,
+    encoding: "utf8",
+  });
+  const [folder, project] = JSON.parse(stdout);
+
+  await until("the folder is gone", () => !existsSync(folder), { timeoutMs: 120_000 });
+  expect(leftOf(project)).toBe("");
+});
+
+test("a start that is cancelled while containers are created leaves nothing", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "steppe-cancelled-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const cancel = new AbortController();
+  let project = "";
+  const onProgress = (line: string): void => {
+    if (!line.startsWith("Starting")) return;
+    project = readFileSync(join(folder, "docker-project"), "utf8").trim();
+    cancel.abort(new Error("cancelled"));
+  };
+
+  await expect(ContainerCluster.start({ ...SMALLEST, folder, onProgress, signal: cancel.signal })).rejects.toThrow(
+    "cancelled",
+  );
+  expect(leftOf(project)).toBe("");
+});
+
+test("a part that cannot start fails the start with its own words", async () => {
+  const config = () => ({ server: { heartbeat_grace: "soon" } });
+  await expect(ContainerCluster.start({ ...SMALLEST, config })).rejects.toThrow(/us\/server-1 ended.*heartbeat_grace/s);
+});
+
+test("a volume that somebody else uses is reported, and removed by a later down", async () => {
+  const cluster = await ContainerCluster.start(SMALLEST);
+  const volume = `${cluster.networkName}_us-server-1`;
+  const user = docker("create", `--volume=${volume}:/data`, "steppe:dev");
+
+  await expect(cluster.close().finally(() => docker("rm", user))).rejects.toThrow(
+    `could not remove the volumes ${volume}`,
+  );
+  await takeDown(cluster.folder);
+  expect(leftOf(cluster.networkName)).toBe("");
+});

@@ -1,0 +1,19 @@
+// The container cluster that the scenarios run on.
+import { ContainerCluster, type ContainerOptions } from "@steppe/cluster/testing";
+
+export const REGIONS: readonly string[] = ["us", "eu", "ap"];
+
+/** Nodes are missed sooner than by default, so that a scenario takes seconds. */
+const HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "10s" };
+
+/** `shape`: `usual` has five containers a region, and `ha` ten. */
+export function startRegions(shape: string, options: ContainerOptions = {}): Promise<ContainerCluster> {
+  if (shape !== "usual" && shape !== "ha") throw new Error(`the shape must be usual or ha, got ${shape}`);
+  return ContainerCluster.start({
+    regions: REGIONS,
+    ...(shape === "ha" && { servers: 3, natsNodes: 3 }),
+    config: ({ role }) => (role === "server" ? { server: HEARTBEATS } : {}),
+    onProgress: (line) => process.stdout.write(`${line}\n`),
+    ...options,
+  });
+}
