@@ -57,10 +57,10 @@ export class ClusterHome {
     this.#dismiss?.();
   }
 
-  /** Keeps the data. */
+  /** Keeps the data. A holder keeps its claim too, until it has recorded that the cluster is stopped. */
   leave(): void {
     this.#dismiss?.();
-    leaveFolder(this.folder);
+    if (!this.isHeld) leaveFolder(this.folder);
   }
 }
 

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster, type ClusterState } from "../cluster.ts";
-import { reserveEntry } from "../cluster-folder.ts";
+import { leaveFolder, reserveEntry } from "../cluster-folder.ts";
 import { steppeCommand } from "../command.ts";
 import { ContainerCluster, type ContainerClusterState } from "../containers/container-cluster.ts";
 import { type ControlServer, openControls } from "../control-server.ts";
@@ -110,6 +110,7 @@ async function serve(
   await cluster.suspend();
   rmSync(join(folder, HOLDER_FILE), { force: true });
   writeState({ ...state(), holder: undefined, faults: [] });
+  leaveFolder(folder);
 }
 
 function hasLiveParts({ parts }: Regions): boolean {
