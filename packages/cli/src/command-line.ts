@@ -38,7 +38,7 @@ export function readFlags<const F extends FlagTable>(args: CommandLine, flags: F
   return values;
 }
 
-interface ReadOptions {
+export interface ReadOptions {
   /** All from the first word that is no flag on is left as it is. */
   readonly flagsFirst?: boolean;
   /** Other flags stay among the words, for another reader. */

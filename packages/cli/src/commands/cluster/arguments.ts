@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { defaultFolder } from "@steppe/cluster";
-import { type Flags, type FlagTable, readArguments, UsageError } from "../../command-line.ts";
+import { type Flags, type FlagTable, type ReadOptions, readArguments, UsageError } from "../../command-line.ts";
 
 /** Released versions took these with every subcommand, so where they have no effect they are a warning, not an error. */
 const TOLERATED: FlagTable = {
@@ -12,12 +12,10 @@ const TOLERATED: FlagTable = {
   "nats-nodes": "text",
   "http-port": "text",
   docker: "toggle",
-  from: "text",
-  "one-way": "toggle",
-  latency: "text",
-  loss: "text",
   f: "toggle",
 };
+/** Not tolerated by the fault verbs: without one of these, a fault would be another than was asked for. */
+const OF_FAULTS: FlagTable = { from: "text", "one-way": "toggle", latency: "text", loss: "text" };
 
 interface Arguments<F extends FlagTable> {
   readonly folder: string;
@@ -27,8 +25,27 @@ interface Arguments<F extends FlagTable> {
 
 /** Reads a subcommand's own flags and `-dir`. */
 export function argumentsOf<const F extends FlagTable>(args: readonly string[], own: F, wordsMax = 0): Arguments<F> {
-  const [{ dir, ...flags }, words] = readArguments(args, { ...TOLERATED, ...(own as FlagTable), dir: "text" });
-  if (words.length > wordsMax) throw new UsageError(`unexpected argument ${JSON.stringify(words[wordsMax])}`);
+  const read = readOwn(args, own, OF_FAULTS);
+  if (read.words.length > wordsMax) throw new UsageError(`unexpected argument ${JSON.stringify(read.words[wordsMax])}`);
+  return read;
+}
+
+/** For a fault verb, whose own flags stay among the words. */
+export function verbArguments(args: readonly string[]): Arguments<{ json: "switch" }> {
+  return readOwn(args, { json: "switch" }, {}, { keepUnknown: true });
+}
+
+function readOwn<const F extends FlagTable>(
+  args: readonly string[],
+  own: F,
+  ignored: FlagTable,
+  options?: ReadOptions,
+): Arguments<F> {
+  const [{ dir, ...flags }, words] = readArguments(
+    args,
+    { ...TOLERATED, ...ignored, ...(own as FlagTable), dir: "text" },
+    options,
+  );
   for (const [name, value] of Object.entries(flags)) {
     if (value !== undefined && !Object.hasOwn(own, name))
       warn(`-${name} does not apply to this command, and is ignored.`);

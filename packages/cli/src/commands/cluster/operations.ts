@@ -1,8 +1,6 @@
 // The verbs of `steppe cluster` that inject and undo faults. Their flags and help come from the table of operations.
-import { resolve } from "node:path";
 import {
   type ClusterEvent,
-  defaultFolder,
   findControls,
   formatOperation,
   OPERATION_KINDS,
@@ -13,7 +11,8 @@ import {
   request,
   VALUE_TYPES,
 } from "@steppe/cluster";
-import { readArguments, UsageError } from "../../command-line.ts";
+import { UsageError } from "../../command-line.ts";
+import { verbArguments } from "./arguments.ts";
 import { print } from "./print.ts";
 
 /** A region of containers may take minutes to start on a small machine. */
@@ -30,16 +29,20 @@ export const OPERATIONS_HELP: string = [
 ].join("\n");
 
 export async function runOperation(verb: string, args: readonly string[]): Promise<number> {
-  const [flags, words] = readArguments(args, { json: "switch", dir: "text" }, { keepUnknown: true });
+  const { folder, flags, words } = verbArguments(args);
   const operation = readVerb(verb, words);
-  const url = `${await findControls(resolve(flags.dir ?? defaultFolder()))}/v1/operations`;
+  const url = `${await findControls(folder)}/v1/operations`;
   if (process.stderr.isTTY) process.stderr.write(`${formatOperation(operation)}: observing the effect …\n`);
   const { status, body } = await request<ClusterEvent & { error: string }>("POST", url, operation, {
     timeoutMs: TIMEOUT_MS,
   });
   if (status !== 200) throw new Error(body.error);
   const { lines, fault } = body;
-  return print(flags, body, fault === undefined ? lines : [...lines, `To undo it: steppe cluster undo ${fault.id}`]);
+  return print(
+    flags,
+    body,
+    fault === undefined ? lines : [...lines, `This is fault ${fault.id}: \`undo ${fault.id}\` ends it.`],
+  );
 }
 
 function readVerb(verb: string, words: readonly string[]): Operation {
