@@ -80,7 +80,7 @@ export function judgeWrites(
       if (ledger === undefined) return unchecked(name, "the ledger was not checked");
       if (ledger.acknowledged === 0 && ledger[kind] === 0) return unchecked(name, "no write was acknowledged");
       const unknown = kind === "unchecked" ? 0 : ledger.unchecked;
-      const observed = `${ledger[kind]} of ${ledger.acknowledged} acknowledged${unknown > 0 ? `, ${unknown} unchecked` : ""}`;
+      const observed = `${ledger[kind]} ${kind} of ${ledger.acknowledged} acknowledged${unknown > 0 ? `, ${unknown} unchecked` : ""}`;
       if (ledger[kind] + unknown <= limit) return { name, status: "held", observed, violations: [] };
       if (ledger[kind] <= limit) return unchecked(name, observed);
       const found = ledger.findings

@@ -103,8 +103,8 @@ test("a seed always gives the same faults", async () => {
   expect(schedule(await fitted({ seed: 8, durationMs: 120_000 }))).not.toEqual(schedule(plan));
   expect(schedule(plan)).toMatchInlineSnapshot(`
     [
-      "2000+8000 crash ap/nats-1",
-      "14000+30000 freeze eu/server-2",
+      "2000+8000 crash ap/client-1",
+      "14000+30000 freeze eu/client-1",
       "48000+15000 slow us ap -latency 400ms",
       "69000+6000 pause ap",
       "79000+20000 cut eu/server-1",

@@ -67,11 +67,13 @@ function kindsOf({ kinds }: RandomOptions, { shape }: Layout): OperationKind[] {
 }
 
 function drawOperation(kind: OperationKind, region: string, layout: Layout, choose: Choose): Operation {
-  const { parameters, roles, rules } = OPERATIONS[kind];
+  const { parameters, rules } = OPERATIONS[kind];
+  // On a part without tasks these would be no more than `kill` and `pause`.
+  const roles = kind === "crash" || kind === "freeze" ? ["client"] : OPERATIONS[kind].roles;
   const parts = layout.parts.filter((it) => it.region === region && (roles?.includes(it.role) ?? true));
   const others = regionNames(layout).filter((name) => name !== region);
   // A lone region has no links to others.
-  const isWhole = (rules === undefined || others.length > 0) && choose([true, false]);
+  const isWhole = parts.length === 0 || ((rules === undefined || others.length > 0) && choose([true, false]));
   const target = isWhole ? region : choose(parts.map(({ id }) => id).sort());
   const fields = parameters.map(({ field, type, isRequired }) => {
     if (field === "target") return [field, target];

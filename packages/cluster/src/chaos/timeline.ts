@@ -82,13 +82,13 @@ export class Timeline {
   }
 
   async #advanceTo(atMs: number): Promise<void> {
-    const { target, signal } = this.#context;
+    const { target, plan, signal } = this.#context;
     while (this.#positionMs < atMs) {
       const strideMs = Math.min(atMs - this.#positionMs, REFRESH_MS - (this.#positionMs % REFRESH_MS));
       await Promise.all([sleep(strideMs, undefined, { signal }), target.refresh()]);
       this.injector.noticeEnded();
       this.#positionMs += strideMs;
-      if (this.#positionMs % TELL_EVERY_MS === 0) this.#tellProgress();
+      if (this.#positionMs % TELL_EVERY_MS === 0 && this.#positionMs < plan.durationMs) this.#tellProgress();
     }
   }
 
