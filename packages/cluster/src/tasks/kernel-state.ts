@@ -1,8 +1,8 @@
 // What a node agent that runs as root sets up in the kernel for an allocation, and a reboot would clear. Everything is
 // found by the allocation's ID. The bridge stays: all agents of the machine share it.
 import { spawnSync } from "node:child_process";
-import { existsSync, lstatSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, lstatSync, rmSync, statfsSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { readJson } from "../holder-file.ts";
 import { namesIn } from "./process-groups.ts";
 
@@ -15,6 +15,7 @@ interface PluginCall {
 
 const ALLOCATION_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const CGROUP_PARENTS = ["", "memory", "cpu", "cpuset"].map((tree) => join("/sys/fs/cgroup", tree, "steppe"));
+const TMPFS_MAGIC = 0x01021994;
 const TIMEOUT_MS = 30_000;
 
 /** After the tasks have ended. */
@@ -55,15 +56,21 @@ function removeCgroups(id: string): void {
   }
 }
 
-/** By the agent's own markers, because there may be no mount table. */
+/** Found by place and type, because there may be no mount table. */
 function unmountSecrets(root: string): void {
-  for (const marker of namesIn(join(root, ".supervisor")).filter((name) => name.endsWith(".tmpfs"))) {
-    const taskDir = join(root, marker.slice(0, -".tmpfs".length));
-    if (!isDirectory(taskDir)) continue;
+  for (const task of namesIn(root)) {
+    const taskDir = join(root, task);
+    if (task === "alloc" || !isDirectory(taskDir)) continue;
     for (const path of [join(taskDir, "secrets"), join(taskDir, "private")].filter(isDirectory)) {
-      if (lstatSync(path).dev !== lstatSync(taskDir).dev) run("umount", "-l", path);
+      // A lazy unmount needs /proc, so it is only for a mount that is busy.
+      if (isTmpfsMount(path)) run("umount", path);
+      if (isTmpfsMount(path)) run("umount", "-l", path);
     }
   }
+}
+
+function isTmpfsMount(path: string): boolean {
+  return lstatSync(path).dev !== lstatSync(dirname(path)).dev && statfsSync(path).type === TMPFS_MAGIC;
 }
 
 /** Not a link to one, which a task may have put there. */

@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -35,14 +36,18 @@ test("a process that only has a recorded PID is left alone, and so is another no
   }
 });
 
-test("tasks are listed, frozen and killed without /proc", { tags: ["system"] }, async () => {
+test("tasks are listed, frozen and killed without /proc, and their secrets are unmounted", {
+  tags: ["system"],
+}, async () => {
   const { dataDir, child } = await leader();
   const program = `import { NodeTasks } from ${JSON.stringify(join(import.meta.dirname, "node-tasks.ts"))};
     const tasks = new NodeTasks(${JSON.stringify(dataDir)});
     await tasks.freeze();
     console.log(JSON.stringify(await tasks.list()));
     await tasks.kill();`;
-  const hidden = ["--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "sh"];
+  // rmdir fails on a mount point.
+  const script = 'mkdir -p "$0" && mount -t tmpfs none "$0" && mount -t tmpfs none /proc && "$@" && rmdir "$0"';
+  const hidden = ["--mount", "sh", "-c", script, join(dataDir, "alloc", randomUUID(), "web/secrets")];
 
   const output = execFileSync("unshare", [...hidden, process.execPath, "--input-type=module", "-e", program]);
 
