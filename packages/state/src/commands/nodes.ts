@@ -47,27 +47,7 @@ export function registerNode(state: State, step: Step, command: RegisterNode): O
   const evaluations = new NodeEvaluations(state, step);
   if (!wasUsable && isUsable(stored)) evaluations.systemJobs([stored]);
   if (before !== undefined && before.Status !== "ready") evaluations.jobsOn([stored]);
-  for (const allocation of before && state.logVersion >= 5 ? atLostAddresses(state, before, stored) : []) {
-    evaluations.jobOf(allocation, stored);
-    giveUp(state, step, allocation, "alloc is lost since its node's address changed");
-  }
   return done(step, evaluations.outcome());
-}
-
-/** Their ports or services are at an address that the node no longer has, and their tasks were told that address. */
-function atLostAddresses(state: State, before: Node, after: Node): AllocationState[] {
-  const kept = addressesOf(after);
-  const lost = addressesOf(before).filter((address) => !kept.includes(address));
-  if (lost.length === 0) return [];
-  return [...state.nodes.allocationsOf(after.ID)].filter(({ ID, Claims, terminal }) => {
-    const services = [...(state.services.byAllocation.get(ID)?.values() ?? [])];
-    const used = [...(Claims?.HostIPs ?? []), ...services.map(({ Address }) => Address)];
-    return !terminal && used.some((address) => lost.includes(address));
-  });
-}
-
-function addressesOf({ NodeResources }: Node): string[] {
-  return (NodeResources?.NodeNetworks ?? []).flatMap(({ Addresses }) => Addresses.map(({ Address }) => Address));
 }
 
 export function deregisterNodes(state: State, step: Step, command: DeregisterNodes): Outcome {
@@ -76,7 +56,6 @@ export function deregisterNodes(state: State, step: Step, command: DeregisterNod
   // System jobs have nothing to place where no node is: those with allocations there are evaluated like any other.
   const evaluations = new NodeEvaluations(state, step).jobsOn(nodes);
   for (const node of nodes) {
-    // Nobody will ever report on what ran on a purged node.
     for (const allocation of state.nodes.allocationsOf(node.ID)) giveUp(state, step, allocation);
     state.removeNode(step, node.ID);
   }
@@ -126,16 +105,12 @@ export function evaluateNode(state: State, step: Step, { NodeID }: EvaluateNode)
   return done(step, new NodeEvaluations(state, step).jobsOn([node]).systemJobs([node]).outcome());
 }
 
-function giveUp(
-  state: State,
-  step: Step,
-  allocation: AllocationState,
-  why: string = ALLOCATION_DESCRIPTIONS.lost,
-): void {
+/** Nobody will ever report on what ran on a purged node. */
+function giveUp(state: State, step: Step, allocation: AllocationState): void {
   if (allocation.terminal) return;
   state.changeAllocation(step, allocation, true, (it) => {
     it.DesiredStatus = "stop";
-    it.amend({ DesiredDescription: why });
+    it.amend({ DesiredDescription: ALLOCATION_DESCRIPTIONS.lost });
     it.ClientStatus = "lost";
   });
 }

@@ -142,21 +142,3 @@ describe("services", () => {
     expect(ledger.replay().services.byId).toEqual(ledger.state.services.byId);
   });
 });
-
-test.each([
-  ["another address", 5, true, "lost"],
-  ["the same address", 5, false, "running"],
-  ["another address", 4, true, "running"],
-])("a node returns with %s at log version %i", (_, version, hasMoved, status) => {
-  const { ledger, allocations, nodes, report } = world();
-  ledger.state.logVersion = version;
-  report(0, "running");
-  const Node = structuredClone(nodes[0]);
-  const addresses = Node?.NodeResources?.NodeNetworks.flatMap(({ Addresses }) => Addresses) ?? [];
-  if (hasMoved) for (const address of addresses) address.Address = "192.0.2.77";
-
-  const { EvalIDs } = ledger.run({ $case: "RegisterNode", value: { Node } });
-
-  expect(ledger.state.allocations.get(allocations[0]?.ID ?? "")?.ClientStatus).toBe(status);
-  expect([offered(ledger).length, EvalIDs.length]).toEqual(status === "lost" ? [0, 1] : [2, 0]);
-});
