@@ -51,7 +51,12 @@ test("wipe asks first, asks again for another target, and shows the cluster's re
   await form().getByText("Really wipe us?").waitFor();
   await field("target").selectOption("eu");
   await click("Apply");
-  await click("No");
+  await page.getByRole("button", { name: "No", exact: true }).focus();
+  // The focus must stay there when the status changes.
+  await stage.cluster.apply("api-delay eu -latency 1ms");
+  await page.getByRole("button", { name: "Undo api-delay" }).waitFor();
+  await stage.cluster.apply("heal");
+  await page.keyboard.press("Enter");
   await click("Apply");
   await click("Yes");
   expect(await form().getByRole("alert").textContent()).toContain("cannot wipe eu");
@@ -80,6 +85,7 @@ test.for([
     await stage.cluster.apply(`${kind} us`);
     const part = page.getByRole("listitem").filter({ hasText: `us/server-1 ${state}` });
     await part.getByRole("button", { name: `${remedy} us/server-1` }).waitFor();
+    await page.getByRole("region", { name: "Region us" }).getByText("cannot be reached").waitFor();
     await page.getByRole("link", { name: "Jobs", exact: true }).click();
     await page.getByRole("link", { name: "Regions", exact: true }).click();
     await click(`Undo ${kind} us`);

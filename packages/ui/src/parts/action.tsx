@@ -13,6 +13,11 @@ interface ActionProps {
   readonly label?: string;
 }
 
+/** An inline ref would run at each render, and take the focus back from "No". */
+function focusOnce(element: HTMLElement | null): void {
+  element?.focus();
+}
+
 /** A button that does something, and says so when it was not done. */
 export function Action({ children, run, confirm, tone = "plain", disabled = false, label }: ActionProps) {
   const state = useSignal<"idle" | "asking" | "busy" | Error>("idle");
@@ -33,7 +38,7 @@ export function Action({ children, run, confirm, tone = "plain", disabled = fals
     return (
       <fieldset>
         <legend>{confirm}</legend>
-        <button type="button" class="danger" onClick={act} ref={(it) => it?.focus()}>
+        <button type="button" class="danger" onClick={act} ref={focusOnce}>
           Yes
         </button>{" "}
         <button type="button" onClick={() => set("idle")}>

@@ -7,7 +7,7 @@ import {
   parseOperation,
   VALUE_TYPES,
 } from "@steppe/cluster/operations";
-import { perform } from "../../api/faults.ts";
+import { perform, underWay } from "../../api/faults.ts";
 import { Action } from "../../parts/action.tsx";
 
 /** Any operation that the cluster can do. It builds a command line, so it accepts and refuses what the command does. */
@@ -26,7 +26,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
   const line = words.join(" ");
   const groups = Map.groupBy(status.operations, (it) => OPERATIONS[it].group);
   return (
-    <fieldset class="operation" aria-label="Run an operation">
+    <fieldset class="operation" aria-label="Run an operation" disabled={underWay.value.length > 0}>
       <div class="buttons">
         <select
           aria-label="Operation"
@@ -120,6 +120,7 @@ function Input({ id, parameter: { type, isRequired }, choices, text, set }: Fiel
   if (type === "switch") {
     return <input {...shared} type="checkbox" checked={text !== ""} onChange={() => set(text === "" ? "true" : "")} />;
   }
-  const { placeholder } = VALUE_TYPES[type];
+  // A bare "80ms" would pass for a default.
+  const placeholder = VALUE_TYPES[type].placeholder.replace(/^\d/, "e.g. $&");
   return <input {...shared} value={text} placeholder={placeholder} onInput={(it) => set(it.currentTarget.value)} />;
 }

@@ -8,6 +8,9 @@ import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
 import { RegionControls } from "./region-controls.tsx";
 
+/** A frozen server keeps its connections open, and would be "in reach" for ever. */
+const ANSWER_TIMEOUT_MS = 10_000;
+
 interface RegionCardProps {
   readonly name: string;
   readonly members: readonly Member[];
@@ -46,7 +49,7 @@ export function RegionCard({ name, members }: RegionCardProps) {
 }
 
 async function learn(name: string, signal: AbortSignal): Promise<void> {
-  const options = { region: name, signal };
+  const options = { region: name, signal: AbortSignal.any([signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]) };
   try {
     const [summary, log] = await Promise.all([
       get<RegionSummary>("status/summary", options),

@@ -28,8 +28,10 @@ export function RegionControls({ name }: { readonly name: string }) {
         {parts.some(({ role, state }) => role === "server" && state === "running") && (
           <Action run={() => killLeader(name)}>Kill leader</Action>
         )}
-        {parts.some(({ state }) => state !== "crashed") && (
+        {parts.some(({ state }) => state !== "crashed") ? (
           <Action run={() => perform({ kind: "crash", target: name })}>Crash</Action>
+        ) : (
+          <Action run={() => perform({ kind: "restart", target: name })}>Restart {name}</Action>
         )}
       </fieldset>
     </>
