@@ -1,10 +1,10 @@
 import type { Violation } from "../result.ts";
 
-/** `40ms`, `1.25s`, `12m3.5s`. */
+/** `40ms`, `1.25s`, `12m3.5s`. Seconds are rounded up, as in the expectations' texts. */
 export function formatTime(ms: number): string {
   if (ms === 0) return "0s";
   if (ms < 999.5) return `${Number(ms.toPrecision(ms < 100 ? 2 : 3))}ms`;
-  const hundredths = Math.round(ms / 10);
+  const hundredths = Math.ceil(ms / 10);
   const [minutes, seconds] = [Math.floor(hundredths / 6000), (hundredths % 6000) / 100];
   return `${minutes > 0 ? `${minutes}m` : ""}${seconds > 0 ? `${seconds}s` : ""}`;
 }

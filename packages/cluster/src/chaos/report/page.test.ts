@@ -59,6 +59,7 @@ test.each<Claim>([
   [" steps</summary>", faults({}, 16), faults({}, 15)],
   ["0s to 10s: server-1", region(), region({ atMs: 1000 })],
   ["0s to 1s: unknown", region({ atMs: 1000 }), region()],
+  [": unknown", region({ leader: "unknown" }), region({ atMs: 3 })],
   ["no leader", region({ leader: "none" }), region({ leader: "unknown" })],
   ["0s to 10s: 0", region({ allocations: 0 }), region({ allocations: "unknown" })],
   ["0s to 10s: unknown", region({ allocations: "unknown" }), region({ allocations: 0 })],

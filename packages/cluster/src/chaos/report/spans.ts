@@ -18,6 +18,8 @@ const PASSING: Look = { kind: "passing", text: "passing" };
 const FAILING: Look = { kind: "failing", text: "failing" };
 /** How overdue a probe's next attempt may be before its last result no longer counts. */
 const OVERDUE_MS = 1000;
+/** The moment before the first sample stays blank: at its minimum width it would look like an incident. */
+const START_MS = 250;
 
 export function faultSpan({ text, startMs, endMs, error }: FaultRecord, durationMs: number): Span {
   if (error === undefined) return { kind: "fault", startMs, endMs: endMs ?? durationMs, text };
@@ -79,5 +81,5 @@ function spansOf(changes: readonly Change[], durationMs: number): Span[] {
   return [{ ...UNKNOWN, startMs: 0 }, ...changes]
     .filter((change, n, all) => change.text !== all[n - 1]?.text)
     .map((change, n, all) => ({ ...change, endMs: all[n + 1]?.startMs ?? Math.max(durationMs, change.startMs) }))
-    .filter(({ endMs }) => endMs > 0);
+    .filter(({ endMs }, n) => n > 0 || endMs > START_MS);
 }

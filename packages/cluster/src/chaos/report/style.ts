@@ -32,6 +32,7 @@ table { width: 100%; min-width: 40rem; border-collapse: collapse; font-variant-n
 th, td { padding: .35rem 1.25rem .35rem 0; text-align: left; vertical-align: top }
 th { color: var(--faint); font-size: .83rem; font-weight: 500; white-space: nowrap }
 td { min-width: 6rem; border-top: 1px solid var(--line); white-space: pre-wrap }
+section td:first-child { min-width: var(--label) }
 td p { margin: 0; color: var(--tone) }
 strong { color: var(--tone); white-space: nowrap }
 .passed, .held { --tone: var(--good) }
