@@ -13,12 +13,12 @@ import { Action } from "../../parts/action.tsx";
 /** Any operation that the cluster can do. It builds a command line, so it accepts and refuses what the command does. */
 export function OperationForm({ status }: { readonly status: ClusterStatus }) {
   const chosen = useSignal<OperationKind>("crash");
-  const entered = useSignal<Readonly<Record<string, string>>>({});
+  const entered = useSignal<ReadonlyMap<string, string>>(new Map());
   const kind = chosen.value;
   const { summary, parameters, isDestructive } = OPERATIONS[kind];
   const fields = parameters.map((parameter, n) => {
     const choices = choicesOf(status, kind, parameter);
-    const text = entered.value[parameter.field] ?? "";
+    const text = entered.value.get(parameter.field) ?? "";
     // By position, so that the two ends of a link start out different.
     return { parameter, choices, text: choices === undefined || choices.includes(text) ? text : (choices[n] ?? "") };
   });
@@ -33,7 +33,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
           value={kind}
           onChange={({ currentTarget }) => {
             chosen.value = currentTarget.value as OperationKind;
-            entered.value = { target: entered.value.target ?? "" };
+            entered.value = new Map([["target", entered.value.get("target") ?? ""]]);
           }}
         >
           {[...groups].map(([group, kinds]) => (
@@ -50,7 +50,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
         <Field
           key={`${kind} ${it.parameter.field}`}
           {...it}
-          set={(text) => (entered.value = { ...entered.value, [it.parameter.field]: text })}
+          set={(text) => (entered.value = new Map(entered.value).set(it.parameter.field, text))}
         />
       ))}
       <p class="faint mono">steppe cluster {line}</p>
