@@ -30,7 +30,7 @@ export class Machine {
 
   /** Runs shell commands in the project, under `wrapper` if given. Returns their output, or throws with it. */
   online(script: string, wrapper: readonly string[] = []): Promise<string> {
-    const [command = "", ...args] = [...wrapper, "bash", "-ec", script];
+    const [command = "", ...args] = [...wrapper, "bash", "--norc", "-ec", script];
     return new Promise((resolve, reject) => {
       execFile(command, args, { cwd: this.project, env: this.#env(), maxBuffer: 2 ** 26 }, (error, stdout) =>
         error === null ? resolve(stdout) : reject(new Error(`${error.message}\n${stdout}`)),
