@@ -37,8 +37,6 @@ if ! docker compose version >/dev/null 2>&1 && ! command -v docker-compose >/dev
 fi
 # Images that are built on this machine's own files have their shell from it.
 command -v busybox >/dev/null || [ "$root" = no ] || apt-get install -y -qq busybox-static >/dev/null 2>&1 || say "apt-get could not install busybox-static"
-# Lets the clocks of containers jump, one by one.
-ls /usr/lib/*/faketime/libfaketime.so.1 >/dev/null 2>&1 || [ "$root" = no ] || apt-get install -y -qq faketime >/dev/null 2>&1 || say "apt-get could not install faketime"
 # Stands in for Prometheus' own image where no registry can be reached.
 command -v prometheus >/dev/null || [ "$root" = no ] || apt-get install -y -qq --no-install-recommends prometheus >/dev/null 2>&1 || say "apt-get could not install prometheus"
 command -v docker >/dev/null || { say "there is no docker command, and it could not be installed"; exit 1; }

@@ -8,7 +8,7 @@ has() { command -v "$1" >/dev/null; }
 
 packages=()
 # PROGRAM:PACKAGE, or one name for both.
-for entry in nats-server chromium ip:iproute2 iptables busybox:busybox-static dockerd:docker.io faketime prometheus \
+for entry in nats-server chromium ip:iproute2 iptables busybox:busybox-static dockerd:docker.io prometheus \
   /usr/lib/cni/bridge:containernetworking-plugins java:default-jre-headless git curl python3 bzip2 xz:xz-utils zstd \
   lsof ps:procps; do
   has "${entry%:*}" || packages+=("${entry#*:}")

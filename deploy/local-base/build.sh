@@ -5,8 +5,7 @@
 #   deploy/local-base/build.sh [TAG]      steppe:TAG and steppe-nats:TAG (dev unless set)
 #
 # BASES=keep takes the base images that are there.
-# Works in a checkout and in the installed package. Needs nats-server and busybox. With Debian's faketime, too,
-# tests can let clocks jump.
+# Works in a checkout and in the installed package. Needs nats-server and busybox.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
@@ -56,10 +55,6 @@ kept() { [ "${BASES:-}" = keep ] && docker image inspect "$1" >/dev/null 2>&1; }
 
 if ! kept steppe-local/node; then
   rootfs node "$node" node
-  # Moves the wall clock of a process, for tests that let it jump. Debian's faketime has it.
-  for library in /usr/lib/*/faketime/libfaketime.so.1; do
-    [ ! -e "$library" ] || { mkdir -p "$work/node/usr/local/lib" && cp "$library" "$work/node/usr/local/lib/"; }
-  done
   base node
 fi
 
