@@ -6,6 +6,11 @@ const RELEASES = "https://github.com/nats-io/nats-server/releases/download";
 /** Short, because behind a firewall that drops packets every start of a cluster waits this long. */
 const STALL_MS = 5_000;
 const PROGRESS_INTERVAL_MS = 2_000;
+const GO_ARCHITECTURES = new Map([
+  ["x64", "amd64"],
+  ["ppc64", "ppc64le"],
+  ["arm", "arm7"],
+]);
 
 export interface DownloadOptions {
   readonly onProgress?: ((line: string) => void) | undefined;
@@ -16,8 +21,7 @@ export interface DownloadOptions {
 
 /** The name of an archive without its extension, and of the folder in it. */
 export function releaseName(platform: string = process.platform, arch: string = process.arch): string {
-  const goArch = { x64: "amd64", ppc64: "ppc64le", arm: "arm7" }[arch] ?? arch;
-  return `nats-server-v${VERSION}-${platform}-${goArch}`;
+  return `nats-server-v${VERSION}-${platform}-${GO_ARCHITECTURES.get(arch) ?? arch}`;
 }
 
 /** This platform's archive, verified. `STEPPE_NATS_RELEASES` names a mirror. */
