@@ -24,6 +24,7 @@ function commandsOf(page: string): readonly (readonly [command: string, output: 
 function comparable(text: string): string {
   return settled(text)
     .replace(/\d+\.\d+ s\b/g, "<time>")
+    .replace(/ The longest gap between acknowledgements was <time>\./g, "")
     .replace(/running, leads/g, "running")
     .replace(/nothing of \d+/g, "nothing of <some>")
     .replace(/All \d+ running/g, "All <some> running")

@@ -69,7 +69,7 @@ test("a short pause of the only server is an outage", async () => {
   });
   expect(effects[1]?.longestPauseMs).toBeGreaterThan(0);
   expect(lines.join()).toContain("eu could not be written to for");
-  expect(lines).not.toContain("eu took writes all the time.");
+  expect(lines.join()).not.toContain("eu took writes all the time.");
 });
 
 test.each([

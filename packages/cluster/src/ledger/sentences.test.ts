@@ -70,7 +70,8 @@ const down = region({
   silentServers: ["eu/server-1"],
 });
 const denied = region({ isWritable: false, isDenied: true });
-const stalled = region({ longestPauseMs: 1_500 });
+const stalled = region({ longestPauseMs: 1_500, longestGapMs: 1_500 });
+const delayed = region({ longestGapMs: 800 });
 const back = region({ wasWritable: false, longestPauseMs: 2_000 });
 const [confirmed, lost, unchecked] = [write({ verdict: "confirmed" }), write({ verdict: "lost" }), write({}, false)];
 const queued = write({ queue: { region: "us", id: "q" } });
@@ -88,7 +89,8 @@ const CASES: Readonly<Record<string, Cases>> = {
   ],
   denied: ["eu could not be observed: its access control rejects the test writes.", denied, down],
   unwritable: ["eu takes no writes (full).", down, denied, stalled],
-  uninterrupted: ["eu took writes all the time.", {}, stalled, down, back, denied],
+  uninterrupted: ["eu took writes all the time.", {}, delayed, stalled, down, back, denied],
+  delayed: ["eu took writes all the time. The longest gap between acknowledgements was 0.8 s.", delayed, {}, stalled],
   interrupted: ["eu could not be written to for 1.5 s.", stalled, {}, down, back],
   recovered: ["eu takes writes again after 2.0 s.", back, stalled, down],
   silentServers: ["No write went through eu/server-2.", region({ silentServers: ["eu/server-2"] }), {}, down],

@@ -12,6 +12,8 @@ export interface Facts extends Observations {
 
 type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | false>>;
 
+const NOTABLE_GAP_MS = 300;
+
 const OPERATION: Table<Facts> = {
   done: (facts) => !isReunited(facts) && describeOperation(facts.operation),
   reunited: (facts) => isReunited(facts) && "All links are whole, and every region knows the others.",
@@ -24,7 +26,11 @@ const REGION: Table<Effect> = {
   unwritable: ({ region, isWritable, isDenied, refusal }) =>
     !isWritable && !isDenied && `${region} takes no writes${refusal === undefined ? "" : ` (${refusal})`}.`,
   uninterrupted: (it) =>
-    it.isWritable && it.wasWritable && it.longestPauseMs === 0 && `${it.region} took writes all the time.`,
+    hadNoOutage(it) && it.longestGapMs < NOTABLE_GAP_MS && `${it.region} took writes all the time.`,
+  delayed: (it) =>
+    hadNoOutage(it) &&
+    it.longestGapMs >= NOTABLE_GAP_MS &&
+    `${it.region} took writes all the time. The longest gap between acknowledgements was ${seconds(it.longestGapMs)}.`,
   interrupted: ({ region, isWritable, wasWritable, longestPauseMs: ms }) =>
     isWritable && wasWritable && ms > 0 && `${region} could not be written to for ${seconds(ms)}.`,
   recovered: (it) =>
@@ -121,6 +127,10 @@ function say<Subject>(table: Table<Subject>, subjects: readonly Subject[]): Sent
       return text === false ? [] : [{ name, text }];
     }),
   );
+}
+
+function hadNoOutage({ isWritable, wasWritable, longestPauseMs }: Effect): boolean {
+  return isWritable && wasWritable && longestPauseMs === 0;
 }
 
 function isReunited({ operation, effects, unreachable, partlyUnreachable }: Facts): boolean {
