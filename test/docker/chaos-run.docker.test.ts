@@ -1,0 +1,33 @@
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { ONLY_IN_EU, SHOP, steppeIn } from "../kit/chaos-command.ts";
+import { buildImages, findEngine } from "./engine.ts";
+
+const SMALL = ["-docker", "-regions", "us,eu", "-nats-nodes", "0", "-http-port", "0"];
+const CRASH_EU = ["chaos", "run", ...SHOP, "-fault", "crash eu", "-duration", "2s", "-report", "out"];
+
+const cwd = mkdtempSync(join(tmpdir(), "steppe-chaos-test-"));
+afterAll(() => removeTreeSync(cwd));
+
+beforeAll(() => {
+  process.env.DOCKER_HOST = findEngine();
+  if (process.env.STEPPE_IMAGE) return;
+  buildImages("dev", true);
+  process.env.STEPPE_IMAGE = "steppe:dev";
+});
+
+test("in containers that the run starts, a service only in eu fails `crash eu`", { tags: ["slow"] }, async () => {
+  const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, ...SMALL, ...ONLY_IN_EU, "-max-outage", "1s"]);
+  expect(code, stderr).toBe(3);
+  expect(stdout).toContain("still down at the end");
+});
+
+test("in containers that are up, a service in us and eu survives `crash eu`", { tags: ["slow"] }, async () => {
+  onTestFinished(async () => void (await steppeIn(cwd, ["cluster", "down"])));
+  expect(await steppeIn(cwd, ["cluster", "up", ...SMALL])).toMatchObject({ code: 0 });
+  const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, "-max-outage", "1m"]);
+  expect(code, `${stderr}${stdout}`).toBe(0);
+});
