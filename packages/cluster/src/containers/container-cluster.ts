@@ -66,7 +66,7 @@ export class ContainerCluster extends Regions<Router> {
       await cluster.#home.guard();
       // An earlier cluster's folder may have been deleted while it ran.
       await cluster.#project.remove();
-      await cluster.#layOut({});
+      await cluster.#layOut(new Map());
       await cluster.#startParts();
       return cluster;
     } catch (error) {
@@ -88,7 +88,7 @@ export class ContainerCluster extends Regions<Router> {
     if (options.env !== undefined)
       cluster.warn("env is ignored: containers keep the environment of their first start.");
     try {
-      await cluster.#layOut(state.parts);
+      await cluster.#layOut(new Map(Object.entries(state.parts)));
       await allEnded(cluster.parts.map((part) => part.refresh()));
       if (!(await cluster.network.call("hasData"))) {
         cluster.warn(
@@ -182,10 +182,11 @@ export class ContainerCluster extends Regions<Router> {
   }
 
   /** Creates whatever the parts need and the engine does not have yet. */
-  async #layOut(saved: ContainerClusterState["parts"]): Promise<void> {
+  async #layOut(saved: ReadonlyMap<string, SavedPart>): Promise<void> {
     const plan = this.#plan;
     const apis = new Map<PartPlan, ApiDoor>();
-    for (const part of plan.parts.filter(hasApi)) apis.set(part, await this.#openApi(part, saved[part.id]?.httpPort));
+    for (const part of plan.parts.filter(hasApi))
+      apis.set(part, await this.#openApi(part, saved.get(part.id)?.httpPort));
     for (const image of imagesOf(plan)) await ensureImage(image, this.#options);
     this.#progress("Preparing the network, volumes and certificates");
     writeFileSync(reserveEntry(this.folder, PROJECT_FILE), `${this.#project.name}\n`);
@@ -197,7 +198,7 @@ export class ContainerCluster extends Regions<Router> {
     for (const name of new Set(plan.parts.map(({ region }) => region))) {
       this.createRegion(name, { schedules: partsWithRole(plan, "worker", name).length === 0 });
     }
-    for (const part of plan.parts) this.#addPart(part, saved[part.id], apis.get(part));
+    for (const part of plan.parts) this.#addPart(part, saved.get(part.id), apis.get(part));
   }
 
   async #openApi(part: PartPlan, port: number = part.httpPort): Promise<ApiDoor> {

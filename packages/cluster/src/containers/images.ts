@@ -34,7 +34,7 @@ export async function ensureImage(image: string, progress: Progress): Promise<vo
 
 function sourceOf(image: string): string[] | undefined {
   const { steppe, nats } = defaultImages();
-  const base = (variable: string) => (process.env[variable] ? [`--build-arg=${variable}`] : []);
+  const base = (variable: "NODE_IMAGE" | "NATS_IMAGE") => (process.env[variable] ? [`--build-arg=${variable}`] : []);
   if (image === steppe) return [...base("NODE_IMAGE"), `--file=${deployPath("Dockerfile")}`, deployPath("..")];
   return image === nats ? [...base("NATS_IMAGE"), deployPath("nats")] : undefined;
 }

@@ -109,7 +109,7 @@ function planPart(region: RegionOptions, role: Role, n: number, index: number, o
   const id = `${region.name}/${role}-${n}`;
   const agent = role === "nats" ? undefined : options;
   const config = agent?.config?.({ id, role }) ?? {};
-  const fixed = ["data_dir", "bind_addr", "addresses", "ports"].find((option) => option in config);
+  const fixed = ["data_dir", "bind_addr", "addresses", "ports"].find((option) => Object.hasOwn(config, option));
   if (fixed !== undefined) throw new Error(`config of ${id}: ${fixed} cannot be changed in a container`);
   if ((config.tls as AgentConfig | undefined)?.http) throw new Error(`config of ${id}: tls.http is not supported`);
   return {

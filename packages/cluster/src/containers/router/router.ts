@@ -79,7 +79,11 @@ export class Router implements Links {
       if (this.#control === undefined) throw new Error("the cluster is not running");
       const { url, headers } = this.#control;
       const path = `${host}:${port}`;
-      const failure = (code = "") => Object.assign(new Error(`connect ${code} ${path}`), { code });
+      const failure = (code = ""): Error => {
+        const error: NodeJS.ErrnoException = new Error(`connect ${code} ${path}`);
+        error.code = code;
+        return error;
+      };
       const sent = send(url, { method: "CONNECT", path, headers, agent: false, timeout: CONNECT_TIMEOUT_MS });
       sent.on("error", reject).on("timeout", () => sent.destroy(failure("ETIMEDOUT")));
       sent.end().on("connect", ({ statusCode, statusMessage }, socket, head) => {
