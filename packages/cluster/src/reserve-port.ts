@@ -3,6 +3,7 @@ import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import type { Server } from "node:net";
+import { codedError } from "./coded-error.ts";
 
 /** Below the dynamic ports of tasks (from 20000) and the ephemeral ports of Linux (32768) and macOS (49152). */
 const RANGE = [10_000, 20_000] as const;
@@ -30,7 +31,7 @@ export async function reservePort(server: Server, host: string, port: number): P
       const { code } = error as NodeJS.ErrnoException;
       if (code !== "EADDRINUSE") throw error;
       if (port === 0 && attempt < ATTEMPTS) continue;
-      throw Object.assign(new Error(`port ${candidate} is in use: end the program or cluster that holds it`), { code });
+      throw codedError(`port ${candidate} is in use: end the program or cluster that holds it`, code);
     }
   }
 }

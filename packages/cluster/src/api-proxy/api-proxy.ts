@@ -1,6 +1,7 @@
 // A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of its
 // own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
 import { Worker } from "node:worker_threads";
+import { codedError } from "../coded-error.ts";
 import type { Target } from "../network.ts";
 import type { ApiFault } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
@@ -93,7 +94,7 @@ export class ApiProxy {
     const reply = await new Promise<Reply>((resolve) => this.#waiting.push(resolve));
     // An idle proxy must not keep the process alive.
     if (this.#waiting.length === 0 && !this.#isClosed) this.#thread.unref();
-    if (reply.failure !== undefined) throw Object.assign(new Error(reply.failure.message), reply.failure);
+    if (reply.failure !== undefined) throw codedError(reply.failure.message, reply.failure.code);
     return reply;
   }
 
