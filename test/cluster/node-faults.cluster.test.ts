@@ -109,6 +109,8 @@ test("one copy runs after a long freeze, a wiped node, and wiped servers", {
   const { http } = cluster.region("us");
   const ends = (instance: Instance) =>
     until("it ends", async () => (await visit(instance)) === "ECONNREFUSED", PATIENCE);
+  // The old index has to stay ahead of the wiped servers'.
+  for (let n = 0; n < 300; n++) await call("PUT", `${http}/v1/var/filler`, { Items: { n: String(n) } });
   const first = await serve(http, "web");
 
   await cluster.freeze(NODE);
@@ -122,6 +124,6 @@ test("one copy runs after a long freeze, a wiped node, and wiped servers", {
   expect(third.allocation).not.toBe(second.allocation);
 
   for (const verb of ["crash", "wipe", "restart"]) await cluster.apply(`${verb} us/server-1`);
-  await ends(third);
   await serve(http, "other");
+  await expectAll([third], "answers");
 });

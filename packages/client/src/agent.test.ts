@@ -237,25 +237,32 @@ test("agent: cut off for longer than a group allows, stops its allocations and n
   expect(agent.stats()).toMatchObject({ running: 1, terminal: 1 });
 });
 
-test("agent: the servers lost their data, the old allocation stops and a new one runs", async () => {
+function loseServerData({ ID }: AssignedAllocation): void {
+  server.remove(ID);
+  server.nodes.clear();
+  server.index = 0;
+}
+
+test("agent: the servers lost their data, new work runs, and the old until their index has caught up", async () => {
   const agent = await startAgent();
   server.index = 1000;
-  const { ID } = await assignOne();
-  await reconnect(() => {
-    server.remove(ID);
-    server.nodes.clear();
-    server.index = 0;
-  });
+  const old = await assignOne();
+  await reconnect(() => loseServerData(old));
   await clock.advance(15_000);
   await assign(longRunning(), [assignedTo(longRunning(), 1)]);
-  expect(status(1)).toBe("running");
+  await reconnect();
+  expect([status(1), agent.stats().running]).toEqual(["running", 2]);
+
+  server.index = 2000;
+  await assign(longRunning(), [assignedTo(longRunning(), 1)]);
+  await clock.advance(1000);
   expect(agent.stats()).toMatchObject({ running: 1, terminal: 0 });
 });
 
 /** Leaves the state of a node whose task died with the machine. */
-async function losePower(): Promise<AssignedAllocation> {
+async function losePower(assigned = assignedTo(longRunning())): Promise<AssignedAllocation> {
   const agent = await startAgent();
-  const assigned = await assignOne();
+  await assign(longRunning(), [assigned]);
   await agent.stop();
   const store = new AllocationStore(join(dir, "client"), silent);
   for (const { snapshot } of store.readAll(silent)) {
@@ -325,4 +332,37 @@ test("agent: a task that ends while the disk is full is reported at once, and st
   const tasks = store.readAll(silent).flatMap(({ snapshot }) => Object.values(snapshot.tasks));
   store.close();
   expect(tasks).toMatchObject([{ state: { State: "dead" } }]);
+});
+
+test("agent: after a reboot, a task that wiped servers do not know stays dead, and keeps its files", async () => {
+  server.index = 1000;
+  const assigned = await losePower();
+  loseServerData(assigned);
+  const agent = await startAgent();
+  await clock.advance(20_000);
+  expect([startsOf(assigned), agent.stats().running]).toEqual([1, 0]);
+  expect(existsSync(join(dir, "alloc", assigned.ID))).toBe(true);
+});
+
+const withPortOn = (address: string) =>
+  assignedTo(longRunning(), 0, { Claims: { Ports: [20_000], HostIPs: [address], Devices: [], Cores: [] } });
+
+test.each([
+  ["127.0.0.1", "running"],
+  ["192.0.2.77", "failed"],
+])("agent: after a reboot, an allocation with a port on %s is %s", async (address, expected) => {
+  const { ID } = await losePower(withPortOn(address));
+  await startAgent();
+  await clock.advance(1000);
+  expect(status()).toBe(expected);
+  expect(JSON.stringify(server.updates.get(ID)).includes("no longer an address")).toBe(expected === "failed");
+});
+
+test("agent: a live task runs on, though the address of its port is gone", async () => {
+  const first = await startAgent();
+  await assign(longRunning(), [withPortOn("192.0.2.77")]);
+  await first.stop();
+  await startAgent();
+  await clock.advance(1000);
+  expect(status()).toBe("running");
 });

@@ -14,7 +14,7 @@ import {
   type NodeIdentity,
 } from "@steppe/proto";
 import { unmountSecrets } from "@steppe/runtime/remove-tree";
-import { decideChanges, type LocalAllocation } from "./assignments.ts";
+import { type Changes, decideChanges, type LocalAllocation } from "./assignments.ts";
 import { probeNetwork } from "./checks/probe.ts";
 import { type ClientConfig, type CompiledConfig, compileConfig } from "./config.ts";
 import { ConsulApi } from "./consul/consul-api.ts";
@@ -109,6 +109,8 @@ class Agent implements NodeAgent {
   readonly node: Node;
   readonly #parts: AgentParts;
   readonly #config: CompiledConfig;
+  /** Of all interfaces, whichever the node advertises. */
+  readonly #addresses: readonly string[];
   readonly #pool: ServerPool;
   readonly #outbox: StatusOutbox<AllocationUpdate>;
   readonly #store: AllocationStore;
@@ -132,6 +134,7 @@ class Agent implements NodeAgent {
     // The disk is measured where allocations live, so that place comes first.
     mkdirSync(parts.config.allocDir || parts.config.dataDir, { recursive: true });
     const machine = readMachine(parts.config.allocDir || parts.config.dataDir, parts.config.networkInterface);
+    this.#addresses = [machine.network, ...machine.addresses].map(({ address }) => address);
     this.#config = compileConfig(parts.config, machine.hostname);
     mkdirSync(this.#config.allocDir, { recursive: true });
     this.#store = new AllocationStore(this.#config.stateDir, logger);
@@ -215,7 +218,7 @@ class Agent implements NodeAgent {
       {
         nodes: [this.node],
         pool: this.#pool,
-        received: (message) => this.#received(message),
+        received: (message, isAfterDataLoss) => this.#received(message, isAfterDataLoss),
         introduction: async () => introductionIn(this.#config.stateDir),
         clock,
         random,
@@ -298,17 +301,19 @@ class Agent implements NodeAgent {
       if (hasBegun(Object.values(snapshot.tasks).map(({ state }) => state))) {
         runner.hold();
         await runner.resume(snapshot);
+        if (runner.diedWithMachine) this.#failIfAddressIsGone(runner);
       } else waiting.push(runner);
     }
     for (const runner of waiting) this.#start(runner);
     return seenIndex;
   }
 
-  async #received(message: NodeAllocations): Promise<void> {
+  async #received(message: NodeAllocations, isAfterDataLoss: boolean): Promise<void> {
     if (this.#stopped) return;
     if (message.Full) this.#jobs.clear();
     this.#jobs.add(message.Jobs);
-    const changes = decideChanges(message, this.#local());
+    const decided = decideChanges(message, this.#local());
+    const changes = isAfterDataLoss && message.Full ? this.#sparingSurvivors(decided) : decided;
     for (const id of message.HurriedIDs) this.#runners.get(id)?.hurry();
     await this.#each(changes.forget, (id) => void this.#forget(id));
     await this.#each(changes.unlisted, (id) => void this.#runners.get(id)?.stop());
@@ -324,6 +329,18 @@ class Agent implements NodeAgent {
       if (runner !== undefined) this.#outbox.add(runner.currentUpdate());
     }
     if (message.Full) this.#proceed();
+  }
+
+  /** A restored snapshot may list them again, so running tasks and all files stay. */
+  #sparingSurvivors(changes: Changes): Changes {
+    const missing = [...changes.forget, ...changes.unlisted];
+    return { ...changes, forget: [], unlisted: missing.filter((id) => this.#runners.get(id)?.diedWithMachine) };
+  }
+
+  /** Its tasks would be told an address that they cannot bind, and its services would be listed there. */
+  #failIfAddressIsGone(runner: AllocRunner): void {
+    const gone = runner.assigned.Claims?.HostIPs.find((address) => !this.#addresses.includes(address));
+    if (gone) runner.fail(`The allocation's ports are on ${gone}, which is no longer an address of this node`);
   }
 
   #proceed(): void {

@@ -5,6 +5,7 @@
 // 3. A complete list older than what was seen before is not handed on: it comes from a server that
 //    lags behind, and would stop allocations it has not heard of yet. Another try is made instead.
 // 4. A registration is a write, so it cannot lag. If its index is older too, the region has started afresh.
+//    Its messages are handed on, but marked until its index has caught up: a snapshot may yet be restored.
 import type { Clock, Logger, Random } from "@steppe/model";
 import {
   type Node,
@@ -21,7 +22,7 @@ export interface NodeSessionParts {
   readonly nodes: readonly Node[];
   readonly pool: ServerPool;
   /** Throws to have the stream opened again. The next message waits until it resolves. */
-  readonly received: (message: NodeAllocations) => void | Promise<void>;
+  readonly received: (message: NodeAllocations, isAfterDataLoss: boolean) => void | Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -44,6 +45,8 @@ export class NodeSession {
   readonly #loops: Promise<void>[] = [];
   #ttlMs = TTL_MS;
   #lastIndex: number;
+  /** The highest index seen before the region lost its data. */
+  #lostIndex = 0;
   #heartbeats = 0;
   #heardMs: number;
 
@@ -96,6 +99,7 @@ export class NodeSession {
       const response = await pool.call(this.#closing.signal, (server, signal) => server.register(request, signal));
       if (response.Index < seenIndex) {
         logger.warn({ index: response.Index, seenIndex }, "the region's index went back: its data were lost");
+        this.#lostIndex = Math.max(this.#lostIndex, seenIndex);
         this.#lastIndex = response.Index;
       }
       this.#heard(response);
@@ -179,8 +183,13 @@ export class NodeSession {
         throw new Error(`server is at index ${message.Index}, behind ${this.#lastIndex} which was seen before`);
       }
       this.#lastIndex = Math.max(this.#lastIndex, message.Index);
-      await received(message);
+      await received(message, message.Index < this.#lostIndex);
       alive();
+      if (this.#lostIndex > 0 && message.Index >= this.#lostIndex) {
+        this.#lostIndex = 0;
+        // The next stream begins with a complete list, which now counts in full.
+        return;
+      }
     }
   }
 

@@ -2,7 +2,7 @@
 //
 // - `PID.fifo` as descriptor 8, which the task does not inherit. While the FIFO has a reader, the PID is not a reused
 //   one. This holds on systems without /proc too.
-// - `PID.mark` as descriptor 9, which the task inherits. It identifies a daemon that has left the group.
+// - `PID.mark` as descriptor 9, which tasks of a local cluster inherit. It identifies a daemon that left the group.
 //
 // `steppe cluster` reads them to crash or freeze a node with its tasks (packages/cluster/src/tasks).
 import { closeSync, constants, existsSync, openSync, rmSync } from "node:fs";

@@ -154,3 +154,8 @@ test("raw_exec: started by an earlier release with its log file open, it is reco
   await handle?.exited;
   expect([output(), next()]).toEqual(["0".repeat(1000), "after\n"]);
 });
+
+test("raw_exec: the command inherits no descriptor above 2", async () => {
+  await (await sh("for n in 2 3 4 5 6 7 8 9; do [ -e /dev/fd/$n ] && echo $n; done")).exited;
+  expect(output()).toBe("2\n");
+});

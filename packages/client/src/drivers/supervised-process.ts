@@ -17,9 +17,13 @@ import { LOG_STREAMS, taskLog } from "./output/log-files.ts";
 import { OutputPipes } from "./output/output-pipes.ts";
 import { identityOf, isOurs, isRunning, signalCommand, signalGroup } from "./process-table.ts";
 
+/** Only there do tasks inherit the mark of group-record.ts. Elsewhere they get descriptors 0 to 2, as in Nomad. */
+const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
+
 // Descriptors 3 and 4 are the read ends of the output pipes: while the shell holds them, the death of a log writer is
 // no SIGPIPE for the task. The shell's own remarks ("Killed") stay out of the task's stderr.
 const SUPERVISOR = `${recordGroupScript("$1.")}
+${IS_IN_LOCAL_CLUSTER ? "" : "exec 9>&-"}
 trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
 out=$1; shift
 exec 5>&2 2>/dev/null

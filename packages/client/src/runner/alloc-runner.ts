@@ -239,6 +239,16 @@ export class AllocRunner {
     this.#isHeld = true;
   }
 
+  /** It is held, has not ended, and none of its tasks was found running. */
+  get diedWithMachine(): boolean {
+    return this.#isHeld && !this.terminal && this.#states().every(({ State }) => State !== "running");
+  }
+
+  /** Ends every task as failed, so that the servers reschedule the allocation. */
+  fail(reason: string): void {
+    for (const task of this.#tasks.values()) void task.kill(happen.setupFailure(reason), true, true);
+  }
+
   proceed(): void {
     if (!this.#isHeld) return;
     this.#isHeld = false;
@@ -363,7 +373,7 @@ export class AllocRunner {
     if (question.kind !== "script") {
       const host = question.host || this.#network.status?.Address || nodeAddress(this.#parts.node);
       // A relay accepts connections even when nothing listens behind it.
-      const isOfNode = host === nodeAddress(this.#parts.node);
+      const isOfNode = this.#assigned.Claims?.HostIPs.includes(host);
       const target = isOfNode ? this.#parts.drivers.get("docker")?.relayTarget?.(question.port) : undefined;
       return this.#parts.probe({ ...question, host, ...target }, timeoutMs, signal);
     }
