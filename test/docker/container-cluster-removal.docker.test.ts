@@ -1,7 +1,7 @@
 // However a container cluster ends, it leaves nothing, or says what it left.
 /** @module-tag slow */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { takeDown } from "@steppe/cluster";
@@ -72,4 +72,17 @@ test("a volume that somebody else uses is reported, and removed by a later down"
   );
   await takeDown(cluster.folder);
   expect(leftOf(cluster.networkName)).toBe("");
+});
+
+test("down refuses a cluster that is in another engine, until that is declared gone", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "steppe-elsewhere-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, ".steppe-cluster"), JSON.stringify({ entries: ["docker-project", "docker-engine"] }));
+  writeFileSync(join(folder, "docker-project"), "");
+  writeFileSync(join(folder, "docker-engine"), "another address");
+
+  await expect(takeDown(folder)).rejects.toThrow("is in the Docker engine at another address");
+  rmSync(join(folder, "docker-engine"));
+  await takeDown(folder);
+  expect(existsSync(join(folder, "docker-project"))).toBe(false);
 });

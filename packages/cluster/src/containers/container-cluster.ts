@@ -2,7 +2,7 @@
 //
 //   client -> API proxy -> published port -> part        part -> router -> part        host -> router -> task
 import { randomUUID } from "node:crypto";
-import { readFileSync, realpathSync, writeFileSync } from "node:fs";
+import { readFileSync, realpathSync } from "node:fs";
 import type { Duplex } from "node:stream";
 import type { ApiDoor } from "../api-proxy/api-proxy.ts";
 import { portInUse } from "../busy-port.ts";
@@ -18,7 +18,7 @@ import { ensureImage, imagesOf } from "./images.ts";
 import { deployPath } from "./installation.ts";
 import { filesOf } from "./part-files.ts";
 import { type ContainerOptions, hasApi, type PartPlan, type Plan, partsWithRole, planCluster } from "./plan.ts";
-import { PROJECT_FILE, Project, removeContainers } from "./project.ts";
+import { Project, removeContainers } from "./project.ts";
 import { Router } from "./router/router.ts";
 import { createSerial } from "./serial.ts";
 import { fixedAddress, isContainerAddress } from "./subnet.ts";
@@ -189,7 +189,7 @@ export class ContainerCluster extends Regions<Router> {
       apis.set(part, await this.#openApi(part, saved.get(part.id)?.httpPort));
     for (const image of imagesOf(plan)) await ensureImage(image, this.#options);
     this.#progress("Preparing the network, volumes and certificates");
-    writeFileSync(reserveEntry(this.folder, PROJECT_FILE), `${this.#project.name}\n`);
+    await this.#project.record();
     this.#subnet = await this.#project.createNetwork();
     await this.#startRouter();
     this.#options.signal?.throwIfAborted();

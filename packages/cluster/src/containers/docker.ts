@@ -18,6 +18,10 @@ export function dockerWith(variables: NodeJS.ProcessEnv, ...args: readonly strin
   });
 }
 
+export async function engineAddress(): Promise<string> {
+  return process.env.DOCKER_HOST || (await docker("context", "inspect", "--format={{.Endpoints.docker.Host}}"));
+}
+
 export function linesOf(output: string): string[] {
   return output === "" ? [] : output.split("\n");
 }

@@ -1,15 +1,17 @@
 // All that a cluster has in the engine is named and labelled after its folder, so it can be found without any state.
 // Names and labels are those of Compose, by which Docker Desktop groups containers and which earlier releases used.
 import { createHash } from "node:crypto";
-import { existsSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readManifest } from "../cluster-folder.ts";
+import { readManifest, reserveEntry } from "../cluster-folder.ts";
 import { removeTaskContainers } from "../tasks/container-tasks.ts";
-import { docker, linesOf } from "./docker.ts";
+import { docker, engineAddress, linesOf } from "./docker.ts";
 import { gatewayOf, upperHalf } from "./subnet.ts";
 
 /** Marks a folder whose cluster may have something in the engine. */
-export const PROJECT_FILE = "docker-project";
+const PROJECT_FILE = "docker-project";
+/** Has the address of that engine. */
+const ENGINE_FILE = "docker-engine";
 const LEGACY_PROJECT_FILE = "compose.json";
 const ATTEMPTS = 5;
 
@@ -19,9 +21,11 @@ export class Project {
   /** Also the name of its network. */
   readonly name: string;
   readonly label: string;
+  readonly #folder: string;
 
   constructor(folder: string) {
     this.name = `steppe-${createHash("sha256").update(folder).digest("hex").slice(0, 8)}`;
+    this.#folder = folder;
     this.label = `com.docker.compose.project=${this.name}`;
   }
 
@@ -72,12 +76,32 @@ export class Project {
     }
   }
 
+  /** Notes in the folder that it is in this engine. Call it before anything is created. */
+  async record(): Promise<void> {
+    await this.#refuseOtherEngine();
+    const engine = await engineAddress();
+    writeFileSync(reserveEntry(this.#folder, ENGINE_FILE), engine);
+    writeFileSync(reserveEntry(this.#folder, PROJECT_FILE), `${this.name}\n`);
+  }
+
   /** Rejects with what is left. */
   async remove(): Promise<void> {
+    await this.#refuseOtherEngine();
     await this.#removeAll("container", "--force", "--volumes");
     removeTaskContainers(this.name);
     await this.#removeAll("volume");
     await this.#removeAll("network").catch((error: Error) => this.#tolerateMiscount(error));
+  }
+
+  /** In another engine there is nothing to find, which would look like a cluster that was removed. */
+  async #refuseOtherEngine(): Promise<void> {
+    const file = join(this.#folder, ENGINE_FILE);
+    if (!existsSync(file)) return;
+    const [recorded, current] = [readFileSync(file, "utf8"), await engineAddress()];
+    // One engine may have several addresses.
+    if (recorded === current || (await this.#list("volume")).length > 0) return;
+    const advice = `set DOCKER_HOST to it, or delete ${file} if that engine is gone`;
+    throw new Error(`this cluster is in the Docker engine at ${recorded}, not ${current}: ${advice}`);
   }
 
   /** Looks again after each round, since the `docker create` of a process that died may still be under way. */

@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { request as send } from "node:http";
 import type { Duplex } from "node:stream";
+import { codedError } from "../../coded-error.ts";
 import { request } from "../../http.ts";
 import type { Links, Rule } from "../../network.ts";
 import { until } from "../../until.ts";
@@ -79,11 +80,7 @@ export class Router implements Links {
       if (this.#control === undefined) throw new Error("the cluster is not running");
       const { url, headers } = this.#control;
       const path = `${host}:${port}`;
-      const failure = (code = ""): Error => {
-        const error: NodeJS.ErrnoException = new Error(`connect ${code} ${path}`);
-        error.code = code;
-        return error;
-      };
+      const failure = (code = ""): Error => codedError(`connect ${code} ${path}`, code);
       const sent = send(url, { method: "CONNECT", path, headers, agent: false, timeout: CONNECT_TIMEOUT_MS });
       sent.on("error", reject).on("timeout", () => sent.destroy(failure("ETIMEDOUT")));
       sent.end().on("connect", ({ statusCode, statusMessage }, socket, head) => {
