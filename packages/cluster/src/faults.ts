@@ -1,7 +1,7 @@
 // The faults that are in effect. Links and clocks follow from this list, so that one fault can be undone alone.
 import type { ApiProxy } from "./api-proxy/api-proxy.ts";
 import type { Links, Rule } from "./network.ts";
-import { isFault, isLinkFault, OPERATIONS, type Operation, onEach } from "./operations.ts";
+import { isFault, isLinkFault, OPERATIONS, type Operation, onEach, takesDown } from "./operations.ts";
 import type { Part } from "./part.ts";
 import { formatOperation } from "./read-operation.ts";
 
@@ -10,6 +10,8 @@ export interface Fault {
   readonly operation: Operation;
   /** IDs of the parts that it still affects. */
   readonly parts: readonly string[];
+  /** Of a listed API fault: how many requests it has hit. */
+  readonly hits?: number;
 }
 
 interface Targets {
@@ -111,8 +113,10 @@ export class Faults {
     );
     await onEach(fault.parts.map(this.#targets.part), async (part) => {
       const other = alike.findLast(({ parts }) => parts.includes(part.id));
+      const staysFrozen = part.state === "frozen" && takesDown(fault.operation.kind);
       if (other === undefined) await revert(part);
       else if (lastsWhile === undefined) await act?.([part], other.operation);
+      if (staysFrozen) await part.freeze();
     });
     this.#forget([fault]);
   }
@@ -123,7 +127,10 @@ export class Faults {
 
   #remainderOf(fault: Fault): Fault | undefined {
     const { requests, lastsWhile } = OPERATIONS[fault.operation.kind];
-    if (requests !== undefined) return this.#targets.apiProxy.isActive(String(fault.id)) ? fault : undefined;
+    if (requests !== undefined) {
+      const { apiProxy } = this.#targets;
+      return apiProxy.isActive(String(fault.id)) ? { ...fault, hits: apiProxy.hits(String(fault.id)) } : undefined;
+    }
     if (lastsWhile === undefined) return fault;
     const parts = fault.parts.filter((id) => lastsWhile.includes(this.#targets.part(id).state));
     return parts.length === 0 ? undefined : { ...fault, parts };

@@ -55,7 +55,7 @@ export interface Declaration<Op = Operation> {
 const DOWN: readonly PartState[] = ["stopped", "killed", "crashed", "failed"];
 const STALLED: readonly PartState[] = ["paused", "frozen"];
 /** Who depends on others ends before them. */
-const STOP_ORDER: readonly Role[] = ["client", "worker", "server", "nats"];
+export const STOP_ORDER: readonly Role[] = ["client", "worker", "server", "nats"];
 
 const TARGET: Parameter = { field: "target", type: "name", isRequired: true, help: "A part or a region." };
 const FILTER: readonly Parameter[] = [
@@ -63,7 +63,12 @@ const FILTER: readonly Parameter[] = [
   { field: "path", flag: "path", type: "path", help: "Only requests whose path starts with this." },
 ];
 
-const TAKES_DOWN = { parameters: [TARGET], lastsWhile: DOWN, revert: (part: Part) => part.start() } as const;
+const TAKES_DOWN = {
+  parameters: [TARGET],
+  // A part that is frozen while it is down is still down afterwards.
+  lastsWhile: [...DOWN, "frozen"],
+  revert: (part: Part) => part.start(),
+} as const;
 const STALLS = { parameters: [TARGET], lastsWhile: STALLED, revert: (part: Part) => part.resume() } as const;
 const HITS_REQUESTS = {
   group: "The client's link",
@@ -255,6 +260,11 @@ export function describeOperation(operation: Operation): string {
 /** Whether it stays in effect, with an ID, and can be undone. */
 export function isFault(kind: OperationKind): boolean {
   return OPERATIONS[kind].revert !== undefined || isLinkFault(kind);
+}
+
+/** Whether undoing it starts parts. */
+export function takesDown(kind: OperationKind): boolean {
+  return OPERATIONS[kind].revert === TAKES_DOWN.revert;
 }
 
 /** Whether `heal` undoes it. */

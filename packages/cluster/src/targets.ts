@@ -2,18 +2,18 @@
 import { OPERATIONS, type Operation } from "./operations.ts";
 import type { Part } from "./part.ts";
 
-interface Named {
-  readonly parts: readonly Part[];
+interface Named<P> {
+  readonly parts: readonly P[];
   /** Throws when there is no such part or region. */
-  partsOf(name: string): readonly Part[];
+  partsOf(name: string): readonly P[];
 }
 
 /** By name and role, which never change. */
-export function partsTargeted(cluster: Named, operation: Operation): readonly Part[] {
+export function partsTargeted<P extends Pick<Part, "role">>(cluster: Named<P>, operation: Operation): readonly P[] {
   if (!("target" in operation)) return [];
   const { kind, target } = operation;
   const { roles, rules } = OPERATIONS[kind];
-  const partsOf = (name: string): readonly Part[] =>
+  const partsOf = (name: string): readonly P[] =>
     name === "*" && rules !== undefined ? cluster.parts : cluster.partsOf(name);
   if ("from" in operation) partsOf(operation.from);
   const parts = partsOf(target).filter(({ role }) => roles?.includes(role) ?? true);

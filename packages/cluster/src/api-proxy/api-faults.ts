@@ -16,8 +16,8 @@ export interface ApiFault {
 }
 
 interface Entry extends ApiFault {
-  /** One cell, shared with the main thread: how many more requests it hits. */
-  readonly remaining: Float64Array;
+  /** One cell, shared with the main thread: how many requests it has hit. */
+  readonly hits: Float64Array;
   readonly removal: AbortController;
 }
 
@@ -25,10 +25,10 @@ interface Entry extends ApiFault {
 export class ApiFaults {
   readonly #entries = new Map<string, Entry>();
 
-  add(id: string, fault: ApiFault, remaining: Float64Array): void {
+  add(id: string, fault: ApiFault, hits: Float64Array): void {
     const removal = new AbortController();
     setMaxListeners(0, removal.signal);
-    this.#entries.set(id, { ...fault, remaining, removal });
+    this.#entries.set(id, { ...fault, hits, removal });
   }
 
   remove(id: string): void {
@@ -39,7 +39,7 @@ export class ApiFaults {
   /** Delays add up. Removing one releases the requests that it holds. */
   async delay(part: string, request: Head): Promise<void> {
     const delays = this.#matching(part, request).filter(({ kind }) => kind === "delay");
-    for (const entry of delays) countHit(entry);
+    for (const entry of delays) countHit(entry.hits);
     for (const { latencyMs, removal } of delays) {
       await sleep(latencyMs, undefined, { signal: removal.signal }).catch(() => undefined);
     }
@@ -51,12 +51,14 @@ export class ApiFaults {
     const entry =
       entries.find(({ kind }) => kind === "reset" || kind === "refuse") ??
       entries.find(({ kind }) => kind === "lose-response" && isWrite(request));
-    if (entry !== undefined) countHit(entry);
+    if (entry !== undefined) countHit(entry.hits);
     return entry?.kind;
   }
 
   #matching(part: string, request: Head): Entry[] {
-    return [...this.#entries.values()].filter((entry) => entry.remaining[0] !== 0 && matches(entry, part, request));
+    return [...this.#entries.values()].filter(
+      (entry) => entry.hits[0] !== entry.count && matches(entry, part, request),
+    );
   }
 }
 
@@ -65,6 +67,6 @@ export function matches({ parts, path = "" }: ApiFault, part: string, { words: [
   return parts.includes(part) && percentDecode(url).startsWith(percentDecode(path));
 }
 
-function countHit({ remaining }: Entry): void {
-  remaining[0] = (remaining[0] as number) - 1;
+export function countHit(hits: Float64Array): void {
+  hits[0] = (hits[0] as number) + 1;
 }

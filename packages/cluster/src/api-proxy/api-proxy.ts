@@ -28,8 +28,8 @@ export class ApiProxy {
   /** Unanswered calls, oldest first. */
   readonly #waiting: ((reply: Reply) => void)[] = [];
   readonly #listeners: ((write: ApiWrite) => void)[] = [];
-  /** By fault, how many more requests it hits. The thread counts down in shared memory. */
-  readonly #remaining = new Map<string, Float64Array>();
+  /** The thread counts each fault's hits in shared memory. */
+  readonly #faults = new Map<string, { readonly hits: Float64Array; readonly limit: number }>();
   readonly #tlsParts = new Set<string>();
 
   /** Reserves an address for a part's API, on a free port unless one is given. */
@@ -55,18 +55,23 @@ export class ApiProxy {
   async add(id: string, fault: ApiFault): Promise<void> {
     const limitation = this.limitation(fault.parts);
     if (limitation !== undefined) throw new Error(limitation);
-    const remaining = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
-    this.#remaining.set(id, remaining.fill(fault.count ?? Number.POSITIVE_INFINITY));
-    await this.#call({ kind: "add", id, fault, remaining });
+    const hits = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
+    this.#faults.set(id, { hits, limit: fault.count ?? Number.POSITIVE_INFINITY });
+    await this.#call({ kind: "add", id, fault, hits });
   }
 
   async remove(id: string): Promise<void> {
-    if (this.#remaining.delete(id)) await this.#call({ kind: "remove", id });
+    if (this.#faults.delete(id)) await this.#call({ kind: "remove", id });
   }
 
   /** False once the fault is removed, or its count is used up. */
   isActive(id: string): boolean {
-    return (this.#remaining.get(id)?.[0] ?? 0) > 0;
+    return this.hits(id) < (this.#faults.get(id)?.limit ?? 0);
+  }
+
+  /** How many requests the fault has hit. */
+  hits(id: string): number {
+    return this.#faults.get(id)?.hits[0] ?? 0;
   }
 
   /** `listener` is told of every forwarded write, once it is answered or its connection has ended. */

@@ -38,9 +38,11 @@ export class ProxyConnection {
     this.ended = Promise.all([requests, responses.then(() => this.#abandon())]);
   }
 
-  /** Resets the connection if the fault matches an open request, such as a stream. */
-  interrupt(fault: ApiFault): void {
-    if (this.#open.some(({ request }) => matches(fault, this.#route.part, request))) this.#reset();
+  /** Resets the connection if the fault matches an open request, such as a stream. Returns whether it did. */
+  interrupt(fault: ApiFault): boolean {
+    const isHit = this.#open.some(({ request }) => matches(fault, this.#route.part, request));
+    if (isHit) this.#reset();
+    return isHit;
   }
 
   async #relay(from: Socket, to: Socket, handle: (head: Head, reader: MessageReader) => Promise<void>): Promise<void> {
