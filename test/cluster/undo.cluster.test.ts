@@ -1,5 +1,5 @@
 // Faults overlap, and each can be undone alone; what cannot be done changes nothing.
-import { Cluster } from "@steppe/cluster";
+import { Cluster, runChaos } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
 let cluster: Cluster;
@@ -63,6 +63,34 @@ test("a part stays down until the last fault that holds it is undone", async () 
 
   await cluster.undo(kill);
   expect([states(), kinds()]).toEqual([["running", "running"], []]);
+});
+
+test("a kill outlasts a freeze, and a freeze outlasts a kill", async () => {
+  const kill = await inject("kill us/server-1");
+  await cluster.undo(await inject("freeze us"));
+  expect([states(), kinds()]).toEqual([["running", "killed"], ["kill"]]);
+
+  const freeze = await inject("freeze us/server-1");
+  await cluster.undo(kill);
+  expect([states(), kinds()]).toEqual([["running", "frozen"], ["freeze"]]);
+  await cluster.undo(freeze);
+  expect([states(), kinds()]).toEqual([["running", "running"], []]);
+});
+
+test("a chaos run names the API faults that hit no request, and starts NATS before its server", async () => {
+  const apiFaults = ["api-refuse us -count 1", "api-delay us -latency 1ms", "api-reset eu"];
+  const steps = [...apiFaults, { run: () => ask("/v1/jobs") }, "heal", "api-refuse eu"];
+  const { error, notes } = await runChaos(cluster, {
+    steps: [...steps, "crash us/nats-1", "crash us/server-1"],
+    probes: [{ run: () => true, maxOutageMs: 60_000 }],
+    durationMs: 100,
+  });
+
+  expect([error, states(), kinds()]).toEqual([undefined, ["running", "running"], []]);
+  expect(notes.flatMap((it) => /"(.*)" at .* hit no request/.exec(it)?.[1] ?? [])).toEqual([
+    "api-reset eu",
+    "api-refuse eu",
+  ]);
 });
 
 test("the management token works again after its region was wiped", async () => {

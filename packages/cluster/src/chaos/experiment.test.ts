@@ -8,6 +8,7 @@ import { isFault, type Operation } from "../operations.ts";
 import { formatOperation } from "../read-operation.ts";
 import { describeResult } from "./describe-result.ts";
 import { Experiment, type ExperimentOptions } from "./experiment.ts";
+import { expectedLayout } from "./layout.ts";
 import { planScenario } from "./plan.ts";
 import type { ChaosResult } from "./result.ts";
 import { checkPlan } from "./run-chaos.ts";
@@ -71,13 +72,42 @@ async function serve(listener: RequestListener): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test("a run undoes its own faults, newest first, and leaves earlier ones", async () => {
+test("a run undoes its own faults, and leaves earlier ones", async () => {
   const cluster = new FakeCluster();
   await cluster.apply({ kind: "cut", target: "eu" });
   const { faults, notes } = await cluster.run({ steps: ["pause eu -for 1ms", "cut eu", "crash eu"] });
-  expect(cluster.applied.slice(1)).toEqual(["pause eu", "undo 2", "cut eu", "crash eu", "undo 5", "undo 4"]);
+  expect(cluster.applied.slice(1)).toEqual(["pause eu", "undo 2", "cut eu", "crash eu", "undo 4", "undo 5"]);
   expect(faults.map(({ endMs }) => endMs !== undefined)).toEqual([true, false, false]);
   expect(notes).toEqual([expect.stringMatching(/before the run.*: cut eu/), expect.stringContaining("no probe")]);
+});
+
+test("at the end, whatever a part needs in order to start is mended before it", async () => {
+  const cluster = new FakeCluster();
+  cluster.parts = expectedLayout({}).parts.map((part) => ({ ...part, http: "", directHttp: "", rpc: "" }));
+  await cluster.run({ steps: ["cut eu/nats-1", "pause us", "kill eu/nats-1", "kill eu/server-1", "crash eu"] });
+  expect(cluster.applied.slice(5)).toEqual(["undo 2", "undo 1", "undo 3", "undo 4", "undo 5"]);
+});
+
+test("a run that could check nothing does not pass", async () => {
+  const cluster = new FakeCluster();
+  const summary = await cluster.ledger.check();
+  cluster.ledger.check = async () => ({ ...summary, acknowledged: 0, confirmed: 0 });
+  expect(await cluster.run({ steps: ["crash eu"] })).toMatchObject({
+    verdict: "error",
+    error: expect.stringContaining('could not check "no lost writes": no write was acknowledged'),
+  });
+  expect(await cluster.run({ steps: ["crash eu"], probes: [{ run: () => true }] })).toMatchObject({
+    verdict: "passed",
+  });
+});
+
+test("a probe that sleeps through a fault does not pass", async () => {
+  const { error } = await new FakeCluster().run({
+    probes: [{ run: () => true, intervalMs: HOUR_MS, maxOutageMs: 0 }],
+    steps: ["heal -at 5ms", "crash eu -at 10ms -for 1010ms"],
+    durationMs: 1_030,
+  });
+  expect(error).toContain('no attempt during "crash eu"');
 });
 
 test("a fault that a later step has ended is not undone again", async () => {

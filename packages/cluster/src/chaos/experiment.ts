@@ -2,8 +2,8 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "../duration.ts";
-import { formatOperation } from "../read-operation.ts";
 import { unlessAborted } from "./attempts.ts";
+import { caveatsOf } from "./caveats.ts";
 import type { RunContext } from "./context.ts";
 import { messageOf } from "./errors.ts";
 import { formatScenario } from "./format-scenario.ts";
@@ -63,6 +63,9 @@ export class Experiment {
     await Promise.all([this.#guard(async () => await writing?.stop()), this.#undoFaults(timeline)]);
     const ledger = writing && (await this.#guard(() => unlessAborted(this.#interrupt, () => this.#checkLedger(since))));
     const expectations = [...seen.expectations, ...judgeWrites(ledger, plan.expect, seen)];
+    // Writes may stay unchecked, unless nothing else has held.
+    const required = expectations.some(({ status }) => status === "held") ? seen.expectations : expectations;
+    if (this.#verdict(expectations) === "passed") this.#requireChecked(required);
     const error = this.#errors.join("\n") || undefined;
     return {
       ...emptyResult(plan, this.#verdict(expectations), error),
@@ -75,10 +78,7 @@ export class Experiment {
 
   async #prepare({ steadyState }: Timeline): Promise<void> {
     const { target, plan, tell, note } = this.#context;
-    const earlier = target.faults.map(({ operation }) => formatOperation(operation)).join(", ");
-    if (earlier !== "") note(`In effect before the run, and not part of its scenario: ${earlier}.`);
-    if (plan.probes.length === 0) note("The run has no probe, so it says nothing about any service.");
-    if (plan.steps.length === 0) note("The run has no fault.");
+    for (const caveat of caveatsOf(plan, target)) note(caveat);
     await submitJobs(this.#context);
     await steadyState.reach();
     tell(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
@@ -87,7 +87,7 @@ export class Experiment {
 
   /** Also on a disposable cluster: a region must be up for its writes to be checked. */
   async #undoFaults({ injector }: Timeline): Promise<void> {
-    for (const step of injector.activeSteps.reverse()) {
+    for (const step of injector.undoOrder) {
       if (this.#interrupt.aborted && this.#isDisposable) return;
       injector.noticeEnded();
       await injector.undo(step).catch((error) => this.#errors.push(messageOf(error)));
@@ -114,6 +114,13 @@ export class Experiment {
     } catch (error) {
       if (!this.#interrupt.aborted) this.#errors.push(messageOf(error));
       return undefined;
+    }
+  }
+
+  /** A run does not pass on what it could not judge. */
+  #requireChecked(expectations: readonly ExpectationResult[]): void {
+    for (const { name, status, observed } of expectations) {
+      if (status === "unchecked") this.#errors.push(`could not check "${name}": ${observed}`);
     }
   }
 

@@ -1,9 +1,9 @@
 // Checks a plan against a cluster's parts, before anything is done to them.
-import { OPERATIONS, type Operation } from "../operations.ts";
+import { OPERATIONS } from "../operations.ts";
 import type { PartState } from "../part.ts";
 import { about, requireKnown } from "./errors.ts";
 import { mayDeclare, regionsOf, servicesOf } from "./job-spec.ts";
-import { expectedLayout, type Layout, regionNames, shapeDifferences } from "./layout.ts";
+import { expectedLayout, type Layout, regionNames, shapeDifferences, targetsOf } from "./layout.ts";
 import type { Plan } from "./plan.ts";
 import { splitService } from "./plan-probe.ts";
 import { nameOf, type PlannedStep, timelineOf } from "./plan-steps.ts";
@@ -58,10 +58,12 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     isPredictable &&= operation !== undefined;
     if (operation === undefined) continue;
     about(step, `step "${nameOf(step)}"`, () => {
-      const { states, isDestructive, lastsWhile, group } = OPERATIONS[operation.kind];
+      const { states, isDestructive, lastsWhile, group, needsContainers } = OPERATIONS[operation.kind];
+      if (needsContainers && !layout.shape.docker)
+        throw new Error(`${operation.kind} needs a cluster in containers (-docker)`);
       // A state is named after the fault that leads to it, as "crashed" is; "frozen" comes last of its kind.
       const state = lastsWhile?.find((it) => it.startsWith(operation.kind)) ?? lastsWhile?.at(-1);
-      const named = targetsOf(operation, layout);
+      const named = targetsOf(operation, layout).map(({ id }) => id);
       const hit = named.filter((id) => states?.includes(stateOf(id)) ?? true);
       if (isPredictable && states !== undefined && hit.length < (isDestructive ? named.length : 1)) {
         const other = named.find((id) => !hit.includes(id)) ?? "";
@@ -71,29 +73,4 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
       else if (group === "Recovery") faults = faults.filter(({ id }) => !hit.includes(id));
     });
   }
-}
-
-function targetsOf(operation: Operation, layout: Layout): string[] {
-  const { roles, needsContainers } = OPERATIONS[operation.kind];
-  if (needsContainers && !layout.shape.docker)
-    throw new Error(`${operation.kind} needs a cluster in containers (-docker)`);
-  if ("from" in operation && operation.from !== undefined) partsNamed(operation.from, layout);
-  if (!("target" in operation)) return [];
-  const parts = partsNamed(operation.target, layout).filter(({ role }) => roles?.includes(role) ?? true);
-  if (parts.length === 0) throw new Error(`${operation.kind} acts only on these roles: ${roles?.join(", ")}`);
-  return parts.map(({ id }) => id);
-}
-
-function partsNamed(name: string, layout: Layout): Layout["parts"] {
-  if (name === "*") return layout.parts;
-  const [region] = name.split("/", 1);
-  requireKnown("region", region, regionNames(layout));
-  const parts = layout.parts.filter((it) => it.region === region);
-  if (name === region) return parts;
-  requireKnown(
-    "part",
-    name,
-    parts.map(({ id }) => id),
-  );
-  return parts.filter(({ id }) => id === name);
 }

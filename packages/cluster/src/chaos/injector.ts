@@ -1,7 +1,8 @@
-import type { Operation } from "../operations.ts";
+import { type Operation, STOP_ORDER, takesDown } from "../operations.ts";
 import { formatOperation } from "../read-operation.ts";
 import type { RunContext } from "./context.ts";
 import { errorIn, messageOf } from "./errors.ts";
+import { seconds } from "./outages.ts";
 import { nameOf, type PlannedStep } from "./plan-steps.ts";
 import type { FaultRecord } from "./result.ts";
 
@@ -31,6 +32,17 @@ export class Injector {
     return [...this.#injections].filter(([, { undo }]) => undo !== undefined).map(([step]) => step);
   }
 
+  /** A server cannot start while its NATS is down, stalled or cut off, so parts start last, and NATS before the others. */
+  get undoOrder(): PlannedStep[] {
+    const rank = ({ do: operation }: PlannedStep): number => {
+      if (operation === undefined || !takesDown(operation.kind) || !("target" in operation)) return STOP_ORDER.length;
+      const part = this.#context.target.parts.find(({ id }) => id === operation.target);
+      // A region comes after its parts, so that they all start together.
+      return part === undefined ? -1 : STOP_ORDER.indexOf(part.role);
+    };
+    return this.activeSteps.sort((a, b) => rank(a) - rank(b)).reverse();
+  }
+
   async apply(step: PlannedStep): Promise<void> {
     const { now, tell, signal } = this.#context;
     const region = step.do !== undefined && "target" in step.do ? step.do.target.split("/", 1)[0] : undefined;
@@ -58,6 +70,7 @@ export class Injector {
     injection.undo = undefined;
     this.#context.tell(`undo ${record.text}`);
     try {
+      await this.#noteMisses([injection]);
       await undo();
     } catch (error) {
       // A fault with a count may have hit its last request just now.
@@ -81,6 +94,7 @@ export class Injector {
 
   async #operate(operation: Operation, injection: Injection): Promise<void> {
     const { target } = this.#context;
+    if (operation.kind === "heal") await this.#noteMisses([...this.#injections.values()]);
     const earlier = target.faults.map(({ id }) => id);
     try {
       await target.apply(operation);
@@ -90,6 +104,16 @@ export class Injector {
       const fault = target.faults.find((it) => !earlier.includes(it.id) && formatOperation(it.operation) === text);
       injection.id = fault?.id;
       injection.undo = fault && (() => target.apply({ kind: "undo", id: fault.id }));
+    }
+  }
+
+  /** For faults that are about to end. An API fault tests nothing unless a client runs into it. */
+  async #noteMisses(ending: readonly Injection[]): Promise<void> {
+    const { target, note } = this.#context;
+    const hasMissed = ({ id }: Injection): boolean => target.faults.some((it) => it.id === id && it.hits === 0);
+    if (ending.some(hasMissed)) await target.refresh();
+    for (const { record } of ending.filter(hasMissed)) {
+      note(`"${record.text}" at ${seconds(record.startMs)} hit no request: only your own clients of that API meet it.`);
     }
   }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { judgeProbe, judgeWrites, limitsOf, measureProbe } from "./judge.ts";
+import { isUndecided, judgeProbe, judgeWrites, limitsOf, measureProbe } from "./judge.ts";
 import type { Expectations, ProbeLimits } from "./scenario.ts";
 
 /** One attempt a second: `.` passes, `s` passes slowly, `x` fails. A fault lasts from 1 s to 3 s. */
@@ -15,6 +15,8 @@ test.each<[string, ProbeLimits, ...string[]]>([
   [".xxxxx.", {}, "held: longest outage 5s"],
   [".xxxxxx.", {}, "violated: longest outage 6s"],
   ["...x", {}, "violated: longest outage 1s"],
+  [".", {}, "held: no outage"],
+  [".", { maxOutageMs: 500 }, 'unchecked: no attempt during "crash eu": shorten the interval'],
   ["", {}, "unchecked: not measured"],
   [".xxx", { maxOutageMs: Infinity }],
   [".s.", { maxOutageMs: 0 }, "held: no outage"],
@@ -30,6 +32,17 @@ test.each<[string, ProbeLimits, ...string[]]>([
   ["xx", { maxLatencyMs: 100, maxOutageMs: Infinity }, "violated: no answer"],
 ])("probe %s under %j", (trace, limits, ...expected) => {
   expect(judge(trace, limits).map(({ status, observed }) => `${status}: ${observed}`)).toEqual(expected);
+});
+
+test.each<[ProbeLimits, boolean]>([
+  [{ maxOutageMs: 60_000 }, true],
+  [{ maxOutageMs: 30_000 }, false],
+  [{ maxOutageMs: 30_000, maxRecoveryMs: 30_000 }, true],
+  [{ maxRecoveryMs: 29_000 }, false],
+  [{ maxOutageMs: Infinity, minAvailability: 0.5 }, false],
+])("under %j, an outage of 40 s whose fault ended 30 s ago is waited for: %s", (limits, expected) => {
+  const probe = measureProbe("shop", [{ atMs: 0, latencyMs: 0, ok: false }], limits, 40_000);
+  expect(isUndecided(probe, limits, [{ text: "crash eu", startMs: 0, endMs: 10_000 }])).toBe(expected);
 });
 
 test("a violation says when, and whether the outage ended", () => {

@@ -18,6 +18,8 @@ type Finding = Omit<ExpectationResult, "status">;
 
 /** A test that states no limit must still be able to fail. */
 const MAX_OUTAGE_MS = 5_000;
+/** A shorter step may fall between two attempts at the default intervals. */
+const NOTICEABLE_MS = 1_000;
 
 export function limitsOf(probe: Probe, { expect, checks }: Pick<Plan, "expect" | "checks">): ProbeLimits {
   const limits: ProbeLimits = { ...expect, ...probe };
@@ -38,6 +40,19 @@ export function measureProbe(
   return { name, samples, outages, availability: availabilityOf(outages, endMs) };
 }
 
+/** Whether the probe is in an outage that may yet end within one of its limits. */
+export function isUndecided(
+  { outages }: ProbeResult,
+  { maxOutageMs = Infinity, maxRecoveryMs }: ProbeLimits,
+  faults: readonly FaultRecord[],
+): boolean {
+  const outage = outages.at(-1);
+  if (!outage?.isOpen) return false;
+  if (maxOutageMs !== Infinity && lengthOf(outage) <= maxOutageMs) return true;
+  const lastChangeMs = Math.max(outage.startMs, ...faults.map(({ startMs, endMs }) => endMs ?? startMs));
+  return maxRecoveryMs !== undefined && outage.endMs - lastChangeMs <= maxRecoveryMs;
+}
+
 /** In a run that was cut short nothing has held, and only a limit that was already exceeded is violated. */
 export function judgeProbe(
   probe: ProbeResult,
@@ -51,10 +66,13 @@ export function judgeProbe(
   if (maxRecoveryMs !== undefined) findings.push(judgeRecovery(probe.outages, unended, faults, maxRecoveryMs));
   if (minAvailability !== undefined) findings.push(ofWholeRun(judgeAvailability(probe, minAvailability)));
   if (maxLatencyMs !== undefined) findings.push(ofWholeRun(judgeLatency(probe.samples, maxLatencyMs)));
+  const harmlessMs = maxOutageMs === Infinity ? MAX_OUTAGE_MS : Math.max(maxOutageMs, NOTICEABLE_MS);
+  const unseen = faults.find((fault) => isUnseen(fault, probe.samples, harmlessMs));
   return findings.map(({ name: limit, observed, violations }) => {
     const name = `${probe.name}: ${limit}`;
     if (probe.samples.length === 0) return unchecked(name, "not measured");
     if (violations.length > 0) return { name, status: "violated", observed, violations };
+    if (unseen !== undefined) return unchecked(name, `no attempt during "${unseen.text}": shorten the interval`);
     return isComplete
       ? { name, status: "held", observed, violations }
       : unchecked(name, `${observed} until the run stopped`);
@@ -93,6 +111,11 @@ export function judgeWrites(
 
 export function unchecked(name: string, observed: string): ExpectationResult {
   return { name, status: "unchecked", observed, violations: [] };
+}
+
+function isUnseen({ startMs, endMs }: FaultRecord, samples: readonly ProbeSample[], harmlessMs: number): boolean {
+  if (endMs === undefined || endMs - startMs <= harmlessMs) return false;
+  return !samples.some(({ atMs, latencyMs }) => atMs < endMs && atMs + latencyMs >= startMs);
 }
 
 /** An outage that never ended is not known to be within any limit. */

@@ -1,6 +1,9 @@
 // A cluster's parts and its shape, each from the other.
 import { DEFAULT_REGIONS } from "../lifecycle/options.ts";
+import type { Operation } from "../operations.ts";
 import type { Part, Role } from "../part.ts";
+import { partsTargeted } from "../targets.ts";
+import { requireKnown } from "./errors.ts";
 import { FIELDS } from "./fields.ts";
 import type { ClusterShape } from "./scenario.ts";
 
@@ -11,6 +14,24 @@ export interface Layout {
 
 export function regionNames({ parts }: Pick<Layout, "parts">): string[] {
   return [...new Set(parts.map(({ region }) => region))];
+}
+
+/** Throws if the operation names an unknown part, or none that it applies to. */
+export function targetsOf(operation: Operation, { parts }: Pick<Layout, "parts">): Layout["parts"] {
+  return partsTargeted({ parts, partsOf: (name) => partsNamed(name, { parts }) }, operation);
+}
+
+function partsNamed(name: string, layout: Pick<Layout, "parts">): Layout["parts"] {
+  const [region] = name.split("/", 1);
+  requireKnown("region", region, regionNames(layout));
+  const parts = layout.parts.filter((it) => it.region === region);
+  if (name === region) return parts;
+  requireKnown(
+    "part",
+    name,
+    parts.map(({ id }) => id),
+  );
+  return parts.filter(({ id }) => id === name);
 }
 
 /** Where regions differ, the largest counts, so that a replay has every part that a step may name. */

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { isFault, OPERATION_KINDS } from "../operations.ts";
+import { caveatsOf } from "./caveats.ts";
 import { checkForNewCluster, fitPlan } from "./fit.ts";
 import { formatScenario } from "./format-scenario.ts";
 import { expectedLayout } from "./layout.ts";
@@ -30,7 +31,8 @@ test.each<[object, string]>([
   [{ steps: ["crash mars"] }, "no region mars: there are us, eu, ap"],
   [{ steps: ["cut eu -from us/server-3"] }, "no part us/server-3"],
   [{ steps: ["clock eu -offset 1m"] }, "needs a cluster in containers"],
-  [{ steps: ["api-reset eu/nats-1"] }, "acts only on these roles"],
+  [{ steps: ["api-reset eu/nats-1"] }, "only to a server or client"],
+  [{ steps: ["crash *"] }, "no region *"],
   [{ steps: ["crash eu/nats-1", "wipe eu"] }, "eu/server-1 will be running"],
   [{ steps: ["crash eu -for 1s", "wipe eu"] }, "will be running"],
   [{ steps: ["freeze eu", "restart eu", "resume eu"] }, "must be paused or frozen"],
@@ -69,6 +71,20 @@ test.each([
   ['\nstep { do = "wipe eu" }', 'a.hcl:2:1: step "wipe eu": eu/nats-1 will be running'],
 ])("the file %j is refused with its line", async (text, message) => {
   await expect(async () => await fitted(parseScenario(text, "a.hcl"))).rejects.toThrow(message);
+});
+
+test.each([
+  ["crash us", false, /^$/],
+  ["freeze us/client-1", false, /^$/],
+  ["kill us/client-1", true, /^$/],
+  ["kill us/client-1", false, /^No fault is aimed at tasks/],
+  ["crash us/server-1", false, /^No fault is aimed at tasks/],
+  ["cut us", true, /^No fault is aimed at tasks/],
+  ["crash eu", false, /^The jobs run in us, where no fault/],
+])("%s (in containers: %s) against a job that names no region has the caveat %s", async (step, docker, caveat) => {
+  const plan = await fitted({ jobs: [{ job: { ID: "shop" } }], probes: ["service:shop/"], steps: [step] });
+  const parts = expectedLayout({}).parts.map((part) => ({ ...part, http: "", directHttp: "", rpc: "" }));
+  expect(caveatsOf(plan, { parts, faults: [], containers: docker ? {} : undefined }).join()).toMatch(caveat);
 });
 
 test("paths in a file count from its folder", () => {

@@ -2,7 +2,6 @@ import { type Attempt, attemptWithin, callFunction, getUrl, type Outcome, runCom
 import type { RunContext } from "./context.ts";
 import { limitsOf, measureProbe } from "./judge.ts";
 import { regionNames } from "./layout.ts";
-import { lengthOf } from "./outages.ts";
 import type { PlannedProbe } from "./plan-probe.ts";
 import type { ProbeResult, ProbeSample } from "./result.ts";
 import type { ProbeLimits } from "./scenario.ts";
@@ -37,14 +36,6 @@ export class Prober {
 
   get isPassing(): boolean {
     return this.#newest?.ok ?? true;
-  }
-
-  /** It is in an outage that may yet end within its limits. */
-  get isUndecided(): boolean {
-    const { maxOutageMs = Infinity, maxRecoveryMs } = this.limits;
-    const outage = this.result(this.#context.now()).outages.at(-1);
-    if (!outage?.isOpen) return false;
-    return maxOutageMs === Infinity ? maxRecoveryMs !== undefined : lengthOf(outage) <= maxOutageMs;
   }
 
   start(): void {

@@ -5,7 +5,7 @@ import { formatDuration } from "../duration.ts";
 import { describeCheck, runCheck } from "./checks.ts";
 import type { RunContext } from "./context.ts";
 import { Injector } from "./injector.ts";
-import { judgeProbe, unchecked } from "./judge.ts";
+import { isUndecided, judgeProbe, unchecked } from "./judge.ts";
 import { regionNames } from "./layout.ts";
 import { nameOf, type TimelineEvent, timelineOf } from "./plan-steps.ts";
 import { Prober } from "./prober.ts";
@@ -18,7 +18,6 @@ export type Observations = Pick<ChaosResult, "durationMs" | "expectations" | "fa
 
 const REFRESH_MS = 1_000;
 const TELL_EVERY_MS = 10_000;
-const OVERTIME_MAX_MS = 10_000;
 const OVERTIME_POLL_MS = 200;
 
 export class Timeline {
@@ -92,15 +91,20 @@ export class Timeline {
     }
   }
 
-  /** An outage that began just before the end gets the time to show whether it is within its limit. */
+  /** An outage that is open at the end gets the time to show whether it is within its limit. */
   async #overtime(): Promise<void> {
     const { now, signal, tell } = this.#context;
-    const isUndecided = (): boolean => !signal.aborted && this.#probers.some((prober) => prober.isUndecided);
+    const mayRecover = (it: Prober): boolean => isUndecided(it.result(now()), it.limits, this.injector.records);
     const attemptAll = (): Promise<unknown> => Promise.all(this.#probers.map((prober) => prober.attempt()));
     // A probe with a long interval may not have seen the last step yet.
     await attemptAll();
-    if (isUndecided()) tell("waiting for an outage to end or to exceed its limit");
-    for (const endMs = now() + OVERTIME_MAX_MS; isUndecided() && now() < endMs; ) {
+    // Probes that fail in turn must not keep the run going for ever.
+    const limits = this.#probers.flatMap(({ limits: it }) => [it.maxOutageMs ?? 0, it.maxRecoveryMs ?? 0]);
+    const longestMs = Math.max(0, ...limits.filter(Number.isFinite));
+    const endMs = now() + longestMs;
+    const isWaiting = (): boolean => !signal.aborted && now() <= endMs && this.#probers.some(mayRecover);
+    if (isWaiting()) tell(`waiting up to ${formatDuration(longestMs)} for an outage to end or to exceed its limit`);
+    while (isWaiting()) {
       await sleep(OVERTIME_POLL_MS, undefined, { signal });
       await attemptAll();
     }

@@ -1,0 +1,36 @@
+// Why a run may pass without having tested what its author meant to test.
+import { OPERATIONS, type Operation } from "../operations.ts";
+import { formatOperation } from "../read-operation.ts";
+import { regionsOf } from "./job-spec.ts";
+import { regionNames, targetsOf } from "./layout.ts";
+import type { Plan } from "./plan.ts";
+import type { ChaosTarget } from "./target.ts";
+
+type Setting = Pick<ChaosTarget, "parts" | "faults" | "containers">;
+
+export function caveatsOf(plan: Plan, setting: Setting): string[] {
+  const earlier = setting.faults.map(({ operation }) => formatOperation(operation)).join(", ");
+  return [
+    earlier !== "" && `In effect before the run, and not part of its scenario: ${earlier}.`,
+    plan.probes.length === 0 && "The run has no probe, so it says nothing about any service.",
+    plan.steps.length === 0 ? "The run has no fault." : sparedTasks(plan, setting),
+  ].filter((it) => it !== false);
+}
+
+function sparedTasks({ jobs, probes, steps }: Plan, setting: Setting): string | false {
+  if (probes.every(({ service, url }) => (service ?? url) === undefined)) return false;
+  const all = regionNames(setting);
+  const homes = [...new Set(jobs.flatMap((job) => regionsOf(job, all)))];
+  const hit = steps.flatMap((step) => (step.do === undefined ? all : regionsLosingTasks(step.do, setting)));
+  if (hit.length === 0) return "No fault is aimed at tasks: to lose them, `crash` or `freeze` a region or node.";
+  const isMissed = homes.length > 0 && !homes.some((region) => hit.includes(region));
+  return isMissed && `The jobs run in ${homes.join(", ")}, where no fault is aimed at tasks.`;
+}
+
+function regionsLosingTasks(operation: Operation, setting: Setting): string[] {
+  const { group, act } = OPERATIONS[operation.kind];
+  // A node's container takes the tasks inside it along.
+  const mayReachTasks = setting.containers === undefined ? group === "Machines" : act !== undefined;
+  const parts = mayReachTasks ? targetsOf(operation, setting) : [];
+  return parts.filter(({ role }) => role === "client").map(({ region }) => region);
+}
