@@ -55,7 +55,9 @@ async function lead(part: string, target: Target | undefined): Promise<void> {
   const { server, host, port } = listeners.get(part) as Listener;
   if (target === undefined) return void server.close();
   server.removeAllListeners("connection").on("connection", (client) => {
-    const connection = new ProxyConnection(client, { part, target, faults, onWrite });
+    // An agent on all addresses checks the Host header only over loopback, so it is called where the client called.
+    const agentHost = (["0.0.0.0", "::"].includes(target.host) && client.localAddress) || target.host;
+    const connection = new ProxyConnection(client, { part, target: { ...target, host: agentHost }, faults, onWrite });
     connections.add(connection);
     void connection.ended.then(() => connections.delete(connection));
   });
