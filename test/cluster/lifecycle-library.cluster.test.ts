@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster, request, until } from "@steppe/cluster";
+import { Cluster, ContainerCluster, request, startHolder, until } from "@steppe/cluster";
 import { identify, isRunning } from "@steppe/cluster/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
@@ -44,6 +44,25 @@ test("addresses stay through a restart, also those that agents advertise; ACL by
   const [node] = (await us.request<{ ID: string }[]>("GET", "/v1/nodes")).body;
   const { body } = await us.request<{ HTTPAddr: string }>("GET", `/v1/node/${node?.ID}`);
   expect(`http://${body.HTTPAddr}`).toBe(before[1]);
+}, 300_000);
+
+test("a suspended cluster is kept from new ones, and restored at the HTTP address of its config", async () => {
+  const folder = join(logFolder, "cluster");
+  await using first = await Cluster.start({ ...SMALL, clients: 0, folder, logFolder });
+  await first.suspend();
+  await expect(Cluster.start({ ...SMALL, folder })).rejects.toThrow("holds a suspended cluster");
+  await expect(ContainerCluster.start({ ...SMALL, folder })).rejects.toThrow("holds a suspended cluster");
+  await expect(startHolder(folder, [])).rejects.toThrow("holds a suspended cluster");
+
+  const port = Number(new URL(first.part("us/server-1").http).port);
+  const state = JSON.parse(JSON.stringify(first.state(), (key, value) => (key === "httpPort" ? undefined : value)));
+  const config = () => ({ bind_addr: "0.0.0.0", ports: { http: port } });
+  await using cluster = await Cluster.restore(folder, state, { config, logFolder });
+  expect(new URL(cluster.region("us").http).port).toBe(String(port));
+  const ask = () => request("GET", `http://127.0.0.2:${port}/v1/regions`);
+  expect((await ask()).status).toBe(200);
+  await cluster.apply("api-reset us");
+  await expect(ask()).rejects.toThrow();
 }, 300_000);
 
 test("a failed start says where its logs are", async () => {

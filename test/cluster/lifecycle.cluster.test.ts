@@ -1,7 +1,8 @@
 // The life of a cluster in the background: it survives its holder, is stopped and resumed, and leaves nothing.
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster, type ClusterStatus, findControls, readState, request, until } from "@steppe/cluster";
@@ -45,6 +46,14 @@ async function json(...args: readonly string[]) {
 async function apply(operation: object): Promise<void> {
   const url = `${await findControls(folder)}/v1/operations?observe=false`;
   expect(await request("POST", url, operation, PATIENT)).toMatchObject({ status: 200 });
+}
+
+/** Resolves with the process of its task. */
+async function runJob(http: string) {
+  const pidFile = join(dir, "task");
+  const config = { command: "/bin/sh", args: ["-c", `echo $$ > '${pidFile}'; exec sleep 600`] };
+  await request("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("web", { driver: "raw_exec", config }) });
+  return await processIn(pidFile);
 }
 
 async function signalHolder(signal: NodeJS.Signals): Promise<void> {
@@ -164,4 +173,30 @@ test("down removes everything without a holder or a usable state file", SLOW, as
   expect(await steppe("up")).toMatchObject({ code: 1, stderr: expect.stringContaining("is damaged") });
   expect(await steppe("down")).toMatchObject({ code: 0 });
   expect([processes.filter(isRunning), existsSync(folder)]).toEqual([[], false]);
+});
+
+test("a holder whose folder was removed leaves the next cluster there alone", SLOW, async () => {
+  await json("up", ...SMALL, "-clients", "0");
+  const old = await until("there is a holder", () => readState(folder)?.holder);
+  renameSync(folder, join(dir, "trash"));
+  const task = await runJob((await json("up", ...SMALL)).http);
+  process.kill(old.pid, "SIGTERM");
+  await until("the old holder ends", () => !isRunning(old), PATIENT);
+  expect([isRunning(task), (await steppe("status")).code]).toEqual([true, 0]);
+});
+
+test("a holder that fails to take over leaves the tasks running", SLOW, async () => {
+  const task = await runJob((await json("up", ...SMALL)).http);
+  const file = join(folder, "state.json");
+  const state = JSON.parse(readFileSync(file, "utf8"));
+  const squatter = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void squatter.close());
+  await once(squatter, "listening");
+  const { port } = squatter.address() as AddressInfo;
+  state.cluster.regions.push({ name: "eu", parts: [{ id: "eu/server-1", role: "server", httpPort: port }] });
+  state.cluster.fixedPorts.push(port);
+  writeFileSync(file, JSON.stringify(state));
+  await signalHolder("SIGKILL");
+  expect((await steppe("status")).stderr).toContain(`port ${port} is in use`);
+  expect(isRunning(task)).toBe(true);
 });

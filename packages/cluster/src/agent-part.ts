@@ -3,6 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ApiDoor } from "./api-proxy/api-proxy.ts";
 import { cacheFolder } from "./folders.ts";
+import { configuredHttp } from "./lifecycle/http-address.ts";
 import type { Door } from "./network.ts";
 import type { Role } from "./part.ts";
 import type { LogLine } from "./process.ts";
@@ -68,17 +69,12 @@ function rpcPort({ msg, port }: LogLine): number | undefined {
 }
 
 function httpTarget({ msg, host, port, tls }: LogLine): HttpTarget | undefined {
-  if (msg !== "HTTP listens") return undefined;
-  return {
-    host: host === "0.0.0.0" || host === "::" ? "127.0.0.1" : String(host),
-    port: Number(port),
-    isTls: tls === true,
-  };
+  return msg === "HTTP listens" ? { host: String(host), port: Number(port), isTls: tls === true } : undefined;
 }
 
 function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more }: AgentContext): AgentConfig {
   const { id, region, role, folder, api, door } = place;
-  if (/^(warn|error|off)$/i.test(String(more.log_level))) {
+  if (/^(warn|err|error|off|silent)$/i.test(String(more.log_level))) {
     throw new Error(`${id}: log_level must be info, debug or trace, because the cluster reads its ports from its log`);
   }
   const common = {
@@ -89,7 +85,7 @@ function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more
     log_json: true,
     log_level: process.env.STEPPE_TEST_LOG ?? "info",
     ports: { http: 0, rpc: 0 },
-    advertise: { rpc: door.address, ...(api && { http: `127.0.0.1:${api.port}` }) },
+    advertise: { rpc: door.address, ...(api && { http: api.url.slice("http://".length) }) },
     // All who ask are at one address.
     limits: { http_max_conns_per_client: 0 },
     ...(controls !== undefined && { ui: { controls } }),
@@ -103,7 +99,9 @@ function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more
     client: { client: { enabled: true, servers } },
     worker: {},
   };
-  return overlaid({ ...common, ...log, ...roles[role] }, more);
+  const config = overlaid({ ...common, ...log, ...roles[role] }, more);
+  // The proxy has the HTTP port that the user chose.
+  return api && api.port === configuredHttp(more).port ? overlaid(config, { ports: { http: 0 } }) : config;
 }
 
 /** Access control in which all regions replicate from one, with the management token. */

@@ -13,6 +13,7 @@ import {
 } from "./cluster-folder.ts";
 import { steppeCommand } from "./command.ts";
 import { answers, NoCluster, readHolder } from "./holder-file.ts";
+import { refuseSuspended } from "./lifecycle/cluster-home.ts";
 import type { HolderMessage } from "./lifecycle/holder.ts";
 import { isRunning } from "./lifecycle/identity.ts";
 import { readState } from "./lifecycle/state-file.ts";
@@ -45,6 +46,7 @@ export async function findControls(folder: string): Promise<string> {
 
 /** Starts a cluster with these flags of `up`, or resumes the one that was stopped. Resolves when it is ready. */
 export async function startHolder(folder: string, args: readonly string[], options: HolderOptions = {}): Promise<void> {
+  refuseSuspended(folder);
   claimFolder(folder, { forChild: true });
   const state = readState(folder);
   if (state === undefined && readHolder(folder) !== undefined) {

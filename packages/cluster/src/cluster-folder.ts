@@ -20,6 +20,8 @@ import { identify, isAlive, isRunning } from "./lifecycle/identity.ts";
 export const MANIFEST = ".steppe-cluster";
 /** Exists from the moment a cluster of `steppe cluster up` is ready until it is erased. */
 export const STATE_FILE = "state.json";
+/** Of the manifest, and of the files in the folder that have no version of their own. */
+const VERSION = 1;
 const LOCK = `${MANIFEST}.lock`;
 /** A claim takes a few system calls, so a lock this old was left by a process that died. */
 const LOCK_STALE_MS = 10_000;
@@ -43,7 +45,12 @@ export interface Manifest {
 
 /** Undefined when the folder is not a cluster's. */
 export function readManifest(folder: string): Manifest | undefined {
-  const stored = readJson<Manifest>(join(folder, MANIFEST));
+  const stored = readJson<Manifest & { version: number }>(join(folder, MANIFEST));
+  if ((stored?.version ?? VERSION) !== VERSION) {
+    throw new Error(
+      `${folder} has version ${stored?.version}, and this Steppe reads ${VERSION}: use the release that wrote it`,
+    );
+  }
   if (Array.isArray(stored?.entries)) return stored as Manifest;
   const entries = legacyEntries(folder);
   return entries && { created: true, entries };
@@ -183,6 +190,6 @@ function removeIfEmpty(folder: string): void {
 
 function writeManifest(folder: string, manifest: Manifest): void {
   const path = join(folder, MANIFEST);
-  writeFileSync(`${path}.new`, JSON.stringify(manifest));
+  writeFileSync(`${path}.new`, JSON.stringify({ version: VERSION, ...manifest }));
   renameSync(`${path}.new`, path);
 }

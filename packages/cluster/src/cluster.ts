@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { movesData } from "./agent-part.ts";
 import { portInUse, refuseBusyPort } from "./busy-port.ts";
 import { reserveEntry } from "./cluster-folder.ts";
-import { ClusterHome } from "./lifecycle/cluster-home.ts";
+import { ClusterHome, refuseSuspended } from "./lifecycle/cluster-home.ts";
 import {
   type ClusterOptions,
   checkOptions,
@@ -14,6 +14,7 @@ import {
 } from "./lifecycle/options.ts";
 import { agent, natsNodes, type Site } from "./lifecycle/part-factory.ts";
 import { fixedPorts, planRegion, type RegionPlan, shapeWarning } from "./lifecycle/shape.ts";
+import { killParts } from "./lifecycle/take-down.ts";
 import { provideNatsServer } from "./nats-binary.ts";
 import { ProcessNetwork } from "./network/process-network.ts";
 import type { Operation } from "./operations.ts";
@@ -64,11 +65,14 @@ export class Cluster extends Regions<ProcessNetwork> {
   /** Starts all regions at once. Resolves when each has a leader and its nodes, and knows the others. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     const warnings = checkOptions(options);
+    refuseSuspended(options.folder);
     const cluster = new Cluster(options);
     for (const warning of warnings) cluster.warn(warning);
     if (options.acl) cluster.token = randomUUID();
     try {
       await cluster.#guard();
+      // The watchdog of a test that was killed a moment ago leaves the folder to this one.
+      await killParts(cluster.folder);
       await cluster.#addRegions(options.regions ?? DEFAULT_REGIONS, options.signal);
       return cluster;
     } catch (error) {
@@ -77,10 +81,12 @@ export class Cluster extends Regions<ProcessNetwork> {
     }
   }
 
-  /** Takes up a cluster from its folder and its `state()`. If that fails, the data are kept. */
+  /** Takes up a cluster from its folder and its `state()`. A failure keeps the data, and with `adopt` all that runs. */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
     const cluster = new Cluster({ ...options, folder, acl: state.acl });
     try {
+      // An interrupted restore leaves processes that the state does not name.
+      if (!options.adopt) await killParts(cluster.folder);
       await cluster.#adopt(state);
       if (!options.adopt) {
         await Promise.all(cluster.#processes.map((part) => part.crash()));
@@ -89,7 +95,7 @@ export class Cluster extends Regions<ProcessNetwork> {
       await cluster.#guard();
       return cluster;
     } catch (error) {
-      await cluster.suspend();
+      await (options.adopt ? cluster.#leave() : cluster.suspend());
       throw error;
     }
   }
@@ -226,18 +232,28 @@ export class Cluster extends Regions<ProcessNetwork> {
     await Promise.all(having("client", "worker").map((part) => part.crash()));
     await Promise.all(having("server").map((part) => part.stop(SUSPEND_GRACE_MS)));
     await Promise.all(having("nats").map((part) => part.stop()));
-    await this.#shutDown();
+    await this.#retire();
+    await this.#leave();
+  }
+
+  async #leave(): Promise<void> {
+    await this.#release();
     this.#home.leave();
   }
 
   async #erase(keepLogs: boolean = !this.#home.isHeld): Promise<void> {
-    await this.#shutDown();
+    await this.#retire();
+    await this.#release();
     if (keepLogs) await this.#home.logs.saveTasks(this.parts);
     this.#home.erase(keepLogs);
   }
 
-  async #shutDown(): Promise<void> {
+  async #retire(): Promise<void> {
     await Promise.all(this.#processes.map((part) => part.retire()));
+  }
+
+  /** Ends what runs in this process. */
+  async #release(): Promise<void> {
     this.network.close();
     await this.apiProxy.close();
     this.ledger.close();

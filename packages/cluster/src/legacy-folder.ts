@@ -1,8 +1,9 @@
 // Cluster folders of releases that wrote no manifest are recognized by their contents.
-import { readdirSync, realpathSync } from "node:fs";
+import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { defaultFolder } from "./folders.ts";
 import { HOLDER_FILE, readHolder, readJson } from "./holder-file.ts";
+import { namesIn } from "./tasks/process-groups.ts";
 
 const PART = /^(nats|server|worker|client)-\d+$/;
 const OF_CONTAINERS = /^(compose\.json|certificates|(us|eu|ap)-(nats|server|worker|client)-\d\.log)$/;
@@ -42,12 +43,4 @@ function isRegion(folder: string, region: string): boolean {
   const config = readJson<{ name: string; data_dir: string; ports: { rpc: number } }>(join(server, "agent.json"));
   if (config?.name !== `${region}-server-1` || config.ports?.rpc !== 0) return false;
   return [server, realpathSync(server)].some((path) => config.data_dir === join(path, "data"));
-}
-
-function namesIn(folder: string): string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
 }

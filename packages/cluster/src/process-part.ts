@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { removeTree } from "@steppe/runtime/remove-tree";
 import type { ApiDoor } from "./api-proxy/api-proxy.ts";
+import { urlOf } from "./lifecycle/http-address.ts";
 import { PartProcess, type SavedProcess } from "./lifecycle/part-process.ts";
 import type { Door, Target } from "./network.ts";
 import type { Part, PartState, Role } from "./part.ts";
@@ -97,7 +98,7 @@ export class ProcessPart implements Part {
   }
 
   get directHttp(): string {
-    return this.#httpTarget === undefined ? "" : `http://${this.#httpTarget.host}:${this.#httpTarget.port}`;
+    return this.#httpTarget === undefined ? "" : urlOf(this.#httpTarget.host, this.#httpTarget.port);
   }
 
   get rpc(): string {

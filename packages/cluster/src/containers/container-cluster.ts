@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 import type { ApiDoor } from "../api-proxy/api-proxy.ts";
 import { portInUse } from "../busy-port.ts";
 import { reserveEntry } from "../cluster-folder.ts";
-import { ClusterHome } from "../lifecycle/cluster-home.ts";
+import { ClusterHome, refuseSuspended } from "../lifecycle/cluster-home.ts";
 import type { RestoreOptions } from "../lifecycle/options.ts";
 import type { Operation } from "../operations.ts";
 import { Regions } from "../regions.ts";
@@ -59,6 +59,7 @@ export class ContainerCluster extends Regions<Router> {
   /** Builds the images that are missing. Resolves when each region has a leader and its nodes, and knows the others. */
   static async start(options: ContainerOptions = {}): Promise<ContainerCluster> {
     const { plan, warnings } = planCluster(options, process.env);
+    refuseSuspended(options.folder);
     const cluster = new ContainerCluster(plan, options);
     for (const warning of warnings) cluster.warn(warning);
     if (plan.acl) cluster.token = randomUUID();

@@ -1,15 +1,18 @@
 // A cluster's claim on its folder, and the cleanup that is due however its process ends.
 import { randomBytes } from "node:crypto";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder } from "../cluster-folder.ts";
+import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder, reserveEntry } from "../cluster-folder.ts";
 import { steppeCommand } from "../command.ts";
 import { endProcesses } from "../end-processes.ts";
 import { KeptLogs, type PartLog } from "./kept-logs.ts";
 import type { ClusterOptions } from "./options.ts";
 import { startWatchdog } from "./watchdog.ts";
+
+/** Marks the data that a cluster of the library has kept. Its state is with the caller. */
+const SUSPENDED = ".suspended";
 
 export class ClusterHome {
   readonly folder: string;
@@ -60,8 +63,16 @@ export class ClusterHome {
   /** Keeps the data. A holder keeps its claim too, until it has recorded that the cluster is stopped. */
   leave(): void {
     this.#dismiss?.();
-    if (!this.isHeld) leaveFolder(this.folder);
+    if (this.isHeld) return;
+    writeFileSync(reserveEntry(this.folder, SUSPENDED), "");
+    leaveFolder(this.folder);
   }
+}
+
+/** A new cluster would erase the data that were kept. */
+export function refuseSuspended(folder: string | undefined): void {
+  if (folder === undefined || !readManifest(folder)?.entries.includes(SUSPENDED)) return;
+  throw new Error(`${folder} holds a suspended cluster: restore it, or erase it with \`steppe cluster down -dir\``);
 }
 
 /** The log files of the cluster in that folder, whether or not it runs. */

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster, type ClusterState } from "../cluster.ts";
-import { leaveFolder, reserveEntry } from "../cluster-folder.ts";
+import { leaveFolder, readManifest, reserveEntry } from "../cluster-folder.ts";
 import { steppeCommand } from "../command.ts";
 import { ContainerCluster, type ContainerClusterState } from "../containers/container-cluster.ts";
 import { type ControlServer, openControls } from "../control-server.ts";
@@ -97,7 +97,7 @@ async function serve(
       mode: 0o600,
     });
     writeState(state());
-    cluster.onChange(() => signal.aborted || writeState(state()));
+    cluster.onChange(() => signal.aborted || readManifest(folder)?.owner !== process.pid || writeState(state()));
     server.serve(new Controls(cluster), () => ending.abort("erase" satisfies Ending));
     // Any command replaces a holder that has died.
     const dismiss = startWatchdog([...steppe, "cluster", "status", "-dir", folder]);
@@ -106,7 +106,10 @@ async function serve(
     dismiss();
   }
   server.close();
-  if (signal.reason === "erase") return await cluster.close();
+  const manifest = readManifest(folder);
+  // The folder was deleted while the cluster ran, and another cluster has it now.
+  if (manifest !== undefined && manifest.owner !== process.pid) return;
+  if (signal.reason === "erase" || (manifest === undefined && cluster instanceof Cluster)) return await cluster.close();
   await cluster.suspend();
   rmSync(join(folder, HOLDER_FILE), { force: true });
   writeState({ ...state(), holder: undefined, faults: [] });

@@ -9,23 +9,21 @@ import { isHeldOpen } from "../tasks/process-groups.ts";
 export interface Identity {
   readonly pid: number;
   readonly start: string;
-  /** Where start times cannot be read: a FIFO that only this process holds open. */
+  /** Without /proc: a FIFO that only this process holds open. */
   readonly fifo?: string | undefined;
 }
 
 /** The start time on a system with neither /proc nor a working `ps`. */
 const UNKNOWN = "unknown";
+const HAS_PROC = existsSync("/proc/self/stat");
 
 export function identify(pid: number): Identity {
   return { pid, start: startOf(pid) ?? "ended" };
 }
 
-let hasStartTimes: boolean | undefined;
-
-/** Creates and opens the FIFO of an `Identity`, on a system that needs one. */
+/** Creates and opens the FIFO of an `Identity`. Polling adopted processes with `ps` would stall the proxies. */
 export function openFifo(folder: string): { readonly path: string; readonly fd: number } | undefined {
-  hasStartTimes ??= startOf(process.pid) !== UNKNOWN;
-  if (hasStartTimes) return undefined;
+  if (HAS_PROC) return undefined;
   const path = join(folder, `${randomUUID()}.fifo`);
   mkdirSync(folder, { recursive: true });
   execFileSync("mkfifo", [path]);
@@ -77,7 +75,7 @@ export function isAlive(pid: number): boolean {
 /** Undefined for a process that has ended, including a zombie. */
 function startOf(pid: number): string | undefined {
   if (!(pid > 0 && isAlive(pid))) return undefined;
-  return existsSync("/proc/self/stat") ? startFromProc(pid) : startFromPs(pid);
+  return HAS_PROC ? startFromProc(pid) : startFromPs(pid);
 }
 
 function startFromProc(pid: number): string | undefined {

@@ -1,6 +1,7 @@
 // Turns the plan of a part into its folder, ports and command line.
 import { mkdir } from "node:fs/promises";
-import { type AgentContext, aclConfig, agentPart, overlaid } from "../agent-part.ts";
+import { type AgentConfig, type AgentContext, aclConfig, agentPart, overlaid } from "../agent-part.ts";
+import type { ApiDoor } from "../api-proxy/api-proxy.ts";
 import { reserveEntry } from "../cluster-folder.ts";
 import { steppeCommand } from "../command.ts";
 import { FOLDER_VARIABLE } from "../end-processes.ts";
@@ -11,6 +12,7 @@ import type { Role } from "../part.ts";
 import type { ProcessOptions } from "../process-part.ts";
 import type { Region } from "../region.ts";
 import type { Regions } from "../regions.ts";
+import { configuredHttp, urlOf } from "./http-address.ts";
 import type { ClusterOptions, PartName } from "./options.ts";
 import type { PartPlan } from "./shape.ts";
 
@@ -50,10 +52,9 @@ export async function agent(
   role: Exclude<Role, "nats">,
 ): Promise<ProcessOptions> {
   const { cluster, network, options } = site;
-  const { id, httpPort } = plan;
+  const { id } = plan;
   const folder = await createFolder(site, id);
-  const api =
-    role === "worker" ? undefined : await openAt(site, id, httpPort, (port) => cluster.apiProxy.open(id, port));
+  const api = role === "worker" ? undefined : await openApi(site, plan);
   const place = { id, region: region.name, role, folder, api, door: await openDoor(site, plan, 0) };
   const env = await network.environment(id, { [FOLDER_VARIABLE]: cluster.folder, ...options.env?.({ id, role }) });
   return agentPart(await steppeCommand(), place, () => contextOf(site, region, { id, role }), env);
@@ -73,6 +74,22 @@ function contextOf({ cluster, options }: Site, region: Region, part: PartName): 
   };
 }
 
+async function openApi(site: Site, { id, role, httpPort }: PartPlan): Promise<ApiDoor> {
+  const { host, port } = configuredHttp(earlyConfig(site, { id, role }));
+  const open = (at: number): Promise<ApiDoor> => site.cluster.apiProxy.open(id, at, host);
+  const door = await (port === undefined ? openAt(site, id, httpPort, open) : open(port));
+  return { ...door, url: urlOf(host, door.port) };
+}
+
+/** The function may look up parts that do not exist yet. It is called again at the start, where an error counts. */
+function earlyConfig({ options }: Site, part: PartName): AgentConfig {
+  try {
+    return options.config?.(part) ?? {};
+  } catch {
+    return {};
+  }
+}
+
 function openDoor(site: Site, { id, doors }: PartPlan, index: number): Promise<Door> {
   return openAt(site, id, doors?.[index]?.port, (port) => site.network.open(id, port));
 }
@@ -84,7 +101,8 @@ async function openAt<T>(
   open: (port: number) => Promise<T>,
 ): Promise<T> {
   if (port === undefined) return await open(0);
-  return await open(port).catch(() => {
+  return await open(port).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "EADDRINUSE") throw error;
     site.onPortTaken(id, port);
     return open(0);
   });
