@@ -10,12 +10,16 @@ x-socket: &socket ${STEPPE_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.
 x-with-engine: &with-engine
   user: "0:0"
   cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
-  # Root's files are kept apart, so that the volume still works without this file.
-  command: [agent, -config, /etc/steppe/client.hcl, -data-dir, /data/docker-jobs]
+  entrypoint: [/bin/sh, /docker-jobs-node.sh]
   environment:
     STEPPE_DOCKER_PUBLISH: ${STEPPE_TASK_ADDRESS:-127.0.0.1}
-  volumes: [*socket]
+  volumes: [*socket, &entrypoint "./docker-jobs-node.sh:/docker-jobs-node.sh:ro"]
   depends_on: { task-cleanup: { condition: service_started } }
+
+# Where earlier releases kept these nodes' data. A new cluster writes nothing there.
+x-first-node: &first-node
+  <<: *with-engine
+  volumes: [*socket, *entrypoint, "${STEPPE_EARLIER_DATA:-/var/lib/steppe-demo}:/var/lib/steppe-demo"]
 
 services:
   # Compose does not know the tasks' containers. This service stops after the node agents, and removes them.
@@ -31,9 +35,9 @@ services:
     healthcheck: { disable: true }
     volumes: [*socket, "./remove-tasks.js:/remove-tasks.mjs:ro"]
     depends_on: { certificates: { condition: service_completed_successfully } }
-  us-client-1: *with-engine
+  us-client-1: *first-node
   us-client-2: *with-engine
-  eu-client-1: *with-engine
+  eu-client-1: *first-node
   eu-client-2: *with-engine
-  ap-client-1: *with-engine
+  ap-client-1: *first-node
   ap-client-2: *with-engine

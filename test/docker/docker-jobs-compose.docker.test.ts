@@ -1,14 +1,15 @@
 // deploy/containers.yaml with plain Compose.
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { composeCommand } from "@steppe/cluster/internal";
 import { until } from "@steppe/cluster/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { call } from "../kit/api.ts";
 import { checksPass, expectAll, PATIENCE, serve } from "../kit/web-service.ts";
+import { composeCommand } from "./compose.ts";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
 import { importSmallImage } from "./small-image.ts";
 
@@ -22,12 +23,16 @@ test("with containers.yaml a docker job answers on the host, and `down` removes 
   const project = `docker-jobs-${process.pid}`;
   // The file's ports are fixed, so the address is this test's own.
   const address = `127.77.${(process.pid >> 8) & 255}.${process.pid & 255}`;
-  const certificates = mkdtempSync(join(tmpdir(), "steppe-certificates-"));
+  const folder = mkdtempSync(join(tmpdir(), "steppe-compose-"));
+  const earlierNode = randomUUID();
+  mkdirSync(join(folder, "earlier/us/client"), { recursive: true });
+  writeFileSync(join(folder, "earlier/us/client/client-id"), earlierNode);
   const env = {
     ...process.env,
     COMPOSE_PROFILES: "ha",
     STEPPE_PUBLISH: address,
-    STEPPE_CERTIFICATES: certificates,
+    STEPPE_CERTIFICATES: join(folder, "certificates"),
+    STEPPE_EARLIER_DATA: join(folder, "earlier"),
     STEPPE_DOCKER_SOCKET: process.env.DOCKER_HOST.replace("unix://", ""),
   };
   const [command = "", ...first] = composeCommand();
@@ -35,7 +40,7 @@ test("with containers.yaml a docker job answers on the host, and `down` removes 
   const compose = (...args: string[]) => run(command, [...first, "-p", project, ...files, ...args], { env });
   onTestFinished(async () => {
     await compose("down", "-v");
-    rmSync(certificates, { recursive: true });
+    rmSync(folder, { recursive: true });
   }, PATIENCE.timeoutMs);
 
   await compose("up", "-d", "us-nats-1", "us-server-1", "us-worker-1", "us-client-2");
@@ -46,6 +51,10 @@ test("with containers.yaml a docker job answers on the host, and `down` removes 
     expect(instance.url).toContain("//127.0.0.1:");
     await checksPass(api, instance);
   }
+
+  await compose("up", "-d", "--no-deps", "us-client-1");
+  const isAdopted = async () => (await call("GET", `${api}/v1/node/${earlierNode}`)).status === 200;
+  await until("the node of an earlier release is back", isAdopted, PATIENCE);
 
   await compose("down", "-v");
   await expectAll(instances, "ECONNREFUSED");
