@@ -14,9 +14,9 @@ docker builder prune --all --force >/dev/null
 home=$(mktemp -d /run/user-XXXXXX)
 cp -a . "$home/project"
 cp -a "$XDG_CACHE_HOME" "$home/.cache"
-chown -R 1234:1234 "$home"
+chown -R nobody:nogroup "$home"
 as_user() {
-  setpriv --reuid 1234 --regid 1234 --groups "$(stat -c %g "${DOCKER_HOST#unix://}")" \
+  setpriv --reuid nobody --regid nogroup --groups "$(stat -c %g "${DOCKER_HOST#unix://}")" \
     env -i -C "$home/project" HOME="$home" PATH="$PATH" DOCKER_HOST="$DOCKER_HOST" "$@"
 }
 
