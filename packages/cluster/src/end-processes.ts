@@ -15,7 +15,8 @@ export function endProcesses(folder: string): void {
   const isOfTask = (variable: string): boolean => variable.startsWith(`NOMAD_ALLOC_DIR=${folder}/`);
   // Agents go first, or they would restart their tasks. Those must stay whole until their children are found.
   killWhere((environment) => environment.some(isOfCluster) && !environment.some(isOfTask));
-  for (const entry of readManifest(folder)?.entries ?? []) {
+  const manifest = readManifest(folder);
+  for (const entry of manifest?.entries ?? []) {
     try {
       new NodeTasks(join(folder, entry, "data")).discardSync();
     } catch (error) {
@@ -23,7 +24,8 @@ export function endProcesses(folder: string): void {
       process.emitWarning(`containers of ${entry} may be left: ${(error as Error).message}`);
     }
   }
-  killWhere((environment) => environment.some(isOfTask));
+  // Beside a manifest's entries there may be the data of the user's own agent, or of another cluster.
+  killWhere((environment) => environment.some(manifest === undefined ? isOfTask : isOfCluster));
 }
 
 function killWhere(matches: (environment: readonly string[]) => boolean): void {

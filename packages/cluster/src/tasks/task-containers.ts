@@ -1,10 +1,9 @@
 // The containers that one node agent has created, told from all others on the engine by a label.
-import { execFile, execFileSync } from "node:child_process";
-import { promisify } from "node:util";
+import { execFileSync } from "node:child_process";
+import { docker, linesOf } from "../containers/docker.ts";
 import { until } from "../until.ts";
 import type { LiveTask } from "./live-task.ts";
 
-const CALL = { encoding: "utf8", timeout: 120_000 } as const;
 const FORMAT = '{{.ID}} {{.State}} {{.Names}} {{.Label "com.hashicorp.nomad.alloc_id"}}';
 /** The name of a container that only holds a group's network. */
 const PAUSE_PREFIX = "nomad_init_";
@@ -73,26 +72,9 @@ export class TaskContainers {
 }
 
 export async function dockerLines(...args: readonly string[]): Promise<string[]> {
-  try {
-    return linesOf((await promisify(execFile)("docker", args, CALL)).stdout);
-  } catch (error) {
-    throw explained(error);
-  }
+  return linesOf(await docker(...args));
 }
 
 export function dockerLinesSync(...args: readonly string[]): string[] {
-  try {
-    return linesOf(execFileSync("docker", args, { ...CALL, stdio: "pipe" }));
-  } catch (error) {
-    throw explained(error);
-  }
-}
-
-function linesOf(text: string): string[] {
-  return text.split("\n").filter((line) => line !== "");
-}
-
-function explained(error: unknown): unknown {
-  if ((error as NodeJS.ErrnoException).code !== "ENOENT") return error;
-  return new Error("cannot reach the containers of docker tasks: put the docker command on PATH", { cause: error });
+  return linesOf(execFileSync("docker", args, { encoding: "utf8", stdio: "pipe", timeout: 120_000 }).trim());
 }
