@@ -1,9 +1,10 @@
 // A container reads its secrets whether or not the engine sees what the agent mounts.
 import { execFileSync } from "node:child_process";
-import { Process, steppeCommand } from "@steppe/cluster/internal";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { Process } from "../kit/process.ts";
 import { findEngine } from "./engine.ts";
 import { importSmallImage } from "./small-image.ts";
 

@@ -1,5 +1,6 @@
 import type { Cluster, Region } from "@steppe/cluster";
-import { FOLDER_VARIABLE, type Process, type ProcessPart } from "@steppe/cluster/internal";
+import { FOLDER_VARIABLE, type ProcessPart } from "@steppe/cluster/internal";
+import type { Process } from "./process.ts";
 import { startSteppe } from "./steppe.ts";
 
 /** Thousands of nodes take their time on a loaded machine. */

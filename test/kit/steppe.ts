@@ -1,5 +1,6 @@
 // The command as a process of its own. Whole clusters are started by `@steppe/cluster`.
-import { Process, steppeCommand } from "@steppe/cluster/internal";
+import { steppeCommand } from "@steppe/cluster/internal";
+import { Process } from "./process.ts";
 
 const START_TIMEOUT_MS = 60_000;
 const FREE_PORTS = ["-http-port", "0", "-rpc-port", "0"];

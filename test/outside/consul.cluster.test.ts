@@ -1,8 +1,9 @@
 // The Consul contract on a real `consul`, found on PATH.
-import { Process } from "@steppe/cluster/internal";
+
 import { freePort } from "@steppe/log/internal";
 import { afterAll, beforeAll, expect } from "vitest";
 import { call, eventually } from "../kit/api.ts";
+import { Process } from "../kit/process.ts";
 import { consulContract } from "./consul-contract.ts";
 import { AGENT_TOKEN } from "./loopback.ts";
 

@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Process } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
 import { afterAll, beforeAll } from "vitest";
+import type { Process } from "../kit/process.ts";
 import { nomadAgent } from "../parity/systems.ts";
 import { loginContract, manage } from "./login-contract.ts";
 import type { Put } from "./provider.ts";

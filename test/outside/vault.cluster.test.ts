@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Process } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
+import { Process } from "../kit/process.ts";
 import { startAgent } from "../kit/steppe.ts";
 import { AGENT_TOKEN } from "./loopback.ts";
 import { PUBLIC_KEY, signJwt } from "./provider.ts";

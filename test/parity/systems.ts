@@ -5,8 +5,9 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileS
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { endProcesses, FOLDER_VARIABLE, Process, steppeCommand } from "@steppe/cluster/internal";
+import { endProcesses, FOLDER_VARIABLE, steppeCommand } from "@steppe/cluster/internal";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
+import { Process } from "../kit/process.ts";
 
 /** The program, by default from PATH. */
 export const NOMAD: string = process.env.STEPPE_NOMAD || "nomad";

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Process } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
+import { Process } from "../kit/process.ts";
 
 export const WAIT_MS = 90_000;
 

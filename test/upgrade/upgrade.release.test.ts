@@ -1,10 +1,10 @@
 // Upgrades from each release, on real processes and NATS.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import type { Process } from "@steppe/cluster/internal";
 import { type NatsServer, startNats } from "@steppe/log/internal";
 import { describe, expect, test } from "vitest";
 import { eventually } from "../kit/api.ts";
+import type { Process } from "../kit/process.ts";
 import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
 import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, write } from "./written.ts";

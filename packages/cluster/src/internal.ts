@@ -4,6 +4,6 @@ export { steppeCommand } from "./command.ts";
 export { composeCommand } from "./compose.ts";
 export { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
 export { identify, isRunning } from "./lifecycle/identity.ts";
+export { LINES_KEPT, type LogLine, parseLine } from "./log-line.ts";
 export { findNatsServer } from "./nats-binary.ts";
-export { type LogLine, Process } from "./process.ts";
 export { ProcessPart } from "./process-part.ts";

@@ -1,13 +1,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-
-export type LogLine = Readonly<Record<string, unknown>> & { readonly msg: string };
+import { LINES_KEPT, type LogLine, parseLine } from "@steppe/cluster/internal";
 
 export interface ProcessOptions {
   readonly env?: NodeJS.ProcessEnv;
 }
-
-export const LINES_KEPT = 5_000;
 
 /** A started process: its log lines, and ways to end it. */
 export class Process {
@@ -100,15 +97,4 @@ export class Process {
     if (this.lines.length > LINES_KEPT) this.lines.shift();
     for (const listener of this.#listeners) listener();
   }
-}
-
-export function parseLine(text: string): LogLine {
-  try {
-    const line: unknown = JSON.parse(text);
-    if (typeof line === "object" && line !== null && "msg" in line && typeof line.msg === "string")
-      return { ...line, msg: line.msg };
-  } catch {
-    // Not every line is ours: Node and nats-server print text.
-  }
-  return { msg: text };
 }
