@@ -34,6 +34,7 @@ test.each<[ContainerOptions, string]>([
   [{ regions: ["a b"] }, "letters, digits and dashes"],
   [{ regions: ["eu", "EU"] }, "only in case"],
   [{ regions: [] }, "at least one region"],
+  [{ regions: [{ name: "us", httpPort: 65_530 }] }, "us/server-2 would get HTTP port 65540"],
   [{ servers: 0 }, "at least one server"],
   [{ diskSizeMb: 0 }, "16 MB or more"],
   [{ image: "--privileged" }, "image must be a name"],

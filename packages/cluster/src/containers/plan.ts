@@ -1,6 +1,7 @@
 // From options to the list of containers. A plan is plain JSON, so that a cluster can be taken up again from it.
 import type { AgentConfig } from "../agent-part.ts";
 import { type ClusterOptions, checkOptions, DEFAULT_REGIONS, type RegionOptions } from "../lifecycle/options.ts";
+import { fixedPorts } from "../lifecycle/shape.ts";
 import type { Role } from "../part.ts";
 import { CONTROL_PORT, type Forward } from "./router/protocol.ts";
 
@@ -63,6 +64,7 @@ export function planCluster(options: ContainerOptions, env: NodeJS.ProcessEnv): 
       for (let n = 1; n <= count; n++) parts.push(planPart(region, role, n, parts.length + 1, options));
     }
   }
+  fixedPorts([{ parts }]);
   const { dockerJobs, diskSizeMb, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
   const image = options.image ?? (env.STEPPE_IMAGE || undefined);
   const publish = env.STEPPE_PUBLISH || "127.0.0.1";

@@ -52,10 +52,10 @@ export function shapeWarning(options: RegionOptions, nats: NatsBinary | undefine
 }
 
 /** The HTTP ports that the plans fix. Throws when one is out of range or given twice. */
-export function fixedPorts(regions: readonly RegionPlan[]): number[] {
+export function fixedPorts(regions: readonly Pick<RegionPlan, "parts">[]): number[] {
   const users = new Map<number, string>();
   for (const { id, httpPort } of regions.flatMap(({ parts }) => parts)) {
-    if (httpPort === undefined) continue;
+    if (!httpPort) continue;
     if (httpPort > 65_535) throw new Error(`${id} would get HTTP port ${httpPort}, above 65535: choose a lower one`);
     if (users.has(httpPort)) throw new Error(`${users.get(httpPort)} and ${id} would share HTTP port ${httpPort}`);
     users.set(httpPort, id);
