@@ -104,7 +104,7 @@ const CASES: Readonly<Record<string, Cases>> = {
   doubled: ["Doubled: 1 of 2 acknowledged writes.", write({ doubled: "Twice." }), confirmed],
   unchecked: ["Unchecked: 1 of 2 acknowledged writes; 1 confirmed.", unchecked, confirmed, lost],
   allRanOn: [
-    "All 1 running allocations ran on.",
+    "The only running allocation ran on.",
     same,
     replaced,
     tasks([TASK], [OTHER]),

@@ -68,7 +68,8 @@ const LEDGER: Table<LedgerSummary> = {
 const ALL_TASKS: Table<readonly Running[]> = {
   allRanOn: (regions) => {
     const total = regions.reduce((sum, { ranOn }) => sum + ranOn, 0);
-    return total > 0 && regions.every((it) => it.ranOn === it.before) && `All ${total} running allocations ran on.`;
+    const subject = total === 1 ? "The only running allocation" : `All ${total} running allocations`;
+    return total > 0 && regions.every((it) => it.ranOn === it.before) && `${subject} ran on.`;
   },
 };
 
