@@ -1,6 +1,5 @@
 // A cluster's claim on its folder, and the cleanup that is due however its process ends.
-import { randomBytes } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
@@ -24,9 +23,9 @@ export class ClusterHome {
 
   constructor(options: ClusterOptions) {
     this.#options = options;
-    this.folder = resolve(options.folder ?? join(tmpdir(), `steppe-cluster-${randomBytes(4).toString("hex")}`));
+    // A task's API socket lies deep below it, and the path of a socket may have about 100 bytes.
+    this.folder = resolve(options.folder ?? mkdtempSync(join(tmpdir(), "steppe-cluster-")));
     this.logs = new KeptLogs(options.logFolder);
-    if (options.folder === undefined) mkdirSync(this.folder, { mode: 0o700 });
     claimFolder(this.folder, { isNew: options.folder === undefined });
     this.isHeld = isHeld(this.folder);
   }
