@@ -5,6 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { freePort } from "@steppe/log/internal";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { expect, onTestFinished, test } from "vitest";
 import { call } from "../kit/api.ts";
@@ -43,14 +44,6 @@ async function startProvider(): Promise<string> {
   onTestFinished(() => void server.close().closeAllConnections());
   const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return issuer;
-}
-
-async function freePort(): Promise<number> {
-  const probe = createServer();
-  await once(probe.listen(0, "127.0.0.1"), "listening");
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), "close");
-  return port;
 }
 
 test("steppe login, of a method that asks in a browser: waits for it, and prints the token", async () => {

@@ -1,11 +1,10 @@
 // Steppe and Nomad, started in the same shape: region "east" with two node agents and region "west" with one.
 import { execFileSync, spawnSync } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { endProcesses, FOLDER_VARIABLE, steppeCommand } from "@steppe/cluster/internal";
+import { freePort } from "@steppe/log/internal";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { Process } from "../kit/process.ts";
 
@@ -160,17 +159,6 @@ function attributes(values: object): string {
   return Object.entries(values)
     .map(([name, value]) => `${name} = ${JSON.stringify(value)}`)
     .join("\n");
-}
-
-/** Nomad cannot listen on port 0. These ports are below those that the kernel and the schedulers hand out. */
-let nextPort = randomInt(10_000, 19_000);
-
-async function freePort(): Promise<number> {
-  const port = nextPort++;
-  return await new Promise((resolve) => {
-    const probe = createServer().once("error", () => resolve(freePort()));
-    probe.listen(port, "127.0.0.1", () => probe.close(() => resolve(port)));
-  });
 }
 
 /** Tasks outlive their agent, and as root an agent mounts a tmpfs for the secrets of each. */

@@ -2,9 +2,9 @@
 /** @module-tag system */
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@steppe/log/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { CniNetworks } from "./cni-networks.ts";
 import type { GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
@@ -21,14 +21,6 @@ function requestFor(allocId: string, mode: string, value: number): GroupNetworkR
   const port = { label: "http", value, to: 8080, hostIp: ADDRESS, task: "", shared: false };
   const dns = { servers: [], searches: [], options: [] };
   return { allocId, nodeId: "n", mode, ports: [port], args: {}, hostname: "", dns };
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((listening) => server.listen(0, listening));
-  const bound = server.address();
-  await new Promise((closed) => server.close(closed));
-  return typeof bound === "object" && bound !== null ? bound.port : 0;
 }
 
 /** `again`: another life of the agent, which finds the network as it is. */

@@ -1,6 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { once } from "node:events";
 import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
-import { type AddressInfo, connect, createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findNatsServer } from "@steppe/cluster/internal";
@@ -230,14 +232,22 @@ function findBinary(): string {
   return found;
 }
 
-/** A port of loopback that nobody listens on now. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once("error", reject);
-    server.listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
+/**
+ * A port of loopback for a program that cannot listen on port 0, below those that the kernel, clusters and schedulers hand
+ * out. The next one is left for Vault, and the one after that is held as a lock against other tests.
+ */
+export async function freePort(): Promise<number> {
+  for (;;) {
+    const port = 7001 + 4 * randomInt(749);
+    const [lock, probe] = [createServer().unref(), createServer()];
+    try {
+      await once(lock.listen(port + 2, "127.0.0.1"), "listening");
+      await once(probe.listen(port, "127.0.0.1"), "listening");
+      await once(probe.close(), "close");
+      return port;
+    } catch (error) {
+      lock.close();
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    }
+  }
 }
