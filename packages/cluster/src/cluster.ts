@@ -219,7 +219,7 @@ export class Cluster extends Regions<ProcessNetwork> {
     onProgress?.(`Starting ${[...new Set(parts.map(({ region }) => region))].join(", ")}`);
     await new Promise((resolve, reject) => {
       signal?.addEventListener("abort", () => reject(signal.reason), { once: true });
-      Promise.all(parts.map((part) => part.start())).then(resolve, reject);
+      startServersFirst(parts).then(resolve, reject);
     });
     onProgress?.("Waiting for leaders and nodes");
     if (acl) await this.bootstrapAcl(signal);
@@ -258,4 +258,17 @@ export class Cluster extends Regions<ProcessNetwork> {
     await this.apiProxy.close();
     this.ledger.close();
   }
+}
+
+/** A started server waits a second for its peers. Node agents load meanwhile, instead of slowing the servers' start. */
+async function startServersFirst(parts: readonly Part[]): Promise<void> {
+  const starting = parts.filter(({ role }) => role !== "client").map((part) => ({ part, done: part.start() }));
+  const servers = starting.filter(({ part }) => part.role === "server").map(({ done }) => done);
+  const nodes = parts
+    .filter(({ role }) => role === "client")
+    .map(async (part) => {
+      if (servers.length > 0) await Promise.race(servers);
+      await part.start();
+    });
+  await Promise.all([...starting.map(({ done }) => done), ...nodes]);
 }

@@ -16,7 +16,7 @@ export interface SavedProcess extends Identity {
 
 const PID_FILE = "process.json";
 const KILL_TIMEOUT_MS = 30_000;
-const LOG_POLL_MS = 15;
+const LOG_POLL_MS = 40;
 const EXIT_POLL_MS = 250;
 
 export class PartProcess {
