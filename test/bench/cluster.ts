@@ -27,9 +27,11 @@ export const cluster: Scenario = {
 async function oneLife(): Promise<Record<"up" | "keep" | "resume" | "down", number>> {
   const [command = "", ...first] = await steppeCommand();
   const folder = await mkdtemp(join(tmpdir(), "steppe-bench-"));
+  // As bin/steppe sets it.
+  const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, "../../.cache/compile"), ...process.env };
   const timed = (...args: readonly string[]): number => {
     const begun = performance.now();
-    execFileSync(command, [...first, "cluster", ...args, "-json", "-dir", folder]);
+    execFileSync(command, [...first, "cluster", ...args, "-json", "-dir", folder], { env });
     return performance.now() - begun;
   };
   const times = { up: timed("up", "-http-port", "0"), keep: 0, resume: 0, down: 0 };

@@ -207,7 +207,7 @@ export class Cluster extends Regions<ProcessNetwork> {
   }
 
   #addPart(options: ProcessOptions): ProcessPart {
-    const part = new ProcessPart(options, () => this.changed());
+    const part = new ProcessPart({ ...options, isHeld: this.#home.isHeld }, () => this.changed());
     this.region(part.region).parts.push(part);
     this.#processes.push(part);
     return part;

@@ -30,6 +30,8 @@ export interface ProcessOptions {
   /** Asked before each start. */
   readonly args: () => Promise<readonly string[]>;
   readonly env?: NodeJS.ProcessEnv;
+  /** Whether its cluster runs in the background. */
+  readonly isHeld?: boolean;
   readonly isReady: (line: LogLine) => boolean;
   /** Where others connect to; the first is what they are told. */
   readonly openings: readonly Opening[];
@@ -212,13 +214,13 @@ export class ProcessPart implements Part {
   }
 
   async #launch(): Promise<void> {
-    const { command, env = {}, openings } = this.#options;
+    const { command, env = {}, openings, isHeld = false } = this.#options;
     this.#enter("starting");
     try {
       if (this.#isFrozen) await this.#thaw();
       const args = await this.#options.args();
       if (this.#isRetired || this.#state !== "starting") throw new Error(`${this.id} was ended before it started`);
-      const started = PartProcess.spawn(command, args, env, this.logFile);
+      const started = PartProcess.spawn(command, args, { env, logFile: this.logFile, isHeld });
       for (const { door } of openings) door.hold();
       this.#follow(started);
       await this.#untilReady(started);

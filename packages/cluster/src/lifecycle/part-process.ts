@@ -14,6 +14,13 @@ export interface SavedProcess extends Identity {
   readonly logOffset: number;
 }
 
+interface SpawnOptions {
+  readonly env: NodeJS.ProcessEnv;
+  readonly logFile: string;
+  /** This process is a holder, which leads a session without a terminal. */
+  readonly isHeld: boolean;
+}
+
 const PID_FILE = "process.json";
 const KILL_TIMEOUT_MS = 30_000;
 const LOG_POLL_MS = 40;
@@ -36,17 +43,18 @@ export class PartProcess {
     this.ended = child === undefined ? this.#pollExit() : this.#awaitExit(child);
   }
 
-  static spawn(command: string, args: readonly string[], env: NodeJS.ProcessEnv, logFile: string): PartProcess {
+  static spawn(command: string, args: readonly string[], { env, logFile, isHeld }: SpawnOptions): PartProcess {
     const logOffset = sizeOf(logFile);
     const folder = dirname(logFile);
     const fifo = openFifo(folder);
     const log = openSync(logFile, "a");
     try {
-      // In its own session: when a parent dies, the kernel hangs up a process group that has a paused member.
+      // A terminal's signals must not reach it. A holder's parts share its session, because Linux divides the processors
+      // among sessions first, and a low priority counts only within one.
       const child = spawn(command, args, {
         stdio: [fifo?.fd ?? "ignore", log, log],
         env: { ...process.env, ...env },
-        detached: true,
+        detached: !isHeld,
       });
       const identity = { ...identify(child.pid ?? 0), fifo: fifo?.path };
       writeFileSync(join(folder, PID_FILE), JSON.stringify({ folder, identity }));
