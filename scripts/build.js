@@ -21,9 +21,9 @@ const bundle = await rolldown({
     testing: join(root, "packages/cluster/src/testing.ts"),
     // The file of a thread or process is named by the code, and lies beside it.
     "embedded-thread": join(root, "packages/log/src/embedded/embedded-thread.ts"),
-    "copies-process": join(root, "packages/server/src/copies/copies-process.ts"),
+    "copies-process": join(root, "packages/agent/src/copies-process.ts"),
     "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
-    "job-file-thread": join(root, "packages/server/src/job-files/job-file-thread.ts"),
+    "job-file-thread": join(root, "packages/job-files/src/job-file-thread.ts"),
     "router-process": join(root, "packages/cluster/src/containers/router/router-process.ts"),
     "snapshot-process": join(root, "packages/server/src/snapshots/snapshot-process.ts"),
     "proxy-thread": join(root, "packages/cluster/src/api-proxy/proxy-thread.ts"),

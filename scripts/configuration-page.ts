@@ -1,8 +1,8 @@
 // Writes docs/configuration.md out of the table of options: `npm run docs`. A test compares the two.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DEFAULTS } from "../packages/server/src/config/defaults.ts";
-import { OPTIONS, type Option, type Table } from "../packages/server/src/config/options.ts";
+import { DEFAULTS } from "../packages/agent/src/config/defaults.ts";
+import { OPTIONS, type Option, type Table } from "../packages/agent/src/config/options.ts";
 
 const { server, client, acl, keyring, nats } = DEFAULTS;
 

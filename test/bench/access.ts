@@ -1,6 +1,7 @@
 // What the check of a token costs a read: the same call in one process, with access control on and off.
+
+import { type HttpRegion, openGuardedRegion, openHttpRegion } from "@steppe/agent/internal";
 import { JobGetRequest } from "@steppe/proto";
-import { type HttpRegion, openGuardedRegion, openHttpRegion } from "@steppe/server/internal";
 import { ROUNDS, rounds } from "./live/rounds.ts";
 import type { Scenario } from "./scenario.ts";
 

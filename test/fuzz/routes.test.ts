@@ -1,7 +1,8 @@
 // Every route, asked at random: no answer is a failure that nobody foresaw, and what is refused changes nothing.
+
+import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { ROUTES } from "@steppe/http/internal";
 import { mockNode } from "@steppe/model/internal";
-import { type HttpRegion, openHttpRegion } from "@steppe/server/internal";
 import { decodeSnapshot, encodeSnapshot, tableDigests } from "@steppe/state";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -3,10 +3,10 @@
 // Nomad documents; the JSON beside it is what it must become, written by UPDATE=1 and read by a human.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createParseJob } from "@steppe/job-files";
 import { type GivenVariables, parseJob } from "@steppe/jobspec";
 import { toJson } from "@steppe/model";
 import type { Job } from "@steppe/proto";
-import { createParseJob } from "@steppe/server/internal";
 import { describe, expect, test } from "vitest";
 
 const file = (name: string) => join(import.meta.dirname, name);

@@ -1,7 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: job files have them
 // Job files in HCL's JSON syntax: each says the same as the HCL beside it.
+
+import { createParseJob } from "@steppe/job-files";
 import { SteppeError, toJson } from "@steppe/model";
-import { createParseJob } from "@steppe/server/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: job files have them
 // Job files that are large, and short ones that ask for a lot: each is read in time that grows with its length, or
 // refused at once.
-import { createParseJob } from "@steppe/server/internal";
+import { createParseJob } from "@steppe/job-files";
 import { describe, expect, test } from "vitest";
 
 const parse = createParseJob(

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import {
   Answers,
   ConsulRegistry,
@@ -25,7 +26,6 @@ import {
   watchNeighbours,
 } from "@steppe/client/internal";
 import { Node, Vault } from "@steppe/proto";
-import { type HttpRegion, openHttpRegion } from "@steppe/server/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { BAD_REPLIES, type BadReply, REDIRECT_TARGET, reply, withWrongTypes } from "./bad-replies.ts";
 import { GOOD_REPLIES } from "./good-replies.ts";

@@ -6,6 +6,8 @@ import { expect, test } from "vitest";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
 
+const CORE = ["proto", "model", "state", "scheduler", "log", "watch", "control", "regions"];
+
 /** What the product code of each package may import. `runtime` makes real clocks: only those who wire may have it. */
 const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   proto: [],
@@ -19,31 +21,21 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   watch: ["proto", "model", "state"],
   control: ["proto", "model", "state", "scheduler", "log"],
   regions: ["proto", "model"],
-  http: ["proto", "model"],
   client: ["proto", "model", "template"],
-  server: [
-    "proto",
-    "model",
-    "runtime",
-    "jobspec",
-    "access",
-    "state",
-    "scheduler",
-    "log",
-    "watch",
-    "control",
-    "regions",
-    "http",
-    "client",
-  ],
+  "job-files": ["proto", "model", "runtime", "jobspec"],
+  server: [...CORE, "runtime", "access"],
+  federation: [...CORE, "access", "server"],
+  api: [...CORE, "access", "client", "server", "federation"],
+  http: ["proto", "model", "job-files", "server", "api"],
+  agent: [...CORE, "runtime", "jobspec", "job-files", "access", "client", "server", "federation", "api", "http"],
   // Only their types and the table of operations: it runs in a browser.
   ui: ["proto", "cluster"],
   certificates: [],
   template: [],
   cluster: ["proto", "model", "jobspec"],
-  cli: ["proto", "template", "server", "certificates", "cluster"],
+  cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster"],
   // Drives them all; none of them may see it.
-  sim: ["proto", "model", "runtime", "state", "scheduler", "log", "watch", "control", "regions", "client", "server"],
+  sim: [...CORE, "runtime", "client", "server", "federation", "agent"],
 };
 
 const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access"];
@@ -111,7 +103,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/job-files|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -1,7 +1,7 @@
 // Starts an agent, registers a job, and prints the files of packages/ that had a part in it.
 import { Session } from "node:inspector/promises";
+import { devConfig, startAgent } from "@steppe/agent";
 import { silentLogger } from "@steppe/model";
-import { devConfig, startAgent } from "@steppe/server";
 
 const { config } = devConfig({ ports: { http: 0, rpc: 0 }, logLevel: "silent" });
 const withoutNode = { ...config, client: { ...config.client, enabled: false } };

@@ -3,6 +3,6 @@ import { buffer } from "node:stream/consumers";
 
 /** A file that is named on the command line; `-` is standard input. Throws unless it is UTF-8. */
 export async function readInput(file: string): Promise<string> {
-  const { decodeUtf8 } = await import("@steppe/server/job-files");
+  const { decodeUtf8 } = await import("@steppe/job-files");
   return decodeUtf8(file === "-" ? await buffer(process.stdin) : readFileSync(file));
 }

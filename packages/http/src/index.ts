@@ -15,7 +15,6 @@ export type {
   MetricsSnapshot,
   PartHealth,
   RegionServices,
-  Sampled,
   SchedulerSettings,
   ServerControls,
 } from "./needs.ts";

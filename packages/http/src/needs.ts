@@ -1,5 +1,7 @@
+import type { JobFile } from "@steppe/job-files";
 import type { Call, CallerAccess, Clock, Logger, RegionServices } from "@steppe/model";
 import type { Member } from "@steppe/proto";
+import type { Sampled } from "@steppe/server";
 
 export type { RegionServices } from "@steppe/model";
 
@@ -34,14 +36,6 @@ export interface HttpNeeds {
   readonly waiting?: { requests: number };
   readonly clock: Clock;
   readonly logger: Logger;
-}
-
-export interface JobFile {
-  readonly text: string;
-  /** Assignments to its variables, as in a variables file. */
-  readonly variables: string;
-  /** Whether defaults are filled in, the own region too. */
-  readonly canonicalize: boolean;
 }
 
 export interface SnapshotService {
@@ -168,20 +162,4 @@ export interface GaugeTable {
 export interface GaugeRow {
   readonly Labels: Readonly<Record<string, string>>;
   readonly Values: readonly number[];
-}
-
-export interface Sampled {
-  readonly Name: string;
-  readonly Labels: Readonly<Record<string, string>>;
-  readonly Count: number;
-  readonly Sum: number;
-  readonly Min: number;
-  readonly Max: number;
-  readonly Mean: number;
-  readonly Stddev: number;
-  readonly Rate: number;
-  /** Since the process began. Not part of the JSON. */
-  readonly total?: { readonly count: number; readonly sum: number };
-  /** Part of all values to the value that so many are below. Not part of the JSON. */
-  readonly quantiles?: readonly (readonly [number, number])[];
 }

@@ -1,5 +1,6 @@
 export { own, setOwn } from "@steppe/proto";
 export { isReportedIds, packReports, type Report, reportedIds } from "./allocation-reports.ts";
+export { formatByteSize, parseByteSize } from "./byte-size.ts";
 export { type CanonicalDefaults, canonicalizeJob, canonicalizing } from "./canonicalize/job.ts";
 export {
   type ClaimAsk,

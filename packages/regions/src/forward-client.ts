@@ -9,18 +9,12 @@
 //    read asks for.
 // 4. The server that last answered is asked first: its connection is warm.
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
-import type { QueryOptions, WriteOptions } from "@steppe/proto";
+import { QueryOptions, WriteOptions } from "@steppe/proto";
 import { blockingMs, queryOf } from "./blocking.ts";
 import type { Channels } from "./channels.ts";
 import type { Directory, RegionServer } from "./directory.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
-import {
-  type AnyMethod,
-  type AnyStream,
-  mapRegionServices,
-  REGION_DEFINITIONS,
-  type RegionServices,
-} from "./region-services.ts";
+import { mapRegionServices, REGION_DEFINITIONS, type RegionServices } from "./region-services.ts";
 import { noPathToRegion, type RegionView, routeRequest } from "./route.ts";
 import { firstThatStreams, isCutOff } from "./stream-call.ts";
 import { TransportFailure } from "./transport-failure.ts";
@@ -41,23 +35,19 @@ export interface ForwardOptions {
   readonly logger: Logger;
 }
 
-/** The services of another region, by calls to its servers. Of one that is unknown every call rejects. */
-export type Forward = (region: string) => RegionServices;
+/**
+ * The services of another region, by calls to its servers. Of one that is unknown every call rejects. A server that
+ * calls for itself gives its `token`, which replaces that of each request.
+ */
+export type Forward = (region: string, token?: string) => RegionServices;
 
 export function createForward(options: ForwardOptions): Forward {
-  const stubs = new Map<string, RegionServices>();
+  const forwarders = new Map<string, Forwarder>();
   const view = viewOf(options);
-  return (region) => {
-    let stub = stubs.get(region);
-    if (stub === undefined) {
-      const forwarder = new Forwarder(region, options, view);
-      stub = mapRegionServices(
-        (service, method) => forwarder.method(service, method),
-        (service, method) => forwarder.stream(service, method),
-      );
-      stubs.set(region, stub);
-    }
-    return stub;
+  return (region, token) => {
+    const forwarder = forwarders.get(region) ?? new Forwarder(region, options, view);
+    forwarders.set(region, forwarder);
+    return forwarder.services(token);
   };
 }
 
@@ -117,6 +107,8 @@ class Forwarder {
   #view: RegionView;
   /** Name of the server that last answered. */
   #preferred: string | undefined;
+  /** By token. */
+  readonly #services = new Map<string | undefined, RegionServices>();
 
   constructor(region: string, options: ForwardOptions, view: RegionView) {
     this.#region = region;
@@ -124,37 +116,35 @@ class Forwarder {
     this.#view = view;
   }
 
-  method(service: keyof RegionServices, name: string): AnyMethod {
-    const method = methodOf(service, name);
-    // An empty message tells which kind of request this is.
-    const blank = method.decodeRequest(new Uint8Array(0));
-    if ("Write" in blank) return (request, call) => this.#forward(method, this.#markWrite(request), call, true);
-    if ("Query" in blank) return (request, call) => this.#forward(method, this.#markQuery(request), call, false);
-    const mark = { Region: this.#region, Forwarded: true };
-    return (request, call) => this.#forward(method, { ...request, ...mark }, call, false);
+  services(token: string | undefined): RegionServices {
+    let services = this.#services.get(token);
+    if (services === undefined) {
+      const mark = { Region: this.#region, Forwarded: true, ...(token !== undefined && { AuthToken: token }) };
+      services = mapRegionServices(
+        (service, name) => (request, call) =>
+          this.#forward(methodOf(service, name), this.#marked(request, mark), call, "Write" in request),
+        (service, name) => (request, call) => this.#stream(methodOf(service, name), this.#marked(request, mark), call),
+      );
+      this.#services.set(token, services);
+    }
+    return services;
   }
 
   /** Streams are reads. They have no time limit, so only their beginning is tried again elsewhere. */
-  stream(service: keyof RegionServices, name: string): AnyStream {
-    const method = methodOf(service, name);
-    const { channels } = this.#options;
-    return (request, { signal }) =>
-      firstThatStreams(
-        this.#candidates(),
-        (server) => channels.to(server.address, this.#region).stream(method, this.#markQuery(request), signal),
-        (cause) => (isCutOff(cause) ? noLeader(cause) : noPathToRegion(cause)),
-      );
+  #stream(method: GrpcMethod<object, object>, request: object, { signal }: Call): AsyncIterable<object> {
+    return firstThatStreams(
+      this.#candidates(),
+      (server) => this.#options.channels.to(server.address, this.#region).stream(method, request, signal),
+      (cause) => (isCutOff(cause) ? noLeader(cause) : noPathToRegion(cause)),
+    );
   }
 
-  #markQuery(request: object): object {
-    const query = (request as { Query?: QueryOptions }).Query;
-    return { ...request, Query: { ...(query ?? NO_QUERY), Region: this.#region, Forwarded: true } };
-  }
-
-  #markWrite(request: object): object {
-    const write = (request as { Write?: WriteOptions }).Write ?? NO_WRITE;
-    const RequestID = write.RequestID || this.#options.random.id();
-    return { ...request, Write: { ...write, RequestID, Region: this.#region, Forwarded: true } };
+  /** A request without options, as those of the status service, has the mark's fields itself. */
+  #marked(request: { Query?: QueryOptions; Write?: WriteOptions }, mark: Partial<QueryOptions>): object {
+    if ("Query" in request) return { ...request, Query: { ...(request.Query ?? QueryOptions.create()), ...mark } };
+    if (!("Write" in request)) return { ...request, ...mark };
+    const write = request.Write ?? WriteOptions.create();
+    return { ...request, Write: { ...write, RequestID: write.RequestID || this.#options.random.id(), ...mark } };
   }
 
   async #forward(method: GrpcMethod<object, object>, request: object, call: Call, write: boolean): Promise<object> {
@@ -246,32 +236,6 @@ class Forwarder {
 }
 
 const INCONCLUSIVE = new Set(["no-leader", "no-path-to-region", "timeout", "internal"]);
-
-const NO_QUERY: QueryOptions = {
-  Region: "",
-  Namespace: "",
-  Prefix: "",
-  MinQueryIndex: 0,
-  MaxQueryTime: 0,
-  AllowStale: false,
-  Consistent: false,
-  AuthToken: "",
-  Filter: "",
-  PerPage: 0,
-  NextToken: "",
-  Reverse: false,
-  Forwarded: true,
-  MaxStale: 0,
-};
-
-const NO_WRITE: WriteOptions = {
-  Region: "",
-  Namespace: "",
-  AuthToken: "",
-  RequestID: "",
-  Fingerprint: "",
-  Forwarded: true,
-};
 
 /** A connection that broke under the call says little of the server behind it: once more, after the others. */
 function again(failure: TransportFailure, server: RegionServer, queue: readonly RegionServer[]): boolean {

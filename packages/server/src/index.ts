@@ -1,24 +1,50 @@
-export { type Agent, startAgent } from "./agent/agent.ts";
-export { connectOverGrpc } from "./agent/client.ts";
-export { runAgent } from "./agent/run-agent.ts";
-export { runSimulatedNodes } from "./agent/run-simulated-nodes.ts";
-export { type AgentConfig, type ConfigOverrides, devConfig, type LoadedConfig, loadConfig } from "./config/index.ts";
-export type { Packing } from "./copies/packing.ts";
-export { RegionCopy } from "./copies/region-copy.ts";
-export { askForRebuild, type InspectedLog, inspectLog } from "./replica/inspect-log.ts";
+export { admittingWriter } from "./admission/job-admission.ts";
+export { defaultPool, placeProblem } from "./admission/job-place.ts";
+export { requireJobRights } from "./admission/job-rights.ts";
+export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
+export { Identities, type IdentityClaims } from "./keyring/identities.ts";
+export { type KeyFolder, keyFolder } from "./keyring/key-folder.ts";
+export { IN_CLEAR, Keyring, newRootKey, type RegionKeys, type VariableCipher } from "./keyring/keyring.ts";
+export { keyringPeers, NO_PEERS, openKeyring } from "./keyring/open-keyring.ts";
+export { createLeader, type FederationDuties, type Leader, proposeTo, type ServerDuties } from "./leader.ts";
+export { Membership, ownMember } from "./membership/membership.ts";
+export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.ts";
+export { requestTimes } from "./metrics/metered.ts";
+export { type CutOff, watchCutOff } from "./replica/cut-off.ts";
+export { holdHeap, letHeapGrow } from "./replica/heap-growth.ts";
+export { askForRebuild, inspectLog } from "./replica/inspect-log.ts";
+export { LocalStore, openLocalStore } from "./replica/local-store.ts";
 export {
+  type LocalDisk,
   type OpenRegion,
   openRegion,
   type RegionConnection,
-  type RegionConnection as RegionEnds,
+  RegionOpener,
 } from "./replica/open-region.ts";
-export { type OpenedReplica, openReplica } from "./replica/open-replica.ts";
-export { serverFolder } from "./replica/operator-files.ts";
+export { type OpenedReplica, openReplica, type ReplicaNeeds } from "./replica/open-replica.ts";
+export { readResetIndex, serverFolder } from "./replica/operator-files.ts";
+export { type Answer, catchUp, createReader, foundAt, inNamespace, namespaceOf, type Reader } from "./replica/read.ts";
+export type { Replica } from "./replica/replica.ts";
 export { settleAndFollow } from "./replica/settle-and-follow.ts";
-export { type Server, startServer } from "./server/server.ts";
-export { ServerKeeper, type StartNeeds } from "./server/server-keeper.ts";
+export { inSlices } from "./replica/slices.ts";
+export { createWriter, refuseIfRejecting, registerReply, settled, type Writer } from "./replica/write.ts";
+export type {
+  AclConfig,
+  Endpoint,
+  FederationConfig,
+  IntroductionConfig,
+  KeyringConfig,
+  NatsAuth,
+  NatsConfig,
+  NatsTlsConfig,
+  SchedulerType,
+  ServerConfig,
+  ServerSettings,
+  VaultIdentity,
+} from "./settings.ts";
 export { compact, compactHere } from "./snapshots/compactor.ts";
-export { type InspectedSnapshot, inspectSnapshot } from "./snapshots/inspect-snapshot.ts";
-export { takeSnapshot } from "./snapshots/snapshots.ts";
-export { runWorker } from "./worker/run-worker.ts";
-export { startWorkers, type WorkerParts, type Workers } from "./worker/workers.ts";
+export { inspectSnapshot } from "./snapshots/inspect-snapshot.ts";
+export type { SnapshotService } from "./snapshots/snapshot-service.ts";
+export { SnapshotUploads } from "./snapshots/snapshot-uploads.ts";
+export { keepSnapshots, takeSnapshot } from "./snapshots/snapshots.ts";
+export { startWorkers, type Workers } from "./worker/workers.ts";

@@ -1,4 +1,4 @@
-import { loadConfig, runAgent } from "@steppe/server";
+import { loadConfig, runAgent } from "@steppe/agent";
 import { readFlags, UsageError } from "../command-line.ts";
 
 export const usage = `Usage: steppe agent -dev | -config PATH [-config PATH …] [options]

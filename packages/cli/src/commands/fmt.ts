@@ -1,6 +1,6 @@
 import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { decodeUtf8, syntaxOf } from "@steppe/server/job-files";
+import { decodeUtf8, syntaxOf } from "@steppe/job-files";
 import { readArguments } from "../command-line.ts";
 import { formatHcl } from "../job-file/format.ts";
 import { rewriteFile } from "../job-file/rewrite-file.ts";

@@ -58,7 +58,7 @@ ${AGENT_OPTIONS}`,
 
 async function readFile(file: string, isJson: boolean): Promise<{ readonly Name?: unknown }> {
   const text = await readInput(file);
-  const { parseNamespace } = await import("@steppe/server/job-files");
+  const { parseNamespace } = await import("@steppe/job-files");
   return isJson ? JSON.parse(text) : parseNamespace(text, file);
 }
 

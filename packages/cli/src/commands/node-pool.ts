@@ -21,7 +21,7 @@ ${AGENT_OPTIONS}`,
     const [file] = names;
     if (file === undefined) throw new UsageError("FILE is needed");
     const text = await readInput(file);
-    const { parseNodePool } = await import("@steppe/server/job-files");
+    const { parseNodePool } = await import("@steppe/job-files");
     const pool: { Name?: unknown } = flags.json ? JSON.parse(text) : parseNodePool(text, file);
     await api.put("/v1/node/pools", pool);
     print(`Successfully applied node pool "${pool.Name}"!`);

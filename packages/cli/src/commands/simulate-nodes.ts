@@ -1,4 +1,4 @@
-import { runSimulatedNodes } from "@steppe/server";
+import { runSimulatedNodes } from "@steppe/agent";
 import { readFlags, UsageError } from "../command-line.ts";
 
 export const usage = `Usage: steppe simulate-nodes -servers ADDRESS -count N [options]

@@ -67,7 +67,7 @@ function itemsOf(pairs: readonly string[]): Record<string, string> {
 }
 
 async function itemsOfFile(name: string): Promise<Record<string, string>> {
-  const { decodeUtf8, readItems } = await import("@steppe/server/job-files");
+  const { decodeUtf8, readItems } = await import("@steppe/job-files");
   const bytes = name === "-" ? await buffer(process.stdin) : readFileSync(name.slice(1));
   return readItems(decodeUtf8(bytes), name === "-" ? "standard input" : name.slice(1));
 }

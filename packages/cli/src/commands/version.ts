@@ -1,4 +1,4 @@
-import { API_VERSION, STEPPE_VERSION } from "@steppe/server/version";
+import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 
 export const usage =
   "Usage: steppe version\n\n  Prints the version of Steppe, of the Nomad API it speaks and of its Node.";

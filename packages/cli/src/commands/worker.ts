@@ -1,4 +1,4 @@
-import { loadConfig, runWorker } from "@steppe/server";
+import { loadConfig, runWorker } from "@steppe/agent";
 import { readFlags, UsageError } from "../command-line.ts";
 
 export const usage = `Usage: steppe worker -config PATH [options]

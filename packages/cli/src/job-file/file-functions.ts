@@ -1,7 +1,7 @@
 import { existsSync, globSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
-import type { HclFunction } from "@steppe/server/job-files";
+import type { HclFunction } from "@steppe/job-files";
 
 /** Functions of a job file that look at this machine's files, from the job file's own folder. */
 export function fileFunctions(folder: string): [string, HclFunction][] {

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
+import { decodeUtf8, readJob } from "@steppe/job-files";
 import type { Job, JobSubmission } from "@steppe/proto";
-import { decodeUtf8, readJob } from "@steppe/server/job-files";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { fileFunctions } from "./file-functions.ts";
 

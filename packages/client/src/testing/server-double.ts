@@ -1,5 +1,5 @@
 // A region of one server without a log or a scheduler, for tests in virtual time. Tests say what is assigned; the
-// messages follow from that. server/src/services/node-agent-contract.test.ts holds it to the real server.
+// messages follow from that. api/src/node-agents/node-agent-contract.test.ts holds it to the real server.
 import { reportedIds, SteppeError } from "@steppe/model";
 import {
   AllocationUpdate,

@@ -4,7 +4,7 @@ import type { Propose } from "@steppe/control";
 import { type Clock, isTerminalAllocation, type Logger, pause, type Random } from "@steppe/model";
 import { ChangeKeys, type ResealedVariable, type RootKey } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
-import type { KeyringConfig } from "../config/index.ts";
+import type { KeyringConfig } from "../settings.ts";
 import { type Keyring, type KeyringPeers, newRootKey, rewrapped } from "./keyring.ts";
 import type { WrappingKey, WrappingKeys } from "./wrapping-keys.ts";
 

@@ -1,11 +1,10 @@
+import { type HttpRegion, memoryKeyFolder, openHttpRegion } from "@steppe/agent/internal";
 import { createLocalBus } from "@steppe/log";
 import { silentLogger, toJson } from "@steppe/model";
 import { WriteVariable } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
 import { decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { type HttpRegion, openHttpRegion } from "../testing/http-region.ts";
-import { memoryKeyFolder } from "../testing/local-region.ts";
 import { type KeyringDutyNeeds, keepKeys } from "./duties.ts";
 import { Keyring } from "./keyring.ts";
 import { WrappingKeys } from "./wrapping-keys.ts";

@@ -1,9 +1,9 @@
 import type { RegionBus } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { StateView } from "@steppe/state";
-import type { AgentConfig } from "../config/index.ts";
+import type { Membership } from "../membership/membership.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
-import type { Membership } from "../server/membership.ts";
+import type { ServerSettings } from "../settings.ts";
 import { Identities } from "./identities.ts";
 import type { KeyFolder } from "./key-folder.ts";
 import { Keyring, type KeyringPeers, type RegionKeys } from "./keyring.ts";
@@ -11,7 +11,7 @@ import { KeyringMonitor } from "./status.ts";
 import { WrappingKeys } from "./wrapping-keys.ts";
 
 export interface KeyringNeeds {
-  readonly config: Pick<AgentConfig, "region" | "keyring">;
+  readonly config: Pick<ServerSettings, "region" | "keyring">;
   /** Name of this server. */
   readonly self: string;
   readonly folder: KeyFolder;

@@ -18,7 +18,7 @@ import {
 import type { RegionBus } from "@steppe/log";
 import { type Clock, type Logger, pause, timer } from "@steppe/model";
 import { WrappingKeyLetter } from "@steppe/proto";
-import type { ConfiguredKey } from "../config/index.ts";
+import type { ConfiguredKey } from "../settings.ts";
 import type { KeyFolder } from "./key-folder.ts";
 import { seal, unseal } from "./seal.ts";
 

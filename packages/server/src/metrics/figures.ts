@@ -1,9 +1,7 @@
 // Counters and timers of one process. What is told of each is its last whole interval, as Nomad's API tells it, and
 // what it came to since the process began, which Prometheus wants. Bounded: a name has a few sets of labels.
 
-import type { Sampled } from "@steppe/http";
-import type { Clock } from "@steppe/model";
-import { own } from "@steppe/model";
+import { type Clock, own } from "@steppe/model";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -200,4 +198,20 @@ class Series {
 function bucketOf(value: number): number {
   if (value <= SMALLEST) return 0;
   return Math.min(BUCKETS - 1, Math.ceil(Math.log2(value / SMALLEST) * STEPS));
+}
+
+export interface Sampled {
+  readonly Name: string;
+  readonly Labels: Readonly<Record<string, string>>;
+  readonly Count: number;
+  readonly Sum: number;
+  readonly Min: number;
+  readonly Max: number;
+  readonly Mean: number;
+  readonly Stddev: number;
+  readonly Rate: number;
+  /** Since the process began. Not part of the JSON. */
+  readonly total?: { readonly count: number; readonly sum: number };
+  /** Part of all values to the value that so many are below. Not part of the JSON. */
+  readonly quantiles?: readonly (readonly [number, number])[];
 }

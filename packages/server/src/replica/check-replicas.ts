@@ -1,5 +1,5 @@
 import type { Files, Logger } from "@steppe/model";
-import type { AgentConfig } from "../config/index.ts";
+import type { ServerSettings } from "../settings.ts";
 import { serverFolder } from "./operator-files.ts";
 
 /**
@@ -7,7 +7,7 @@ import { serverFolder } from "./operator-files.ts";
  * only warns, since earlier versions accepted this configuration. Must run before the log's file is created.
  */
 export async function refuseExpectedPeers(
-  { server, dataDir }: AgentConfig,
+  { server, dataDir }: ServerSettings,
   files: Files,
   logger: Logger,
 ): Promise<void> {

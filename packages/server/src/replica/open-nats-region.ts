@@ -1,7 +1,7 @@
 import type { LogIdentity } from "@steppe/log";
 import { connectNats, createNatsBus, type NatsOptions, openJetStreamLog, openRegionLogs } from "@steppe/log/nats";
 import { createFiles } from "@steppe/runtime";
-import type { AgentConfig, NatsConfig, NatsTlsConfig } from "../config/index.ts";
+import type { NatsConfig, NatsTlsConfig, ServerSettings } from "../settings.ts";
 import { compact, upload } from "../snapshots/compactor.ts";
 import { sourceOf } from "../snapshots/entry-source.ts";
 import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
@@ -34,7 +34,7 @@ export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection>
   };
 }
 
-function uploadTo(log: LogIdentity, config: AgentConfig): UploadSnapshot {
+function uploadTo(log: LogIdentity, config: ServerSettings): UploadSnapshot {
   const nats = natsOf(config);
   const { name, region } = config;
   const to = { region, log, replicas: nats.replicas };
@@ -61,7 +61,7 @@ export async function openJournaled(needs: RegionNeeds): Promise<RegionConnectio
   });
 }
 
-async function hasFollowed({ dataDir }: AgentConfig): Promise<boolean> {
+async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {
   if (await hasEmbeddedLog(createFiles(), serverFolder(dataDir))) return true;
   // The file is replaced atomically: one that cannot be read was damaged with the journal.
   return await readLogStatus(createFiles(), dataDir).then(
@@ -92,7 +92,7 @@ async function requireStream(
   }
 }
 
-function natsOf({ nats }: AgentConfig): NonNullable<AgentConfig["nats"]> {
+function natsOf({ nats }: ServerSettings): NonNullable<ServerSettings["nats"]> {
   if (nats === undefined) throw new Error("no NATS is configured");
   return nats;
 }

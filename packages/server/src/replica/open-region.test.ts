@@ -1,11 +1,11 @@
 import { mkdir, mkdtemp, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type AgentConfig, devConfig } from "@steppe/agent";
 import { silentLogger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { type AgentConfig, devConfig } from "../config/index.ts";
 import { type RegionConnection, RegionOpener } from "./open-region.ts";
 
 const needs = { clock: createClock(), random: createRandom(), logger: silentLogger };

@@ -13,7 +13,7 @@ import {
 import type { Clock, Files, Logger, Random } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { encodeSnapshot, type State } from "@steppe/state";
-import type { AgentConfig } from "../config/index.ts";
+import type { ServerSettings } from "../settings.ts";
 import { type Compact, compact } from "../snapshots/compactor.ts";
 import type { EntrySource } from "../snapshots/entry-source.ts";
 import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion } from "./check-folder.ts";
@@ -44,7 +44,7 @@ export interface RegionConnection {
 }
 
 export interface RegionNeeds {
-  readonly config: AgentConfig;
+  readonly config: ServerSettings;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -106,7 +106,7 @@ export const openRegion: OpenRegion = async (needs) => {
 export async function openDisk(
   identity: LogIdentity,
   source: EntrySource,
-  { dataDir }: AgentConfig,
+  { dataDir }: ServerSettings,
   logger: Logger,
 ): Promise<LocalDisk> {
   const files = createFiles();
@@ -130,7 +130,7 @@ export async function* recordsOf(state: State): AsyncGenerator<Uint8Array> {
 export class RegionOpener {
   #begun: Promise<EmbeddedLog> | undefined;
 
-  constructor(config: AgentConfig, logger: Logger) {
+  constructor(config: ServerSettings, logger: Logger) {
     if (!config.server.enabled || config.nats !== undefined) return;
     this.#begun = beginLog(config, logger);
     // Told to whoever opens the region.
@@ -151,7 +151,7 @@ export class RegionOpener {
   }
 }
 
-async function beginLog(config: AgentConfig, logger: Logger): Promise<EmbeddedLog> {
+async function beginLog(config: ServerSettings, logger: Logger): Promise<EmbeddedLog> {
   const folder = serverFolder(config.dataDir);
   const files = createFiles();
   await makePrivateFolder(files, folder, logger);

@@ -11,9 +11,9 @@ import {
 import { type Clock, type Logger, MILLISECOND, type Random } from "@steppe/model";
 import { type apply, type Changes, decodeSnapshot, LOG_VERSION, State } from "@steppe/state";
 import { Watches } from "@steppe/watch";
-import type { AgentConfig } from "../config/index.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredApply, meteredProposer, meterPlans } from "../metrics/metered.ts";
+import type { ServerSettings } from "../settings.ts";
 import {
   acceptsIncomplete,
   IncompleteSnapshotError,
@@ -26,7 +26,7 @@ import { serverFolder } from "./operator-files.ts";
 import type { Replica } from "./replica.ts";
 
 export interface ReplicaNeeds {
-  readonly config: AgentConfig;
+  readonly config: ServerSettings;
   readonly openRegion: OpenRegion;
   /** How entries change the state: `apply` of `packages/state`. */
   readonly apply: typeof apply;

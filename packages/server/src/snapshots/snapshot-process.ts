@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { readJournal, recordsIn, SnapshotFolder } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { createClock, createFiles } from "@steppe/runtime";
-import { lowerPriority } from "../lower-priority.ts";
+import { lowerPriority } from "@steppe/runtime/lower-priority";
 import { replay } from "./replay.ts";
 import type { ChildAnswer, MakeTask, SnapshotTask, UploadTask } from "./run-in-child.ts";
 

@@ -1,6 +1,6 @@
 import type { LogIdentity, SnapshotAbout } from "@steppe/log";
+import { STEPPE_VERSION } from "@steppe/model/version";
 import { SnapshotDecoder, type State } from "@steppe/state";
-import { STEPPE_VERSION } from "../version.ts";
 
 /** Rebuilds the state from a snapshot as it is read. Rejects as the reading does, and as `SnapshotDecoder` throws. */
 export async function decodeSnapshotPieces(pieces: AsyncIterable<Uint8Array>): Promise<State> {

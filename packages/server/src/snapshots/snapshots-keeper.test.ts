@@ -1,12 +1,12 @@
 // Of what a snapshot is that somebody asks for, on a region in this process.
 
+import { openLocalRegion } from "@steppe/agent/internal";
 import { silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { RegisterJob } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
 import { expect, onTestFinished, test } from "vitest";
 import type { Replica } from "../replica/replica.ts";
-import { openLocalRegion } from "../testing/local-region.ts";
 import { keepSnapshots } from "./snapshots.ts";
 
 /** Each snapshot is held until the test lets it go; `next` resolves with the next that is made. */

@@ -3,6 +3,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createLogger } from "@steppe/agent";
 import { encodeRecord, SnapshotFolder } from "@steppe/log";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { RegisterJob } from "@steppe/proto";
@@ -10,7 +11,6 @@ import { createFiles } from "@steppe/runtime";
 import type { State } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, onTestFinished, test } from "vitest";
-import { createLogger } from "../agent/logger.ts";
 import { compact } from "./compactor.ts";
 import type { EntrySource } from "./entry-source.ts";
 import { decodeSnapshotPieces } from "./snapshot-state.ts";

@@ -1,11 +1,11 @@
 import { isOf, type SnapshotAbout } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { decodeSnapshot, encodeSnapshot } from "@steppe/state";
-import type { AgentConfig } from "../config/index.ts";
 import type { LocalDisk } from "../replica/open-region.ts";
 import { serverFolder } from "../replica/operator-files.ts";
+import { catchUp } from "../replica/read.ts";
 import type { Replica } from "../replica/replica.ts";
-import { catchUp } from "../services/read.ts";
+import type { ServerSettings } from "../settings.ts";
 import { acceptsIncomplete, hasTableDigests, loadCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
 import { behind, isSnapshotDue, isUrgent, type SnapshotLimits } from "./snapshot-due.ts";
 import { aboutOf } from "./snapshot-state.ts";
@@ -18,7 +18,7 @@ const CATCH_UP_MS = 10_000;
 const PERIOD_MS = 5000;
 
 export interface SnapshotNeeds {
-  readonly config: AgentConfig;
+  readonly config: ServerSettings;
   readonly replica: Pick<Replica, "state" | "log" | "applier" | "freshness" | "proposer">;
   /** Undefined where there is no disk to make them on; then they are made in one go. */
   readonly local: LocalDisk | undefined;

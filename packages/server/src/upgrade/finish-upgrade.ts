@@ -3,8 +3,8 @@ import { type Clock, type Logger, pause } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { LEFT } from "@steppe/regions";
 import { LOG_VERSION } from "@steppe/state";
+import type { Membership } from "../membership/membership.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
-import type { Membership } from "../server/membership.ts";
 import type { SnapshotKeeper } from "../snapshots/snapshots.ts";
 
 const PERIOD_MS = 250;

@@ -2,11 +2,11 @@ import { Worker } from "@steppe/control";
 import type { RegionBus } from "@steppe/log";
 import { type Clock, type Logger, pause, type Random } from "@steppe/model";
 import { schedule, scheduling, splitPlan, Underway, VerdictCache } from "@steppe/scheduler";
+import { onAppliedOf, proposeTo } from "../leader.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredBus, meteredPlans, meteredSchedules } from "../metrics/metered.ts";
 import type { Replica } from "../replica/replica.ts";
-import { onAppliedOf, proposeTo } from "../server/leader.ts";
-import { inSlices } from "../services/slices.ts";
+import { inSlices } from "../replica/slices.ts";
 
 export interface WorkerSettings {
   readonly count: number;

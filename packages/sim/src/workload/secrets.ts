@@ -1,6 +1,7 @@
 // Stands in for the keyring, whose cryptography does not run in virtual time: the same commands, with made-up bytes.
+
+import type { Server } from "@steppe/agent";
 import { ChangeKeys, WriteVariable } from "@steppe/proto";
-import type { Server } from "@steppe/server";
 import { blanks } from "@steppe/state";
 import type { Life } from "../kernel/life.ts";
 

@@ -1,6 +1,7 @@
 // The copy that one region keeps of another, and its judge.
+
+import { RegionCopy } from "@steppe/federation";
 import { createServerClient } from "@steppe/regions";
-import { RegionCopy } from "@steppe/server";
 import { Life } from "../kernel/life.ts";
 import { serverConfig, UNPACKED } from "./machine.ts";
 import type { Region, World } from "./world.ts";

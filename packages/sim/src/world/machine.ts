@@ -1,22 +1,24 @@
 // What processes run on: it outlives them, starts them again when they end, and keeps their clocks' faults.
 
-import { simulateNodes } from "@steppe/client";
-import { LogGapError, type ReplicatedLog, SnapshotFolder } from "@steppe/log";
-import { FileError, SteppeError } from "@steppe/model";
 import {
   type AgentConfig,
-  compactHere,
   connectOverGrpc,
   devConfig,
-  openReplica,
-  type Packing,
-  type RegionConnection,
   type Server,
   ServerKeeper,
   type StartNeeds,
+  startServer,
+} from "@steppe/agent";
+import { simulateNodes } from "@steppe/client";
+import type { Packing } from "@steppe/federation";
+import { LogGapError, type ReplicatedLog, SnapshotFolder } from "@steppe/log";
+import { FileError, SteppeError } from "@steppe/model";
+import {
+  compactHere,
+  openReplica,
+  type RegionConnection,
   serverFolder,
   settleAndFollow,
-  startServer,
   startWorkers,
 } from "@steppe/server";
 import { DigestMismatchError, LOG_VERSION, type StateView } from "@steppe/state";

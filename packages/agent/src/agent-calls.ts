@@ -1,0 +1,12 @@
+// What others ask of this agent, by the name that servers pass on.
+import type { AgentAnswerer } from "@steppe/api";
+import { type AgentArguments, type AgentControls, answerOfAgent } from "@steppe/http";
+
+export function createAgentAnswerer(controls: () => AgentControls): AgentAnswerer {
+  return (method, args, signal) => answerOfAgent(controls(), method, argumentsOf(args), signal);
+}
+
+function argumentsOf(text: string): AgentArguments {
+  const value: unknown = text === "" ? {} : JSON.parse(text);
+  return typeof value === "object" && value !== null ? (value as AgentArguments) : {};
+}

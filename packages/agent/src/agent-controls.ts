@@ -1,0 +1,95 @@
+// What can be done to a running agent from outside, beside its API proper.
+import type { NodeAgent } from "@steppe/client";
+import type { AgentControls, ClientControls, MetricsSnapshot, ServerControls } from "@steppe/http";
+import { type Clock, SteppeError } from "@steppe/model";
+import { STEPPE_VERSION } from "@steppe/model/version";
+import { type AgentConfig, DEFAULTS } from "./config/index.ts";
+import { hostFacts } from "./host-facts.ts";
+import type { LogTap } from "./log-tap.ts";
+import { takeProfile } from "./profiler.ts";
+import type { Server } from "./server/server.ts";
+
+const WORKERS_MAX = 64;
+
+export interface ControlParts {
+  readonly config: AgentConfig;
+  readonly clock: Clock;
+  readonly tap: LogTap;
+  /** As far as they are there yet. */
+  server(): Server | undefined;
+  client(): NodeAgent | undefined;
+  readonly early: EarlyServers;
+  reload(): Promise<void>;
+  metrics(): MetricsSnapshot;
+}
+
+/** Servers that users name before there is a node agent to tell. */
+export interface EarlyServers {
+  addresses?: readonly string[];
+}
+
+export function agentControls({
+  config,
+  clock,
+  tap,
+  server,
+  client,
+  early,
+  reload,
+  metrics,
+}: ControlParts): AgentControls {
+  return {
+    // With access control on, the token decides.
+    debug: config.enableDebug || config.acl.enabled,
+    commandLine: process.argv.join("\0"),
+    version: STEPPE_VERSION,
+    server: () => controlsOf(server(), clock),
+    client: () => clientControls(config, client(), early),
+    host: () => hostFacts(server()?.directory.self().ID ?? client()?.nodeId ?? "", config.dataDir),
+    reload,
+    metrics,
+    monitor: (level, signal) => tap.read(level, signal),
+    profile: (kind, seconds, signal) => takeProfile(kind, seconds, clock, signal),
+  };
+}
+
+function controlsOf(server: Server | undefined, clock: Clock): ServerControls | undefined {
+  if (server === undefined) return undefined;
+  const { directory, exchange, workers } = server;
+  return {
+    id: directory.self().ID,
+    join: (addresses) => exchange.join(addresses),
+    forceLeave: (name, prune) => directory.forceLeave(name, prune, clock.monotonicMs()),
+    removeRegion: (name) => directory.removeRegion(name, clock.monotonicMs()),
+    schedulers: () => workers.settings,
+    schedulerWorkers: () =>
+      workers.running.map(({ name, startedNs, worker }) => ({ name, startedNs, isBusy: worker.stats().inHand > 0 })),
+    async setSchedulers({ count, types }) {
+      if (!Number.isInteger(count) || count < 0 || count > WORKERS_MAX) {
+        throw new SteppeError(
+          "invalid",
+          `Invalid request: num_schedulers must be between 0 and ${WORKERS_MAX}, not ${count}`,
+        );
+      }
+      const unknown = types.find((type) => !(DEFAULTS.server.enabledSchedulers as readonly string[]).includes(type));
+      if (unknown !== undefined) throw new SteppeError("invalid", `Invalid request: no scheduler of type ${unknown}`);
+      await workers.configure({ count, types });
+    },
+  };
+}
+
+function clientControls(
+  config: AgentConfig,
+  client: NodeAgent | undefined,
+  early: EarlyServers,
+): ClientControls | undefined {
+  if (!config.client.enabled) return undefined;
+  return {
+    nodeId: client?.nodeId ?? "",
+    servers: () => client?.servers() ?? early.addresses ?? config.client.servers,
+    setServers(addresses) {
+      early.addresses = addresses;
+      client?.setServers(addresses);
+    },
+  };
+}

@@ -1,0 +1,305 @@
+// An agent process: a server, a node agent, or both, behind one HTTP API.
+
+import { chmod, mkdir, mkdtemp } from "node:fs/promises";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type AgentAnswerer, accessOf } from "@steppe/api";
+import type { NodeAgent } from "@steppe/client";
+import { type Copies, keepCopies } from "@steppe/federation";
+import {
+  type AgentControls,
+  buildApp,
+  type ChangeableOptions,
+  type FastifyInstance,
+  type HttpNeeds,
+} from "@steppe/http";
+import { JobFileReader } from "@steppe/job-files";
+import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import type { Member } from "@steppe/proto";
+import {
+  type Channels,
+  createChannels,
+  createServerClient,
+  type GrpcListener,
+  type Implementations,
+  listenForGrpc,
+  type RegionServices,
+  serveGrpc,
+  type TlsIdentity,
+} from "@steppe/regions";
+import { createClock, createFiles, createRandom } from "@steppe/runtime";
+import { removeTree } from "@steppe/runtime/remove-tree";
+import { Figures, keyFolder, ownMember, RegionOpener, requestTimes } from "@steppe/server";
+import { apply } from "@steppe/state";
+import { createAgentAnswerer } from "./agent-calls.ts";
+import { agentControls, type EarlyServers } from "./agent-controls.ts";
+import { agentInformation } from "./agent-information.ts";
+import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
+import { createClient } from "./client.ts";
+import { type AgentConfig, formatEndpoint } from "./config/index.ts";
+import { KnownMembers } from "./known-members.ts";
+import { LogTap } from "./log-tap.ts";
+import { pageFolder } from "./page-folder.ts";
+import { type Server, startServer } from "./server/server.ts";
+import { ServerKeeper, type StartNeeds } from "./server/server-keeper.ts";
+import { TaskApi } from "./task-api.ts";
+import { openTls, reloadTls } from "./tls.ts";
+
+export interface Agent {
+  readonly config: AgentConfig;
+  readonly server: Server | undefined;
+  readonly client: NodeAgent | undefined;
+  /** `host:port` of the HTTP API. */
+  readonly http: string;
+  /** `host:port` of gRPC; empty when this is no server. */
+  readonly rpc: string;
+  /** Reads again what may change while the agent runs: certificates, log level, and of the HTTP API headers, CORS and limits. */
+  reload(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Of loggers that can be told so. */
+function setLevel(logger: Logger, level: string): void {
+  if ("level" in logger) (logger as { level: string }).level = level;
+}
+
+/** Tasks that run as other users have to get to theirs, and to nothing else. */
+async function makeTemporary(): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), "steppe-dev-"));
+  await mkdir(join(folder, "server"), { mode: 0o700 });
+  await chmod(folder, 0o711);
+  return folder;
+}
+
+/** What the parts of a running agent are, as far as they are there yet. */
+interface Running {
+  readonly config: AgentConfig;
+  readonly channels: Channels;
+  readonly rpcTls: TlsIdentity | undefined;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly tap: LogTap;
+  readonly startedNs: number;
+  readonly early: EarlyServers;
+  readonly controls: AgentControls;
+  readonly answer: AgentAnswerer;
+  readonly meter: Figures;
+  /** Requests of HTTP clients. */
+  readonly waiting: { requests: number };
+  readonly regions: RegionOpener;
+  readonly jobFiles: JobFileReader;
+  httpPort: number;
+  rpcListener?: GrpcListener;
+  keeper?: ServerKeeper;
+  copies?: Copies;
+  client?: NodeAgent;
+  /** Until it has registered: it may have to be told of other servers first. */
+  startingClient?: NodeAgent;
+}
+
+/** Starts everything and resolves when requests are answered. `onFatal` is called when the agent must end; `read` reads the configuration again. */
+export async function startAgent(
+  given: AgentConfig,
+  log: Logger,
+  onFatal: (error: Error) => void,
+  read?: () => Promise<AgentConfig>,
+): Promise<Agent> {
+  const clock = createClock();
+  const tap = new LogTap(clock);
+  const logger = tap.wrap(log);
+  const temporary = given.dataDir === "" ? await makeTemporary() : undefined;
+  const config = temporary === undefined ? given : { ...given, dataDir: temporary };
+  const identity = await openTls(config);
+  const regions = new RegionOpener(config, logger);
+  const rpcTls = config.tls?.rpc ? identity : undefined;
+  const channels = createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
+  const random = createRandom();
+  const listeners: ((changed: ChangeableOptions) => void)[] = [];
+  const reload = async () => {
+    // All of it is read before any of it counts.
+    const fresh = await read?.();
+    if (identity !== undefined) await reloadTls(config, identity, logger);
+    running.copies?.reload();
+    if (fresh === undefined) return;
+    for (const listener of listeners) listener(fresh.http);
+    setLevel(log, fresh.logLevel);
+    logger.info(
+      { logLevel: fresh.logLevel, files: "http headers, cors, limits, log level" },
+      "configuration read again",
+    );
+  };
+  const startedNs = clock.wallNs();
+  const parts = { config, channels, rpcTls, clock, random, logger, tap, startedNs, early: {} };
+  const controls = agentControls({
+    config,
+    clock,
+    tap,
+    reload,
+    server: () => running.keeper?.server,
+    client: () => running.client ?? running.startingClient,
+    early: parts.early,
+    metrics: () => needs.agent.metrics(),
+  });
+  const answer = createAgentAnswerer(() => controls);
+  const running: Running = {
+    ...parts,
+    controls,
+    answer,
+    meter: new Figures(clock),
+    waiting: { requests: 0 },
+    regions,
+    jobFiles: new JobFileReader(config.region),
+    httpPort: 0,
+  };
+  const https = config.tls?.http && identity ? { identity, verifyClient: config.tls.verifyHttpsClient } : undefined;
+  const onChange = (listener: (changed: ChangeableOptions) => void) => void listeners.push(listener);
+  const needs = httpNeeds(running);
+  const page = config.http.page && { ...config.http.page, folder: pageFolder() };
+  const app = buildApp(needs, { ...config.http, page, ...(https && { tls: https }), onChange });
+  const taskApi = new TaskApi(needs);
+  const http = await startParts({ running, app, taskApi, onFatal }).catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
+  return {
+    config,
+    get server() {
+      return running.keeper?.server;
+    },
+    client: running.client,
+    http,
+    rpc: running.keeper?.server?.rpcAddress ?? "",
+    reload,
+    close,
+  };
+
+  async function close(): Promise<void> {
+    // First of all: another server is to lead while this one finishes what it was asked.
+    const handedOver = running.keeper?.handOver();
+    await running.client?.stop();
+    await taskApi.close();
+    await app.close();
+    await handedOver;
+    running.copies?.close();
+    await running.keeper?.close();
+    running.rpcListener?.close();
+    await regions.close();
+    await running.jobFiles.close();
+    channels.close();
+    if (temporary !== undefined) await removeTree(temporary);
+  }
+}
+
+interface Starting {
+  readonly running: Running;
+  readonly app: FastifyInstance;
+  readonly taskApi: TaskApi;
+  readonly onFatal: (error: Error) => void;
+}
+
+/** Resolves with the address of the HTTP API. What was started before a failure is in `running`. */
+async function startParts({ running, app, taskApi, onFatal }: Starting): Promise<string> {
+  const { config } = running;
+  await app.listen({ host: config.addresses.http, port: config.ports.http });
+  running.httpPort = (app.server.address() as AddressInfo).port;
+  running.logger.info({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
+  const port = config.advertise.http.port || running.httpPort;
+  const http = formatEndpoint({ host: config.advertise.http.host, port });
+  if (config.server.enabled) {
+    // Sources run as TypeScript, builds as JavaScript; the file has the extension of this one.
+    const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
+    running.copies = keepCopies({
+      ...running,
+      entry: new URL(`./copies-process.${extension}`, import.meta.url),
+      members: () => running.keeper?.server?.directory.members(running.clock.monotonicMs()) ?? [],
+    });
+    const start = await serverStart(running);
+    running.keeper = new ServerKeeper(start, { ...running, onFatal });
+    await running.keeper.start();
+  }
+  if (config.client.enabled) running.client = await startClient(running, taskApi, http);
+  return http;
+}
+
+/** Takes the gRPC port, which stays this process's while its server is started again. */
+async function serverStart(running: Running): Promise<(needs: StartNeeds) => Promise<Server>> {
+  const { config, rpcTls, clock, logger, regions, httpPort } = running;
+  const tls = rpcTls && { tls: rpcTls };
+  const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
+  running.rpcListener = listener;
+  const { region } = config;
+  const listen = async (served: Implementations) => {
+    const server = serveGrpc(listener, { region, ...tls, clock, logger }, served);
+    logger.info({ port: server.port }, "gRPC listens");
+    return server;
+  };
+  const own = { keyFolder: keyFolder(createFiles(), config.dataDir), rpcPort: listener.port };
+  const parts = { ...running, ...own, openRegion: regions.open, apply, listen, httpPort };
+  return (needs) => startServer({ ...parts, ...needs });
+}
+
+async function startClient(running: Running, taskApi: TaskApi, httpAddress: string): Promise<NodeAgent> {
+  const client = createClient({ ...running, taskApi, ownServer: running.keeper?.server?.rpcAddress, httpAddress });
+  if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
+  running.startingClient = client;
+  await client.start();
+  return client;
+}
+
+function httpNeeds(running: Running): HttpNeeds {
+  const { config, clock, logger, channels } = running;
+  const server = () => running.keeper?.server;
+  const remote = config.server.enabled
+    ? undefined
+    : createServerClient(() => running.client?.servers() ?? config.client.servers, config.region, channels);
+  const told = remote && new KnownMembers(remote, clock, logger);
+  return {
+    region: config.region,
+    name: `${config.name}.${config.region}`,
+    datacenter: config.datacenter,
+    route: (region): RegionServices => remote ?? started(server()).router.route(region),
+    regions: () => told?.regions() ?? serving(running).directory.regions(clock.monotonicMs()),
+    nodeId: () => running.client?.nodeId ?? "",
+    members: (): readonly Member[] => told?.all() ?? serving(running).directory.members(clock.monotonicMs()),
+    served: requestTimes(running.meter),
+    waiting: running.waiting,
+    learnMembers: async (call) => await told?.learn(call),
+    ...(config.acl.enabled && {
+      access: (token, call) => accessOf((remote ?? started(server()).router.route("")).acl, token, call),
+    }),
+    agent: agentInformation({
+      config,
+      clock,
+      member: () =>
+        server()?.directory.self() ?? ownMember(config, "", running.startedNs, { http: running.httpPort, rpc: 0 }),
+      serverHealth: () => (config.server.enabled ? serverHealth(server(), clock) : undefined),
+      clientHealth: () =>
+        config.client.enabled
+          ? { ok: running.client !== undefined, message: running.client ? "ok" : "starting" }
+          : undefined,
+      stats: () => stats(server(), running.client),
+      readings: () => readings(server(), running.client),
+      jobGauges: () => jobGauges(server(), config.name),
+      figures: running.meter,
+    }),
+    parseJob: (file) => running.jobFiles.read(file),
+    controls: running.controls,
+    ...(config.server.enabled && { snapshots: () => serving(running).snapshots }),
+    clock,
+    logger,
+  };
+}
+
+/** Members and regions are known to servers only. */
+function serving({ config, keeper }: Running): Server {
+  if (!config.server.enabled)
+    throw new SteppeError("refused", "this agent is no server; ask a server for members and regions");
+  return started(keeper?.server);
+}
+
+function started(server: Server | undefined): Server {
+  if (server === undefined) throw new SteppeError("no-quorum", "this agent is starting");
+  return server;
+}

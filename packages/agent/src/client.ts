@@ -1,0 +1,111 @@
+import { join } from "node:path";
+import type { AgentAnswerer } from "@steppe/api";
+import { type ClientConfig as AgentParams, createAgent, type NodeAgent, type NodeAgentServer } from "@steppe/client";
+import type { Clock, Logger, Random } from "@steppe/model";
+import { type Channels, connectNodeAgents, createServerClient } from "@steppe/regions";
+import type { AgentConfig } from "./config/index.ts";
+import type { TaskApi } from "./task-api.ts";
+
+const CALL_TIMEOUT_MS = 10_000;
+
+/** How node agents reach a server: gRPC. */
+export function connectOverGrpc(region: string, channels: Channels): (address: string) => NodeAgentServer {
+  return (address) => {
+    const client = connectNodeAgents(address, region, channels);
+    const call = (signal: AbortSignal) => ({ signal, timeoutMs: CALL_TIMEOUT_MS });
+    return {
+      register: (request, signal) => client.register(request, call(signal)),
+      heartbeat: (request, signal) => client.heartbeat(request, call(signal)),
+      updateAllocations: (request, signal) => client.updateAllocations(request, call(signal)),
+      reportAllocations: (request, signal) => client.reportAllocations(request, call(signal)),
+      signIdentity: (request, signal) => client.signIdentity(request, call(signal)),
+      takeRequests: (request, signal) => client.takeRequests(request, { signal }),
+      answer: (answer, timeoutMs, signal) => client.answer(answer, { signal, timeoutMs }),
+      watchAllocations: (request, signal) => client.watchAllocations(request, { signal }),
+    };
+  };
+}
+
+export interface ClientParts {
+  readonly config: AgentConfig;
+  readonly channels: Channels;
+  /** Where this process serves gRPC itself, if it does: its agent then talks to it. */
+  readonly ownServer: string | undefined;
+  readonly httpAddress: string;
+  readonly answer: AgentAnswerer;
+  readonly taskApi: TaskApi;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** The node agent of this process. */
+export function createClient(parts: ClientParts): NodeAgent {
+  const { config, channels, clock, random, logger } = parts;
+  const servers = parts.ownServer === undefined ? config.client.servers : [parts.ownServer, ...config.client.servers];
+  const agent = createAgent({
+    config: clientParams(config, servers, parts.httpAddress),
+    connect: connectOverGrpc(config.region, channels),
+    reads: createServerClient(() => agent.servers(), config.region, channels),
+    answer: parts.answer,
+    serveTask: parts.taskApi.serve,
+    clock,
+    random,
+    logger,
+  });
+  return agent;
+}
+
+function clientParams(config: AgentConfig, servers: readonly string[], httpAddress: string): AgentParams {
+  const { client, dataDir } = config;
+  return {
+    servers,
+    region: config.region,
+    datacenter: config.datacenter,
+    name: config.name,
+    nodeClass: client.nodeClass,
+    nodePool: client.nodePool,
+    meta: client.meta,
+    dataDir,
+    stateDir: client.stateDir || join(dataDir, "client"),
+    allocDir: client.allocDir || join(dataDir, "alloc"),
+    httpAddress,
+    reserved: {
+      cpu: client.reserved.cpu,
+      memoryMb: client.reserved.memoryMb,
+      diskMb: client.reserved.diskMb,
+      ports: client.reserved.ports.join(","),
+    },
+    dynamicPorts: client.dynamicPorts,
+    hostVolumes: client.hostVolumes,
+    hostNetworks: client.hostNetworks,
+    drivers: client.drivers.drivers,
+    driverOptions: client.drivers.driverOptions,
+    cpuTotalCompute: client.cpuTotalCompute,
+    memoryTotalMb: client.memoryTotalMb,
+    diskTotalMb: client.diskTotalMb || client.diskFreeMb,
+    maxKillTimeoutMs: client.maxKillTimeoutMs,
+    networkInterface: client.networkInterface,
+    hostEnv: hostEnvironment(),
+    // What -dev started is gone with it, as with Nomad.
+    killTasksOnStop: config.dev,
+    secretsTmpfs:
+      process.platform === "linux" && process.geteuid?.() === 0 && process.env.STEPPE_SECRETS_TMPFS !== "off",
+    gcMaxAllocs: client.gc.maxAllocs,
+    diskLimits: {
+      everyMs: client.gc.intervalMs,
+      usedMax: client.gc.diskUsageThreshold,
+      inodesMax: client.gc.inodeUsageThreshold,
+    },
+    cni: client.cni,
+    consul: config.consul,
+    vault: config.vault,
+  };
+}
+
+/** What tasks inherit, as with Nomad: the agent's own environment. */
+function hostEnvironment(): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+  );
+}

@@ -1,0 +1,43 @@
+import type { KeyringConfig } from "@steppe/server";
+import type { Checks } from "./checks.ts";
+import { DEFAULTS } from "./defaults.ts";
+import type { FileOptions } from "./options.ts";
+
+const KEY_BYTES = 32;
+/** The next key is shown for half of that time before it is used. */
+const ROTATION_MS_MIN = 60_000;
+
+export function compileKeyring({ keyring = {}, server = {} }: FileOptions, checks: Checks): KeyringConfig {
+  const base = DEFAULTS.keyring;
+  const wrappingKeys = Object.entries(keyring).flatMap(([label, { key: text, active = true }]) => {
+    if (providerOf(label) !== "aead" || text === undefined) return [];
+    const key = Buffer.from(text, "base64");
+    if (key.length !== KEY_BYTES) {
+      checks.refuse(
+        `keyring.${label}.key`,
+        `must be ${KEY_BYTES} bytes in base64, as \`openssl rand -base64 32\` writes them`,
+      );
+    }
+    return [{ key, active }];
+  });
+  const [rotation, threshold] = [server.root_key_rotation_threshold, server.root_key_gc_threshold];
+  return {
+    wrappingKeys,
+    rotationMs: checks.durationMs("server.root_key_rotation_threshold", rotation ?? base.rotationMs, ROTATION_MS_MIN),
+    gcMs: checks.durationMs("server.root_key_gc_threshold", threshold ?? base.gcMs, 0),
+    issuer: server.oidc_issuer ?? "",
+  };
+}
+
+/** Nomad has these wrap keys; here a key of the servers' own does. */
+export function warnOfKeyServices({ keyring = {} }: FileOptions): string[] {
+  return Object.keys(keyring)
+    .map(providerOf)
+    .filter((name) => name !== "aead")
+    .map((name) => `keyring "${name}" has no effect: the keyring is encrypted by a key of the servers' own`);
+}
+
+/** `aead` of `aead.old`. */
+function providerOf(label: string): string {
+  return label.replace(/\..*/s, "");
+}

@@ -1,0 +1,186 @@
+import { chooseDrivers } from "@steppe/client";
+import type { AclConfig } from "@steppe/server";
+import { advertisedHost, type InterfaceAddress } from "./addresses.ts";
+import { Checks } from "./checks.ts";
+import { compileClient } from "./compile-client.ts";
+import { compileFederation } from "./compile-federation.ts";
+import { compileHttp } from "./compile-http.ts";
+import { compileKeyring, warnOfKeyServices } from "./compile-keyring.ts";
+import { compileNats } from "./compile-nats.ts";
+import { compileConsul, compileVault, compileVaultIdentity } from "./compile-neighbours.ts";
+import { compileServer } from "./compile-server.ts";
+import type { AgentConfig, LogLevel, TlsConfig } from "./config.ts";
+import { DEFAULTS, DEV_DEFAULTS } from "./defaults.ts";
+import { warnOfGossipPorts } from "./join.ts";
+import type { FileOptions } from "./options.ts";
+import type { Settings } from "./settings.ts";
+
+/** What the configuration needs to know of the machine. */
+export interface Machine {
+  readonly hostname: string;
+  readonly interfaces: readonly InterfaceAddress[];
+}
+
+export interface CompiledConfig {
+  readonly config: AgentConfig;
+  /** One line each: what was written and has no effect, with file and line. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Fills in the defaults and checks every value and every pair of values.
+ * @throws SteppeError `invalid` with the place of the value that cannot be
+ */
+export function compileConfig(settings: Settings, dev: boolean, machine: Machine): CompiledConfig {
+  const { options } = settings;
+  const checks = new Checks(settings);
+  const base = dev ? { ...DEFAULTS, ...DEV_DEFAULTS } : DEFAULTS;
+  const dataDir = options.data_dir === undefined ? "" : checks.absolute("data_dir", options.data_dir);
+  const name = checks.name("name", options.name ?? machine.hostname);
+  const region = checks.name("region", options.region ?? base.region);
+  const addresses = listeners(options, base.bindAddr, checks, machine);
+  const clientOptions = { ...(dev ? DEV_DEFAULTS.clientOptions : {}), ...options.client?.options };
+  const { warnings, ...drivers } = chooseDrivers(pluginBlocks(options), clientOptions, {
+    dev,
+    hasAccessControl: options.acl?.enabled ?? false,
+  });
+  const config: AgentConfig = {
+    dev,
+    name,
+    region,
+    datacenter: checks.name("datacenter", options.datacenter ?? base.datacenter),
+    dataDir,
+    ...addresses,
+    logLevel: options.log_level === undefined ? base.logLevel : logLevel(options.log_level, checks),
+    logJson: options.log_json ?? false,
+    http: compileHttp(options, base.httpConnsPerClientMax, [name, addresses.advertise.http.host], checks),
+    enableDebug: options.enable_debug ?? base.enableDebug,
+    // Of `-dev` both are a part, whatever the files say: as in Nomad, where `false` is the same as saying nothing.
+    server: compileServer(options.server ?? {}, dev || (options.server?.enabled ?? false), checks),
+    client: compileClient(
+      options.client ?? {},
+      { enabled: dev || (options.client?.enabled ?? false), dev, dataDir, options: clientOptions, drivers },
+      checks,
+    ),
+    worker: { enabled: options.worker?.enabled ?? false },
+    acl: compileAcl(options, region, checks),
+    keyring: compileKeyring(options, checks),
+    federation: compileFederation(options, checks),
+    tls: compileTls(options.tls, checks),
+    nats: compileNats(options.nats, checks),
+    consul: compileConsul(options, checks),
+    vault: compileVault(options, checks),
+    vaultIdentity: compileVaultIdentity(options),
+  };
+  checkTogether(config, checks);
+  const joined = [...config.server.join, ...config.client.servers];
+  const ofDrivers = config.client.enabled ? warnings : [];
+  const others = [...warnOfGossipPorts(joined), ...warnOfKeyServices(options), ...ofDrivers];
+  return { config, warnings: [...settings.warnings, ...others] };
+}
+
+function pluginBlocks({ plugin = {} }: FileOptions): Readonly<Record<string, Readonly<Record<string, unknown>>>> {
+  return Object.fromEntries(Object.entries(plugin).map(([name, { config = {} }]) => [name, config]));
+}
+
+type Listeners = Pick<AgentConfig, "bindAddr" | "ports" | "addresses" | "advertise">;
+
+function listeners(options: FileOptions, defaultBind: string, checks: Checks, machine: Machine): Listeners {
+  const bindAddr = checks.host("bind_addr", options.bind_addr ?? defaultBind);
+  const listener = (name: "http" | "rpc", defaultPort: number) => {
+    const port = checks.between(`ports.${name}`, options.ports?.[name] ?? defaultPort, 0, 65_535);
+    const address = checks.host(`addresses.${name}`, options.addresses?.[name] ?? bindAddr);
+    const given = options.advertise?.[name] ?? advertisedHost(address, machine.interfaces);
+    return { port, address, advertise: checks.endpoint(`advertise.${name}`, given, port) };
+  };
+  const http = listener("http", DEFAULTS.httpPort);
+  const rpc = listener("rpc", DEFAULTS.rpcPort);
+  if (http.port === rpc.port && http.port !== 0 && http.address === rpc.address) {
+    checks.refuse("ports.rpc", `must differ from ports.http (${http.port})`);
+  }
+  return {
+    bindAddr,
+    ports: { http: http.port, rpc: rpc.port },
+    addresses: { http: http.address, rpc: rpc.address },
+    advertise: { http: http.advertise, rpc: rpc.advertise },
+  };
+}
+
+function logLevel(text: string, checks: Checks): LogLevel {
+  const level = text.toLowerCase();
+  if (level === "err") return "error";
+  if (level === "off") return "silent";
+  return checks.oneOf("log_level", level, ["trace", "debug", "info", "warn", "error", "silent"]);
+}
+
+function checkTogether({ dev, dataDir, server, client, worker, nats }: AgentConfig, checks: Checks): void {
+  if (!server.enabled && !client.enabled && !worker.enabled) {
+    checks.refuse(
+      "server.enabled",
+      "or client.enabled or worker.enabled must be true (or -dev given): there is nothing to run",
+    );
+  }
+  if (worker.enabled && server.enabled) {
+    checks.refuse(
+      "worker.enabled",
+      "is for processes that only schedule; for workers inside a server set server.num_schedulers",
+    );
+  }
+  if (worker.enabled && nats === undefined) {
+    checks.refuse("worker.enabled", "needs a nats block: the embedded log is open to one process only");
+  }
+  if (client.enabled && !server.enabled && client.servers.length === 0) {
+    checks.refuse("client.servers", "must name a server where this process is none itself");
+  }
+  if (!dev && dataDir === "" && (server.enabled || client.enabled)) {
+    checks.refuse("data_dir", "must be set (in a file or by -data-dir)");
+  }
+}
+
+function compileAcl({ acl = {}, server = {} }: FileOptions, region: string, checks: Checks): AclConfig {
+  const base = DEFAULTS.acl;
+  const tokenMinTtlMs = checks.durationMs(
+    "acl.token_min_expiration_ttl",
+    acl.token_min_expiration_ttl ?? base.tokenMinTtlMs,
+    1,
+  );
+  return {
+    enabled: acl.enabled ?? false,
+    authoritativeRegion: checks.name("server.authoritative_region", server.authoritative_region ?? region),
+    replicationToken: acl.replication_token ?? "",
+    tokenMinTtlMs,
+    tokenMaxTtlMs: checks.durationMs(
+      "acl.token_max_expiration_ttl",
+      acl.token_max_expiration_ttl ?? Math.max(base.tokenMaxTtlMs, tokenMinTtlMs),
+      tokenMinTtlMs,
+    ),
+    tokenGcMs: checks.durationMs("server.acl_token_gc_threshold", server.acl_token_gc_threshold ?? base.tokenGcMs, 0),
+  };
+}
+
+type TlsFileOptions = NonNullable<FileOptions["tls"]>;
+
+/** Nomad's spelling; TLS 1.0 and 1.1 are broken and not offered. */
+const VERSIONS = { tls12: "TLSv1.2", tls13: "TLSv1.3" } as const;
+
+/** Undefined: both HTTP and gRPC in clear text. */
+function compileTls(options: TlsFileOptions | undefined, checks: Checks): TlsConfig | undefined {
+  const { http = false, rpc = false, verify_https_client: verifyHttpsClient = false } = options ?? {};
+  if (verifyHttpsClient && !http) checks.refuse("tls.verify_https_client", "needs tls.http = true");
+  if (options === undefined || (!http && !rpc)) return undefined;
+  const file = (name: "ca_file" | "cert_file" | "key_file") => {
+    const path = options[name];
+    if (path === undefined) return checks.refuse("tls", `needs ${name} where http or rpc is true`);
+    return checks.absolute(`tls.${name}`, path);
+  };
+  return {
+    http,
+    rpc,
+    caFile: file("ca_file"),
+    certFile: file("cert_file"),
+    keyFile: file("key_file"),
+    verifyServerHostname: options.verify_server_hostname ?? true,
+    verifyHttpsClient,
+    minVersion: VERSIONS[checks.oneOf("tls.tls_min_version", options.tls_min_version ?? "tls12", ["tls12", "tls13"])],
+  };
+}

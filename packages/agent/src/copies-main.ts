@@ -1,0 +1,112 @@
+/**
+ * The process that keeps copies of other regions for its server. Their states, and the garbage of following them, are no
+ * matter of the process that serves.
+ */
+import { Access } from "@steppe/access";
+import { copiedServices, methodOf, NEEDS, type Need } from "@steppe/api";
+import { type CopyRead, type FromCopies, type LogLevel, RegionCopy, type ToCopies } from "@steppe/federation";
+import { type Logger, SteppeError } from "@steppe/model";
+import type { QueryMeta } from "@steppe/proto";
+import { type AnyMethod, type Channels, createChannels, createServerClient, REGION_DEFINITIONS } from "@steppe/regions";
+import { createClock, createRandom } from "@steppe/runtime";
+import type { AgentConfig } from "./config/index.ts";
+import { openTls, reloadTls } from "./tls.ts";
+
+const clock = createClock();
+const random = createRandom();
+const logger: Logger = { ...at("debug"), ...at("info"), ...at("warn"), ...at("error"), child: () => logger };
+const copies = new Map<string, RegionCopy>();
+let regions: ReadonlyMap<string, readonly string[]> = new Map();
+const reads = new Map<number, AbortController>();
+let reload = async (): Promise<void> => undefined;
+
+// A terminal tells all processes of a group to end; when this one does is for the server to say.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
+// Its server is no more.
+process.on("disconnect", () => process.exit(0));
+process.on("message", (message: ToCopies<AgentConfig>) => {
+  if (message.kind === "begin") void begin(message.config);
+  else if (message.kind === "read") void read(message.id, message.read);
+  else if (message.kind === "cancel") reads.get(message.id)?.abort(new Error("nobody waits for it"));
+  else if (message.kind === "reload") void reload();
+  else regions = message.regions;
+});
+
+async function begin(config: AgentConfig): Promise<void> {
+  const tls = config.tls?.rpc ? await openTls(config) : undefined;
+  reload = async () => tls && (await reloadTls(config, tls, logger));
+  const channels = createChannels({ clock, logger, ...(tls && { tls }) });
+  for (;;) {
+    for (const region of regions.keys()) if (!copies.has(region)) follow(region, config, channels);
+    await clock.after(LOOK_MS);
+  }
+}
+
+/** How soon a region that has come up is followed. */
+const LOOK_MS = 250;
+
+function follow(region: string, config: AgentConfig, channels: Channels): void {
+  const { federation } = createServerClient(
+    () => connectedFirst(regions.get(region) ?? [], region, channels),
+    region,
+    channels,
+  );
+  const copy = new RegionCopy({ config, region, federation, clock, random, logger });
+  copies.set(region, copy);
+  void copy.run(UNTIL_KILLED);
+}
+
+const UNTIL_KILLED = new AbortController().signal;
+
+/** Where none is connected, all are dialled at once: the first that is back is asked. */
+function connectedFirst(addresses: readonly string[], region: string, channels: Channels): readonly string[] {
+  const isReady = (address: string) => channels.to(address, region).state === "ready";
+  const ready = addresses.filter(isReady);
+  if (ready.length === 0) for (const address of addresses) channels.to(address, region).warm();
+  return [...ready, ...addresses.filter((address) => !ready.includes(address))];
+}
+
+async function read(id: number, asked: CopyRead): Promise<void> {
+  const controller = new AbortController();
+  reads.set(id, controller);
+  try {
+    const bytes = await answer(asked, controller.signal);
+    send(bytes === undefined ? { kind: "none", id } : { kind: "answer", id, bytes });
+  } catch (error) {
+    const { code, message } =
+      error instanceof SteppeError ? error : { code: "internal", message: "internal error in the copies' process" };
+    if (!(error instanceof SteppeError) && !controller.signal.aborted)
+      logger.error({ err: error }, "a read of a copy failed");
+    send({ kind: "refusal", id, code, message });
+  } finally {
+    reads.delete(id);
+  }
+}
+
+/** Undefined: there is no copy, or an older one than the caller takes. */
+async function answer(
+  { region, service, method, request, rights, ageMaxMs, timeoutMs }: CopyRead,
+  signal: AbortSignal,
+): Promise<Uint8Array | undefined> {
+  const copy = copies.get(region);
+  const done =
+    copy?.serving &&
+    methodOf<AnyMethod | undefined>(copiedServices(copy.serving.replica, region, clock, random), service, method);
+  if (copy?.serving === undefined || done === undefined || copy.ageMs > ageMaxMs) return undefined;
+  const access = rights && new Access(rights.isManagement, rights.rules);
+  if (access !== undefined) methodOf<Need<object>>(NEEDS, service, method)(access, request, copy.serving.replica.view);
+  const found = await done(request, { signal, timeoutMs, ...(access && { access }) });
+  const { Meta } = found as { readonly Meta?: QueryMeta };
+  const told = { ...found, Meta: Meta && { ...Meta, Regions: { OfRows: [], Missing: [], Copied: [region] } } };
+  const definition = Object.entries(REGION_DEFINITIONS[service].methods).find(([name]) => name === method)?.[1];
+  return definition?.responseType.encode(told as never).finish();
+}
+
+function send(message: FromCopies): void {
+  process.send?.(message);
+}
+
+function at<Level extends LogLevel>(level: Level): Record<Level, Logger[Level]> {
+  const tell = (fields: object, message: string) => send({ kind: "log", level, fields, message });
+  return { [level]: tell } as Record<Level, Logger[Level]>;
+}

@@ -1,0 +1,129 @@
+import { localServices, noPathToNode } from "@steppe/api";
+import { createFeed } from "@steppe/federation";
+import { createLocalBus, type RegionBus } from "@steppe/log";
+import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import type { RegionServices } from "@steppe/regions";
+import { createClock, createRandom } from "@steppe/runtime";
+import {
+  createWriter,
+  type KeyFolder,
+  keepKeys,
+  NO_PEERS,
+  openKeyring,
+  openReplica,
+  proposeTo,
+  type RegionKeys,
+  type Replica,
+  type Writer,
+} from "@steppe/server";
+import { MemoryLog } from "@steppe/server/internal";
+import { apply } from "@steppe/state";
+import { type AgentConfig, devConfig } from "../config/index.ts";
+
+export interface LocalRegion {
+  readonly keys: RegionKeys | undefined;
+  readonly config: AgentConfig;
+  readonly log: MemoryLog;
+  readonly replica: Replica;
+  readonly writer: Writer;
+  readonly services: RegionServices;
+  close(): Promise<void>;
+}
+
+export interface RegionOptions {
+  /** Access control is on. */
+  readonly acl?: boolean;
+  /** It has keys, from a moment after its start on. */
+  readonly keyring?: boolean;
+}
+
+/** The services of a region on a log in memory, without anybody who leads, schedules or runs: nothing moves by itself. */
+export async function openLocalRegion(logger: Logger, options: RegionOptions = {}): Promise<LocalRegion> {
+  const { config: dev } = devConfig();
+  const config = { ...dev, enableDebug: !options.acl, acl: { ...dev.acl, enabled: options.acl ?? false } };
+  const clock = createClock();
+  const random = createRandom();
+  const log = new MemoryLog();
+  const bus = createLocalBus(clock, logger);
+  const openRegion = async () => ({
+    log,
+    bus,
+    kind: "memory",
+    closeTransport: async () => undefined,
+  });
+  const onFatal = (err: Error) => logger.error({ err }, "the replica has stopped");
+  const { replica } = await openReplica({ config, openRegion, apply, clock, random, logger, onFatal });
+  const writer = createWriter(replica, clock);
+  const closing = new AbortController();
+  const keys = options.keyring
+    ? await keysOf({ config, replica, bus, clock, random, logger }, closing.signal)
+    : undefined;
+  const services: RegionServices = localServices({
+    config,
+    replica,
+    writer,
+    keys,
+    clock,
+    random,
+    logger,
+    clientCalls: NO_NODES,
+    serverCalls: NO_SERVERS,
+    feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
+    resetIndex: async () => 0,
+    keepsWrites: () => true,
+    route: () => services,
+    peers: () => ["127.0.0.1:4647"],
+    regions: () => [config.region],
+  });
+  const close = async () => {
+    closing.abort();
+    await replica.close();
+  };
+  return { keys, config, log, replica, writer, services, close };
+}
+
+/** A folder for keys that is gone with its test. */
+export function memoryKeyFolder(): KeyFolder {
+  const kept = new Map<string, Uint8Array>();
+  return {
+    read: async () => kept,
+    keep: async (name, key) => void kept.set(name, key),
+    remove: async (name) => void kept.delete(name),
+  };
+}
+
+async function keysOf(
+  parts: Pick<LocalRegion, "config" | "replica"> & {
+    readonly bus: RegionBus;
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly logger: Logger;
+  },
+  signal: AbortSignal,
+): Promise<RegionKeys> {
+  const { config, replica } = parts;
+  const keyring = { ...config.keyring, issuer: "https://steppe.test" };
+  const own = { self: "test", folder: memoryKeyFolder(), peers: NO_PEERS, view: replica.view };
+  const keys = await openKeyring({ ...parts, ...own, config: { ...config, keyring } });
+  void keepKeys({ ...parts, ...own, ...keys, config: keyring, propose: proposeTo(replica) }, signal);
+  return keys;
+}
+
+/** There is no server, only what one has. */
+const NO_SERVERS: RegionServices["serverCalls"] = {
+  // biome-ignore lint/correctness/useYield: it fails before the first piece
+  async *open() {
+    throw new SteppeError("not-found", "no server here");
+  },
+  restore: async () => Promise.reject(new SteppeError("not-found", "no server here")),
+  members: async () => ({ Members: [] }),
+};
+
+/** No node is ever connected. */
+const NO_NODES: RegionServices["clientCalls"] = {
+  // biome-ignore lint/correctness/useYield: it fails before the first piece
+  async *open() {
+    throw noPathToNode();
+  },
+  input: async () => ({}),
+};

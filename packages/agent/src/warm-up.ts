@@ -1,0 +1,61 @@
+import { Agent as Connections, request } from "node:http";
+import { type Clock, silentLogger } from "@steppe/model";
+import { startAgent } from "./agent.ts";
+import { devConfig } from "./config/index.ts";
+
+/** Requests at one time: enough that they share log entries, as under load. */
+const AT_ONCE = 32;
+
+const JOB = {
+  Type: "service",
+  TaskGroups: [{ Name: "group", Tasks: [{ Name: "task", Driver: "mock_driver", Resources: { CPU: 100 } }] }],
+};
+
+/**
+ * Registers and reads jobs for so long, at a server of this process that nobody else knows and that is gone afterwards.
+ * V8 compiles what serves requests only once it has run for a while; until then a request takes about five times as
+ * long. Clients of a server that died should not meet that at the next one. Resolves with the number of jobs.
+ */
+export async function warmUp(forMs: number, clock: Clock): Promise<number> {
+  const { config } = devConfig();
+  const untilMs = clock.monotonicMs() + forMs;
+  const agent = await startAgent(
+    {
+      ...config,
+      ports: { http: 0, rpc: 0 },
+      advertise: { http: { host: "127.0.0.1", port: 0 }, rpc: { host: "127.0.0.1", port: 0 } },
+      client: { ...config.client, enabled: false },
+    },
+    silentLogger,
+    () => undefined,
+  );
+  const connections = new Connections({ keepAlive: true, maxSockets: AT_ONCE });
+  let jobs = 0;
+  const client = async () => {
+    while (clock.monotonicMs() < untilMs) {
+      jobs += 1;
+      const url = `http://${agent.http}/v1/job/warm-up-${jobs}`;
+      await send(connections, "PUT", url, JSON.stringify({ Job: { ...JOB, ID: `warm-up-${jobs}` } }));
+      await send(connections, "GET", url);
+    }
+  };
+  try {
+    await Promise.all(Array.from({ length: AT_ONCE }, client));
+    return jobs;
+  } finally {
+    connections.destroy();
+    await agent.close();
+  }
+}
+
+function send(agent: Connections, method: string, url: string, body?: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const sent = request(url, { agent, method, headers: { "content-type": "application/json" } }, (answer) => {
+      answer.resume();
+      answer.on("end", resolve);
+      answer.on("error", reject);
+    });
+    sent.on("error", reject);
+    sent.end(body);
+  });
+}

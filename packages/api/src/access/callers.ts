@@ -1,0 +1,123 @@
+import { Access, denied, parseRules, type Rule } from "@steppe/access";
+import type { Call, Clock, RegionServices } from "@steppe/model";
+import { type AclToken, QueryOptions } from "@steppe/proto";
+import type { Identities, IdentityClaims } from "@steppe/server";
+import type { StateView } from "@steppe/state";
+import { isFor, ownRules, runningAllocation, type WorkloadCaller, workloadOfNode } from "./workloads.ts";
+
+/** The policy of those who show no token, if somebody wrote it. */
+const ANONYMOUS = "anonymous";
+
+export interface Caller {
+  /** Undefined for one without a token. */
+  readonly token: AclToken | undefined;
+  /** Names of the policies that hold for it, its roles' included. */
+  readonly policies: readonly string[];
+  readonly access: Access;
+}
+
+const CHECKED_MAX = 10_000;
+
+/** A JSON Web Token, by its first letters. */
+function isIdentity(secret: string): boolean {
+  return secret.startsWith("eyJ");
+}
+
+/** Who shows a secret, and what that one may do. What was found out is kept until any of it changes. */
+export class Callers {
+  readonly #view: StateView;
+  readonly #clock: Pick<Clock, "wallNs">;
+  readonly #identities: Pick<Identities, "check"> | undefined;
+  readonly #known = new Map<string, Caller>();
+  readonly #rules = new Map<string, readonly Rule[]>();
+  /** Signatures are checked once. */
+  readonly #checked = new Map<string, IdentityClaims>();
+  #index = 0;
+
+  constructor(view: StateView, clock: Pick<Clock, "wallNs">, identities: Pick<Identities, "check"> | undefined) {
+    this.#view = view;
+    this.#clock = clock;
+    this.#identities = identities;
+  }
+
+  /** As `of`, also for an identity that is seen for the first time: its signature has to be this region's. */
+  async identify(secret: string): Promise<Caller> {
+    if (isIdentity(secret) && !this.#checked.has(secret)) {
+      const claims = await this.#identities?.check(secret);
+      if (this.#checked.size >= CHECKED_MAX) this.#checked.clear();
+      if (claims !== undefined) this.#checked.set(secret, claims);
+    }
+    return this.of(secret);
+  }
+
+  /** Throws `permission-denied` for a secret that nobody has, or whose token has expired. */
+  of(secret: string): Caller {
+    const workload = this.#workloadOf(secret);
+    const changed = this.#view.indexes.changedAt("acl");
+    if (changed !== this.#index) {
+      this.#known.clear();
+      this.#rules.clear();
+      this.#index = changed;
+    }
+    if (workload !== undefined) return this.#known.get(secret) ?? this.#lookAt(workload, secret);
+    const caller = this.#known.get(secret) ?? this.#look(secret);
+    const { ExpirationTime: expires = Number.POSITIVE_INFINITY } = caller.token ?? {};
+    if (expires <= this.#clock.wallNs()) throw denied("ACL token expired");
+    return caller;
+  }
+
+  #workloadOf(secret: string): WorkloadCaller | undefined {
+    if (!isIdentity(secret)) return secret.startsWith("alloc:") ? workloadOfNode(this.#view, secret) : undefined;
+    const claims = this.#checked.get(secret);
+    if (claims === undefined || claims.expires <= this.#clock.wallNs()) throw denied("the identity has expired");
+    return { allocation: runningAllocation(this.#view, claims.allocId), task: claims.task, isNode: false };
+  }
+
+  #lookAt(workload: WorkloadCaller, secret: string): Caller {
+    const { allocation, isNode } = workload;
+    const all = [...this.#view.acl.policies.values()];
+    const policies = all.filter((it) => isFor(it, workload)).map(({ Name }) => Name);
+    const rules = [...ownRules(workload), ...policies.flatMap((name) => this.#rulesOf(name))];
+    const previousAllocId = isNode ? allocation.PreviousAllocation : "";
+    const access = new Access(false, rules, { workload: { allocId: allocation.ID, previousAllocId }, isLocal: true });
+    const caller = { token: undefined, policies, access };
+    if (this.#known.size >= CHECKED_MAX) this.#known.clear();
+    this.#known.set(secret, caller);
+    return caller;
+  }
+
+  #look(secret: string): Caller {
+    const { acl } = this.#view;
+    const token = secret === "" ? undefined : acl.tokenOfSecret.get(secret);
+    if (secret !== "" && token === undefined) throw denied("ACL token not found");
+    const ofRoles = token?.Roles.flatMap(({ ID }) => acl.roles.get(ID)?.Policies.map(({ Name }) => Name) ?? []) ?? [];
+    const names = token === undefined ? [ANONYMOUS] : [...new Set([...token.Policies, ...ofRoles])];
+    const policies = names.filter((name) => acl.policies.has(name));
+    const access = new Access(
+      token?.Type === "management",
+      policies.flatMap((name) => this.#rulesOf(name)),
+      { isLocal: token?.Global === false },
+    );
+    const caller = { token, policies, access };
+    this.#known.set(secret, caller);
+    return caller;
+  }
+
+  #rulesOf(name: string): readonly Rule[] {
+    const known =
+      this.#rules.get(name) ?? parseRules(this.#view.acl.policies.get(name)?.Rules ?? "", { strict: false });
+    this.#rules.set(name, known);
+    return known;
+  }
+}
+
+/** What the bearer of a token may do, asked of a region: node agents know no policies themselves. */
+export async function accessOf(acl: RegionServices["acl"], token: string, call: Call): Promise<Access> {
+  const Query = QueryOptions.create({ AuthToken: token, AllowStale: true });
+  const [{ Token }, { Policies }] = await Promise.all([
+    acl.ownToken({ Query, GlobalOnly: false }, call),
+    acl.ownPolicies({ Query, GlobalOnly: false }, call),
+  ]);
+  const rules = Policies.flatMap(({ Rules }) => parseRules(Rules, { strict: false }));
+  return new Access(Token?.Type === "management", rules);
+}

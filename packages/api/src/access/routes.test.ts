@@ -1,0 +1,125 @@
+// Every route of the HTTP API, asked by four kinds of callers. The least right for each method of the services stands
+// in `needs.test.ts`.
+
+import { openGuardedRegion } from "@steppe/agent/internal";
+import { ROUTES, routesOf } from "@steppe/http/internal";
+import { afterAll, expect, test } from "vitest";
+
+/** They tell what anybody may know, or only what is the caller's own: here, nothing. */
+const OPEN = [
+  "GET /",
+  "GET /v1/acl/auth-methods",
+  "GET /v1/acl/policies",
+  "GET /v1/acl/policy/self",
+  "GET /v1/acl/roles",
+  "GET /v1/acl/token/self",
+  "GET /v1/agent/health",
+  "GET /v1/metrics",
+  "GET /v1/namespaces",
+  "GET /v1/node/pools",
+  "GET /v1/openapi.json",
+  "GET /v1/operator/license",
+  "GET /v1/operator/regions",
+  "GET /v1/operator/upgrade-check/vault-workload-identity",
+  "GET /v1/plugins",
+  "GET /v1/queued-writes",
+  "GET /v1/regions",
+  "GET /v1/status/leader",
+  "GET /v1/status/peers",
+  "GET /v1/status/summary",
+  "GET /v1/vars",
+  "GET /v1/volumes",
+  "GET /v1/volumes/claims",
+  "PUT /v1/search",
+];
+
+const EVERY_RIGHT = `
+  namespace "*" {
+    policy = "write"
+    variables { path "*" { capabilities = ["read", "write", "destroy"] } }
+  }
+  node_pool "*" { policy = "write" }
+  agent { policy = "write" }
+  node { policy = "write" }
+  operator { policy = "write" }
+  plugin { policy = "read" }`;
+
+/** No policy opens them. */
+const MANAGEMENT = [
+  "DELETE /v1/acl/auth-method/{id}",
+  "DELETE /v1/acl/binding-rule/{id}",
+  "DELETE /v1/acl/policy/{id}",
+  "DELETE /v1/acl/role/{id}",
+  "DELETE /v1/acl/token/{id}",
+  "DELETE /v1/evaluations",
+  "DELETE /v1/namespace/{id}",
+  "GET /v1/acl/auth-method/{id}",
+  "GET /v1/acl/binding-rule/{id}",
+  "GET /v1/acl/binding-rules",
+  "GET /v1/acl/policy/{id}",
+  "GET /v1/acl/replication",
+  "GET /v1/acl/role/name/{id}",
+  "GET /v1/acl/role/{id}",
+  "GET /v1/acl/token/{id}",
+  "GET /v1/acl/tokens",
+  "GET /v1/client/allocation/{id}/snapshot",
+  "GET /v1/event/stream",
+  "PUT /v1/acl/auth-method",
+  "PUT /v1/acl/auth-method/{id}",
+  "PUT /v1/acl/binding-rule",
+  "PUT /v1/acl/policy/{id}",
+  "PUT /v1/acl/replication/resume",
+  "PUT /v1/acl/role",
+  "PUT /v1/acl/token",
+  "PUT /v1/namespace",
+  "PUT /v1/namespace/{id}",
+  "PUT /v1/operator/raft/transfer-leadership",
+  "PUT /v1/operator/snapshot",
+  "PUT /v1/system/gc",
+  "PUT /v1/system/reconcile/summaries",
+];
+
+const { region, management, tokenFor } = await openGuardedRegion();
+
+afterAll(() => region.close());
+
+async function routesWhere(token: string, holds: (status: number) => boolean): Promise<string[]> {
+  const found: string[] = [];
+  // What answers PUT answers POST alike.
+  for (const { method, path } of ROUTES.flatMap(routesOf).filter((it) => it.method !== "POST")) {
+    const reply = await region.app.inject({
+      method: method as "GET",
+      url: path.replaceAll("{id}", "x"),
+      headers: { "X-Nomad-Token": token },
+      ...(method !== "GET" && { payload: { Name: "x" } }),
+      // Some answers never end.
+      payloadAsStream: true,
+    });
+    reply.raw.res.destroy();
+    if (holds(reply.statusCode)) found.push(`${method} ${path}`);
+  }
+  return found.sort();
+}
+
+const isAnswered = (status: number) => status < 400;
+const isRefused = (status: number) => status === 403;
+
+test("without a token, only the open routes answer", async () => {
+  expect(await routesWhere("", isAnswered)).toEqual(OPEN);
+});
+
+test("a token with the wrong right gets no more, but for a one-time token of its own", async () => {
+  const token = await tokenFor("wrong", 'quota { policy = "write" }');
+  expect(await routesWhere(token, isAnswered)).toEqual([...OPEN, "PUT /v1/acl/token/onetime"].sort());
+});
+
+/** Goes by the secret in its body, whoever asks. */
+const EXCHANGE = "PUT /v1/acl/token/onetime/exchange";
+
+test("a token with every right is refused only what is for management", async () => {
+  expect(await routesWhere(await tokenFor("all", EVERY_RIGHT), isRefused)).toEqual([...MANAGEMENT, EXCHANGE].sort());
+});
+
+test("a management token is refused nothing", async () => {
+  expect(await routesWhere(management, isRefused)).toEqual([EXCHANGE]);
+});

@@ -1,0 +1,89 @@
+// Rights may change while a stream is open.
+
+import { openGuardedRegion } from "@steppe/agent/internal";
+import { mockJob } from "@steppe/model/internal";
+import { AclObjects, ChangeAcl, EventStreamRequest, RegisterJob } from "@steppe/proto";
+import { expect, onTestFinished, test } from "vitest";
+
+async function world(rules = 'namespace "default" { policy = "read" }') {
+  const guarded = await openGuardedRegion();
+  const { region } = guarded;
+  const closing = new AbortController();
+  onTestFinished(async () => {
+    closing.abort();
+    await region.close();
+  });
+  const secret = await guarded.tokenFor("reader", rules);
+  /** Resolves, once the stream is open, with what reads the events of its next entry. */
+  const follow = async (Name: string, AuthToken = secret) => {
+    const request = EventStreamRequest.create({
+      Query: { AuthToken, Namespace: "*" },
+      Topics: [{ Name, Key: "*" }],
+      FromNow: true,
+    });
+    const batches = region.services.events
+      .stream(request, { signal: closing.signal, timeoutMs: 5_000 })
+      [Symbol.asyncIterator]();
+    await batches.next();
+    return async () => (await batches.next()).value.Events;
+  };
+  const register = (ID: string, Namespace = "default") =>
+    region.run({ $case: "RegisterJob", value: { ...RegisterJob.create(), Job: mockJob({ ID, Namespace }) } });
+  return { ...guarded, token: region.replica.view.acl.tokenOfSecret.get(secret), follow, register };
+}
+
+test("a quiet stream ends when its token is deleted", async () => {
+  const { follow, as, management, token } = await world();
+  const next = await follow("Job");
+  const ended = expect(next()).rejects.toThrow("ACL token not found: Permission denied");
+  await as(management, "DELETE", `/v1/acl/token/${token?.AccessorID}`);
+  await ended;
+});
+
+test("a stream ends when its token has expired", async () => {
+  const { follow, region, token } = await world();
+  const next = await follow("Job");
+  const Put = AclObjects.create({ Tokens: [{ ...token, ExpirationTime: region.writer.wallNs() + 1e8 }] });
+  await region.run({ $case: "ChangeAcl", value: ChangeAcl.create({ Put }) });
+  await expect(next()).rejects.toThrow("ACL token expired");
+});
+
+test("nothing passes once the policy no longer gives the right", async () => {
+  const { follow, put, register } = await world();
+  const next = await follow("Job");
+  await put("/v1/acl/policy/reader", { Name: "reader", Rules: 'node { policy = "read" }' });
+  await register("after");
+  await expect(next()).rejects.toThrow('missing read-job in namespace "default"');
+});
+
+test("a namespace that is made later, and may not be read, is left out", async () => {
+  const { follow, put, register } = await world();
+  const next = await follow("Job");
+  await put("/v1/namespace/later", { Name: "later" });
+  await register("hidden", "later");
+  await register("seen");
+  expect(await next()).toMatchObject([{ Key: "seen" }]);
+});
+
+test("variables are told of by path, without their items", async () => {
+  const { follow, put, as, management } = await world(
+    'namespace "*" { variables { path "a/*" { capabilities = ["list"] } } }',
+  );
+  const next = await follow("Variable");
+  for (const path of ["b/1", "a/1"]) await put(`/v1/var/${path}`, { Items: { password: "swordfish" } });
+  await as(management, "DELETE", "/v1/var/a/1");
+  const payloads = [...(await next()), ...(await next())].map(({ Payload }) => JSON.parse(Payload));
+  expect(payloads).toMatchObject([false, true].map((Deleted) => ({ Metadata: { Path: "a/1" }, Deleted })));
+  expect(JSON.stringify(payloads)).not.toContain("swordfish");
+});
+
+test("tokens are told of to management alone, without their secrets", async () => {
+  const { follow, put, as, management } = await world();
+  await expect(follow("ACLToken")).rejects.toThrow("a management token is needed");
+  const next = await follow("ACLToken", management);
+  const { AccessorID: Key, SecretID } = (await put("/v1/acl/token", { Type: "management" })).json;
+  await as(management, "DELETE", `/v1/acl/token/${Key}`);
+  const events = [...(await next()), ...(await next())];
+  expect(events).toMatchObject(["ACLTokenUpserted", "ACLTokenDeleted"].map((Type) => ({ Type, Key })));
+  expect(JSON.stringify(events)).not.toContain(SecretID);
+});

@@ -1,0 +1,108 @@
+// What tasks and their nodes may do by themselves, and the identities that tell who they are.
+
+import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
+import { mockJob, mockNode } from "@steppe/model/internal";
+import { AllocationUpdate, RegisterJob, WorkloadIdentity } from "@steppe/proto";
+import { planFor } from "@steppe/state/internal";
+import { createLocalJWKSet, generateKeyPair, jwtVerify, SignJWT } from "jose";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+
+const NODE = { ID: "n1", SecretID: "node-secret" };
+const CLOUD = WorkloadIdentity.create({ Name: "cloud", Audience: ["cloud.test"], TTL: 3600e9, Env: true });
+
+let region: HttpRegion;
+let management: string;
+/** By job. */
+const allocations = new Map<string, string>();
+
+const as = (token: string, method: "GET" | "PUT", url: string, body?: object): Promise<HttpAnswer> =>
+  region.call(method, url, body, { "X-Nomad-Token": token });
+
+async function identityOf(job: string, name = "default"): Promise<string> {
+  const allocation = region.replica.view.allocations.get(allocations.get(job) ?? "");
+  if (allocation === undefined || region.keys === undefined) throw new Error(`no allocation of ${job}, or no keys`);
+  return (await region.keys.identities.sign(allocation, "web", name)).JWT;
+}
+
+/** One allocation of a new job. */
+async function place(ID: string, n: number): Promise<void> {
+  const job = mockJob({ ID });
+  for (const task of job.TaskGroups[0]?.Tasks ?? []) Object.assign(task, { Name: "web", Identities: [CLOUD] });
+  const { EvalID } = await region.run({ $case: "RegisterJob", value: RegisterJob.create({ Job: job }) });
+  let minted = 100 * n;
+  const id = () => `00000000-0000-4000-8000-${String(minted++).padStart(12, "0")}`;
+  const plan = planFor({ state: region.replica.state, id }, EvalID, ID, "web", [[0, NODE.ID]]);
+  await region.run({ $case: "ApplyPlan", value: plan });
+  const placed = [...region.replica.view.allocations.byId.values()].find(({ JobID }) => JobID === ID);
+  allocations.set(ID, placed?.ID ?? "");
+}
+
+beforeAll(async () => {
+  region = await openHttpRegion({ acl: true, keyring: true });
+  management = (await region.call("PUT", "/v1/acl/bootstrap")).json.SecretID;
+  await region.run({ $case: "RegisterNode", value: { Node: mockNode(NODE) } });
+  for (const [n, job] of ["shop", "bank", "*"].entries()) await place(job, n + 1);
+  for (const path of ["nomad/jobs/shop", "nomad/jobs/shop/web/web", "nomad/jobs/bank", "other"]) {
+    await as(management, "PUT", `/v1/var/${path}`, { Items: { path } });
+  }
+  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
+});
+afterAll(() => region.close());
+
+const statusOf = async (token: string, path: string) => (await as(token, "GET", path)).status;
+
+test("an identity, says what Nomad's do, and is checked by the keys that everybody may read", async () => {
+  const { json } = await region.call("GET", "/.well-known/jwks.json");
+  const wanted = { audience: "cloud.test", issuer: "https://steppe.test" };
+  const { payload } = await jwtVerify(await identityOf("shop", "cloud"), createLocalJWKSet(json), wanted);
+  expect(payload).toMatchObject({
+    sub: "global:default:shop:web:web:cloud",
+    nomad_namespace: "default",
+    nomad_job_id: "shop",
+    nomad_task: "web",
+    nomad_allocation_id: allocations.get("shop"),
+  });
+  expect((payload.exp ?? 0) - (payload.iat ?? 0)).toBe(3600);
+  await expect(identityOf("shop", "none")).rejects.toThrow("identity not found");
+});
+
+test.each([
+  ["its identity", () => identityOf("shop")],
+  ["its node's secret", async () => `alloc:${allocations.get("shop")}/web:${NODE.SecretID}`],
+])("a task by %s, reads the variables of its job and services, and no more", async (_, tokenOf) => {
+  const token = await tokenOf();
+  expect(await statusOf(token, "/v1/var/nomad/jobs/shop")).toBe(200);
+  expect(await statusOf(token, "/v1/var/nomad/jobs/shop/web/web")).toBe(200);
+  expect(await statusOf(token, "/v1/services")).toBe(200);
+  for (const path of ["/v1/var/nomad/jobs/bank", "/v1/var/other", "/v1/jobs", "/v1/nodes"]) {
+    expect([path, await statusOf(token, path)]).toEqual([path, 403]);
+  }
+  const listed = await as(token, "GET", "/v1/vars");
+  expect(listed.json.map(({ Path }: { Path: string }) => Path)).toEqual(["nomad/jobs/shop", "nomad/jobs/shop/web/web"]);
+  expect(await as(token, "PUT", "/v1/var/nomad/jobs/shop", { Items: { a: "b" } })).toMatchObject({ status: 403 });
+});
+
+test("a policy for a job, holds for the job's tasks alone", async () => {
+  const JobACL = { Namespace: "default", JobID: "shop" };
+  const policy = { Name: "shop", Rules: 'namespace "default" { capabilities = ["list-jobs"] }', JobACL };
+  await as(management, "PUT", "/v1/acl/policy/shop", policy);
+  expect(await statusOf(await identityOf("shop"), "/v1/jobs")).toBe(200);
+  expect(await statusOf(await identityOf("bank"), "/v1/jobs")).toBe(403);
+});
+
+test("a job whose name is a star, reads no variables of others", async () => {
+  expect(await statusOf(await identityOf("*"), "/v1/var/nomad/jobs/shop")).toBe(403);
+});
+
+test("what nobody here signed, or what has ended: refused", async () => {
+  const { privateKey } = await generateKeyPair("RS256");
+  const kid = region.replica.view.rootKeys.active?.KeyID ?? "";
+  const claims = { nomad_allocation_id: allocations.get("shop"), nomad_task: "web" };
+  const forged = await new SignJWT(claims).setProtectedHeader({ alg: "RS256", kid }).sign(privateKey);
+  const bank = await identityOf("bank");
+  expect(await statusOf(bank, "/v1/vars")).toBe(200);
+  const ended = AllocationUpdate.create({ ID: allocations.get("bank") ?? "", ClientStatus: "complete" });
+  await region.run({ $case: "UpdateAllocations", value: { Updates: [ended] } });
+  const others = [`alloc:${allocations.get("shop")}:another`, `alloc:none:${NODE.SecretID}`, "eyJ.x.y"];
+  for (const token of [forged, bank, ...others]) expect(await statusOf(token, "/v1/vars")).toBe(403);
+});

@@ -1,0 +1,13 @@
+export { accessOf, Callers } from "./access/callers.ts";
+export { methodOf } from "./access/guard.ts";
+export { NEEDS, type Need } from "./access/needs.ts";
+export { createNodeAgents } from "./node-agents/node-agents.ts";
+export { NodeCalls, noPathToNode } from "./node-agents/node-calls.ts";
+export { NodeStreams } from "./node-agents/node-streams.ts";
+export { createClientCalls } from "./resources/client-calls.ts";
+export { localServices } from "./resources/region.ts";
+export { type AgentAnswerer, createServerCalls } from "./resources/server-calls.ts";
+export { copiedServices } from "./wrappers/copied-services.ts";
+export { withAllRegions } from "./wrappers/services.ts";
+export { withCopies } from "./wrappers/with-copies.ts";
+export { withQueue } from "./wrappers/with-queue.ts";

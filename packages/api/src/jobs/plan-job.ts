@@ -1,0 +1,92 @@
+import { nextLaunch } from "@steppe/control";
+import {
+  annotateDiff,
+  type Clock,
+  diffJobs,
+  isPeriodicActive,
+  type Random,
+  SteppeError,
+  type Steps,
+} from "@steppe/model";
+import { type AllocListStub, Evaluation, type Job, JobPlanResponse, type Plan, PlanAnnotations } from "@steppe/proto";
+import { scheduling } from "@steppe/scheduler";
+import { inSlices } from "@steppe/server";
+import { type StateView, transitionConflict, withJob } from "@steppe/state";
+import { AllocationRow } from "../lists/stubs.ts";
+
+export interface PlanParts {
+  readonly view: StateView;
+  readonly random: Random;
+  /** Unix nanoseconds. */
+  readonly now: number;
+}
+
+export interface PlannedJob {
+  readonly response: JobPlanResponse;
+  /** As it is; undefined when it is new. */
+  readonly existing: Job | undefined;
+  /** As it would be. */
+  readonly planned: Job;
+}
+
+/**
+ * What registering the job would do, found by doing it: the scheduler runs as it would, on a view
+ * that shows the new version, and its plan goes nowhere. `job` is canonical and valid, and the view stays as it is.
+ */
+export function* planJob(job: Job, { view, random, now }: PlanParts): Steps<PlannedJob> {
+  const existing = view.jobs.get(job.Namespace, job.ID)?.job;
+  const conflict = existing && transitionConflict(job, existing);
+  if (conflict !== undefined) throw new SteppeError("refused", conflict);
+  const planned = withJob(view, job).jobs.get(job.Namespace, job.ID)?.job ?? job;
+  // A template runs nothing itself: what one launch of it would do is what there is to know.
+  const launched = { ...job, Periodic: undefined, ParameterizedJob: undefined };
+  const plan = yield* scheduling(withJob(view, launched), evaluationOf(planned, random.id()), { now, random });
+  const Annotations = plan.Result?.Annotations ?? PlanAnnotations.create();
+  Annotations.PreemptedAllocs = preempted(view, plan);
+  // Not given to JobPlanResponse.create, which would copy all of it.
+  const response: JobPlanResponse = {
+    ...JobPlanResponse.create(),
+    Annotations,
+    FailedTGAllocs: plan.Result?.FailedTGAllocs ?? {},
+    JobModifyIndex: existing?.JobModifyIndex ?? 0,
+    CreatedEvals: plan.Evaluations,
+    NextPeriodicLaunch: nextLaunchOf(job, now),
+    Index: Math.max(view.index, 1),
+  };
+  return { response, existing, planned };
+}
+
+/** The same with what differs from the job as it is. */
+export async function withDiff({ response, existing, planned }: PlannedJob, clock: Clock): Promise<JobPlanResponse> {
+  const Diff = await inSlices(diffJobs(existing, planned), clock);
+  annotateDiff(Diff, response.Annotations?.DesiredTGUpdates ?? {});
+  return { ...response, Diff };
+}
+
+/** What the plan would evict. */
+function preempted(view: StateView, { Placements }: Plan): AllocListStub[] {
+  const ids = Placements.flatMap(({ Evictions }) => Object.values(Evictions).flatMap(({ AllocIDs }) => AllocIDs));
+  return ids.flatMap((id) => {
+    const allocation = view.allocations.get(id);
+    return allocation === undefined ? [] : [new AllocationRow(view, allocation)];
+  });
+}
+
+function evaluationOf(job: Job, id: string): Evaluation {
+  return Evaluation.create({
+    ID: id,
+    Namespace: job.Namespace,
+    Priority: job.Priority,
+    Type: job.Type,
+    TriggeredBy: "job-register",
+    JobID: job.ID,
+    JobModifyIndex: job.JobModifyIndex,
+    Status: "pending",
+    AnnotatePlan: true,
+  });
+}
+
+/** 0 for a job that launches nothing. */
+function nextLaunchOf(job: Job, now: number): number {
+  return job.Periodic !== undefined && isPeriodicActive(job) ? (nextLaunch(job.Periodic, now) ?? 0) : 0;
+}

@@ -1,0 +1,143 @@
+// A node agent speaks for its own nodes' allocations, with their secrets, and for no others.
+
+import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
+import { packReports, silentLogger } from "@steppe/model";
+import { mockJob, mockNode } from "@steppe/model/internal";
+import { AllocationUpdate } from "@steppe/proto";
+import type { NodeAgentsService } from "@steppe/regions";
+import { planFor } from "@steppe/state/internal";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { createNodeAgents, type NodeAgentNeeds } from "./node-agents.ts";
+import { NodeCalls } from "./node-calls.ts";
+import { NodeStreams } from "./node-streams.ts";
+
+const OWN = "00000000-0000-4000-8000-000000000001";
+const OTHER = "00000000-0000-4000-8000-000000000002";
+const call = () => ({ signal: new AbortController().signal, timeoutMs: 10_000 });
+const own = { NodeID: OWN, SecretID: "own secret" };
+const other = { NodeID: OTHER, SecretID: "other secret" };
+
+let region: HttpRegion;
+let agents: NodeAgentsService;
+/** One allocation on each node. */
+let placed: Record<string, string>;
+
+function agentsOf(
+  { replica, writer, keys }: HttpRegion,
+  enforcement: NodeAgentNeeds["enforcement"],
+): NodeAgentsService {
+  return createNodeAgents({
+    replica,
+    writer,
+    cutOff: { refuse: () => undefined, signal: () => new AbortController().signal },
+    identities: keys?.identities,
+    enforcement,
+    logger: silentLogger,
+    streams: new NodeStreams(),
+    calls: new NodeCalls(),
+    servers: () => ["127.0.0.1:4647"],
+    heard: () => undefined,
+    heartbeatTtlMs: () => 10_000,
+  });
+}
+
+beforeEach(async () => {
+  region = await openHttpRegion();
+  const { replica } = region;
+  agents = agentsOf(region, "none");
+  const Nodes = [own, other].map(({ NodeID, SecretID }) => mockNode({ ID: NodeID, SecretID, Name: NodeID }));
+  await agents.register({ Nodes, RequestID: "", Introduction: "" }, call());
+  const job = mockJob({ ID: "web" });
+  const group = job.TaskGroups[0]?.Name ?? "";
+  const { json } = await region.register(job);
+  let minted = 10;
+  const ledger = { state: replica.state, id: () => `00000000-0000-4000-8000-${String(minted++).padStart(12, "0")}` };
+  const plan = planFor(ledger, json.EvalID, "web", group, [
+    [0, OWN],
+    [1, OTHER],
+  ]);
+  await region.run({ $case: "ApplyPlan", value: plan });
+  placed = Object.fromEntries([...replica.view.allocations.byId.values()].map(({ NodeID, ID }) => [NodeID, ID]));
+});
+
+afterEach(() => region.close());
+
+const running = { ...AllocationUpdate.create(), ClientStatus: "running" };
+const statuses = () =>
+  [OWN, OTHER].map((node) => region.replica.view.allocations.get(placed[node] ?? "")?.ClientStatus);
+const reports = (...nodes: string[]) =>
+  packReports(nodes.map((node) => ({ ID: placed[node] ?? "", DeploymentID: "", said: running })));
+
+describe("reports of a node agent", () => {
+  test.each([
+    [
+      "as columns",
+      (ID: string[], from: (typeof own)[]) =>
+        agents.reportAllocations({ Nodes: from, Reports: reports(...ID), RequestID: "" }, call()),
+    ],
+    [
+      "one by one",
+      (nodes: string[], from: (typeof own)[]) => {
+        const Updates = nodes.map((node) => ({ ...running, ID: placed[node] ?? "" }));
+        return agents.updateAllocations({ Nodes: from, Updates, RequestID: "" }, call());
+      },
+    ],
+  ])("%s: of its own nodes take effect; of another's, or with a wrong secret, none of them does", async (_, send) => {
+    await expect(send([OWN, OTHER], [own])).rejects.toMatchObject({
+      code: "permission-denied",
+      message: `allocation ${placed[OTHER]} is not on a node that this update is from`,
+    });
+    await expect(send([OWN], [{ ...own, SecretID: "guessed" }])).rejects.toMatchObject({ code: "permission-denied" });
+    await expect(send([OWN], [{ ...own, NodeID: "unknown" }])).rejects.toMatchObject({ code: "not-found" });
+    expect(statuses()).toEqual(["pending", "pending"]);
+    await send([OWN], [own]);
+    expect(statuses()).toEqual(["running", "pending"]);
+    await send([OWN, OTHER], [own, other]);
+    expect(statuses()).toEqual(["running", "running"]);
+  });
+
+  test("with ids that are cut short, change nothing", async () => {
+    const [report] = reports(OWN);
+    const Of = [{ DeploymentID: "", AllocIDs: (placed[OWN] ?? "").slice(1) }];
+    const sent = agents.reportAllocations(
+      { Nodes: [own], Reports: [{ Update: report?.Update, Of }], RequestID: "" },
+      call(),
+    );
+    await expect(sent).rejects.toMatchObject({ code: "invalid" });
+    expect(statuses()).toEqual(["pending", "pending"]);
+  });
+});
+
+describe("a new node", () => {
+  let guarded: HttpRegion;
+  const introduce = async (body: object) => {
+    const made = await guarded.call("PUT", "/v1/acl/identity/client-introduction-token", body);
+    expect(made).toMatchObject({ status: 200 });
+    return made.json.JWT as string;
+  };
+  const registerTo = (enforcement: NodeAgentNeeds["enforcement"], Introduction: string) => {
+    const Nodes = [mockNode({ ID: OWN, SecretID: "own secret", Name: "new", NodePool: "gpu" })];
+    return agentsOf(guarded, enforcement).register({ Nodes, RequestID: "", Introduction }, call());
+  };
+
+  beforeEach(async () => {
+    guarded = await openHttpRegion({ keyring: true });
+    onTestFinished(() => guarded.close());
+    await vi.waitFor(() => expect(guarded.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
+  });
+
+  test("where introductions are asked for, is refused without one for its pool and name, and known from then on", async () => {
+    const others = [{}, { NodePool: "gpu", NodeName: "another" }].map(introduce);
+    for (const token of ["", "x", ...(await Promise.all(others))]) {
+      await expect(registerTo("strict", token)).rejects.toMatchObject({ code: "permission-denied" });
+    }
+    const token = await introduce({ NodePool: "gpu", TTL: "1m" });
+    await expect(registerTo("strict", token)).resolves.toMatchObject({ Servers: ["127.0.0.1:4647"] });
+    await expect(registerTo("strict", "")).resolves.toBeDefined();
+  });
+
+  test("where they are only missed, comes without one, but not with a wrong one", async () => {
+    await expect(registerTo("warn", await introduce({}))).rejects.toMatchObject({ code: "permission-denied" });
+    await expect(registerTo("warn", "")).resolves.toBeDefined();
+  });
+});

@@ -1,0 +1,111 @@
+// What the leader does for access control: takes away tokens that have expired, and keeps what all regions share.
+import type { Propose } from "@steppe/control";
+import { type Clock, type Logger, MINUTE, pause, type Random, SECOND } from "@steppe/model";
+import { AclNames, ChangeAcl } from "@steppe/proto";
+import { settled } from "@steppe/server";
+import { planReplication, type ReplicationParts, replicate } from "./replication.ts";
+import { keepsRevisions, withRevision } from "./revisions.ts";
+
+export interface AclDutyNeeds extends ReplicationParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly propose: Propose;
+}
+
+const COLLECT_EVERY_MS = 300_000;
+const COLLECT_MAX = 4_096;
+/** How long a question for what changed waits; asked again at once. */
+const WATCH = 5 * MINUTE;
+/** Until this region can store revisions, which it should then fetch soon. */
+const SHORT_WATCH = 5 * SECOND;
+const CALL_TIMEOUT_MS = 5_000;
+const RETRY_MS = 1_000;
+const REMIND_EVERY_MS = 60_000;
+const PAUSED =
+  "ACL replication is paused: the authoritative region lacks writes that this region has, and its changes, " +
+  "revoked tokens included, do not arrive here; see `steppe acl replication status`";
+
+export async function runAclDuties(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
+  const { config, region } = needs;
+  // Also before access control is turned on here: its first server must not start without any rule.
+  const isCopied = config.authoritativeRegion !== region && (config.enabled || config.replicationToken !== "");
+  await Promise.all([
+    config.enabled && collectExpired(needs, signal),
+    config.enabled && !isCopied && beginHistory(needs, signal),
+    isCopied && copyShared(needs, signal),
+  ]);
+}
+
+/** Rules written before an upgrade get a revision without waiting for the next write. */
+async function beginHistory(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
+  const { region, view, clock, random, propose, logger } = needs;
+  while ((await pause(clock, RETRY_MS, signal)) && view.acl.revisions.size === 0) {
+    if (!keepsRevisions(view) || view.acl.tokens.size === 0) continue;
+    const value = withRevision(ChangeAcl.create(), { ID: random.id(), Region: region }, view);
+    await propose({ $case: "ChangeAcl", value }, { signal }).catch((error: unknown) => {
+      logger.debug({ err: error }, "the first ACL revision was not written; trying again");
+    });
+  }
+}
+
+async function collectExpired(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
+  const { config, region, view, clock, propose, logger } = needs;
+  while (await pause(clock, COLLECT_EVERY_MS, signal)) {
+    const now = clock.wallNs();
+    const isOwn = (isGlobal: boolean) => !isGlobal || config.authoritativeRegion === region;
+    const Tokens = [...view.acl.tokens.values()]
+      .filter((it) => (it.ExpirationTime ?? Number.POSITIVE_INFINITY) < now && isOwn(it.Global))
+      .filter((it) => it.CreateTime < now - config.tokenGcMs * 1e6)
+      .slice(0, COLLECT_MAX)
+      .map((it) => it.AccessorID);
+    if (Tokens.length === 0) continue;
+    const value = {
+      Put: undefined,
+      Remove: AclNames.create({ Tokens }),
+      Bootstrap: false,
+      ResetIndex: 0,
+      Copied: true,
+    };
+    await propose({ $case: "ChangeAcl", value }, { signal }).catch((error: unknown) => {
+      if (!signal.aborted) logger.warn({ err: error }, "expired tokens are still there; trying again later");
+    });
+  }
+}
+
+/**
+ * Follows the region where policies, roles, global tokens, namespaces and node pools are written. Where that one
+ * cannot be reached, or has lost writes, this region goes on with what it has.
+ */
+async function copyShared(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
+  const { config, view, clock, propose, logger } = needs;
+  const region = config.authoritativeRegion;
+  let index = 0;
+  let isTold = false;
+  let remindAtMs = 0;
+  while (!signal.aborted) {
+    const wait = { MinQueryIndex: index, MaxQueryTime: keepsRevisions(view) ? WATCH : SHORT_WATCH };
+    // Unless this round succeeds, the next does not block: a rebuilt region counts its indexes from the start.
+    index = 0;
+    try {
+      const plan = await planReplication(needs, { signal, timeoutMs: CALL_TIMEOUT_MS }, wait);
+      if (plan.losesWrites) {
+        if (clock.monotonicMs() >= remindAtMs) {
+          logger.error({ region }, PAUSED);
+          remindAtMs = clock.monotonicMs() + REMIND_EVERY_MS;
+        }
+        await pause(clock, RETRY_MS, signal);
+        continue;
+      }
+      const inUse = await replicate(plan, async (kind) => settled(await propose(kind, { signal }), ""));
+      for (const reason of inUse) logger.info({ reason }, "what was deleted stays here while in use");
+      index = plan.index;
+      isTold = false;
+    } catch (error) {
+      if (signal.aborted) return;
+      logger[isTold ? "debug" : "warn"]({ err: error, region }, "access rules could not be copied; trying again");
+      isTold = true;
+      await pause(clock, RETRY_MS, signal);
+    }
+  }
+}

@@ -1,0 +1,93 @@
+// Two regions in this process, replicated step by step. Recovery on real processes is tested in test/cluster.
+
+import { type GuardedRegion, type HttpRegion, openGuardedRegion, openHttpRegion } from "@steppe/agent/internal";
+import { silentLogger } from "@steppe/model";
+import { createStepClock, seededRandom } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { checkFirstBootstrap } from "./bootstrap.ts";
+import { runAclDuties } from "./duties.ts";
+import { planReplication, type ReplicationPlan, replicate } from "./replication.ts";
+
+const RAISE = { $case: "RaiseLogVersion", value: { Version: 5 } } as const;
+
+let source: GuardedRegion;
+let copy: HttpRegion;
+
+beforeEach(async () => {
+  source = await openGuardedRegion();
+  copy = await openHttpRegion({ acl: true });
+});
+afterEach(() => Promise.all([source.region.close(), copy.close()]));
+
+function plan(from: HttpRegion, to: HttpRegion, replicationToken = source.management): Promise<ReplicationPlan> {
+  const config = { ...to.config.acl, replicationToken };
+  const parts = { config, region: "eu", view: to.replica.view, route: () => from.services };
+  return planReplication(parts, { signal: new AbortController().signal, timeoutMs: 5_000 });
+}
+
+const synchronize = async () => replicate(await plan(source.region, copy), copy.run);
+
+test("before there are revisions, a rebuilt region is recognized by its tokens", async ({ onTestFinished }) => {
+  await synchronize();
+  await source.put("/v1/acl/policy/new", { Name: "new" });
+  expect(source.region.replica.view.acl.revisions.size).toBe(0);
+  expect(await plan(source.region, copy)).toMatchObject({ losesWrites: false });
+  const rebuilt = await openGuardedRegion();
+  onTestFinished(() => rebuilt.region.close());
+  expect(await plan(rebuilt.region, copy, rebuilt.management)).toMatchObject({ losesWrites: true });
+});
+
+test.each(["acl/policy", "namespace", "node/pool"])(
+  "a promoted region that missed one %s is not followed",
+  async (kind) => {
+    for (const region of [source.region, copy]) await region.run(RAISE);
+    await source.put(`/v1/${kind}/seen`, { Name: "seen" });
+    await synchronize();
+    await source.put(`/v1/${kind}/missed`, { Name: "missed" });
+    expect(await plan(source.region, copy)).toMatchObject({ losesWrites: false });
+    expect(await plan(copy, source.region)).toMatchObject({ losesWrites: true });
+  },
+);
+
+test("a token that is created again under its accessor ID loses its old secret in the copy", async () => {
+  const [AccessorID, old, fresh] = [1, 2, 3].map((n) => `00000000-0000-4000-8000-00000000000${n}`);
+  const token = { AccessorID, Type: "client", Global: true, Policies: ["any"] };
+  await source.put("/v1/acl/token", { ...token, SecretID: old });
+  await synchronize();
+  await source.as(source.management, "DELETE", `/v1/acl/token/${AccessorID}`);
+  await source.put("/v1/acl/token", { ...token, SecretID: fresh });
+  await synchronize();
+  expect([...copy.replica.view.acl.tokenOfSecret.keys()]).toEqual([source.management, fresh]);
+});
+
+test("a replication token restricts the bootstrap only where another region accepts it", async () => {
+  const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+  const others = [source.region.services];
+  const bootstrap = (replicationToken: string, secret: string) =>
+    checkFirstBootstrap(copy.replica.view.acl, { replicationToken, others }, { secret, resetIndex: 0 }, call);
+  await expect(bootstrap("00000000-0000-4000-8000-000000000001", "")).resolves.toBeUndefined();
+  await expect(bootstrap(source.management, "")).rejects.toThrow("replication_token");
+  await expect(bootstrap(source.management, source.management)).resolves.toBeUndefined();
+});
+
+test("a global token and its deletion are replicated before any time passes", async () => {
+  for (const region of [source.region, copy]) await region.run(RAISE);
+  const over = new AbortController();
+  const config = { ...copy.config.acl, authoritativeRegion: "global", replicationToken: source.management };
+  const parts = { config, region: "eu", view: copy.replica.view, route: () => source.region.services };
+  const running = runAclDuties(
+    { ...parts, clock: createStepClock(), random: seededRandom(1), logger: silentLogger, propose: copy.run },
+    over.signal,
+  );
+  const tokens = () => copy.replica.view.acl.tokens.size;
+  try {
+    await expect.poll(tokens).toBe(1);
+    const { AccessorID } = (await source.put("/v1/acl/token", { Type: "management", Global: true })).json;
+    await expect.poll(tokens).toBe(2);
+    await source.as(source.management, "DELETE", `/v1/acl/token/${AccessorID}`);
+    await expect.poll(tokens).toBe(1);
+  } finally {
+    over.abort();
+    await running;
+  }
+});

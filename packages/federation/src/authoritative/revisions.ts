@@ -1,0 +1,71 @@
+// The history of what all regions share, as a version vector. It tells a region that replicates whether the
+// authoritative one has moved on from its copy, or has lost writes by being rebuilt, restored or replaced.
+//
+// 1. Every shared write gets the next revision number, stored under the ID of the server run that made it.
+// 2. A state only goes back across a restart, which draws a new ID: no pair of ID and number is used twice.
+// 3. Revisions are replicated with the rest, so a promoted region continues the history.
+import type { Random } from "@steppe/model";
+import { AclNames, AclObjects, type AclRevision, ChangeAcl } from "@steppe/proto";
+import type { Writer } from "@steppe/server";
+import type { StateView } from "@steppe/state";
+
+/** A region that is away while this many server runs write is paused, although nothing was lost. */
+const REVISIONS_MAX = 1_000;
+const PLACE_COMMANDS: readonly string[] = [
+  "UpsertNamespaces",
+  "DeleteNamespaces",
+  "UpsertNodePools",
+  "DeleteNodePools",
+];
+
+/** Older servers know no revisions. */
+export function keepsRevisions(view: StateView): boolean {
+  return view.logVersion >= 5;
+}
+
+export function newestFirst({ revisions }: StateView["acl"]): AclRevision[] {
+  return [...revisions.values()].sort((a, b) => b.Number - a.Number);
+}
+
+/** Whether `there` has seen every shared write that `here` has. */
+export function descendsFrom(there: AclObjects, here: StateView["acl"]): boolean {
+  const [newest] = newestFirst(here);
+  if (newest !== undefined) return there.Revisions.some((it) => it.ID === newest.ID && it.Number >= newest.Number);
+  // Copies made before there were revisions: a rebuilt region has none of their accessor IDs.
+  const hasCopies = [...here.tokens.values()].some(({ Global }) => Global);
+  return !hasCopies || there.Tokens.some(({ AccessorID }) => here.tokens.has(AccessorID));
+}
+
+/** The same change, recorded as the next revision. */
+export function withRevision(change: ChangeAcl, author: Omit<AclRevision, "Number">, view: StateView): ChangeAcl {
+  const { Put = AclObjects.create(), Remove = AclNames.create() } = change;
+  const oldest = newestFirst(view.acl).slice(REVISIONS_MAX);
+  return {
+    ...change,
+    Put: { ...Put, Revisions: [{ ...author, Number: 0 }] },
+    Remove: { ...Remove, Revisions: oldest.map(({ ID }) => ID) },
+  };
+}
+
+/** The writer of the authoritative region's services. */
+export function recordingRevisions(writer: Writer, view: StateView, region: string, random: Random): Writer {
+  const author = { ID: random.id(), Region: region };
+  const recorded = (change: ChangeAcl) => ({ $case: "ChangeAcl", value: withRevision(change, author, view) }) as const;
+  return {
+    wallNs: () => writer.wallNs(),
+    async write(options, call, kind) {
+      if (!keepsRevisions(view)) return await writer.write(options, call, kind);
+      if (PLACE_COMMANDS.includes(kind.$case)) await writer.write(undefined, call, recorded(ChangeAcl.create()));
+      const isRecorded = kind.$case === "ChangeAcl" && isShared(kind.value, view);
+      return await writer.write(options, call, isRecorded ? recorded(kind.value) : kind);
+    },
+  };
+}
+
+/** Only local tokens and one-time tokens belong to a single region. */
+export function isShared(change: Pick<ChangeAcl, "Put" | "Remove">, { acl }: StateView): boolean {
+  const { Tokens: written, OneTimeTokens: _made, ...objects } = change.Put ?? AclObjects.create();
+  const { Tokens: removed, OneTimeTokens: _used, ...names } = change.Remove ?? AclNames.create();
+  const hasOthers = [...Object.values(objects), ...Object.values(names)].some((list) => list.length > 0);
+  return hasOthers || written.some((it) => it.Global) || removed.some((it) => acl.tokens.get(it)?.Global);
+}

@@ -1,0 +1,168 @@
+// The copies that a server keeps of other regions, as the serving process sees them: in a process of their own.
+import { type ChildProcess, fork } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { type Call, type Clock, isErrorCode, type Logger, pause, SteppeError } from "@steppe/model";
+import type { Member } from "@steppe/proto";
+import { joinAddress, LEFT } from "@steppe/regions";
+import type { ServerSettings } from "@steppe/server";
+import type { CopyRead, FromCopies, ToCopies } from "./messages.ts";
+
+export interface Copies {
+  /** The encoded answer; undefined where there is no copy, or none as young as asked for. Rejects as the read does. */
+  read(read: Omit<CopyRead, "timeoutMs">, call: Call): Promise<Uint8Array | undefined>;
+  /** Reads certificates again. */
+  reload(): void;
+  close(): void;
+}
+
+export interface CopiesParts {
+  /** The file that the process runs. */
+  readonly entry: URL;
+  readonly config: ServerSettings;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Of all regions; empty while they are not known. */
+  members(): readonly Member[];
+}
+
+/** How soon its process hears of a server that came up. */
+const LOOK_MS = 500;
+/** Doubled with each end of the process within `STEADY_MS`. */
+const RESTART_MS = 1_000;
+const RESTART_MAX_MS = 600_000;
+const STEADY_MS = 600_000;
+
+/** No process runs before another region that is to be followed is known. */
+export function keepCopies(parts: CopiesParts): Copies {
+  return new CopiesKeeper(parts);
+}
+
+interface OpenRead {
+  resolve(bytes: Uint8Array | undefined): void;
+  reject(error: Error): void;
+}
+
+class CopiesKeeper implements Copies {
+  readonly #parts: CopiesParts;
+  readonly #closing = new AbortController();
+  readonly #reads = new Map<number, OpenRead>();
+  #child: ChildProcess | undefined;
+  #lastId = 0;
+
+  constructor(parts: CopiesParts) {
+    this.#parts = parts;
+    void this.#run();
+  }
+
+  read(read: Omit<CopyRead, "timeoutMs">, { signal, timeoutMs }: Call): Promise<Uint8Array | undefined> {
+    if (this.#child === undefined) return Promise.resolve(undefined);
+    this.#lastId += 1;
+    const id = this.#lastId;
+    return new Promise((resolve, reject) => {
+      const cancel = () => {
+        this.#reads.delete(id);
+        this.#send({ kind: "cancel", id });
+        reject(signal.reason);
+      };
+      const settled =
+        <T>(settle: (value: T) => void) =>
+        (value: T) => {
+          signal.removeEventListener("abort", cancel);
+          settle(value);
+        };
+      signal.addEventListener("abort", cancel, { once: true });
+      this.#reads.set(id, { resolve: settled(resolve), reject: settled(reject) });
+      this.#send({ kind: "read", id, read: { ...read, timeoutMs } });
+    });
+  }
+
+  reload(): void {
+    this.#send({ kind: "reload" });
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#child?.kill("SIGKILL");
+  }
+
+  async #run(): Promise<void> {
+    const { clock, logger, config } = this.#parts;
+    const { signal } = this.#closing;
+    let pauseMs = RESTART_MS;
+    while (!signal.aborted) {
+      if (this.#regions().size > 0) {
+        const beganMs = clock.monotonicMs();
+        const end = await this.#runProcess();
+        if (signal.aborted) return;
+        pauseMs = clock.monotonicMs() - beganMs > STEADY_MS ? RESTART_MS : Math.min(2 * pauseMs, RESTART_MAX_MS);
+        const memory = config.federation.memoryBytes;
+        const text = "the process that keeps copies of other regions ended; it may need more of federation { memory }";
+        logger.warn({ end, memory, againInMs: pauseMs }, text);
+        await pause(clock, pauseMs, signal);
+      } else await pause(clock, LOOK_MS, signal);
+    }
+  }
+
+  /** Resolves with how it ended. */
+  async #runProcess(): Promise<string> {
+    const { config, clock } = this.#parts;
+    const heap = `--max-old-space-size=${Math.floor(config.federation.memoryBytes / 2 ** 20)}`;
+    // A list of processes tells by the folder whose it is.
+    const child = fork(fileURLToPath(this.#parts.entry), [config.dataDir], {
+      execArgv: ["--disable-warning=ExperimentalWarning", "--single-threaded-gc", heap],
+      serialization: "advanced",
+      stdio: ["ignore", "ignore", "inherit", "ipc"],
+    });
+    this.#child = child;
+    const ended = new Promise<string>((resolve) => {
+      child.once("error", (error) => resolve(error.message));
+      child.once("exit", (code, signal) => resolve(String(signal ?? code)));
+    });
+    child.on("message", (message: FromCopies) => this.#take(message));
+    const over = new AbortController();
+    void ended.then(() => over.abort());
+    this.#send({ kind: "begin", config });
+    for (let told = ""; !over.signal.aborted; ) {
+      const regions = this.#regions();
+      const text = JSON.stringify([...regions]);
+      // None are known for a moment when the server starts again.
+      if (text !== told && regions.size > 0) this.#send({ kind: "regions", regions });
+      told = text;
+      await pause(clock, LOOK_MS, over.signal);
+    }
+    this.#child = undefined;
+    for (const { resolve } of this.#reads.values()) resolve(undefined);
+    this.#reads.clear();
+    return await ended;
+  }
+
+  /** gRPC addresses of the servers of each region that is followed, those that seem dead too: they may be back. */
+  #regions(): Map<string, string[]> {
+    const { config, members } = this.#parts;
+    const { follow } = config.federation;
+    const regions = new Map<string, string[]>();
+    for (const { Region, Status, Address, GrpcPort } of members()) {
+      const isFollowed = follow === undefined || follow.includes("*") || follow.includes(Region);
+      if (Region === config.region || Status === LEFT || !isFollowed) continue;
+      regions.set(Region, [...(regions.get(Region) ?? []), joinAddress(Address, GrpcPort)]);
+    }
+    return regions;
+  }
+
+  #send(message: ToCopies): void {
+    // Should it have ended, its end is heard of.
+    this.#child?.send(message, () => undefined);
+  }
+
+  #take(message: FromCopies): void {
+    if (message.kind === "log") {
+      this.#parts.logger[message.level](message.fields, message.message);
+      return;
+    }
+    const read = this.#reads.get(message.id);
+    this.#reads.delete(message.id);
+    if (message.kind === "answer") read?.resolve(message.bytes);
+    else if (message.kind === "none") read?.resolve(undefined);
+    else read?.reject(new SteppeError(isErrorCode(message.code) ? message.code : "internal", message.message));
+  }
+}

@@ -1,0 +1,116 @@
+// What other regions keep copies of this one by: the newest snapshot, and the entries behind it.
+//
+// 1. Nothing is given that this server would not show itself: an entry is in the region's log and on this server's disk.
+// 2. Nothing is remembered of who asks. A copy goes on from what it has, at whichever server.
+import { encodeRecord, type LogRecord, readInPieces, recordsIn } from "@steppe/log";
+import { type Clock, type Service, SteppeError, within } from "@steppe/model";
+import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
+import type { LocalDisk, Replica } from "@steppe/server";
+import { DEFLATE, type Packing } from "./packing.ts";
+
+/** Of entries in one answer, before they are packed; the last one may go beyond. */
+const ANSWER_BYTES = 2 * 1024 * 1024;
+const WAIT_MAX_MS = 10_000;
+
+export type Feed = Pick<Service<FederationDefinition>, "snapshot" | "entries">;
+
+export interface FeedParts {
+  readonly replica: Pick<Replica, "applier" | "log">;
+  readonly local: LocalDisk | undefined;
+  readonly clock: Clock;
+  readonly packing?: Packing;
+  /** Makes a snapshot of now; resolves with its index. */
+  takeSnapshot(): Promise<number>;
+}
+
+export function createFeed({ replica, local, clock, takeSnapshot, packing = DEFLATE }: FeedParts): Feed {
+  const { applier, log } = replica;
+  const disk = (): LocalDisk => {
+    if (local === undefined) throw new SteppeError("refused", "this server keeps nothing to copy");
+    return local;
+  };
+  const firstKept = async ({ store }: LocalDisk) => store?.journal.first ?? (await log.firstIndex());
+
+  return {
+    async *snapshot() {
+      const { snapshots, files, identity } = disk();
+      const newest = (await snapshots.indexes()).at(-1) ?? 0;
+      // Only the leader keeps snapshots where the log is trusted alone.
+      const index = newest + 1 < (await firstKept(disk())) ? await takeSnapshot() : newest;
+      const release = snapshots.pin(index);
+      try {
+        const path = snapshots.pathOf(index);
+        const Size = index === 0 ? 0 : ((await files.size(path)) ?? 0);
+        yield { Epoch: identity.epoch, LogID: identity.id, Index: index, Size, Packed: NOTHING };
+        if (index === 0) return;
+        for await (const piece of readInPieces(files, path)) yield { ...PIECE, Packed: await packing.pack(piece) };
+      } finally {
+        release();
+      }
+    },
+
+    async entries({ Epoch, LogID, After, WaitMs }, { signal }) {
+      const beganMs = clock.monotonicMs();
+      const { identity, ...rest } = disk();
+      if (identity.epoch !== Epoch || identity.id !== LogID) return GONE;
+      if (After >= applier.durableIndex) await newer(After + 1, Math.min(WaitMs, WAIT_MAX_MS), signal);
+      const [HeldMs, Last] = [clock.monotonicMs() - beganMs, applier.durableIndex];
+      const SilentMs = log.silenceMs();
+      if (After >= Last) return { Gone: false, Packed: NOTHING, Last, HeldMs, SilentMs };
+      if (After + 1 < (await firstKept({ identity, ...rest }))) return GONE;
+      const records = await entriesOf({ identity, ...rest }, After + 1, Last);
+      return {
+        Gone: false,
+        Packed: await packing.pack(Buffer.concat(records.map(encodeRecord))),
+        Last,
+        HeldMs,
+        SilentMs,
+      };
+    },
+  };
+
+  /** Resolves when there is such an entry to show, or the time is up. */
+  async function newer(index: number, ms: number, signal: AbortSignal): Promise<void> {
+    await within(
+      clock,
+      ms,
+      () => NOTHING_NEW,
+      (late) => applier.waitFor(index, AbortSignal.any([signal, late])),
+    ).catch((error: unknown) => {
+      if (error !== NOTHING_NEW) throw error;
+    });
+  }
+}
+
+const NOTHING_NEW = new Error("no entry came");
+const NOTHING = new Uint8Array(0);
+const PIECE: CopyPiece = { Epoch: 0, LogID: "", Index: 0, Size: 0, Packed: NOTHING };
+const GONE: CopyEntries = { Gone: true, Packed: NOTHING, Last: 0, HeldMs: 0, SilentMs: 0 };
+
+/** Some of them, the first ones. */
+async function entriesOf({ store, source }: LocalDisk, from: number, to: number): Promise<LogRecord[]> {
+  const found: LogRecord[] = [];
+  let bytes = 0;
+  const take = (records: readonly LogRecord[]) => {
+    for (const record of records) {
+      if (bytes >= ANSWER_BYTES || record.index > to) return;
+      found.push(record);
+      bytes += record.payload.length;
+    }
+  };
+  if (store !== undefined) {
+    while (bytes < ANSWER_BYTES && from + found.length <= to) {
+      const records = await store.journal.read(from + found.length);
+      if (records.length === 0) break;
+      take(records);
+    }
+    return found;
+  }
+  if (source.kind !== "pieces") throw new Error("a journal without its store");
+  for await (const records of recordsIn(source.pieces(from, to), from)) {
+    // Copied, since the next piece overwrites this one. `slice` would not do: a Buffer's shares its memory.
+    take(records.map(({ index, payload }) => ({ index, payload: new Uint8Array(payload) })));
+    if (bytes >= ANSWER_BYTES) break;
+  }
+  return found;
+}

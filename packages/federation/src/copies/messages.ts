@@ -1,0 +1,35 @@
+// What a server and its process of copies say to each other.
+import type { Rule } from "@steppe/access";
+import type { RegionServices } from "@steppe/regions";
+import type { ServerSettings } from "@steppe/server";
+
+export type ToCopies<Config = ServerSettings> =
+  | { readonly kind: "begin"; readonly config: Config }
+  /** gRPC addresses of the servers of all other regions, whenever they are others. */
+  | { readonly kind: "regions"; readonly regions: ReadonlyMap<string, readonly string[]> }
+  /** Certificates are to be read again. */
+  | { readonly kind: "reload" }
+  | { readonly kind: "read"; readonly id: number; readonly read: CopyRead }
+  | { readonly kind: "cancel"; readonly id: number };
+
+/** A request for the copy of a region. */
+export interface CopyRead {
+  readonly region: string;
+  readonly service: keyof RegionServices;
+  readonly method: string;
+  readonly request: object;
+  /** What the caller may do; undefined where access control is off. */
+  readonly rights: { readonly isManagement: boolean; readonly rules: readonly Rule[] } | undefined;
+  /** An older copy does not answer. */
+  readonly ageMaxMs: number;
+  readonly timeoutMs: number;
+}
+
+export type FromCopies =
+  | { readonly kind: "answer"; readonly id: number; readonly bytes: Uint8Array }
+  /** There is no copy, or none that is young enough. */
+  | { readonly kind: "none"; readonly id: number }
+  | { readonly kind: "refusal"; readonly id: number; readonly code: string; readonly message: string }
+  | { readonly kind: "log"; readonly level: LogLevel; readonly fields: object; readonly message: string };
+
+export type LogLevel = "debug" | "info" | "warn" | "error";

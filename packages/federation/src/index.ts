@@ -1,0 +1,14 @@
+export { checkFirstBootstrap } from "./authoritative/bootstrap.ts";
+export { describeCommand, planReplication, type ReplicationParts, replicate } from "./authoritative/replication.ts";
+export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
+export { withSharedPlaces } from "./authoritative/shared-places.ts";
+export { type Copies, keepCopies } from "./copies/copies.ts";
+export { createFeed, type Feed } from "./copies/feed.ts";
+export type { CopyRead, FromCopies, LogLevel, ToCopies } from "./copies/messages.ts";
+export type { Packing } from "./copies/packing.ts";
+export { RegionCopy } from "./copies/region-copy.ts";
+export { federationDuties } from "./duties.ts";
+export { type Answers, askRegions, metaOf, type RegionAnswer, type RegionsAsked } from "./fan-out/ask-regions.ts";
+export { createEventsOfAll } from "./fan-out/events.ts";
+export { createJobRollouts, type JobRollouts } from "./job-rollouts.ts";
+export { sendWrite } from "./queue/send.ts";

@@ -1,0 +1,135 @@
+// Many commands make a job or a version from a stored one, and the rules may have changed since that was registered.
+// They are checked here, on their way to the log, so that `apply` depends neither on tokens nor on configuration.
+import type { Propose } from "@steppe/control";
+import { type Logger, limitProblems, own, SteppeError, specChanged } from "@steppe/model";
+import { type Command, type Job, Outcome, type ScaleJob } from "@steppe/proto";
+import type { StateView } from "@steppe/state";
+import type { Writer } from "../replica/write.ts";
+import type { ServerSettings } from "../settings.ts";
+import { placeProblem } from "./job-place.ts";
+import { requireJobRights } from "./job-rights.ts";
+
+type Kind = NonNullable<Command["Kind"]>;
+
+export interface AdmissionParts {
+  readonly config: ServerSettings;
+  readonly view: StateView;
+}
+
+/** A version that no job reaches. */
+const NO_VERSION = Number.MAX_SAFE_INTEGER;
+
+/** The writer of the services: it refuses what a registration by the same caller would refuse. */
+export function admittingWriter(
+  writer: Writer,
+  parts: AdmissionParts,
+  catchUp: (timeoutMs: number) => Promise<void>,
+): Writer {
+  const { view } = parts;
+  return {
+    wallNs: () => writer.wallNs(),
+    async write(options, call, kind) {
+      const find = jobMadeBy(kind, view);
+      if (find === undefined) return await writer.write(options, call, kind);
+      await catchUp(call.timeoutMs);
+      const job = find();
+      if (job === undefined) return await writer.write(options, call, withoutTarget(kind));
+      // As in Nomad, an autoscaler or a dispatcher needs no right on the volumes that the job mounts already.
+      const granted = kind.$case === "RevertJob" ? undefined : view.jobs.get(job.Namespace, job.ID)?.job;
+      if (call.access !== undefined) requireJobRights(call.access, job, granted);
+      // Marking a version runs nothing yet; the rollback meets the rules of its own time.
+      const problem = kind.$case === "SetJobStability" ? undefined : problemOf(job, parts);
+      if (problem === undefined) return await writer.write(options, call, kind);
+      if (!("DeploymentID" in kind.value)) throw new SteppeError("refused", problem);
+      const remedy = "mark that version as unstable to fail the deployment without a rollback";
+      throw new SteppeError("refused", `cannot roll back to job version ${job.Version}: ${problem}; ${remedy}`);
+    },
+  };
+}
+
+/** The proposer of the leader's duties: a deployment fails without its rollback, and a periodic launch waits. */
+export function admittingProposer(propose: Propose, parts: AdmissionParts, logger: Logger): Propose {
+  const warned = new WeakSet<Job>();
+  return (kind, options) => {
+    const job = jobMadeBy(kind, parts.view)?.();
+    const problem = job && problemOf(job, parts);
+    if (job === undefined || problem === undefined) return propose(kind, options);
+    if (kind.$case === "FailDeployment") {
+      const StatusDescription = `${kind.value.StatusDescription} - not rolling back to job version ${job.Version}: ${problem}`;
+      return propose({ ...kind, value: { ...kind.value, StatusDescription, Rollback: false } }, options);
+    }
+    if (!warned.has(job)) {
+      logger.warn({ namespace: job.Namespace, job: job.ID, reason: problem }, "periodic job not launched");
+      warned.add(job);
+    }
+    return Promise.resolve(Outcome.create({ Refusal: { Code: "refused", Message: problem } }));
+  };
+}
+
+function problemOf(job: Job, { view, config: { server } }: AdmissionParts): string | undefined {
+  const limits = { priorityMax: server.jobMaxPriority, countMax: server.jobMaxCount };
+  return limitProblems(job, limits)[0] ?? placeProblem(view, job);
+}
+
+/**
+ * A revert to an unknown version still goes to the log, which has the outcome of a repeated request. It must not
+ * succeed unchecked if that version is registered meanwhile.
+ */
+function withoutTarget(kind: Kind): Kind {
+  return kind.$case === "RevertJob" ? { ...kind, value: { ...kind.value, EnforcePriorVersion: NO_VERSION } } : kind;
+}
+
+/** How to find the job that the command would store. Undefined for commands that never make one from a stored job. */
+function jobMadeBy(kind: Kind, view: StateView): (() => Job | undefined) | undefined {
+  const stored = (it: { readonly Namespace: string; readonly JobID: string }) => view.jobs.get(it.Namespace, it.JobID);
+  const version = (it: { readonly Namespace: string; readonly JobID: string; readonly JobVersion: number }) =>
+    stored(it)?.versions.find(({ Version }) => Version === it.JobVersion);
+  switch (kind.$case) {
+    case "RevertJob":
+      return () => version(kind.value);
+    // Chooses what a later rollback, which has no caller, restores.
+    case "SetJobStability":
+      return () => {
+        if (kind.value.Stable) return version(kind.value);
+        const [newest, next] =
+          stored(kind.value)
+            ?.versions.filter(({ Stable }) => Stable)
+            .reverse() ?? [];
+        return newest?.Version === kind.value.JobVersion ? next : undefined;
+      };
+    case "ScaleJob":
+      return () => scaledUp(stored(kind.value)?.job, kind.value);
+    case "DispatchJob":
+    case "LaunchPeriodic":
+      return () => stored(kind.value)?.job;
+    case "FailDeployment": {
+      const { DeploymentID, Term, Rollback } = kind.value;
+      return Term === 0 || Rollback ? () => rollbackTarget(view, DeploymentID) : undefined;
+    }
+    case "SetAllocationHealth": {
+      const { DeploymentID, UnhealthyAllocationIDs: ids } = kind.value;
+      const groupOf = (id: string) => view.allocations.get(id)?.TaskGroup ?? "";
+      return () => rollbackTarget(view, DeploymentID, ids.map(groupOf));
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** Scaling down is always allowed: it is how a job that breaks a rule is wound down. */
+function scaledUp(job: Job | undefined, { Group, Count = 0 }: ScaleJob): Job | undefined {
+  const group = job?.TaskGroups.find(({ Name }) => Name === Group);
+  if (job === undefined || group === undefined || Count <= (group.Count ?? 1)) return undefined;
+  return { ...job, TaskGroups: job.TaskGroups.map((it) => (it === group ? { ...it, Count } : it)) };
+}
+
+/** The version that is restored when these groups of the deployment fail; by default, all of them. */
+function rollbackTarget(view: StateView, deploymentId: string, failed?: readonly string[]): Job | undefined {
+  const entry = view.deployments.get(deploymentId);
+  if (!entry?.active) return undefined;
+  const { Namespace, JobID, TaskGroups } = entry.deployment;
+  if (!(failed ?? Object.keys(TaskGroups)).some((name) => own(TaskGroups, name)?.AutoRevert)) return undefined;
+  const stored = view.jobs.get(Namespace, JobID);
+  const stable = stored?.versions.findLast(({ Stable }) => Stable);
+  return stored && stable && specChanged(stable, stored.job) ? stable : undefined;
+}

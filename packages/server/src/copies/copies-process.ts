@@ -1,8 +1,0 @@
-// Behind those that serve from the first moment on: to load the rest takes a second of a processor.
-import { flushCompileCache } from "node:module";
-import { lowerPriority } from "../lower-priority.ts";
-
-lowerPriority();
-await import("./copies-main.ts");
-// Node writes the cache at exit, and this process is killed.
-flushCompileCache();

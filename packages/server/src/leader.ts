@@ -1,0 +1,168 @@
+// What the leader of a region does, should it be this server.
+
+import {
+  type AppliedEntry,
+  type Bus,
+  type HeartbeatTiming,
+  LeaderDuties,
+  Leadership,
+  type Propose,
+} from "@steppe/control";
+import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model";
+import type { OwedWrite } from "@steppe/proto";
+import { joinAddress } from "@steppe/regions";
+import { admittingProposer } from "./admission/job-admission.ts";
+import { keepKeys } from "./keyring/duties.ts";
+import type { RegionKeys } from "./keyring/keyring.ts";
+import type { Membership } from "./membership/membership.ts";
+import type { OpenedReplica } from "./replica/open-replica.ts";
+import type { Replica } from "./replica/replica.ts";
+import type { ServerSettings } from "./settings.ts";
+import { createSnapshotService, type SnapshotService } from "./snapshots/snapshot-service.ts";
+import { keepSnapshots, type SnapshotKeeper } from "./snapshots/snapshots.ts";
+import { finishUpgrade } from "./upgrade/finish-upgrade.ts";
+
+/** What the leader does with other regions. */
+export interface FederationDuties {
+  /** The services of another region, called with this server's own token. */
+  route(region: string): RegionServices;
+  sendWrite(owed: OwedWrite, call: Call): Promise<void>;
+  /** Runs for as long as this server leads. */
+  run(signal: AbortSignal): Promise<void>;
+}
+
+export interface LeaderParts {
+  readonly federation: FederationDuties;
+  readonly config: ServerSettings;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  onFatal(error: Error): void;
+}
+
+export interface Leader {
+  /** Stands for election once it is started. */
+  readonly leadership: Leadership;
+  readonly duties: ServerDuties;
+  /** Made by every server; the leader's go to the log. */
+  readonly snapshots: SnapshotKeeper;
+  /** For operators. */
+  readonly snapshotService: SnapshotService;
+}
+
+export function createLeader(
+  parts: LeaderParts,
+  membership: Membership,
+  opened: OpenedReplica,
+  keys: RegionKeys | undefined,
+): Leader {
+  const { config, clock, random, logger } = parts;
+  const { replica, local, replace } = opened;
+  const shared = { config, replica, clock, random, logger };
+  const regions = () => membership.directory.regions(clock.monotonicMs());
+  const keepsWrites = () => membership.logVersion() >= 4;
+  const links = { bus: opened.oldWorkers.brokerBus, federation: parts.federation, regions, keepsWrites };
+  const duties = leaderDuties({ ...shared, ...links, keys });
+  const { Name, Address, GrpcPort, HttpPort } = membership.self;
+  const leadership: Leadership = new Leadership(
+    {
+      holder: Name,
+      address: joinAddress(Address, GrpcPort),
+      httpAddress: joinAddress(config.advertise.http.host, HttpPort),
+      ttlMs: config.server.leaseTtlMs,
+      // An embedded log is open in one process at a time.
+      isAlone: opened.settings.kind === "embedded",
+    },
+    {
+      clock,
+      random,
+      logger,
+      view: replica.view,
+      digest: () => replica.state.digest.value,
+      propose: proposeTo(replica),
+      onApplied: onAppliedOf(replica),
+    },
+    async (term, signal) => {
+      const upgrade = { opened, membership, snapshots, clock, logger };
+      await Promise.all([duties.run(term, signal), finishUpgrade(upgrade, term, signal)]);
+    },
+  );
+  const leads = () => leadership.term !== undefined;
+  const snapshots: SnapshotKeeper = keepSnapshots({ config, replica, local, clock, logger, leads });
+  const { region } = config;
+  const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, onReplaced: parts.onFatal });
+  return { leadership, duties, snapshots, snapshotService };
+}
+
+interface DutyParts {
+  readonly config: ServerSettings;
+  readonly replica: Replica;
+  readonly bus: Bus;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly federation: FederationDuties;
+  /** With a live server. */
+  regions(): readonly string[];
+  /** Whether all servers of the region know queued writes. */
+  keepsWrites(): boolean;
+  readonly keys: RegionKeys | undefined;
+}
+
+/** The duties of `packages/control`. */
+export interface ServerDuties {
+  readonly duties: LeaderDuties;
+  readonly timing: HeartbeatTiming;
+  run(term: number, signal: AbortSignal): Promise<void>;
+}
+
+function leaderDuties(parts: DutyParts): ServerDuties {
+  const { config, replica, bus, clock, random, logger, federation, regions, keepsWrites, keys } = parts;
+  const { server } = config;
+  const timing = {
+    ttlMinMs: server.minHeartbeatTtlMs,
+    perSecondMax: server.maxHeartbeatsPerSecond,
+    graceMs: server.heartbeatGraceMs,
+    failoverMs: server.failoverHeartbeatTtlMs,
+  };
+  const duties = new LeaderDuties(
+    {
+      clock,
+      random,
+      logger,
+      bus,
+      view: replica.view,
+      propose: admittingProposer(proposeTo(replica), { config, view: replica.view }, logger),
+      onApplied: onAppliedOf(replica),
+      route: federation.route,
+      region: config.region,
+      writes: { regions, isEnabled: keepsWrites, send: federation.sendWrite },
+    },
+    {
+      broker: { nackTimeoutMs: server.evalNackTimeoutMs, deliveries: server.evalDeliveryLimit },
+      heartbeat: timing,
+      gc: server.gc,
+    },
+  );
+  return {
+    duties,
+    timing,
+    async run(term, signal) {
+      const shared = { view: replica.view, clock, random, logger, propose: proposeTo(replica) };
+      await Promise.all([
+        duties.run(term, signal),
+        federation.run(signal),
+        keys && keepKeys({ ...shared, ...keys, config: config.keyring }, signal),
+      ]);
+    },
+  };
+}
+
+/** The proposer as the duties and workers see it. */
+export function proposeTo({ proposer }: Replica): Propose {
+  return (kind, options) => proposer.propose(kind, options);
+}
+
+export function onAppliedOf({ applier }: Replica): (listener: (applied: AppliedEntry) => void) => () => void {
+  return (listener) => applier.onApplied(listener);
+}
