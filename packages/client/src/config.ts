@@ -1,10 +1,8 @@
 // What a node agent is told when it is made. Optional here, complete after `compileConfig`.
 import { join } from "node:path";
 import { SteppeError } from "@steppe/model";
-import type { Variables } from "./drivers/interpolate.ts";
 import type { DiskLimits } from "./full-disk.ts";
 import type { ApiPlace } from "./json-api.ts";
-import type { CniPlace } from "./networks/cni-networks.ts";
 
 export interface ClientConfig {
   /** gRPC addresses, host:port, of servers of the region; at least one. */
@@ -48,7 +46,7 @@ export interface ClientConfig {
   /** By driver, what the agent's `plugin` block says. */
   readonly driverOptions?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   /** Environment that tasks inherit; default none. */
-  readonly hostEnv?: Variables;
+  readonly hostEnv?: Readonly<Record<string, string>>;
   /** Whether `stop` ends the tasks too, as `-dev` does; default false: they run on, for the next life of the agent. */
   readonly killTasksOnStop?: boolean;
   /** Whether to mount a tmpfs on each task's `secrets/`, which takes root on Linux; default false. */
@@ -66,6 +64,12 @@ export interface ClientConfig {
   /** Default: none. */
   readonly consul?: ConsulConfig | undefined;
   readonly vault?: VaultConfig | undefined;
+}
+
+export interface CniPlace {
+  /** Folders of plugins, divided by colons. */
+  readonly path: string;
+  readonly configDir: string;
 }
 
 export interface ConsulConfig extends ApiPlace {

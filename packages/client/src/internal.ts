@@ -11,7 +11,7 @@ export { compileDockerOptions } from "./drivers/docker/plugin-options.ts";
 export { pullImage } from "./drivers/docker/pull.ts";
 export type { ExecProcess, TaskContext, TaskHandle } from "./drivers/driver.ts";
 export { watchNeighbours } from "./fingerprint/neighbours.ts";
-export type { RunningTask } from "./runner/prestart.ts";
+export type { RunningTask } from "./task/prestart.ts";
 export { Answers } from "./template/answers.ts";
 export { startConsulDouble } from "./testing/consul-double.ts";
 export { contextOf, seededRandom, silent, startRequest } from "./testing/fixtures.ts";

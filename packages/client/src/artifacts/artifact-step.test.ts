@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Task, TaskArtifact } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { PrestartError, PrestartRequest, RunningTask } from "../runner/prestart.ts";
+import type { PrestartError, PrestartRequest, RunningTask } from "../task/prestart.ts";
 import { type ArtifactServer, serveArtifacts } from "../testing/artifact-server.ts";
 import { contextOf } from "../testing/fixtures.ts";
 import { artifactStep } from "./artifact-step.ts";

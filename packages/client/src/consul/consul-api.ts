@@ -2,8 +2,8 @@
 import { setTimeout } from "node:timers/promises";
 import type { ConsulConfig } from "../config.ts";
 import { type ApiAnswer, type ApiCall, ApiError, JsonApi, urlPath } from "../json-api.ts";
+import type { Query } from "../query.ts";
 import * as is from "../shape.ts";
-import type { Query } from "../template/queries.ts";
 
 /** How long Consul holds a query without news. */
 const WAIT = "60s";

@@ -1,7 +1,39 @@
 // What a task driver promises to the task runner.
 import type { GivenPort } from "@steppe/model";
 import type { Task } from "@steppe/proto";
-import type { GroupNetwork, NetworkMaker } from "../networks/group-network.ts";
+
+export interface GroupNetwork {
+  /** A file that names the network's namespace; empty where only containers can join it. */
+  readonly namespace: string;
+  /** The container that holds it, where the engine does. */
+  readonly container: string;
+  /** Inside; empty for `none`. */
+  readonly address: string;
+  /** That has the address. Default eth0. */
+  readonly device?: string;
+}
+
+export interface GroupNetworkRequest {
+  readonly allocId: string;
+  readonly nodeId: string;
+  /** bridge, none or cni/NAME. */
+  readonly mode: string;
+  readonly ports: readonly GivenPort[];
+  /** For CNI plugins. */
+  readonly args: Readonly<Record<string, string>>;
+  readonly hostname: string;
+  readonly dns: {
+    readonly servers: readonly string[];
+    readonly searches: readonly string[];
+    readonly options: readonly string[];
+  };
+}
+
+/** Who makes networks. Both may be called again for the same allocation. */
+export interface NetworkMaker {
+  open(request: GroupNetworkRequest): Promise<GroupNetwork>;
+  close(allocId: string): Promise<void>;
+}
 
 /** A folder or file of the host that a task sees at a path of its own. */
 export interface Mount {

@@ -2,6 +2,8 @@
 // are installed. Somebody else makes the empty namespace.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { CniPlace } from "../config.ts";
+import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
 import {
   attach,
   type CniAttachment,
@@ -12,7 +14,6 @@ import {
   detachCalls,
   readCniNetworks,
 } from "./cni.ts";
-import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
 import { BRIDGE, type HostNetworks, RANGE } from "./host-networks.ts";
 
 /** Gone with the machine's namespaces when it starts again. */
@@ -37,12 +38,6 @@ const BRIDGED: CniNetwork = {
   ],
 };
 const FOR_BRIDGE = ["bridge", "host-local", "portmap"];
-
-export interface CniPlace {
-  /** Folders of plugins, divided by colons. */
-  readonly path: string;
-  readonly configDir: string;
-}
 
 export class CniNetworks {
   readonly #place: CniPlace;

@@ -1,49 +1,22 @@
 // The network that the tasks of one allocation share: made before the first of them starts, gone after the last.
 
-import { type GivenPort, givenPorts } from "@steppe/model";
+import { givenPorts } from "@steppe/model";
 import type { AllocNetworkStatus, AssignedAllocation, Node, Task, TaskGroup } from "@steppe/proto";
-import { type Driver, driverOf } from "../drivers/driver.ts";
+import {
+  type Driver,
+  driverOf,
+  type GroupNetwork,
+  type GroupNetworkRequest,
+  type NetworkMaker,
+} from "../drivers/driver.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
-import type { PrestartStep } from "../runner/prestart.ts";
+import type { PrestartStep } from "../task/prestart.ts";
 import type { CniNetworks } from "./cni-networks.ts";
-
-export interface GroupNetwork {
-  /** A file that names the network's namespace; empty where only containers can join it. */
-  readonly namespace: string;
-  /** The container that holds it, where the engine does. */
-  readonly container: string;
-  /** Inside; empty for `none`. */
-  readonly address: string;
-  /** That has the address. Default eth0. */
-  readonly device?: string;
-}
-
-export interface GroupNetworkRequest {
-  readonly allocId: string;
-  readonly nodeId: string;
-  /** bridge, none or cni/NAME. */
-  readonly mode: string;
-  readonly ports: readonly GivenPort[];
-  /** For CNI plugins. */
-  readonly args: Readonly<Record<string, string>>;
-  readonly hostname: string;
-  readonly dns: {
-    readonly servers: readonly string[];
-    readonly searches: readonly string[];
-    readonly options: readonly string[];
-  };
-}
 
 /** What the node itself has to make networks by, whatever the drivers; undefined: it cannot. */
 export interface HostMakers {
   readonly own: NetworkMaker | undefined;
   readonly cni: CniNetworks | undefined;
-}
-
-/** Who makes networks. Both may be called again for the same allocation. */
-export interface NetworkMaker {
-  open(request: GroupNetworkRequest): Promise<GroupNetwork>;
-  close(allocId: string): Promise<void>;
 }
 
 export class AllocationNetwork {

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import type { GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
 import { CniNetworks } from "./cni-networks.ts";
-import type { GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
 import { hostNetworks } from "./host-networks.ts";
 
 const own = hostNetworks();

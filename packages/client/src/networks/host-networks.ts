@@ -6,7 +6,7 @@ import { execFile } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import type { GivenPort } from "@steppe/model";
-import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "./group-network.ts";
+import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
 
 export const BRIDGE = "steppe";
 /** 172.26.64.0/20, as Nomad's. */

@@ -2,19 +2,12 @@
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { type Clock, pause } from "@steppe/model";
 import { type LogName, logNumbers, logPath, PLAIN_FILE } from "../drivers/output/log-files.ts";
+import type { LogSource } from "../runner/task-requests.ts";
 import type { StreamOptions } from "./files.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
 const CHUNK_BYTES = 64 * 1024;
 const POLL_MS = 200;
-
-export interface LogSource {
-  readonly logsDir: string;
-  readonly task: string;
-  readonly stream: "stdout" | "stderr";
-  /** The task has ended: nothing will be added. */
-  ended(): boolean;
-}
 
 export async function* streamLogs(
   source: LogSource,

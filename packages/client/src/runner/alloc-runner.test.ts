@@ -16,8 +16,8 @@ import {
 } from "@steppe/proto";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { Answer } from "../checks/probe.ts";
+import type { NetworkMaker } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
-import type { NetworkMaker } from "../networks/group-network.ts";
 import { assignedTo, jobOf, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { createStepClock, type StepClock } from "../testing/step-clock.ts";

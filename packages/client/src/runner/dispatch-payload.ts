@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { Job, Task } from "@steppe/proto";
 import { writeInside } from "../inside-dir.ts";
-import type { PrestartStep } from "./prestart.ts";
+import type { PrestartStep } from "../task/prestart.ts";
 
 /** `local` is the task's own directory for its files. */
 export function dispatchPayloadStep(job: Job, task: Task, local: string): PrestartStep {

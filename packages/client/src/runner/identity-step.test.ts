@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Task, WorkloadIdentity } from "@steppe/proto";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import type { PrestartRequest, PrestartStep, RunningTask } from "../task/prestart.ts";
 import { contextOf, seededRandom, silent } from "../testing/fixtures.ts";
 import { createStepClock, type StepClock, settle } from "../testing/step-clock.ts";
 import { identityStep, shownIdentities } from "./identity-step.ts";
-import type { PrestartRequest, PrestartStep, RunningTask } from "./prestart.ts";
 
 let dir: string;
 let clock: StepClock;

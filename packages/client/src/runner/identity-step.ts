@@ -4,10 +4,10 @@ import type { NodeSignIdentityResponse, Task, WorkloadIdentity } from "@steppe/p
 import { backoffMs } from "../backoff.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { writeInside } from "../inside-dir.ts";
+import * as happen from "../task/events.ts";
+import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { taskPath } from "../task-path.ts";
 import { userNamed } from "../users.ts";
-import * as happen from "./events.ts";
-import type { Additions, PrestartRequest, PrestartStep } from "./prestart.ts";
 
 export type SignIdentity = (
   allocId: string,

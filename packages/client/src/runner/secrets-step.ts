@@ -10,7 +10,7 @@ import type { Task } from "@steppe/proto";
 import { SECRETS_MOUNT, unmountSecrets } from "@steppe/runtime/remove-tree";
 import type { Filesystem } from "../drivers/driver.ts";
 import { isInside } from "../inside-dir.ts";
-import type { Additions, PrestartRequest, PrestartStep } from "./prestart.ts";
+import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 
 const run = promisify(execFile);
 /** As in Nomad. */

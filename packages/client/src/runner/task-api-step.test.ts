@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import type { PrestartRequest, RunningTask } from "../task/prestart.ts";
 import { contextOf, silent } from "../testing/fixtures.ts";
-import type { PrestartRequest, RunningTask } from "./prestart.ts";
 import { TaskApiStep } from "./task-api-step.ts";
 
 let dir: string;

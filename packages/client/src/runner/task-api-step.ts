@@ -5,8 +5,8 @@ import { createServer, type Server, type Socket } from "node:net";
 import { dirname, join } from "node:path";
 import type { Logger } from "@steppe/model";
 import { withFolder } from "../inside-dir.ts";
-import * as happen from "./events.ts";
-import type { Additions, PrestartRequest, PrestartStep } from "./prestart.ts";
+import * as happen from "../task/events.ts";
+import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 
 /** Answers HTTP on a connection of a task. */
 export type ServeTask = (socket: Socket) => void;

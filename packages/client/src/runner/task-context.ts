@@ -4,8 +4,8 @@ import type { AssignedAllocation, Job, Node, Task, TaskGroup } from "@steppe/pro
 import { type Driver, driverOf, type TaskContext } from "../drivers/driver.ts";
 import { type TaskEnvironment, taskEnvironment } from "../drivers/environment.ts";
 import { interpolate, interpolateValue, type Variables } from "../drivers/interpolate.ts";
+import type { Additions } from "../task/prestart.ts";
 import type { AllocationDir } from "./allocation-files.ts";
-import type { Additions } from "./prestart.ts";
 
 export interface TaskPlace {
   readonly assigned: AssignedAllocation;

@@ -1,9 +1,16 @@
 // What users ask of an allocation's tasks while they are there.
 import { type Clock, quote, SteppeError } from "@steppe/model";
 import type { ExecProcess } from "../drivers/driver.ts";
-import type { LogSource } from "../requests/logs.ts";
-import { sumUsage, UsageMeter } from "../requests/usage.ts";
 import type { TaskRunner } from "./task-runner.ts";
+import { sumUsage, UsageMeter } from "./usage.ts";
+
+export interface LogSource {
+  readonly logsDir: string;
+  readonly task: string;
+  readonly stream: "stdout" | "stderr";
+  /** The task has ended: nothing will be added. */
+  ended(): boolean;
+}
 
 export interface TaskRequestsParts {
   readonly allocId: string;

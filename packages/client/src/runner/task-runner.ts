@@ -21,9 +21,9 @@ import {
   type TaskHandle,
   type TaskUsed,
 } from "../drivers/driver.ts";
-import * as happen from "./events.ts";
-import { type Additions, Prestart, PrestartError, type PrestartStep, type RunningTask } from "./prestart.ts";
-import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } from "./restart.ts";
+import * as happen from "../task/events.ts";
+import { type Additions, Prestart, PrestartError, type PrestartStep, type RunningTask } from "../task/prestart.ts";
+import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } from "../task/restart.ts";
 
 export interface TaskRunnerParts {
   /** As the job wants it now: kill signal and timeouts may change while it runs. */

@@ -3,7 +3,7 @@ import { parseDuration } from "@steppe/model";
 import { type Task, type TaskGroup, TaskState } from "@steppe/proto";
 import { decideHealth, type HealthRules, isLasting } from "../runner/health.ts";
 import { nextStep } from "../runner/lifecycle.ts";
-import { decideRestart, restartRules } from "../runner/restart.ts";
+import { decideRestart, restartRules } from "../task/restart.ts";
 
 /** A span in which no task starts or ends. The last one lasts for ever. */
 export interface Phase {

@@ -2,7 +2,7 @@
 // long as a template reads it.
 import { type Clock, type Logger, pause, type Random } from "@steppe/model";
 import { backoffMs } from "../backoff.ts";
-import type { Query } from "./queries.ts";
+import type { Query } from "../query.ts";
 
 export interface AnswersParts {
   /** An answer came that is another one. */

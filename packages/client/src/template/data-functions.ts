@@ -1,8 +1,9 @@
 // The functions that read what others change in the region: variables and services.
 import type { ServiceRegistration, Variable, VariableMetadata } from "@steppe/proto";
 import { type Functions, GoMap, STRING } from "@steppe/template";
+import type { Query } from "../query.ts";
 import { textOf, wholeOf } from "./functions/arguments.ts";
-import type { Queries, Query } from "./queries.ts";
+import type { Queries } from "./queries.ts";
 
 /**
  * The last answer to a query; undefined until there is one, and then the template has to wait. `isEnough` says whether

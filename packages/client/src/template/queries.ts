@@ -7,17 +7,10 @@ import {
   type Variable,
   type VariableMetadata,
 } from "@steppe/proto";
+import type { Query } from "../query.ts";
 
 /** The region's variables and services, and other nodes. */
 export type RegionReads = Pick<RegionServices, "variables" | "services" | "clientCalls">;
-
-/** Something that a template reads. Those of one name are the same thing. */
-export interface Query<T = unknown> {
-  /** Shown to users while there is no answer. */
-  readonly name: string;
-  /** Resolves when it has changed after `index`, or some time has passed; 0: at once. */
-  fetch(index: number, signal: AbortSignal): Promise<{ readonly index: number; readonly value: T }>;
-}
 
 export interface ReadContext {
   readonly reads: RegionReads;

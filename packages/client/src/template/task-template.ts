@@ -3,12 +3,13 @@ import type { Clock } from "@steppe/model";
 import type { Template as TemplateBlock } from "@steppe/proto";
 import { parseTemplate, type Template, TemplateError } from "@steppe/template";
 import type { ConsulApi } from "../consul/consul-api.ts";
-import { consulData } from "../consul/consul-data.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { readInside, writeInside } from "../inside-dir.ts";
+import type { Query } from "../query.ts";
 import { type TaskPath, taskPath } from "../task-path.ts";
-import { type VaultAccess, vaultFunctions } from "../vault/secrets.ts";
+import type { VaultAccess } from "../vault/vault-api.ts";
 import type { Answers } from "./answers.ts";
+import { consulData } from "./consul-data.ts";
 import { consulFunctions } from "./consul-functions.ts";
 import { type Ask, dataFunctions } from "./data-functions.ts";
 import { parseEnvFile } from "./env-file.ts";
@@ -16,9 +17,10 @@ import { environmentFunctions } from "./functions/environment.ts";
 import { MATH_FUNCTIONS, TEXT_FUNCTIONS, timeFunctions, VALUE_FUNCTIONS } from "./functions/general.ts";
 import { sockaddrFunction } from "./functions/sockaddr.ts";
 import { sprigFunctions } from "./functions/sprig.ts";
-import type { Queries, Query } from "./queries.ts";
+import type { Queries } from "./queries.ts";
 import { REFUSED_FUNCTIONS, WITHOUT_VAULT } from "./refused-functions.ts";
 import { regionAsConsul } from "./region-as-consul.ts";
+import { vaultFunctions } from "./vault-functions.ts";
 
 export interface TemplateParts {
   readonly context: TaskContext;

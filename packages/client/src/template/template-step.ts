@@ -6,11 +6,12 @@
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { ChangeScript, Task } from "@steppe/proto";
 import type { ConsulApi } from "../consul/consul-api.ts";
-import * as happen from "../runner/events.ts";
-import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../runner/prestart.ts";
-import type { VaultAccess } from "../vault/secrets.ts";
+import type { Query } from "../query.ts";
+import * as happen from "../task/events.ts";
+import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
+import type { VaultAccess } from "../vault/vault-api.ts";
 import { Answers } from "./answers.ts";
-import { Queries, type Query, type ReadContext } from "./queries.ts";
+import { Queries, type ReadContext } from "./queries.ts";
 import { TaskTemplate } from "./task-template.ts";
 
 export interface TemplateStepParts extends ReadContext {

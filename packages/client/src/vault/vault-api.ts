@@ -3,6 +3,13 @@ import type { VaultConfig } from "../config.ts";
 import { type ApiCall, ApiError, JsonApi, urlPath } from "../json-api.ts";
 import * as is from "../shape.ts";
 
+/** A task's access to Vault. */
+export interface VaultAccess {
+  readonly api: VaultApi;
+  /** As it is now. */
+  readonly token: () => string;
+}
+
 export interface VaultToken {
   readonly token: string;
   readonly renewable: boolean;

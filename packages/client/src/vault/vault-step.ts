@@ -8,10 +8,9 @@ import type { TaskContext } from "../drivers/driver.ts";
 import { readIfThere } from "../durable-files.ts";
 import { readInside, writeInside } from "../inside-dir.ts";
 import { ApiError } from "../json-api.ts";
-import * as happen from "../runner/events.ts";
-import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../runner/prestart.ts";
-import type { VaultAccess } from "./secrets.ts";
-import type { VaultApi, VaultToken } from "./vault-api.ts";
+import * as happen from "../task/events.ts";
+import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
+import type { VaultAccess, VaultApi, VaultToken } from "./vault-api.ts";
 
 export interface VaultStepParts {
   readonly api: VaultApi;

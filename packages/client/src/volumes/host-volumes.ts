@@ -3,7 +3,7 @@ import { own, quote } from "@steppe/model";
 import type { Node, Task, TaskGroup } from "@steppe/proto";
 import type { Driver, Mount } from "../drivers/driver.ts";
 import { interpolate } from "../drivers/interpolate.ts";
-import type { PrestartStep } from "../runner/prestart.ts";
+import type { PrestartStep } from "../task/prestart.ts";
 
 export interface VolumeStepParts {
   readonly task: Task;

@@ -3,8 +3,7 @@
 // Its image has no content unless the agent names one: the host's own `sleep` runs in it, so that nothing is pulled.
 import { existsSync } from "node:fs";
 import { Readable } from "node:stream";
-import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "../../networks/group-network.ts";
-import { DriverError } from "../driver.ts";
+import { DriverError, type GroupNetwork, type GroupNetworkRequest, type NetworkMaker } from "../driver.ts";
 import { LABELS } from "./container.ts";
 import type { ContainerHost } from "./container-host.ts";
 import { type Engine, EngineError } from "./engine.ts";

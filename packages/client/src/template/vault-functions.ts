@@ -3,18 +3,11 @@ import { createHash } from "node:crypto";
 import type { Clock } from "@steppe/model";
 import type { Functions } from "@steppe/template";
 import { ApiError } from "../json-api.ts";
-import type { Ask } from "../template/data-functions.ts";
-import { textOf } from "../template/functions/arguments.ts";
-import { fromPlain } from "../template/functions/json.ts";
-import type { Query } from "../template/queries.ts";
-import type { VaultApi, VaultSecret, VersionedPath } from "./vault-api.ts";
-
-/** A task's access to Vault. */
-export interface VaultAccess {
-  readonly api: VaultApi;
-  /** As it is now. */
-  readonly token: () => string;
-}
+import type { Query } from "../query.ts";
+import type { VaultAccess, VaultSecret, VersionedPath } from "../vault/vault-api.ts";
+import type { Ask } from "./data-functions.ts";
+import { textOf } from "./functions/arguments.ts";
+import { fromPlain } from "./functions/json.ts";
 
 /** Of secrets without a lease. */
 const READ_AGAIN_MS = 300_000;

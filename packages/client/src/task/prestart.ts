@@ -3,9 +3,8 @@
 // 1. Every start runs all steps again; a step that has done its part returns at once.
 // 2. A step that throws is told of by its event, and the restart policy decides what follows.
 // 3. A task that is found running after the agent was away has its steps run beside it, with `recovered` set.
-import type { Mount, TaskContext } from "../drivers/driver.ts";
+import type { GroupNetwork, Mount, TaskContext } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
-import type { GroupNetwork } from "../networks/group-network.ts";
 import * as happen from "./events.ts";
 
 /** What a step gives the task. Replaces what the same step gave before. */

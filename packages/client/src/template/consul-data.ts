@@ -1,8 +1,8 @@
 // Consul's functions of templates, answered by Consul.
 import { GoMap } from "@steppe/template";
-import type { ConsulData, FoundService } from "../template/consul-functions.ts";
-import type { Ask } from "../template/data-functions.ts";
-import type { ConsulApi, HealthEntry } from "./consul-api.ts";
+import type { ConsulApi, HealthEntry } from "../consul/consul-api.ts";
+import type { ConsulData, FoundService } from "./consul-functions.ts";
+import type { Ask } from "./data-functions.ts";
 
 export function consulData(consul: ConsulApi, ask: Ask): ConsulData {
   return {
