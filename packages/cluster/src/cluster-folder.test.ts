@@ -6,7 +6,7 @@ import { Cluster } from "./cluster.ts";
 import { claimFolder, releaseFolder, reserveEntry } from "./cluster-folder.ts";
 import { ContainerCluster } from "./containers/container-cluster.ts";
 import { Project } from "./containers/project.ts";
-import { NoCluster, startHolder, takeDown } from "./lifecycle/index.ts";
+import { NoCluster, startHolder, takeDown } from "./holder/index.ts";
 
 let dir: string;
 beforeEach(() => {

@@ -13,9 +13,9 @@ import {
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { readJson } from "./holder-file.ts";
+import { readJson } from "./folders.ts";
+import { identify, isAlive, isRunning } from "./identity.ts";
 import { legacyEntries } from "./legacy-folder.ts";
-import { identify, isAlive, isRunning } from "./lifecycle/identity.ts";
 
 export const MANIFEST = ".steppe-cluster";
 /** Exists from the moment a cluster of `steppe cluster up` is ready until it is erased. */

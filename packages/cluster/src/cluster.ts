@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import { movesData } from "./agent-part.ts";
 import { portInUse, refuseBusyPort } from "./busy-port.ts";
 import { reserveEntry } from "./cluster-folder.ts";
-import { ClusterHome, refuseSuspended } from "./lifecycle/cluster-home.ts";
+import { movesData } from "./lifecycle/agent-part.ts";
+import { ClusterHome, killParts, refuseSuspended } from "./lifecycle/cluster-home.ts";
 import {
   type ClusterOptions,
   checkOptions,
@@ -13,13 +13,12 @@ import {
   type RestoreOptions,
 } from "./lifecycle/options.ts";
 import { agent, natsNodes, type Site } from "./lifecycle/part-factory.ts";
+import { type ProcessOptions, ProcessPart, type SavedPart } from "./lifecycle/process-part.ts";
 import { fixedPorts, planRegion, type RegionPlan, shapeWarning } from "./lifecycle/shape.ts";
-import { killParts } from "./lifecycle/take-down.ts";
 import { provideNatsServer } from "./nats-binary.ts";
 import { ProcessNetwork } from "./network/process-network.ts";
 import type { Operation } from "./operations.ts";
 import type { Part, Role } from "./part.ts";
-import { type ProcessOptions, ProcessPart, type SavedPart } from "./process-part.ts";
 import type { Region } from "./region.ts";
 import { Regions } from "./regions.ts";
 

@@ -1,6 +1,6 @@
 // The faults that are in effect. Links and clocks follow from this list, so that one fault can be undone alone.
 import type { ApiProxy } from "./api-proxy/api-proxy.ts";
-import type { Links, Rule } from "./network.ts";
+import type { Links, Rule } from "./network/network.ts";
 import { isFault, isLinkFault, OPERATIONS, type Operation, onEach, takesDown } from "./operations.ts";
 import type { Part } from "./part.ts";
 import { formatOperation } from "./read-operation.ts";

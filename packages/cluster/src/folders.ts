@@ -1,3 +1,4 @@
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
@@ -8,4 +9,17 @@ export function cacheFolder(): string {
 
 export function defaultFolder(): string {
   return join(cacheFolder(), "cluster");
+}
+
+/** Undefined when the file is missing or is not JSON. */
+export function readJson<T>(path: string): Partial<T> | undefined {
+  try {
+    return JSON.parse(readFileSync(path, "utf8")) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function isSameFolder(one: string, other: string): boolean {
+  return one === other || (existsSync(one) && realpathSync(one) === realpathSync(other));
 }

@@ -1,8 +1,8 @@
 // `cluster.json`, which names the process that holds a cluster in the background.
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { readJson } from "./folders.ts";
 import { request } from "./http.ts";
-import { type Identity, identify, isRunning } from "./lifecycle/identity.ts";
+import { type Identity, identify, isRunning } from "./identity.ts";
 
 export const HOLDER_FILE = "cluster.json";
 
@@ -18,15 +18,6 @@ export function readHolder(folder: string): Holder | undefined {
   const { pid = 0, url = "", ...others } = readJson<Holder>(join(folder, HOLDER_FILE)) ?? {};
   const isHolder = Number.isInteger(pid) && pid > 0 && /^http:\/\/127\.0\.0\.1:\d+$/.test(url);
   return isHolder && Object.keys(others).length === 0 ? { pid, url } : undefined;
-}
-
-/** Undefined when the file is missing or is not JSON. */
-export function readJson<T>(path: string): Partial<T> | undefined {
-  try {
-    return JSON.parse(readFileSync(path, "utf8")) ?? undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Whether the holder serves its controls. Once it has died, another cluster may have their port. */

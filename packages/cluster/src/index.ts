@@ -7,7 +7,7 @@ export { type ClusterEvent, type ClusterStatus, Controls, type PartStatus } from
 export { demo, demoJob } from "./demo.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export { defaultFolder } from "./folders.ts";
-export * from "./lifecycle/index.ts";
+export * from "./holder/index.ts";
 export { OPERATION_KINDS, OPERATIONS } from "./operations.ts";
 export { type Parameter, VALUE_TYPES } from "./parameters.ts";
 export { formatOperation, parseOperation } from "./read-operation.ts";

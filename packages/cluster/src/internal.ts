@@ -2,7 +2,7 @@
 export { chooser, dealer } from "./chaos/random-steps.ts";
 export { steppeCommand } from "./command.ts";
 export { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
-export { identify, isRunning } from "./lifecycle/identity.ts";
+export { identify, isRunning } from "./identity.ts";
+export { ProcessPart } from "./lifecycle/process-part.ts";
 export { LINES_KEPT, type LogLine, parseLine } from "./log-line.ts";
 export { findNatsServer } from "./nats-binary.ts";
-export { ProcessPart } from "./process-part.ts";

@@ -1,8 +1,8 @@
 // Cluster folders of releases that wrote no manifest are recognized by their contents.
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
-import { defaultFolder } from "./folders.ts";
-import { HOLDER_FILE, readHolder, readJson } from "./holder-file.ts";
+import { defaultFolder, readJson } from "./folders.ts";
+import { HOLDER_FILE, readHolder } from "./holder-file.ts";
 import { namesIn } from "./tasks/process-groups.ts";
 
 const PART = /^(nats|server|worker|client)-\d+$/;

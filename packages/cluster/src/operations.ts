@@ -1,7 +1,7 @@
 // Every operation on a cluster, declared once. The command and its help, the controls' API, the web page, scenario files
 // and the library all read this table. It imports nothing of Node, because the page loads it too.
 import { formatDuration } from "./duration.ts";
-import type { LinkQuality, Rule } from "./network.ts";
+import type { LinkQuality, Rule } from "./network/network.ts";
 import { type Parameter, VALUE_TYPES } from "./parameters.ts";
 import type { Part, PartState, Role } from "./part.ts";
 

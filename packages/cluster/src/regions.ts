@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import { ApiProxy } from "./api-proxy/api-proxy.ts";
 import { type Fault, Faults } from "./faults.ts";
 import { Ledger } from "./ledger/ledger.ts";
-import type { LinkQuality, Links, Rule } from "./network.ts";
+import type { LinkQuality, Links, Rule } from "./network/network.ts";
 import { OPERATION_KINDS, OPERATIONS, type Operation, type OperationKind } from "./operations.ts";
 import type { Part } from "./part.ts";
 import { parseOperation, readOperation } from "./read-operation.ts";

@@ -2,7 +2,7 @@
 // own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
 import { Worker } from "node:worker_threads";
 import { codedError } from "../coded-error.ts";
-import type { Target } from "../network.ts";
+import type { Target } from "../network/network.ts";
 import type { ApiFault } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
 import type { Call, Reply } from "./proxy-thread.ts";

@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import type { Target } from "../network.ts";
+import type { Target } from "../network/network.ts";
 import { type ApiFault, type ApiFaults, matches } from "./api-faults.ts";
 import { type ApiWrite, isWrite, WriteRecorder } from "./api-write.ts";
 import { type Head, MessageReader, Truncated } from "./http-messages.ts";

@@ -2,7 +2,7 @@
 import { on, once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { type MessagePort, parentPort } from "node:worker_threads";
-import type { Target } from "../network.ts";
+import type { Target } from "../network/network.ts";
 import { reservePort } from "../reserve-port.ts";
 import { type ApiFault, ApiFaults, countHit } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";

@@ -1,6 +1,7 @@
 // A part's state changes one operation at a time, and each ends by asking the engine what is true (`#sync`).
 import { setTimeout } from "node:timers/promises";
 import type { ApiDoor } from "../api-proxy/api-proxy.ts";
+import { docker, type Inspection, inspect, isUp } from "../docker.ts";
 import { request } from "../http.ts";
 import type { Part, PartState, Role } from "../part.ts";
 import type { AllocDir } from "../task-logs.ts";
@@ -8,7 +9,6 @@ import { ContainerNodeTasks } from "../tasks/container-tasks.ts";
 import type { LiveTask } from "../tasks/live-task.ts";
 import { until } from "../until.ts";
 import { partArguments, type Site } from "./create-arguments.ts";
-import { docker, type Inspection, inspect, isUp } from "./docker.ts";
 import { defaultImages, ensureImage } from "./images.ts";
 import { LogFollower } from "./log-follower.ts";
 import { stateOf } from "./part-state.ts";

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { docker } from "../docker.ts";
 import type { ClusterOptions } from "../lifecycle/options.ts";
-import { docker } from "./docker.ts";
 import { deployPath } from "./installation.ts";
 import { type Plan, partsWithRole } from "./plan.ts";
 

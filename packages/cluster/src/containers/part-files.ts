@@ -1,7 +1,7 @@
 // What a part finds in /etc/steppe: the files of deploy/ that compose.yaml uses too, and its own configuration.
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { type AgentConfig, aclConfig, overlaid } from "../agent-part.ts";
+import { type AgentConfig, aclConfig, overlaid } from "../lifecycle/agent-part.ts";
 import type { Role } from "../part.ts";
 import { deployPath } from "./installation.ts";
 import { linkAddresses, type PartPlan, type Plan, partsWithRole } from "./plan.ts";

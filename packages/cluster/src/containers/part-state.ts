@@ -1,5 +1,5 @@
+import type { Inspection } from "../docker.ts";
 import type { PartState } from "../part.ts";
-import type { Inspection } from "./docker.ts";
 
 const EXIT_STATES: Readonly<Record<number, PartState>> = { 0: "stopped", 137: "killed", 143: "stopped" };
 

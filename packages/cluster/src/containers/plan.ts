@@ -1,5 +1,5 @@
 // From options to the list of containers. A plan is plain JSON, so that a cluster can be taken up again from it.
-import type { AgentConfig } from "../agent-part.ts";
+import type { AgentConfig } from "../lifecycle/agent-part.ts";
 import { type ClusterOptions, checkOptions, DEFAULT_REGIONS, type RegionOptions } from "../lifecycle/options.ts";
 import { fixedPorts } from "../lifecycle/shape.ts";
 import type { Role } from "../part.ts";

@@ -4,8 +4,8 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readManifest, reserveEntry } from "../cluster-folder.ts";
+import { docker, engineAddress, linesOf } from "../docker.ts";
 import { removeTaskContainers } from "../tasks/container-tasks.ts";
-import { docker, engineAddress, linesOf } from "./docker.ts";
 import { gatewayOf, upperHalf } from "./subnet.ts";
 
 /** Marks a folder whose cluster may have something in the engine. */

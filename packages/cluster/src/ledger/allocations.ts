@@ -1,6 +1,6 @@
 // What became of allocations, according to the operating system or the engine. Servers learn of it much later.
-import type { Region } from "../region.ts";
 import type { LiveTask } from "../tasks/live-task.ts";
+import type { RegionView } from "./views.ts";
 
 export interface SeenTask extends LiveTask {
   /** Whether its node's agent runs. */
@@ -25,7 +25,7 @@ export interface Running {
 type Fate = "ranOn" | "unattended" | "ended" | "restarted" | "frozen" | "thawed" | "stillFrozen";
 type Tasks = readonly SeenTask[];
 
-export async function listTasks({ clients }: Region): Promise<Tasks | undefined> {
+export async function listTasks({ clients }: RegionView): Promise<Tasks | undefined> {
   const lists = clients.map(async (node) =>
     (await node.tasks()).map((task) => ({ ...task, hasAgent: node.state === "running" })),
   );

@@ -1,10 +1,10 @@
-import type { Region } from "../region.ts";
 import { fromAnyServer, read, readLog } from "./direct.ts";
 import type { Entries } from "./entries.ts";
 import { beganAnew } from "./judge.ts";
+import type { RegionView } from "./views.ts";
 
 /** Follows up the writes that `region` has queued for others. One that was delivered becomes an ordinary entry. */
-export async function checkQueue(region: Region, store: Entries): Promise<void> {
+export async function checkQueue(region: RegionView, store: Entries): Promise<void> {
   const waiting = store.all().filter(({ queue, count }) => queue?.region === region.name && count > 0);
   if (waiting.length === 0) return;
   const found = await fromAnyServer(region, async (server) => {

@@ -1,7 +1,6 @@
 // Reads a region back, and stores the verdicts on its entries.
 import { request } from "../http.ts";
 import type { Part } from "../part.ts";
-import type { Region } from "../region.ts";
 import { fromAnyServer, read, readLog } from "./direct.ts";
 import { findUnansweredDispatches, type JobStub } from "./dispatches.ts";
 import { type Entries, type Entry, keyOf, type Subject, type Verdict } from "./entries.ts";
@@ -9,6 +8,7 @@ import { tokenHeader } from "./failover-client.ts";
 import { beforeRollback, beganAnew, type Contents, judge, type Stored, withLog } from "./judge.ts";
 import type { ProbeVariable } from "./probe.ts";
 import type { CheckedRegion } from "./summary.ts";
+import type { RegionView } from "./views.ts";
 
 interface Reading extends Contents {
   readonly server: Part;
@@ -16,7 +16,11 @@ interface Reading extends Contents {
 }
 
 /** `active`: the probes that are still being written to. All others are deleted once they are judged. */
-export async function checkRegion(region: Region, store: Entries, active: ReadonlySet<number>): Promise<CheckedRegion> {
+export async function checkRegion(
+  region: RegionView,
+  store: Entries,
+  active: ReadonlySet<number>,
+): Promise<CheckedRegion> {
   // Taken first: a write that is acknowledged during the read may be missing from it.
   const all = store.of(region.name);
   const idle = all.filter(({ kind, id }) => kind === "probe" && !active.has(id));
@@ -36,7 +40,7 @@ export async function checkRegion(region: Region, store: Entries, active: Readon
   return { region: region.name, wasAsked: true, entries: [...judged, ...queued] };
 }
 
-async function readRegion(region: Region, server: Part): Promise<Reading> {
+async function readRegion(region: RegionView, server: Part): Promise<Reading> {
   type VariableStub = { Namespace: string; Path: string; CreateIndex: number; ModifyIndex: number };
   const log = await readLog(region, server);
   const jobs = await read<JobStub[]>(region, server, "/v1/jobs?namespace=*");
@@ -82,7 +86,7 @@ function judgeAndStore(store: Entries, entries: readonly Entry[], contents: Cont
   });
 }
 
-async function retire(region: Region, store: Entries, probe: Entry, { server, objects }: Reading): Promise<void> {
+async function retire(region: RegionView, store: Entries, probe: Entry, { server, objects }: Reading): Promise<void> {
   if (!objects.has(keyOf(probe))) return;
   // Saved first, or a holder that dies now would find the deletion as a loss. The next check repeats a failed one.
   store.update(probe.id, { isRetired: true });

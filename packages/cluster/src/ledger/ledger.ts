@@ -1,6 +1,4 @@
 import type { ApiWrite } from "../api-proxy/api-write.ts";
-import type { Region } from "../region.ts";
-import type { Regions } from "../regions.ts";
 import { until } from "../until.ts";
 import { checkQueue } from "./check-queue.ts";
 import { checkRegion } from "./check-region.ts";
@@ -10,6 +8,7 @@ import { ProbeWriter } from "./probe-writer.ts";
 import { Recorder } from "./recorder.ts";
 import { describeLedger } from "./sentences.ts";
 import { type CheckedRegion, countWrites, type LedgerSummary, summarize } from "./summary.ts";
+import type { ClusterView, RegionView } from "./views.ts";
 import { RECOVERY_MS } from "./watch.ts";
 
 export interface CheckOptions {
@@ -19,14 +18,14 @@ export interface CheckOptions {
 
 /** Every write that the cluster has acknowledged in its life, and whether it still has it. */
 export class Ledger {
-  readonly #cluster: Regions;
+  readonly #cluster: ClusterView;
   readonly #entries: Entries;
   readonly #recorder: Recorder;
   #writers: ProbeWriter[] = [];
   /** Checks run one at a time, since each deletes the probes that it has judged. */
   #lastCheck: Promise<unknown> = Promise.resolve();
 
-  constructor(cluster: Regions) {
+  constructor(cluster: ClusterView) {
     this.#cluster = cluster;
     this.#entries = new Entries(cluster.folder);
     this.#recorder = new Recorder(cluster, this.#entries);
@@ -65,7 +64,7 @@ export class Ledger {
   }
 
   /** Starts one writer for each server. */
-  writeTo(region: Region): readonly ProbeWriter[] {
+  writeTo(region: RegionView): readonly ProbeWriter[] {
     const writers = region.servers.map((server) => new ProbeWriter(region, server, this.#entries));
     this.#writers = [...this.#writers.filter(({ isStopped }) => !isStopped), ...writers];
     return writers;

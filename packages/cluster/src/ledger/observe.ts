@@ -1,5 +1,5 @@
-import type { Region } from "../region.ts";
 import type { LedgerSummary } from "./summary.ts";
+import type { RegionView } from "./views.ts";
 import { type Availability, Watch } from "./watch.ts";
 
 export interface Effect extends Availability {
@@ -12,21 +12,21 @@ interface Steps<Seen> {
   /** Runs once the regions have settled, while they are still being written to. */
   readonly inspect: (watches: readonly Watch[]) => Promise<Seen>;
   /** Whether the action can bring back a region that took no writes before it. Default: yes. */
-  readonly mayRecover?: (region: Region) => boolean;
+  readonly mayRecover?: (region: RegionView) => boolean;
   /** From which length a gap without any failure counts as an outage. */
-  readonly stallMs: (region: Region) => number;
+  readonly stallMs: (region: RegionView) => number;
 }
 
 /** Shorter gaps also occur on a busy machine without any fault. */
 export const STALL_MS = 1_000;
 
 /** Writes to each region while `action` runs, and resolves with the effects once all that can recover have. */
-export async function observe(regions: readonly Region[], action: () => unknown): Promise<Effect[]> {
+export async function observe(regions: readonly RegionView[], action: () => unknown): Promise<Effect[]> {
   return (await observeSteps(regions, { action, inspect: async () => undefined, stallMs: () => STALL_MS })).effects;
 }
 
 export async function observeSteps<Seen>(
-  regions: readonly Region[],
+  regions: readonly RegionView[],
   steps: Steps<Seen>,
 ): Promise<{ effects: Effect[]; seen: Seen; summaries: LedgerSummary[] }> {
   const ledgers = [...new Set(regions.map(({ cluster }) => cluster.ledger))];
@@ -45,7 +45,7 @@ export async function observeSteps<Seen>(
 }
 
 async function watch<Seen>(
-  regions: readonly Region[],
+  regions: readonly RegionView[],
   { action, inspect, stallMs, mayRecover = () => true }: Steps<Seen>,
 ): Promise<{ results: Availability[]; seen: Seen }> {
   const watches = regions.map((region) => new Watch(region));

@@ -1,9 +1,9 @@
 import type { Part } from "../part.ts";
-import type { Region } from "../region.ts";
 import { readLog } from "./direct.ts";
 import type { Entries } from "./entries.ts";
 import type { FailoverClient, Sent } from "./failover-client.ts";
 import { Probe } from "./probe.ts";
+import type { RegionView } from "./views.ts";
 import { Writer } from "./writer.ts";
 
 const PAUSE_MS = 40;
@@ -20,10 +20,10 @@ export class ProbeWriter {
   /** The variable being written to. */
   probe: Probe | undefined;
   isStopped = false;
-  readonly #region: Region;
+  readonly #region: RegionView;
   readonly #entries: Entries;
 
-  constructor(region: Region, server: Part, entries: Entries) {
+  constructor(region: RegionView, server: Part, entries: Entries) {
     this.server = server;
     this.#region = region;
     this.#entries = entries;

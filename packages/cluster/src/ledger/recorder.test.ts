@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
 import { claimFolder } from "../cluster-folder.ts";
-import type { Regions } from "../regions.ts";
 import { findUnansweredDispatches } from "./dispatches.ts";
 import { Entries } from "./entries.ts";
 import { Recorder } from "./recorder.ts";
 import { countWrites } from "./summary.ts";
+import type { ClusterView } from "./views.ts";
 
 type Write = Partial<ApiWrite>;
 
@@ -35,7 +35,7 @@ beforeEach(() => {
 
 function record(...writes: Write[]): Entries {
   const entries = new Entries(folder);
-  const recorder = new Recorder(CLUSTER as unknown as Regions, entries);
+  const recorder = new Recorder(CLUSTER as unknown as ClusterView, entries);
   for (const [n, write] of writes.entries()) recorder.record({ ...REGISTER, start: n * 10, end: n * 10 + 5, ...write });
   return entries;
 }

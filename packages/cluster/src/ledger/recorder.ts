@@ -1,14 +1,14 @@
 import type { ApiWrite } from "../api-proxy/api-write.ts";
-import type { Regions } from "../regions.ts";
 import { fromAnyServer, readLog } from "./direct.ts";
 import { Dispatches } from "./dispatches.ts";
 import { type Entries, keyOf, type NewEntry } from "./entries.ts";
 import { beforeRollback } from "./judge.ts";
 import { readUserWrite } from "./user-writes.ts";
+import type { ClusterView } from "./views.ts";
 
 /** Enters users' writes in the ledger. It only reads from the cluster. */
 export class Recorder {
-  readonly #cluster: Regions;
+  readonly #cluster: ClusterView;
   readonly #entries: Entries;
   readonly #dispatches: Dispatches;
   /** The entries of responses that a server may replay. */
@@ -16,7 +16,7 @@ export class Recorder {
   /** By region: a burst of writes shares one request. */
   readonly #logReads = new Map<string, Promise<string | undefined>>();
 
-  constructor(cluster: Regions, entries: Entries) {
+  constructor(cluster: ClusterView, entries: Entries) {
     this.#cluster = cluster;
     this.#entries = entries;
     this.#dispatches = new Dispatches(entries);

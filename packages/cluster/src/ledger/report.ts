@@ -1,11 +1,10 @@
 import type { Operation } from "../operations.ts";
-import type { Region } from "../region.ts";
-import type { Regions } from "../regions.ts";
 import { compareTasks, listTasks, type Running } from "./allocations.ts";
 import { type Effect, observeSteps, STALL_MS } from "./observe.ts";
 import { awaitNodes, findUnreachable, type Reachability } from "./reachability.ts";
 import { describeReport } from "./sentences.ts";
 import type { LedgerSummary } from "./summary.ts";
+import type { ClusterView, RegionView } from "./views.ts";
 import type { Watch } from "./watch.ts";
 
 export interface Observations extends Reachability {
@@ -27,14 +26,18 @@ const RECOVERIES: readonly Operation["kind"][] = ["heal", "undo", "restart", "re
 const BYSTANDER_STALL_MS = 3_000;
 
 /** Runs `action`, which carries out `operation`, waits for whatever can recover, and reports what was observed. */
-export async function reportOn(cluster: Regions, operation: Operation, action: () => unknown): Promise<FaultReport> {
+export async function reportOn(
+  cluster: ClusterView,
+  operation: Operation,
+  action: () => unknown,
+): Promise<FaultReport> {
   const { regions } = cluster;
   const before = await Promise.all(regions.map(listTasks));
   const isRecovery = RECOVERIES.includes(operation.kind);
-  const mayRecover = (region: Region): boolean => isRecovery && actsInside(operation, region);
+  const mayRecover = (region: RegionView): boolean => isRecovery && actsInside(operation, region);
   const inspect = (watches: readonly Watch[]) =>
     Promise.all([findUnreachable(watches), Promise.all(isRecovery ? watches.map(awaitNodes) : [])]);
-  const stallMs = (region: Region): number => (actsInside(operation, region) ? STALL_MS : BYSTANDER_STALL_MS);
+  const stallMs = (region: RegionView): number => (actsInside(operation, region) ? STALL_MS : BYSTANDER_STALL_MS);
   const { effects, seen, summaries } = await observeSteps(regions, { action, inspect, stallMs, mayRecover });
   const [reachability, unreadyNodes] = seen;
   const after = await Promise.all(regions.map(listTasks));
@@ -48,7 +51,7 @@ export async function reportOn(cluster: Regions, operation: Operation, action: (
   return { lines: describeReport({ operation, ...observations }), ...observations };
 }
 
-function actsInside(operation: Operation, { name }: Region): boolean {
+function actsInside(operation: Operation, { name }: RegionView): boolean {
   if (!("target" in operation)) return true;
   if (operation.kind !== "cut" && operation.kind !== "slow") return operation.target.split("/")[0] === name;
   return [operation.target, operation.from].some((end) => end?.startsWith(`${name}/`));

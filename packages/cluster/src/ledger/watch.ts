@@ -1,10 +1,10 @@
 // What a region's clients notice of an action. Each server has a writer of its own, so that one server's trouble is
 // not taken for the region's.
 import type { Part } from "../part.ts";
-import type { Region } from "../region.ts";
 import { until } from "../until.ts";
 import { ask, fromAnyServer, viableServers } from "./direct.ts";
 import type { ProbeWriter } from "./probe-writer.ts";
+import type { RegionView } from "./views.ts";
 import { type Gap, gapsBetween, longest } from "./writer.ts";
 
 export interface Availability {
@@ -37,7 +37,7 @@ const GRACE_MS = 1_000;
 const POLL_MS = 20;
 
 export class Watch {
-  readonly region: Region;
+  readonly region: RegionView;
   #writers: readonly ProbeWriter[] = [];
   /** When no server was able to serve. */
   readonly #downTimes: number[] = [];
@@ -48,7 +48,7 @@ export class Watch {
   /** Only writes that started after this show that a server serves. */
   #since = 0;
 
-  constructor(region: Region) {
+  constructor(region: RegionView) {
     this.region = region;
   }
 
@@ -133,20 +133,20 @@ export class Watch {
 }
 
 /** A full disk acknowledges nothing. */
-function writableServers(region: Region): readonly Part[] {
+function writableServers(region: RegionView): readonly Part[] {
   const full = region.cluster.faults.flatMap(({ operation, parts }) => (operation.kind === "fill-disk" ? parts : []));
   if (region.nats.filter(({ id }) => full.includes(id)).length > region.nats.length / 2) return [];
   return viableServers(region).filter(({ id }) => !full.includes(id));
 }
 
 /** A leader that is cut off is still named until its lease expires, so only one that serves counts. */
-async function agreedLeader(region: Region, serving: readonly Part[]): Promise<string | undefined> {
+async function agreedLeader(region: RegionView, serving: readonly Part[]): Promise<string | undefined> {
   const named = await Promise.all(serving.map((server) => ask<string>(region, server, "/v1/status/leader")));
   return serving.find(({ rpc }) => named.every(({ body }) => body === rpc))?.id;
 }
 
 /** In a new region variables wait for the first key, which is no effect of the action. */
-async function awaitKeys(region: Region): Promise<void> {
+async function awaitKeys(region: RegionView): Promise<void> {
   const isSettled = async (): Promise<boolean> => {
     const answer = await fromAnyServer(region, (server) =>
       ask<{ keys: unknown[] }>(region, server, "/.well-known/jwks.json?stale"),

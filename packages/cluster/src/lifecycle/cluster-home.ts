@@ -1,13 +1,15 @@
 // A cluster's claim on its folder, and the cleanup that is due however its process ends.
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder, reserveEntry } from "../cluster-folder.ts";
 import { steppeCommand } from "../command.ts";
 import { endProcesses } from "../end-processes.ts";
+import { NodeTasks } from "../tasks/node-tasks.ts";
 import { KeptLogs, type PartLog } from "./kept-logs.ts";
 import type { ClusterOptions } from "./options.ts";
+import { killRecorded } from "./part-process.ts";
 import { startWatchdog } from "./watchdog.ts";
 
 /** Marks the data that a cluster of the library has kept. Its state is with the caller. */
@@ -81,4 +83,13 @@ export function partLogs(folder: string): PartLog[] {
     if (region === undefined) return [];
     return { id: `${region}/${part}`, logFile: join(folder, entry, extension === undefined ? "log" : "") };
   });
+}
+
+export async function killParts(folder: string): Promise<void> {
+  // A container has only a log file here, and no folder.
+  const parts = partLogs(folder)
+    .map(({ logFile }) => dirname(logFile))
+    .filter((it) => it !== folder);
+  await Promise.all(parts.map(killRecorded));
+  await Promise.all(parts.map((part) => new NodeTasks(join(part, "data")).kill()));
 }

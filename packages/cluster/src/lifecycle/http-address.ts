@@ -1,6 +1,6 @@
 // The proxy stands in for an agent's HTTP listener, so it listens where the user's configuration says.
 import { networkInterfaces } from "node:os";
-import type { AgentConfig } from "../agent-part.ts";
+import type { AgentConfig } from "./agent-part.ts";
 
 const LOOPBACK = "127.0.0.1";
 const PRIVATE_IPV4 = /^(10|172\.(1[6-9]|2\d|3[01])|192\.168)\./;

@@ -1,6 +1,6 @@
 // The options that both kinds of cluster take.
-import type { AgentConfig } from "../agent-part.ts";
 import type { Role } from "../part.ts";
+import type { AgentConfig } from "./agent-part.ts";
 
 export interface RegionOptions {
   readonly name: string;

@@ -1,19 +1,19 @@
 // Turns the plan of a part into its folder, ports and command line.
 import { mkdir } from "node:fs/promises";
-import { type AgentConfig, type AgentContext, aclConfig, agentPart, overlaid } from "../agent-part.ts";
 import type { ApiDoor } from "../api-proxy/api-proxy.ts";
 import { reserveEntry } from "../cluster-folder.ts";
 import { steppeCommand } from "../command.ts";
 import { FOLDER_VARIABLE } from "../end-processes.ts";
-import { natsPart } from "../nats-part.ts";
+import type { Door } from "../network/network.ts";
 import type { ProcessNetwork } from "../network/process-network.ts";
-import type { Door } from "../network.ts";
 import type { Role } from "../part.ts";
-import type { ProcessOptions } from "../process-part.ts";
 import type { Region } from "../region.ts";
 import type { Regions } from "../regions.ts";
+import { type AgentConfig, type AgentContext, aclConfig, agentPart, overlaid } from "./agent-part.ts";
 import { configuredHttp, urlOf } from "./http-address.ts";
+import { natsPart } from "./nats-part.ts";
 import type { ClusterOptions, PartName } from "./options.ts";
+import type { ProcessOptions } from "./process-part.ts";
 import type { PartPlan } from "./shape.ts";
 
 export interface Site {

@@ -3,11 +3,10 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readJson } from "../holder-file.ts";
+import { isSameFolder, readJson } from "../folders.ts";
+import { type Identity, identify, isRunning, openFifo, sendSignal, untilEnded } from "../identity.ts";
 import { LINES_KEPT, type LogLine, parseLine } from "../log-line.ts";
-import { type Identity, identify, isRunning, openFifo, sendSignal, untilEnded } from "./identity.ts";
 import { LogReader, sizeOf } from "./log-reader.ts";
-import { isSameFolder } from "./state-file.ts";
 
 export interface SavedProcess extends Identity {
   /** Where this run begins in the log file. */

@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { steppeCommand } from "../command.ts";
-import { type Door, Network } from "../network.ts";
+import { type Door, Network } from "./network.ts";
 import { readLine } from "./read-line.ts";
 
 export class ProcessNetwork extends Network {

@@ -1,6 +1,6 @@
 // The containers that one node agent has created, told from all others on the engine by a label.
 import { execFileSync } from "node:child_process";
-import { docker, linesOf } from "../containers/docker.ts";
+import { docker, linesOf } from "../docker.ts";
 import { until } from "../until.ts";
 import type { LiveTask } from "./live-task.ts";
 

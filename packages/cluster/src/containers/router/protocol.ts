@@ -1,5 +1,5 @@
 // What the host and the router container agree on.
-import type { Rule } from "../../network.ts";
+import type { Rule } from "../../network/network.ts";
 import type { Part } from "../../part.ts";
 
 export const CONTROL_PORT = 7000;

@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { type Door, Network, type Rule } from "../../network/network.ts";
 import { GOOD } from "../../network/rules.ts";
-import { type Door, Network, type Rule } from "../../network.ts";
 import { isContainerAddress } from "../subnet.ts";
 import { createControlPort } from "./control-port.ts";
 import { Disks } from "./disks.ts";

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isHeldOpen } from "../tasks/process-groups.ts";
+import { isHeldOpen } from "./tasks/process-groups.ts";
 
 export interface Identity {
   readonly pid: number;

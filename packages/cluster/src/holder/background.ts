@@ -10,14 +10,14 @@ import {
   readManifest,
   reserveEntry,
   resetFolder,
-} from "./cluster-folder.ts";
-import { steppeCommand } from "./command.ts";
-import { answers, NoCluster, readHolder } from "./holder-file.ts";
-import { refuseSuspended } from "./lifecycle/cluster-home.ts";
-import type { HolderMessage } from "./lifecycle/holder.ts";
-import { isRunning } from "./lifecycle/identity.ts";
-import { readState } from "./lifecycle/state-file.ts";
-import { discardFailedStart, endEverything, killParts, terminate } from "./lifecycle/take-down.ts";
+} from "../cluster-folder.ts";
+import { steppeCommand } from "../command.ts";
+import { answers, NoCluster, readHolder } from "../holder-file.ts";
+import { isRunning } from "../identity.ts";
+import { killParts, refuseSuspended } from "../lifecycle/cluster-home.ts";
+import type { HolderMessage } from "./holder.ts";
+import { readState } from "./state-file.ts";
+import { discardFailedStart, endEverything, terminate } from "./take-down.ts";
 
 export interface HolderOptions {
   /** Undoes the start. */

@@ -1,10 +1,10 @@
 // `state.json`: all that a new holder needs to take over a cluster, or to start it again.
-import { existsSync, realpathSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readManifest, reserveEntry, STATE_FILE } from "../cluster-folder.ts";
 import type { Fault } from "../faults.ts";
-import { readJson } from "../holder-file.ts";
-import type { Identity } from "./identity.ts";
+import { isSameFolder, readJson } from "../folders.ts";
+import type { Identity } from "../identity.ts";
 
 const VERSION = 1;
 
@@ -50,8 +50,4 @@ export function writeState(state: HeldState): void {
   const draft = reserveEntry(state.folder, `${STATE_FILE}.new`);
   writeFileSync(draft, JSON.stringify({ version: VERSION, ...state }), { mode: 0o600 });
   renameSync(draft, reserveEntry(state.folder, STATE_FILE));
-}
-
-export function isSameFolder(one: string, other: string): boolean {
-  return one === other || (existsSync(one) && realpathSync(one) === realpathSync(other));
 }

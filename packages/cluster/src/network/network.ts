@@ -1,12 +1,12 @@
 // All connections between the parts of a cluster go through here, so that a link can be cut or made slow without root.
 import { createServer, Socket } from "node:net";
-import { Door } from "./network/door.ts";
-import { Flow } from "./network/flow.ts";
-import { qualityOf, type Rule } from "./network/rules.ts";
-import { reservePort } from "./reserve-port.ts";
+import { reservePort } from "../reserve-port.ts";
+import { Door } from "./door.ts";
+import { Flow } from "./flow.ts";
+import { qualityOf, type Rule } from "./rules.ts";
 
-export type { Door, Target } from "./network/door.ts";
-export type { LinkQuality, Rule } from "./network/rules.ts";
+export type { Door, Target } from "./door.ts";
+export type { LinkQuality, Rule } from "./rules.ts";
 
 /** The links between a cluster's parts, wherever they are carried. */
 export interface Links {

@@ -8,12 +8,12 @@ import { ContainerCluster, type ContainerClusterState } from "../containers/cont
 import { type ControlServer, openControls } from "../control-server.ts";
 import { Controls } from "../controls.ts";
 import { HOLDER_FILE } from "../holder-file.ts";
+import { identify, openFifo } from "../identity.ts";
+import type { ClusterOptions, RestoreOptions } from "../lifecycle/options.ts";
+import { startWatchdog } from "../lifecycle/watchdog.ts";
 import type { Regions } from "../regions.ts";
-import { identify, openFifo } from "./identity.ts";
-import type { ClusterOptions, RestoreOptions } from "./options.ts";
 import { type HeldState, readState, writeState } from "./state-file.ts";
 import { discardFailedStart } from "./take-down.ts";
-import { startWatchdog } from "./watchdog.ts";
 
 export type AnyCluster = Cluster | ContainerCluster;
 

@@ -1,12 +1,12 @@
 // Servers, workers and node agents: how each is configured and started.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { ApiDoor } from "./api-proxy/api-proxy.ts";
-import { cacheFolder } from "./folders.ts";
-import { configuredHttp } from "./lifecycle/http-address.ts";
-import type { LogLine } from "./log-line.ts";
-import type { Door } from "./network.ts";
-import type { Role } from "./part.ts";
+import type { ApiDoor } from "../api-proxy/api-proxy.ts";
+import { cacheFolder } from "../folders.ts";
+import type { LogLine } from "../log-line.ts";
+import type { Door } from "../network/network.ts";
+import type { Role } from "../part.ts";
+import { configuredHttp } from "./http-address.ts";
 import type { HttpTarget, ProcessOptions } from "./process-part.ts";
 
 /** Options as in a configuration file of an agent. */

@@ -1,6 +1,6 @@
 // Erasing a cluster, with or without its holder.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   claimFolder,
@@ -17,12 +17,10 @@ import { removeContainers } from "../containers/project.ts";
 import { endProcesses } from "../end-processes.ts";
 import { answers, type Holder, NoCluster, readHolder } from "../holder-file.ts";
 import { request } from "../http.ts";
+import { type Identity, identify, isVerifiable, sendSignal, untilEnded } from "../identity.ts";
 import { hasOtherFiles } from "../legacy-folder.ts";
-import { NodeTasks } from "../tasks/node-tasks.ts";
-import { partLogs } from "./cluster-home.ts";
-import { type Identity, identify, isVerifiable, sendSignal, untilEnded } from "./identity.ts";
-import { KeptLogs } from "./kept-logs.ts";
-import { killRecorded } from "./part-process.ts";
+import { killParts, partLogs } from "../lifecycle/cluster-home.ts";
+import { KeptLogs } from "../lifecycle/kept-logs.ts";
 import { DamagedState, type HeldState, readState } from "./state-file.ts";
 
 const HOLDER_GRACE_MS = 120_000;
@@ -63,15 +61,6 @@ export async function endEverything(folder: string): Promise<void> {
   await killParts(folder);
   endProcesses(folder);
   await removeContainers(folder);
-}
-
-export async function killParts(folder: string): Promise<void> {
-  // A container has only a log file here, and no folder.
-  const parts = partLogs(folder)
-    .map(({ logFile }) => dirname(logFile))
-    .filter((it) => it !== folder);
-  await Promise.all(parts.map(killRecorded));
-  await Promise.all(parts.map((part) => new NodeTasks(join(part, "data")).kill()));
 }
 
 async function erase(folder: string): Promise<void> {

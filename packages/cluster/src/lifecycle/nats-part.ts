@@ -1,9 +1,9 @@
 import { chmod } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { join } from "node:path";
-import type { LogLine } from "./log-line.ts";
-import { readLine } from "./network/read-line.ts";
-import type { Door } from "./network.ts";
+import type { LogLine } from "../log-line.ts";
+import type { Door } from "../network/network.ts";
+import { readLine } from "../network/read-line.ts";
 import type { ProcessOptions } from "./process-part.ts";
 
 export interface NatsPlace {

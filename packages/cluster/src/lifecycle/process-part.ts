@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { removeTree } from "@steppe/runtime/remove-tree";
-import type { ApiDoor } from "./api-proxy/api-proxy.ts";
-import { urlOf } from "./lifecycle/http-address.ts";
-import { PartProcess, type SavedProcess } from "./lifecycle/part-process.ts";
-import type { LogLine } from "./log-line.ts";
-import type { Door, Target } from "./network.ts";
-import type { Part, PartState, Role } from "./part.ts";
-import type { AllocDir } from "./task-logs.ts";
-import type { LiveTask } from "./tasks/live-task.ts";
-import { NodeTasks } from "./tasks/node-tasks.ts";
+import type { ApiDoor } from "../api-proxy/api-proxy.ts";
+import type { LogLine } from "../log-line.ts";
+import type { Door, Target } from "../network/network.ts";
+import type { Part, PartState, Role } from "../part.ts";
+import type { AllocDir } from "../task-logs.ts";
+import type { LiveTask } from "../tasks/live-task.ts";
+import { NodeTasks } from "../tasks/node-tasks.ts";
+import { urlOf } from "./http-address.ts";
+import { PartProcess, type SavedProcess } from "./part-process.ts";
 
 /** A door, and the port behind it by the part's own word. */
 export interface Opening {
