@@ -25,7 +25,7 @@ const bundle = await rolldown({
     "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
     "job-file-thread": join(root, "packages/job-files/src/job-file-thread.ts"),
     "router-process": join(root, "packages/cluster/src/containers/router/router-process.ts"),
-    "snapshot-process": join(root, "packages/server/src/snapshots/snapshot-process.ts"),
+    "snapshot-process": join(root, "packages/server/src/compaction/snapshot-process.ts"),
     "proxy-thread": join(root, "packages/cluster/src/api-proxy/proxy-thread.ts"),
     "caller-preload": join(root, "packages/cluster/src/network/caller-preload.ts"),
   },

@@ -1,6 +1,7 @@
 export { admittingWriter } from "./admission/job-admission.ts";
 export { defaultPool, placeProblem } from "./admission/job-place.ts";
 export { requireJobRights } from "./admission/job-rights.ts";
+export { compact, compactHere } from "./compaction/compactor.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
 export { type KeyFolder, keyFolder } from "./keyring/key-folder.ts";
@@ -42,7 +43,6 @@ export type {
   ServerSettings,
   VaultIdentity,
 } from "./settings.ts";
-export { compact, compactHere } from "./snapshots/compactor.ts";
 export { inspectSnapshot } from "./snapshots/inspect-snapshot.ts";
 export type { SnapshotService } from "./snapshots/snapshot-service.ts";
 export { SnapshotUploads } from "./snapshots/snapshot-uploads.ts";

@@ -1,4 +1,4 @@
 // For tests, here and in test/. Nothing that ships imports this.
 
-export { upload } from "./snapshots/compactor.ts";
+export { upload } from "./compaction/compactor.ts";
 export { MemoryLog } from "./testing/memory-log.ts";

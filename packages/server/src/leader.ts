@@ -12,6 +12,7 @@ import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model"
 import type { OwedWrite } from "@steppe/proto";
 import { joinAddress } from "@steppe/regions";
 import { admittingProposer } from "./admission/job-admission.ts";
+import { finishUpgrade } from "./finish-upgrade.ts";
 import { keepKeys } from "./keyring/duties.ts";
 import type { RegionKeys } from "./keyring/keyring.ts";
 import type { Membership } from "./membership/membership.ts";
@@ -20,7 +21,6 @@ import type { Replica } from "./replica/replica.ts";
 import type { ServerSettings } from "./settings.ts";
 import { createSnapshotService, type SnapshotService } from "./snapshots/snapshot-service.ts";
 import { keepSnapshots, type SnapshotKeeper } from "./snapshots/snapshots.ts";
-import { finishUpgrade } from "./upgrade/finish-upgrade.ts";
 
 /** What the leader does with other regions. */
 export interface FederationDuties {

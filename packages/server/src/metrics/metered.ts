@@ -1,9 +1,9 @@
 // The places of a server that are measured, each as a wrapper, so that what is measured knows nothing of it.
 import type { Bus, Propose, WorkerNeeds } from "@steppe/control";
+import type { Applier, Proposer } from "@steppe/log";
 import type { Clock } from "@steppe/model";
 import type { Command } from "@steppe/proto";
-import type { apply } from "@steppe/state";
-import type { Replica } from "../replica/replica.ts";
+import type { apply, Changes } from "@steppe/state";
 import { type Meter, timed } from "./figures.ts";
 
 /** How long entries take to apply, and how many commands of each kind they have. */
@@ -20,7 +20,7 @@ export function meteredApply(given: typeof apply, meter: Meter, clock: Clock): t
 }
 
 /** What goes to the log, and how long it is until it is applied here. */
-export function meteredProposer(given: Replica["proposer"], meter: Meter, clock: Clock): Replica["proposer"] {
+export function meteredProposer(given: Proposer, meter: Meter, clock: Clock): Proposer {
   const proposals = meter.counter("nomad.raft.apply");
   const commits = meter.timer("nomad.raft.commitTime");
   const barriers = meter.timer("nomad.raft.barrier");
@@ -35,7 +35,7 @@ export function meteredProposer(given: Replica["proposer"], meter: Meter, clock:
 }
 
 /** Plans that were applied on this replica, whoever made them. */
-export function meterPlans({ applier }: Pick<Replica, "applier">, meter: Meter): void {
+export function meterPlans(applier: Applier<Changes>, meter: Meter): void {
   const written = meter.counter("steppe.log.bytes");
   applier.onApplied(({ entry, outcomes, bytes }) => {
     written.add(bytes);

@@ -12,7 +12,7 @@ import {
 import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
-import { aboutOf, decodeSnapshotPieces } from "../snapshots/snapshot-state.ts";
+import { aboutOf, decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
 import {
   acceptsIncomplete,
   IncompleteSnapshotError,

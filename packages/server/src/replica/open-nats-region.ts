@@ -1,9 +1,9 @@
 import type { LogIdentity } from "@steppe/log";
 import { connectNats, createNatsBus, type NatsOptions, openJetStreamLog, openRegionLogs } from "@steppe/log/nats";
 import { createFiles } from "@steppe/runtime";
+import { compact, upload } from "../compaction/compactor.ts";
+import { sourceOf } from "../compaction/entry-source.ts";
 import type { NatsConfig, NatsTlsConfig, ServerSettings } from "../settings.ts";
-import { compact, upload } from "../snapshots/compactor.ts";
-import { sourceOf } from "../snapshots/entry-source.ts";
 import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
 import { openDisk, type RegionConnection, type RegionNeeds, type UploadSnapshot } from "./open-region.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";

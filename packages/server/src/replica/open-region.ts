@@ -13,9 +13,9 @@ import {
 import type { Clock, Files, Logger, Random } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { encodeSnapshot, type State } from "@steppe/state";
+import { type Compact, compact } from "../compaction/compactor.ts";
+import type { EntrySource } from "../compaction/entry-source.ts";
 import type { ServerSettings } from "../settings.ts";
-import { type Compact, compact } from "../snapshots/compactor.ts";
-import type { EntrySource } from "../snapshots/entry-source.ts";
 import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion } from "./check-folder.ts";
 import { refuseExpectedPeers } from "./check-replicas.ts";
 import type { LocalStore } from "./local-store.ts";

@@ -88,7 +88,7 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
     logger,
   });
   const watches = new Watches(clock);
-  meterPlans({ applier }, meter);
+  meterPlans(applier, meter);
   applier.onFatal((error) => needs.onFatal(error));
   watchReports?.((error) => needs.onFatal(error));
   const given = createProposer({

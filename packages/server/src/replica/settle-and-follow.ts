@@ -12,7 +12,7 @@ import {
 } from "@steppe/log";
 import { type Files, type Random, SteppeError } from "@steppe/model";
 import type { State } from "@steppe/state";
-import type { Compact } from "../snapshots/compactor.ts";
+import type { Compact } from "../compaction/compactor.ts";
 import { refuseOtherRegion } from "./check-folder.ts";
 import { type LocalStore, openLocalStore } from "./local-store.ts";
 import { RESTORE_GAP, type RegionConnection, type RegionNeeds, recordsOf, type UploadSnapshot } from "./open-region.ts";

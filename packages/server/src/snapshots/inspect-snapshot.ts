@@ -1,6 +1,6 @@
 import { readInPieces, readSnapshotFile, type SnapshotAbout } from "@steppe/log";
 import { createFiles } from "@steppe/runtime";
-import { decodeSnapshotPieces } from "./snapshot-state.ts";
+import { decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
 
 export interface InspectedSnapshot {
   readonly about: SnapshotAbout;

@@ -2,9 +2,9 @@ import { LogGapError, readInPieces, readSnapshotFile, SnapshotFileError } from "
 import { SteppeError } from "@steppe/model";
 import type { SnapshotPieceTaken } from "@steppe/proto";
 import type { State } from "@steppe/state";
+import { decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { LocalDisk, RegionConnection } from "../replica/open-region.ts";
-import { decodeSnapshotPieces } from "./snapshot-state.ts";
 import type { SnapshotKeeper } from "./snapshots.ts";
 
 export type Restored = Pick<SnapshotPieceTaken, "Index" | "Warnings">;

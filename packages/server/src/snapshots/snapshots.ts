@@ -1,6 +1,7 @@
 import { isOf, type SnapshotAbout } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { decodeSnapshot, encodeSnapshot } from "@steppe/state";
+import { aboutOf } from "../compaction/snapshot-state.ts";
 import type { LocalDisk } from "../replica/open-region.ts";
 import { serverFolder } from "../replica/operator-files.ts";
 import { catchUp } from "../replica/read.ts";
@@ -8,7 +9,6 @@ import type { Replica } from "../replica/replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { acceptsIncomplete, hasTableDigests, loadCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
 import { behind, isSnapshotDue, isUrgent, type SnapshotLimits } from "./snapshot-due.ts";
-import { aboutOf } from "./snapshot-state.ts";
 
 /** Entries kept behind a snapshot, so that replicas a little behind need not load it. */
 const TAIL_ENTRIES = 1000;

@@ -8,8 +8,8 @@ import { createFiles } from "@steppe/runtime";
 import { blanks, decodeSnapshot, encodeSnapshot, tableDigests } from "@steppe/state";
 import { Ledger, rewriteSnapshot } from "@steppe/state/internal";
 import { expect, onTestFinished, test } from "vitest";
+import { aboutOf } from "../compaction/snapshot-state.ts";
 import { openLocalStore } from "../replica/local-store.ts";
-import { aboutOf } from "../snapshots/snapshot-state.ts";
 import { MemoryLog } from "../testing/memory-log.ts";
 import { loadCompleteSnapshot } from "./incomplete-snapshots.ts";
 

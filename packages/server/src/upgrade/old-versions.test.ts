@@ -6,8 +6,8 @@ import { BrokerDequeueRequest, ChangeKeys, LockVariable, Member, WriteVariable }
 import { createClock, createRandom } from "@steppe/runtime";
 import { apply, encodeSnapshot, LOG_VERSION, SnapshotRecords, State } from "@steppe/state";
 import { expect, test } from "vitest";
+import { holdsBack } from "../finish-upgrade.ts";
 import { MemoryLog } from "../testing/memory-log.ts";
-import { holdsBack } from "./finish-upgrade.ts";
 import { OldWorkers } from "./old-workers.ts";
 
 test("entries and snapshots that log version 1 would misread hold a kind that it does not know", async () => {

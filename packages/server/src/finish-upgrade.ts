@@ -3,9 +3,9 @@ import { type Clock, type Logger, pause } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { LEFT } from "@steppe/regions";
 import { LOG_VERSION } from "@steppe/state";
-import type { Membership } from "../membership/membership.ts";
-import type { OpenedReplica } from "../replica/open-replica.ts";
-import type { SnapshotKeeper } from "../snapshots/snapshots.ts";
+import type { Membership } from "./membership/membership.ts";
+import type { OpenedReplica } from "./replica/open-replica.ts";
+import type { SnapshotKeeper } from "./snapshots/snapshots.ts";
 
 const PERIOD_MS = 250;
 /** Servers keep copies of other regions from this log version on. */
