@@ -1,8 +1,10 @@
 // The HTTP API as tasks have it, by a socket in their secrets. Tasks of strangers may run here, so whoever asks has to show
 // an identity or a token, for every request and also where access control is off.
+
 import { STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
-import { authToken, buildApp, type FastifyInstance, type HttpNeeds } from "@steppe/http";
+import { authToken } from "@steppe/api";
+import { buildApp, type FastifyInstance, type HttpNeeds } from "@steppe/http";
 import { HTTP_STATUS, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { createLocalJWKSet, errors, type JSONWebKeySet, jwtVerify } from "jose";

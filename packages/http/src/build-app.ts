@@ -126,6 +126,7 @@ async function serve(exchange: HttpExchange, resource: Resource, rest: string): 
     exchange.enter(name !== "GET" || methods.GET === methods.PUT);
     if (method === "OPTIONS") return exchange.options(allowed(methods));
     const handler = Object.hasOwn(methods, name) ? methods[name as keyof typeof methods] : undefined;
+    exchange.id = found.id;
     await afterReading();
     await (handler === undefined ? exchange.text(405, "Invalid method") : handler(exchange, found.id));
   } catch (error) {

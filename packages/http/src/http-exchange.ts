@@ -1,19 +1,28 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  allValues,
+  authToken,
+  chooseEncoding,
+  type Encoding,
+  fingerprintOf,
+  metaHeaders,
+  type Params,
+  Payload,
+  parseParams,
+  queryOf,
+  rowsOfRegions,
+  type Target,
+} from "@steppe/api";
 import { type Call, type CallerAccess, HTTP_STATUS, listToJson, SteppeError, timer } from "@steppe/model";
 import type { QueryMeta } from "@steppe/proto";
 import { admit, corsHeaders } from "./admission.ts";
 import type { Held, Lifecycle } from "./lifecycle.ts";
 import type { HttpNeeds, RegionServices } from "./needs.ts";
 import type { CompleteOptions } from "./options.ts";
+import { readBody } from "./read-body.ts";
 import type { ListTexts } from "./reply/list-texts.ts";
-import { metaHeaders } from "./reply/meta.ts";
-import { rowsOfRegions } from "./reply/of-regions.ts";
-import { chooseEncoding, type Encoding, Payload } from "./reply/payload.ts";
 import { ReplyStream } from "./reply/reply-stream.ts";
-import { readBody } from "./request/body.ts";
-import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "./request/params.ts";
-import { authToken, type Target } from "./request/target.ts";
 
 /** One reason for all: the default one is a new exception with its stack trace. */
 const CLIENT_GONE = new Error("the client went away");
@@ -41,6 +50,7 @@ export interface AppContext {
 export class HttpExchange implements Call, Held {
   readonly needs: HttpNeeds;
   readonly timeoutMs: number;
+  id = "";
   readonly #context: AppContext;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
@@ -177,7 +187,7 @@ export class HttpExchange implements Call, Held {
 
   meta(meta: QueryMeta | undefined): void {
     if (meta === undefined) return;
-    this.#headers.push(...metaHeaders(meta));
+    this.#headers.push(...Object.entries(metaHeaders(meta)).flat());
     this.#regionsOfRows = meta.Regions?.OfRows ?? [];
   }
 

@@ -1,27 +1,19 @@
+import type { HttpAgent } from "@steppe/api";
 import type { JobFile } from "@steppe/job-files";
-import type { Call, CallerAccess, Clock, Logger, RegionServices } from "@steppe/model";
-import type { Member } from "@steppe/proto";
+import type { Call, RegionServices } from "@steppe/model";
 import type { Sampled } from "@steppe/server";
 
 export type { RegionServices } from "@steppe/model";
 
 /** What the HTTP API asks of the process it runs in. */
-export interface HttpNeeds {
-  /** The region of this agent. */
-  readonly region: string;
+export interface HttpNeeds extends HttpAgent {
   /** The name of this agent in the list of members: `<server>.<region>`. */
   readonly name: string;
   readonly datacenter: string;
   /** Empty = own region. Throws `no-path-to-region`. */
   route(region: string): RegionServices;
-  /** Regions with at least one server alive, in any order. */
-  regions(): readonly string[];
-  /** Servers of all regions, those that failed or left included. */
-  members(): readonly Member[];
   /** Asks a server, where this agent is none, so that what `members` and `regions` tell is of now. */
   learnMembers(call: Call): Promise<void>;
-  /** What the bearer of a token may do, empty for none. Absent where access control is off. */
-  readonly access?: ((token: string, call: Call) => Promise<CallerAccess>) | undefined;
   readonly agent: AgentInformation;
   /** Reads a job file and resolves with the job's JSON, in UTF-8. Rejects with `invalid`, with the place. */
   parseJob(file: JobFile): Promise<Uint8Array>;
@@ -34,8 +26,6 @@ export interface HttpNeeds {
   served?(route: string, method: string, status: number, ms: number): void;
   /** Kept by the HTTP API: how many requests wait for their answers, held ones not counted. */
   readonly waiting?: { requests: number };
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 export interface SnapshotService {

@@ -2,9 +2,9 @@
 // show comes from the API, which asks for one.
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join } from "node:path";
+import { Payload } from "@steppe/api";
 import type { HttpExchange } from "./http-exchange.ts";
 import type { PageOptions } from "./options.ts";
-import { Payload } from "./reply/payload.ts";
 import { fixed, type Resource } from "./resource.ts";
 
 const TYPES: ReadonlyMap<string, string> = new Map([

@@ -2,14 +2,13 @@
 import { randomUUID } from "node:crypto";
 import { type IncomingMessage, STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
+import { parseBool, parseParams, queryOf, targetOf } from "@steppe/api";
 import { type Call, HTTP_STATUS, SteppeError } from "@steppe/model";
 import { type ClientInputRequest, QueryOptions } from "@steppe/proto";
 import { type RawData, type WebSocket, WebSocketServer } from "ws";
 import { admit } from "./admission.ts";
 import type { AppContext, HttpExchange } from "./http-exchange.ts";
 import type { RegionServices } from "./needs.ts";
-import { parseBool, parseParams, queryOf } from "./request/params.ts";
-import { targetOf } from "./request/target.ts";
 import { readJson, type TerminalRequest, terminalRequest } from "./terminal-requests.ts";
 
 /** The API's close codes are these and an HTTP status. */

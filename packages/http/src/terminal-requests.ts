@@ -1,8 +1,9 @@
 // What a websocket may ask for: a command of the user's own in a task, or one that the job gives a name.
+
+import { type Params, parseBool } from "@steppe/api";
 import { type Call, own, quote, SteppeError } from "@steppe/model";
 import { JobAllocationsRequest, type QueryOptions } from "@steppe/proto";
 import type { RegionServices } from "./needs.ts";
-import { type Params, parseBool } from "./request/params.ts";
 
 /** What the node agent is asked for. */
 export interface NodeRequest {

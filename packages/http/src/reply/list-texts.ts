@@ -2,8 +2,8 @@
 // once. Each piece is written and compressed once for all of them, and other requests are served in between.
 import { once } from "node:events";
 import { constants, createDeflate, createGzip } from "node:zlib";
+import type { Encoding } from "@steppe/api";
 import { type Clock, Fifo } from "@steppe/model";
-import type { Encoding } from "./payload.ts";
 
 /** Rows in one piece: some hundred kB, a few milliseconds. */
 const PIECE_ROWS = 256;

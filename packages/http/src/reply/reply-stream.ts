@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import { constants, createDeflate, createGzip, type Deflate, type Gzip } from "node:zlib";
-import type { Encoding } from "./payload.ts";
+import type { Encoding } from "@steppe/api";
 
 // A piece is to reach the client now, not when the packer's window is full.
 const AT_ONCE = { flush: constants.Z_SYNC_FLUSH, level: 3 };

@@ -1,3 +1,4 @@
+import { parseObject, readOptions, requiredBody, stringField, writeOptions } from "@steppe/api";
 import { formatDuration, fromJson, listToJson, own, SteppeError, setOwn, toJson } from "@steppe/model";
 import {
   type AclAuthMethod,
@@ -13,8 +14,6 @@ import {
 } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { RegionServices } from "../needs.ts";
-import { parseObject, stringField } from "../request/body.ts";
-import { readOptions, requiredBody, writeOptions } from "../request/target.ts";
 import { fixed, type Handler, type Methods, put, type Resource } from "../resource.ts";
 import { answerIndex } from "./write-reply.ts";
 

@@ -1,8 +1,9 @@
 // Who this agent knows: joining, ejecting and the servers that a client talks to.
+
+import { parseBool } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { ClientControls, ServerControls } from "../needs.ts";
-import { parseBool } from "../request/params.ts";
 import { fixed, needing, put, type Resource } from "../resource.ts";
 
 export const agentClusterResources: readonly Resource[] = [

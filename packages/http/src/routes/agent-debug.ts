@@ -1,14 +1,12 @@
 // A look into the running process: its log, its profiles, its host.
 
 import { randomUUID } from "node:crypto";
+import { Payload, parseBool, readOptions } from "@steppe/api";
 import { own, SteppeError } from "@steppe/model";
 import { type AgentArguments, answerOfAgent } from "../agent-answers.ts";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { LogLevel } from "../needs.ts";
-import { Payload } from "../reply/payload.ts";
 import { dataOf, whole } from "../reply/pieces.ts";
-import { parseBool } from "../request/params.ts";
-import { readOptions } from "../request/target.ts";
 import { fixed, needing, put, type Resource } from "../resource.ts";
 
 export const agentDebugResources: readonly Resource[] = [

@@ -1,7 +1,7 @@
+import { requiredBody } from "@steppe/api";
 import { formatTime, SteppeError } from "@steppe/model";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { ServerControls } from "../needs.ts";
-import { requiredBody } from "../request/target.ts";
 import { fixed, needing, put, type Resource } from "../resource.ts";
 
 export const agentSchedulerResources: readonly Resource[] = [

@@ -1,8 +1,6 @@
+import { allocationJson, boolParam, readOptions, writeOptions } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import type { HttpExchange } from "../http-exchange.ts";
-import { allocationJson } from "../reply/job-payload.ts";
-import { boolParam } from "../request/params.ts";
-import { readOptions, writeOptions } from "../request/target.ts";
 import { fixed, put, type Resource } from "../resource.ts";
 import { checks } from "./client.ts";
 import { servicesOfAllocation } from "./services.ts";

@@ -1,8 +1,7 @@
+import { boolField, type Fields, readOptions, requiredBody, writeOptions } from "@steppe/api";
 import { formatDuration, formatTime, own, parseDuration, SteppeError } from "@steppe/model";
 import { AutopilotConfiguration, type LogReplica, type Member, StatusRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { boolField, type Fields } from "../request/body.ts";
-import { readOptions, requiredBody, writeOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 import { casOf } from "./operator.ts";
 

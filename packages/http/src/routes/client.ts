@@ -1,12 +1,20 @@
 // What is asked of node agents: passed to the one that the allocation or node is on, from whichever region.
 
 import { randomUUID } from "node:crypto";
+import {
+  boolField,
+  type Fields,
+  mapField,
+  objectField,
+  parseBool,
+  parseObject,
+  readOptions,
+  requiredBody,
+  stringField,
+} from "@steppe/api";
 import { own, SteppeError } from "@steppe/model";
 import type { HttpExchange } from "../http-exchange.ts";
 import { dataOf, whole } from "../reply/pieces.ts";
-import { boolField, type Fields, mapField, objectField, parseObject, stringField } from "../request/body.ts";
-import { parseBool } from "../request/params.ts";
-import { readOptions, requiredBody } from "../request/target.ts";
 import { fixed, type Handler, type Methods, put, type Resource } from "../resource.ts";
 import { answerEmpty } from "./write-reply.ts";
 

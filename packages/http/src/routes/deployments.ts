@@ -1,3 +1,4 @@
+import { readOptions, readWrite, writeOptions } from "@steppe/api";
 import { SteppeError, toJson } from "@steppe/model";
 import type {
   DeploymentAllocHealthRequest,
@@ -9,7 +10,6 @@ import type {
 } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { RegionServices } from "../needs.ts";
-import { readOptions, readWrite, writeOptions } from "../request/target.ts";
 import { fixed, type Handler, type Resource } from "../resource.ts";
 import { answerWrite } from "./write-reply.ts";
 

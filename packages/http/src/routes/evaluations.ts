@@ -1,8 +1,7 @@
+import { metaFields, readOptions, requiredBody, writeOptions } from "@steppe/api";
 import { fromJson, SteppeError, toJson } from "@steppe/model";
 import type { EvaluationDeleteRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { metaFields } from "../reply/meta.ts";
-import { readOptions, requiredBody, writeOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 import { answerWrite } from "./write-reply.ts";
 

@@ -1,9 +1,7 @@
+import { parseBool, readOptions, targetOf, withRegion } from "@steppe/api";
 import { SteppeError, setOwn } from "@steppe/model";
 import { type Event, type EventBatch, type EventTopic, QueryOptions } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { withRegion } from "../reply/of-regions.ts";
-import { parseBool } from "../request/params.ts";
-import { readOptions, targetOf } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 
 export const eventResources: readonly Resource[] = [fixed("/v1/event/stream", { GET: stream })];

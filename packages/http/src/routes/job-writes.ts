@@ -1,4 +1,6 @@
 // Writes about a job that is there.
+
+import { boolField, intParam, objectField, parseObject, readWrite, stringField, writeOptions } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import {
   JobDispatchRequest,
@@ -10,9 +12,6 @@ import {
   type WriteOptions,
 } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { boolField, objectField, parseObject, stringField } from "../request/body.ts";
-import { intParam } from "../request/params.ts";
-import { readWrite, writeOptions } from "../request/target.ts";
 import { answerWrite, forceReply, registerReply, UNFILLED } from "./write-reply.ts";
 
 const MESSAGE = "JobEvaluateRequest";

@@ -1,11 +1,7 @@
+import { diffPieces, isLong, jobJson, jobPayload, metaFields, parseBool, readOptions } from "@steppe/api";
 import { listToJson, SteppeError, toJson } from "@steppe/model";
 import type { Job, JobDiff, QueryMeta } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { diffPieces, isLong } from "../reply/diff-pieces.ts";
-import { jobJson, jobPayload } from "../reply/job-payload.ts";
-import { metaFields } from "../reply/meta.ts";
-import { parseBool } from "../request/params.ts";
-import { readOptions } from "../request/target.ts";
 import { put, type Resource } from "../resource.ts";
 import { notUpgraded } from "./client.ts";
 import {

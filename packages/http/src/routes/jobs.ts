@@ -1,8 +1,7 @@
+import { boolParam, readOptions, requiredBody } from "@steppe/api";
 import { fromJson } from "@steppe/model";
 import { type JobStatusesAlloc, type JobStatusesJob, JobStatusesRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { boolParam } from "../request/params.ts";
-import { readOptions, requiredBody } from "../request/target.ts";
 import { fixed, put } from "../resource.ts";
 import { register } from "./register.ts";
 

@@ -1,9 +1,7 @@
+import { boolParam, parseObject, readOptions, writeOptions } from "@steppe/api";
 import { fromJson, listToJson, parseDuration, SteppeError, toJson } from "@steppe/model";
 import type { KeyringRotateRequest, NodeIntroductionRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { parseObject } from "../request/body.ts";
-import { boolParam } from "../request/params.ts";
-import { readOptions, writeOptions } from "../request/target.ts";
 import { fixed, put, type Resource } from "../resource.ts";
 
 const META = "RootKeyMeta";

@@ -1,3 +1,4 @@
+import { readWrite } from "@steppe/api";
 import { toJson } from "@steppe/model";
 import type {
   AclLoginRequest,
@@ -6,7 +7,6 @@ import type {
   AclTokenResponse,
 } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { readWrite } from "../request/target.ts";
 import { fixed, put, type Resource } from "../resource.ts";
 
 /** Whoever asks here has no token yet. */

@@ -1,11 +1,9 @@
+import { missingHeader, Payload, targetOf } from "@steppe/api";
 import { type Call, knownRegions, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { Gauge, MetricsSnapshot } from "../needs.ts";
-import { missingHeader } from "../reply/meta.ts";
 import { metricsJson, prometheusText } from "../reply/metrics.ts";
-import { Payload } from "../reply/payload.ts";
-import { targetOf } from "../request/target.ts";
 
 /** More gauges of jobs go out in pieces: ten thousand jobs have 70,000. */
 const ROWS_AT_ONCE = 64;
@@ -35,7 +33,7 @@ async function metricsOfAll(exchange: HttpExchange): Promise<MetricsSnapshot> {
     throw result.reason;
   });
   const missing = regions.filter((_, i) => found[i] === undefined);
-  if (missing.length > 0) exchange.header(...missingHeader(missing));
+  if (missing.length > 0) for (const header of Object.entries(missingHeader(missing))) exchange.header(...header);
   const answered = regions.map(
     (region, i): Gauge => ({ Name: "steppe.region.answered", Labels: { region }, Value: found[i] ? 1 : 0 }),
   );

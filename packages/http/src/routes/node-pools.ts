@@ -1,7 +1,7 @@
+import { readOptions, requiredBody, writeOptions } from "@steppe/api";
 import { fromJson, parseDuration, SteppeError, toJson } from "@steppe/model";
 import type { NodePool } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { readOptions, requiredBody, writeOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 import { answerIndex } from "./write-reply.ts";
 

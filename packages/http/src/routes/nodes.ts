@@ -1,10 +1,19 @@
+import {
+  allocationJson,
+  boolField,
+  boolParam,
+  type Fields,
+  mapField,
+  objectField,
+  parseBool,
+  readOptions,
+  requiredBody,
+  stringField,
+  writeOptions,
+} from "@steppe/api";
 import { fromJson, own, SteppeError, toJson } from "@steppe/model";
 import type { DrainSpec, NodeWriteResponse } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { allocationJson } from "../reply/job-payload.ts";
-import { boolField, type Fields, mapField, objectField, stringField } from "../request/body.ts";
-import { boolParam, parseBool } from "../request/params.ts";
-import { readOptions, requiredBody, writeOptions } from "../request/target.ts";
 import { fixed, put, type Resource } from "../resource.ts";
 import { nodePoolResources } from "./node-pools.ts";
 import { answerWrite, UNFILLED } from "./write-reply.ts";

@@ -1,7 +1,7 @@
+import { readOptions, requiredBody, writeOptions } from "@steppe/api";
 import { fromJson, SteppeError, toJson } from "@steppe/model";
 import { PreemptionConfig, type SchedulerConfiguration } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { readOptions, requiredBody, writeOptions } from "../request/target.ts";
 import { fixed, put, type Resource } from "../resource.ts";
 import { answerWrite } from "./write-reply.ts";
 

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { requiredBody, targetOf } from "@steppe/api";
 import { fromJson, SteppeError } from "@steppe/model";
 import type { JobsParseRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { requiredBody, targetOf } from "../request/target.ts";
 import { fixed, put } from "../resource.ts";
 
 const MESSAGE = "JobsParseRequest";

@@ -1,6 +1,6 @@
+import { readOptions, writeOptions } from "@steppe/api";
 import { SteppeError, toJson } from "@steppe/model";
 import type { HttpExchange } from "../http-exchange.ts";
-import { readOptions, writeOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 import { answerIndex } from "./write-reply.ts";
 

@@ -1,8 +1,9 @@
 // What clients know as Raft's: here the copies of the region's log, and the lease.
+
+import { readOptions, writeOptions } from "@steppe/api";
 import { quote, SteppeError } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { readOptions, writeOptions } from "../request/target.ts";
 import { fixed, put, type Resource } from "../resource.ts";
 
 export const raftResources: readonly Resource[] = [

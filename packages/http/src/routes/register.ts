@@ -1,10 +1,9 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
+
+import { boolParam, diffPieces, intParam, isLong, requiredBody, resolveRegion, writeOptions } from "@steppe/api";
 import { fromJson, namesRegions, SteppeError, toJson } from "@steppe/model";
 import type { Job, JobPlanRequest, JobPlanResponse, JobRegisterRequest, JobValidateRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { diffPieces, isLong } from "../reply/diff-pieces.ts";
-import { boolParam, intParam } from "../request/params.ts";
-import { requiredBody, resolveRegion, writeOptions } from "../request/target.ts";
 import { fixed, put } from "../resource.ts";
 import { answerWrite, deregisterReply, registerReply, warningsText } from "./write-reply.ts";
 

@@ -1,7 +1,7 @@
+import { readOptions, readWrite } from "@steppe/api";
 import { SteppeError, toJson } from "@steppe/model";
 import type { JobScaleRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { readOptions, readWrite } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 import { answerWrite, registerReply } from "./write-reply.ts";
 

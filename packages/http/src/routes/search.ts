@@ -1,9 +1,7 @@
+import { metaFields, readOptions, requiredBody, stringField } from "@steppe/api";
 import { fromJson, toJson } from "@steppe/model";
 import type { QueryMeta, SearchRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { metaFields } from "../reply/meta.ts";
-import { stringField } from "../request/body.ts";
-import { readOptions, requiredBody } from "../request/target.ts";
 import { fixed, put, type Resource } from "../resource.ts";
 
 export const searchResources: readonly Resource[] = [

@@ -1,8 +1,7 @@
+import { Payload, readOptions, writeOptions } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import type { ServiceRegistrationsResponse, ServiceStub } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { Payload } from "../reply/payload.ts";
-import { readOptions, writeOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 
 export const serviceResources: readonly Resource[] = [

@@ -2,12 +2,12 @@ import { createHash, type Hash } from "node:crypto";
 import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { readOptions } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
 import type { RegionServices, Restored, SnapshotService } from "../needs.ts";
 import { dataOf } from "../reply/pieces.ts";
-import { readOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 
 export const snapshotResources: readonly Resource[] = [

@@ -1,8 +1,7 @@
+import { Payload, targetOf, writeOptions } from "@steppe/api";
 import { StatusRequest } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
 import { openApiDocument } from "../openapi/document.ts";
-import { Payload } from "../reply/payload.ts";
-import { targetOf, writeOptions } from "../request/target.ts";
 import { fixed, type Resource } from "../resource.ts";
 import { answerIndex } from "./write-reply.ts";
 

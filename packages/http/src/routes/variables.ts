@@ -1,9 +1,7 @@
+import { objectField, Payload, readOptions, requiredBody, stringField, writeOptions } from "@steppe/api";
 import { formatDuration, fromJson, own, parseDuration, SteppeError, toJson } from "@steppe/model";
 import { Variable, type VariableMetadata, type VariableWriteResponse } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { Payload } from "../reply/payload.ts";
-import { objectField, stringField } from "../request/body.ts";
-import { readOptions, requiredBody, writeOptions } from "../request/target.ts";
 import { fixed, type Handler, type Resource } from "../resource.ts";
 
 export const variableResources: readonly Resource[] = [

@@ -1,6 +1,6 @@
+import { readOptions } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import type { HttpExchange } from "../http-exchange.ts";
-import { readOptions } from "../request/target.ts";
 import { fixed, type Handler, type Methods, type Resource } from "../resource.ts";
 
 // What there is nothing behind: answered as a Nomad that has none of it.

@@ -1,6 +1,6 @@
+import { Payload } from "@steppe/api";
 import type { JobRegisterResponse } from "@steppe/proto";
 import type { HttpExchange } from "../http-exchange.ts";
-import { Payload } from "../reply/payload.ts";
 
 // The API embeds a read's meta data in the answers to writes and never fills it in.
 export const UNFILLED = { LastContact: 0, KnownLeader: false, NextToken: "" };

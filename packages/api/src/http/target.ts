@@ -4,9 +4,8 @@ import type { IncomingHttpHeaders } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { DAY, fromJson, namesRegions, parseDuration, quote, regionsOf, SteppeError } from "@steppe/model";
 import type { Job, QueryOptions, WriteOptions } from "@steppe/proto";
-import type { HttpExchange } from "../http-exchange.ts";
-import type { HttpNeeds } from "../needs.ts";
 import { type Fields, parseObject, stringField } from "./body.ts";
+import type { HttpAgent, HttpRequest } from "./exchange.ts";
 import { queryOptions } from "./query-options.ts";
 
 /** Bytes. */
@@ -24,9 +23,9 @@ export interface Body {
 const NO_BODY: Body = { message: "", fields: {} };
 
 /** The options of a read. One that may wait long is ended when the app closes. */
-export function readOptions(exchange: HttpExchange, body: Body = NO_BODY): QueryOptions {
-  const options = { ...queryOptions(exchange.params), ...targetOf(exchange, body) };
-  if (options.MinQueryIndex > 0) exchange.mayBlock();
+export function readOptions(http: HttpRequest, body: Body = NO_BODY): QueryOptions {
+  const options = { ...queryOptions(http.params), ...targetOf(http, body) };
+  if (options.MinQueryIndex > 0) http.mayBlock();
   return options;
 }
 
@@ -34,19 +33,19 @@ export function readOptions(exchange: HttpExchange, body: Body = NO_BODY): Query
  * The options of a write, once its body is read; `job` is the one that it is about, when the body has one. Without an
  * `Idempotency-Key` the request ID stays empty: the router makes one.
  */
-export function writeOptions(exchange: HttpExchange, body: Body = NO_BODY, job?: Job): WriteOptions {
-  const key = requestId(exchange.headers);
+export function writeOptions(http: HttpRequest, body: Body = NO_BODY, job?: Job): WriteOptions {
+  const key = requestId(http.headers);
   return {
-    ...targetOf(exchange, body, job),
+    ...targetOf(http, body, job),
     RequestID: key,
-    Fingerprint: key === "" ? "" : exchange.fingerprint(),
+    Fingerprint: key === "" ? "" : http.fingerprint(),
     Forwarded: false,
-    WaitUntil: waitUntil(exchange),
+    WaitUntil: waitUntil(http),
   };
 }
 
 /** How long the write may wait for a region that cannot be reached; undefined: it is refused. */
-function waitUntil({ params: { queue }, needs }: HttpExchange): number | undefined {
+function waitUntil({ params: { queue }, needs }: HttpRequest): number | undefined {
   if (queue === undefined) return undefined;
   const time = parseDuration(queue);
   if (time !== undefined && time > 0 && time <= DAY) return needs.clock.wallNs() + time;
@@ -55,7 +54,7 @@ function waitUntil({ params: { queue }, needs }: HttpExchange): number | undefin
 
 /** The URL counts before the body, and the body before the job in it. */
 export function targetOf(
-  { needs, params, headers }: Pick<HttpExchange, "needs" | "params" | "headers">,
+  { needs, params, headers }: Pick<HttpRequest, "needs" | "params" | "headers">,
   { message, fields }: Body = NO_BODY,
   job?: Job,
 ): Target {
@@ -75,7 +74,7 @@ export function targetOf(
  * The region that a name given in a request means; empty = own. `global` is an ordinary name where a region is called
  * so, be it alive or not, and means "here" where none is: old clients write it into every job.
  */
-export function resolveRegion(needs: HttpNeeds, name: string): string {
+export function resolveRegion(needs: HttpAgent, name: string): string {
   if (name === needs.region) return "";
   if (name !== "global") return name;
   const isKnown = needs.regions().includes("global") || needs.members().some((member) => member.Region === "global");
@@ -86,7 +85,7 @@ export function resolveRegion(needs: HttpNeeds, name: string): string {
  * Where a job that names its regions is sent: the one that is asked for, else the own one if it is among
  * them, else the first that can be reached. That one gives the others their copies.
  */
-function homeOf(needs: HttpNeeds, job: Job, asked: string): string {
+function homeOf(needs: HttpAgent, job: Job, asked: string): string {
   if (asked !== "") return resolveRegion(needs, asked);
   const names = regionsOf(job);
   if (names.includes(needs.region)) return "";
@@ -95,8 +94,8 @@ function homeOf(needs: HttpNeeds, job: Job, asked: string): string {
 }
 
 /** The body as JSON. Throws `invalid` when there is none. */
-export async function requiredBody(exchange: HttpExchange): Promise<Fields> {
-  const body = await exchange.body();
+export async function requiredBody(http: HttpRequest): Promise<Fields> {
+  const body = await http.body();
   if (body.length === 0) throw new SteppeError("invalid", "Request body is empty");
   const fields = parseObject(body);
   // What is made of a long one takes as long as reading it did.
@@ -106,12 +105,12 @@ export async function requiredBody(exchange: HttpExchange): Promise<Fields> {
 
 /** A write that is a message of the contract, beside whose fields the body may name the target. */
 export async function readWrite<T extends { readonly Write: WriteOptions | undefined }>(
-  exchange: HttpExchange,
+  http: HttpRequest,
   message: string,
 ): Promise<T & { readonly Write: WriteOptions }> {
-  const fields = await requiredBody(exchange);
+  const fields = await requiredBody(http);
   const request = fromJson<T>(message, fields, message);
-  return { ...request, Write: writeOptions(exchange, { message, fields }) };
+  return { ...request, Write: writeOptions(http, { message, fields }) };
 }
 
 /** The secret of `X-Nomad-Token`, else of `Authorization: Bearer`; empty when there is none. */

@@ -1,6 +1,6 @@
 import { MINUTE, parseDuration, quote, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
-import { givenToken } from "../paging-token.ts";
+import { givenToken } from "./paging-token.ts";
 import { type Params, parseBool } from "./params.ts";
 
 const MAX_UINT64 = 2 ** 64;

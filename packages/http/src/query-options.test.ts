@@ -1,7 +1,7 @@
 import { MINUTE, SECOND } from "@steppe/model";
 import { type JobListRequest, JobListResponse } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
-import { createWorld, META } from "../testing/world.ts";
+import { createWorld, META } from "./testing/world.ts";
 
 async function list(query: string, headers: Record<string, string> = {}) {
   const { app, calls } = createWorld({
