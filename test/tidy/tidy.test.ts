@@ -93,8 +93,8 @@ test("imports between packages, point one way", () => {
     .filter((source) => !source.isTest)
     .flatMap((source) =>
       [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
-        // The one recursive removal is for all, and has no clock in it.
-        .filter(([, , door]) => door !== "/remove-tree")
+        // These are for all, and have no clock in them.
+        .filter(([, , door]) => door !== "/remove-tree" && door !== "/process-stat")
         .filter(([, target]) => target !== source.package && !MAY_SEE[source.package]?.includes(target ?? ""))
         .map(([, target]) => `${source.path} imports @steppe/${target}`),
     );
@@ -103,7 +103,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

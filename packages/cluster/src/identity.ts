@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { readProcessStat } from "@steppe/runtime/process-stat";
 import { isHeldOpen } from "./tasks/process-groups.ts";
 
 export interface Identity {
@@ -79,14 +80,11 @@ function startOf(pid: number): string | undefined {
 }
 
 function startFromProc(pid: number): string | undefined {
+  const stat = readProcessStat(pid);
+  // Ports and locks are held until the last thread has gone.
+  if (stat === undefined || (stat.state === "Z" && stat.threads <= 1)) return undefined;
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-    // The command name, in parentheses, may contain spaces.
-    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    const [state, threads, ticks] = [fields[0], Number(fields[17]), fields[19]];
-    // Ports and locks are held until the last thread has gone.
-    if (state === "Z" && threads <= 1) return undefined;
-    return `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${ticks}`;
+    return `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${stat.startTicks}`;
   } catch {
     return undefined;
   }

@@ -1,5 +1,6 @@
 // What processes of this machine have used, from /proc.
 import { readdirSync, readFileSync } from "node:fs";
+import { readProcessStat } from "@steppe/runtime/process-stat";
 
 /** Milliseconds of CPU that the processes and those that they began used so far, all threads, to 10 ms. */
 export function cpuMs(pids: readonly number[]): number {
@@ -8,11 +9,8 @@ export function cpuMs(pids: readonly number[]): number {
 
 /** With that of its children that have ended. 0 when it has ended itself meanwhile: then it is its parent's. */
 function cpuOf(pid: number): number {
-  const text = read(`/proc/${pid}/stat`);
-  // The name in parentheses may hold blanks; user and system time are the 12th and 13th field after it, the children's
-  // follow.
-  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  return [11, 12, 13, 14].reduce((sum, i) => sum + Number(fields[i] ?? 0), 0) * 10;
+  const stat = readProcessStat(pid);
+  return stat === undefined ? 0 : (stat.userTicks + stat.systemTicks + stat.reapedChildrenTicks) * 10;
 }
 
 /** Resident memory of it and those that it began now, MB. */

@@ -3,8 +3,9 @@
 // Two regions of two servers, a worker and a NATS node each; all that they say to each other passes proxies that fall
 // silent: nobody is told, as with a network that drops everything. Local writes go on at a light, steady rate, and users ask
 // for the other region the whole time.
-import { readFileSync } from "node:fs";
+
 import { Cluster, type Writer } from "@steppe/cluster";
+import { readProcessStat } from "@steppe/runtime/process-stat";
 import { call, eventually } from "../../kit/api.ts";
 import { percentile } from "../../kit/samples.ts";
 import { variableWriter } from "../../kit/writers.ts";
@@ -116,8 +117,9 @@ function phaseOf(writer: Writer, from: number, to: number): Phase {
 function cpuOf(cluster: Cluster): number[] {
   return NAMES.map((name) =>
     cluster.region(name).servers.reduce((sum, { pid }) => {
-      const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
-      return sum + ((Number(fields[11]) + Number(fields[12])) * 1000) / TICKS_PER_SECOND;
+      const stat = readProcessStat(Number(pid));
+      if (stat === undefined) throw new Error(`a server of ${name} has ended`);
+      return sum + ((stat.userTicks + stat.systemTicks) * 1000) / TICKS_PER_SECOND;
     }, 0),
   );
 }

@@ -1,5 +1,6 @@
 // Telling a process from a later one with the same number.
 import { existsSync, readFileSync } from "node:fs";
+import { readProcessStat } from "@steppe/runtime/process-stat";
 import type { HandleState } from "./driver.ts";
 import { hasLeaderExited } from "./group-record.ts";
 
@@ -21,14 +22,9 @@ export function isOurs(state: HandleState): boolean {
 
 /** Clock ticks since boot at which the process started; undefined when there is none, or only its remains. */
 export function processStart(pid: number): string | undefined {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-    // The command name is in parentheses and may hold anything; fields are counted after the last one.
-    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    return fields[0] === "Z" || fields[0] === "X" ? undefined : fields[19];
-  } catch {
-    return processStartWithoutProc(pid);
-  }
+  const stat = readProcessStat(pid);
+  if (stat === undefined) return processStartWithoutProc(pid);
+  return stat.state === "Z" || stat.state === "X" ? undefined : String(stat.startTicks);
 }
 
 /** Systems without /proc only tell whether there is a process. */

@@ -1,6 +1,7 @@
 // The machine's processes, for finding those that have left their task's process group.
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { readProcessStat } from "@steppe/runtime/process-stat";
 
 export interface ProcessEntry {
   readonly pid: number;
@@ -22,15 +23,12 @@ export function readProcessTable(): ProcessEntry[] {
 }
 
 function readFromProc(pid: number): ProcessEntry[] {
-  const stat = orEmpty(() => readFileSync(`/proc/${pid}/stat`, "latin1"));
-  // The command name before these fields is in parentheses and may contain anything.
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  const [state, parent, group] = fields;
+  const stat = readProcessStat(pid);
   // The main thread shows as a zombie while other threads still keep the process's sockets open.
-  if (stat === "" || (state === "Z" && fields[17] === "1")) return [];
+  if (stat === undefined || (stat.state === "Z" && stat.threads === 1)) return [];
   const environment = orEmpty(() => readFileSync(`/proc/${pid}/environ`, "utf8")).split("\0");
   const mark = orEmpty(() => readlinkSync(`/proc/${pid}/fd/${MARK_FD}`));
-  return [{ pid, parent: Number(parent), group: Number(group), environment, mark }];
+  return [{ pid, parent: stat.parent, group: stat.group, environment, mark }];
 }
 
 /** The process may have ended, or be another user's. */
