@@ -6,7 +6,7 @@
 //    lags behind, and would stop allocations it has not heard of yet. Another try is made instead.
 // 4. A registration is a write, so it cannot lag. If its index is older too, the region has started afresh.
 //    Its messages are handed on, but marked until its index has caught up: a snapshot may yet be restored.
-import type { Clock, Logger, Random } from "@steppe/model";
+import { backoffMs, type Clock, type Logger, pause, type Random, retry } from "@steppe/model";
 import {
   type Node,
   type NodeAllocations,
@@ -15,7 +15,6 @@ import {
   NodeRegisterRequest,
   WatchAllocationsRequest,
 } from "@steppe/proto";
-import { backoffMs } from "./backoff.ts";
 import type { ServerPool } from "./server-pool.ts";
 
 export interface NodeSessionParts {
@@ -107,16 +106,12 @@ export class NodeSession {
     }, "registration failed; trying again");
   }
 
-  async #untilDone(attempt: () => Promise<void>, complaint: string, retry = RETRY): Promise<void> {
-    for (let failures = 0; !this.#closing.signal.aborted; failures++) {
-      try {
-        return await attempt();
-      } catch (error) {
-        if (this.#closing.signal.aborted) return;
-        this.#parts.logger.warn({ err: error }, complaint);
-        await this.#wait(backoffMs(retry, failures, this.#parts.random.fraction()));
-      }
-    }
+  #untilDone(attempt: () => Promise<void>, complaint: string, backoff = RETRY): Promise<void> {
+    const { clock, random, logger } = this.#parts;
+    return retry(clock, this.#closing.signal, attempt, (err, failures) => {
+      logger.warn({ err }, complaint);
+      return backoffMs(backoff, failures, random);
+    });
   }
 
   async #keepAlive(): Promise<void> {
@@ -167,7 +162,7 @@ export class NodeSession {
         logger.warn({ err: error, server: address }, "allocation stream failed; opening it again");
         pool.moveOnFrom(address);
       }
-      await this.#wait(backoffMs(STREAM_RETRY, failures, random.fraction()));
+      await this.#wait(backoffMs(STREAM_RETRY, failures, random));
       failures += 1;
     }
   }
@@ -194,8 +189,6 @@ export class NodeSession {
   }
 
   async #wait(ms: number): Promise<void> {
-    await this.#parts.clock.after(ms, this.#closing.signal).catch(() => {
-      // Closing; the loops look.
-    });
+    await pause(this.#parts.clock, ms, this.#closing.signal);
   }
 }

@@ -4,9 +4,8 @@
 //    overtaken by a newer one of the same allocation, which waits for its acknowledgement.
 // 2. A batch whose outcome is unknown is sent again, the same, with the same request ID.
 // 3. An update leaves only when acknowledged, or when refused on its own as malformed.
-import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import { backoffMs, type Clock, type Logger, type Random, retry, SteppeError } from "@steppe/model";
 import { type AllocationUpdate, type NodeIdentity, NodeUpdateAllocationsRequest } from "@steppe/proto";
-import { backoffMs } from "./backoff.ts";
 import type { NodeAgentServer } from "./needs.ts";
 import type { ServerPool } from "./server-pool.ts";
 
@@ -180,24 +179,15 @@ export class StatusOutbox<T extends { readonly ID: string }> {
   /** Returns when acknowledged, refused for good, or closing. */
   async #deliver(batch: readonly T[]): Promise<void> {
     const request = { updates: batch, nodes: this.#nodesOf(batch), requestId: this.#random.id() };
-    for (let failures = 0; !this.#closing.signal.aborted; failures++) {
-      try {
-        await this.#pool.call(this.#closing.signal, (server, signal) => this.#deliverTo(server, request, signal));
-        this.#acknowledged += batch.length;
-        return;
-      } catch (error) {
-        if (this.#closing.signal.aborted) return;
-        if (isRefusedForGood(error)) return this.#divide(batch, error);
-        this.#logger.warn(
-          { err: error, updates: batch.length },
-          "allocation updates were not acknowledged; sending again",
-        );
-        const waitMs = backoffMs(RETRY, failures, this.#random.fraction());
-        await this.#clock.after(waitMs, this.#closing.signal).catch(() => {
-          // Closing; the loop ends.
-        });
-      }
-    }
+    const send = async () => {
+      await this.#pool.call(this.#closing.signal, (server, signal) => this.#deliverTo(server, request, signal));
+      this.#acknowledged += batch.length;
+    };
+    await retry(this.#clock, this.#closing.signal, send, (err, failures) => {
+      if (isRefusedForGood(err)) throw err;
+      this.#logger.warn({ err, updates: batch.length }, "allocation updates were not acknowledged; sending again");
+      return backoffMs(RETRY, failures, this.#random);
+    }).catch((refusal: unknown) => this.#divide(batch, refusal));
   }
 
   /** Servers look at the secret of each: of a thousand nodes those are named that the batch is about. */

@@ -1,4 +1,7 @@
+import { retry } from "@steppe/model/retry";
+
 const POLL_MS = 50;
+const CLOCK = { after: (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms)) };
 
 export interface UntilOptions {
   /** Default 30 s. */
@@ -16,19 +19,17 @@ export interface UntilOptions {
 export async function until<T>(
   what: string,
   attempt: () => T | Promise<T>,
-  { timeoutMs = 30_000, pauseMs = POLL_MS, signal }: UntilOptions = {},
+  { timeoutMs = 30_000, pauseMs = POLL_MS, signal = new AbortController().signal }: UntilOptions = {},
 ): Promise<Exclude<T, undefined | false>> {
   const end = performance.now() + timeoutMs;
-  for (;;) {
-    signal?.throwIfAborted();
-    let cause: unknown;
-    try {
-      const found = await attempt();
-      if (found !== undefined && found !== false) return found as Exclude<T, undefined | false>;
-    } catch (error) {
-      cause = error;
-    }
+  const check = async () => {
+    const found = await attempt();
+    return found === undefined || found === false ? Promise.reject() : (found as Exclude<T, undefined | false>);
+  };
+  const found = await retry(CLOCK, signal, check, (cause) => {
     if (performance.now() > end) throw new Error(`not within ${timeoutMs} ms: ${what}`, { cause });
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
-  }
+    return pauseMs;
+  });
+  if (found === undefined) throw signal.reason;
+  return found;
 }

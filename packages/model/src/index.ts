@@ -65,6 +65,7 @@ export {
   trackReschedule,
 } from "./reschedule.ts";
 export { allocatedResources, type GroupResources, groupResources, wholeCores } from "./resources.ts";
+export { backoffMs, retry } from "./retry.ts";
 export { sameMessage } from "./same.ts";
 export type { Call, CallerAccess, Service, ServiceDefinition } from "./service.ts";
 export {

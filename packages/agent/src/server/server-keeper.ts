@@ -1,5 +1,5 @@
 import { LogGapError } from "@steppe/log";
-import { type Clock, type Logger, pause, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, retry, SteppeError } from "@steppe/model";
 import { DigestMismatchError } from "@steppe/state";
 import type { Server } from "./server.ts";
 
@@ -95,16 +95,13 @@ export class ServerKeeper {
     const before = this.#server;
     this.#server = undefined;
     await before?.close().catch((err: unknown) => logger.warn({ err }, "the server did not close cleanly"));
-    while (!signal.aborted) {
-      try {
-        await this.start(why instanceof LogGapError ? why : undefined);
-        logger.info({}, "the server serves again");
-        return;
-      } catch (err) {
-        if (signal.aborted) return;
-        logger.error({ err }, "the server cannot start; trying again");
-        await pause(clock, RETRY_MS, signal);
-      }
-    }
+    const start = async () => {
+      await this.start(why instanceof LogGapError ? why : undefined);
+      logger.info({}, "the server serves again");
+    };
+    await retry(clock, signal, start, (err) => {
+      logger.error({ err }, "the server cannot start; trying again");
+      return RETRY_MS;
+    });
   }
 }

@@ -3,9 +3,8 @@
 // 1. A request is answered by the server that it came from: another one has no caller for it.
 // 2. The next piece is sent when the last one was taken in, so that a slow reader holds the file, not memory.
 // 3. A request that nobody waits for any more is aborted.
-import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
+import { backoffMs, type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import type { NodeCall, NodeIdentity, NodeRequest } from "@steppe/proto";
-import { backoffMs } from "../backoff.ts";
 import type { NodeAgentServer } from "../needs.ts";
 import type { ServerPool } from "../server-pool.ts";
 
@@ -91,8 +90,7 @@ export class RequestServer {
         // The allocation stream, which is to the same server, moves on where that is called for.
         logger.debug({ err: error, server: pool.current }, "stream of requests failed; opening it again");
       }
-      const waitMs = backoffMs(RETRY, failures, random.fraction());
-      await pause(clock, waitMs, this.#closing.signal);
+      await pause(clock, backoffMs(RETRY, failures, random), this.#closing.signal);
     }
   }
 

@@ -1,7 +1,6 @@
 // The identities that a task shows to others: fetched before each start, and again when half of their time is over.
-import { type Clock, type Logger, pause, type Random } from "@steppe/model";
+import { backoffMs, type Clock, type Logger, pause, type Random, retry } from "@steppe/model";
 import type { NodeSignIdentityResponse, Task, WorkloadIdentity } from "@steppe/proto";
-import { backoffMs } from "../backoff.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { writeInside } from "../inside-dir.ts";
 import * as happen from "../task/events.ts";
@@ -66,23 +65,18 @@ class IdentityStep implements PrestartStep {
   }
 
   /** Undefined once the signal aborts. */
-  async #signed(
+  #signed(
     { Name }: WorkloadIdentity,
     { note }: Pick<PrestartRequest, "note">,
     signal: AbortSignal,
   ): Promise<NodeSignIdentityResponse | undefined> {
     const { sign, clock, random, logger } = this.#parts;
-    for (let failures = 0; !signal.aborted; failures++) {
-      try {
-        return await sign(Name, signal);
-      } catch (error) {
-        if (signal.aborted) return undefined;
-        logger.warn({ err: error, identity: Name }, "an identity was not signed; trying again");
-        if (failures === 1) note(happen.hookMessage(`Waiting for identity ${Name}: ${(error as Error).message}`));
-        await pause(clock, backoffMs(RETRY, failures, random.fraction()), signal);
-      }
-    }
-    return undefined;
+    const attempt = () => sign(Name, signal);
+    return retry(clock, signal, attempt, (error, failures) => {
+      logger.warn({ err: error, identity: Name }, "an identity was not signed; trying again");
+      if (failures === 1) note(happen.hookMessage(`Waiting for identity ${Name}: ${(error as Error).message}`));
+      return backoffMs(RETRY, failures, random);
+    });
   }
 
   async #renew(identity: WorkloadIdentity, ttlNs: number, request: PrestartRequest): Promise<void> {

@@ -1,7 +1,6 @@
 // What queries of a task's templates were answered last. Each is asked again and again, as a blocking query, for as
 // long as a template reads it.
-import { type Clock, type Logger, pause, type Random } from "@steppe/model";
-import { backoffMs } from "../backoff.ts";
+import { backoffMs, type Clock, type Logger, pause, type Random } from "@steppe/model";
 import type { Query } from "../query.ts";
 
 export interface AnswersParts {
@@ -81,7 +80,7 @@ export class Answers {
         if (signal.aborted) return;
         followed.problem = error instanceof Error ? error.message : String(error);
         logger.debug({ err: error, query: query.name }, "a template's query failed; trying again");
-        await pause(clock, backoffMs(RETRY, failures++, random.fraction()), signal);
+        await pause(clock, backoffMs(RETRY, failures++, random), signal);
       }
     }
   }

@@ -1,9 +1,8 @@
 // A task's token of Vault: got before it starts, kept alive for as long as it is there, and replaced when it ends.
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Clock, Logger, Random } from "@steppe/model";
+import { backoffMs, type Clock, type Logger, type Random, retry } from "@steppe/model";
 import type { Vault } from "@steppe/proto";
-import { backoffMs } from "../backoff.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { readIfThere } from "../durable-files.ts";
 import { readInside, writeInside } from "../inside-dir.ts";
@@ -114,16 +113,14 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 
   /** Throws what Vault refuses. */
-  async #patiently<T>(call: () => Promise<T>): Promise<T> {
+  async #patiently(call: () => Promise<VaultToken>): Promise<VaultToken> {
     const { clock, random } = this.#parts;
-    for (let failures = 0; ; ) {
-      try {
-        return await call();
-      } catch (error) {
-        if (!mayPass(error)) throw error;
-        await clock.after(backoffMs(RETRY, failures++, random.fraction()), this.#closing.signal);
-      }
-    }
+    const token = await retry(clock, this.#closing.signal, call, (error, failures) => {
+      if (!mayPass(error)) throw error;
+      return backoffMs(RETRY, failures, random);
+    });
+    if (token === undefined) throw this.#closing.signal.reason;
+    return token;
   }
 
   async #replace(): Promise<void> {

@@ -1,3 +1,4 @@
+import { backoffMs } from "@steppe/model";
 import {
   BrokerAckRequest,
   type BrokerDelivery,
@@ -123,7 +124,7 @@ export class Worker {
       } catch (error) {
         if (!resting.aborted) {
           this.#needs.logger.debug({ err: error }, "no broker answers");
-          await this.#backOff(failures++, resting);
+          await new Alarm().wait(this.#needs.clock, backoffMs(BACKOFF, failures++, this.#needs.random), resting);
         }
         if (termOver.aborted) failures = 0;
       }
@@ -144,13 +145,6 @@ export class Worker {
     } finally {
       this.#waiting.delete(name);
     }
-  }
-
-  /** From 20 ms to half a second, spread so that workers do not ask in step. */
-  #backOff(failures: number, signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#needs;
-    const ms = Math.min(BACK_OFF_MIN_MS * 2 ** failures, BACK_OFF_MAX_MS);
-    return new Alarm().wait(clock, ms * (0.5 + 0.5 * random.fraction()), signal);
   }
 
   async #process(name: string, deliveries: readonly BrokerDelivery[]): Promise<void> {
@@ -202,8 +196,8 @@ export class Worker {
   }
 }
 
-const BACK_OFF_MIN_MS = 20;
-const BACK_OFF_MAX_MS = 500;
+/** With jitter, so that workers do not ask in step. */
+const BACKOFF = { baseMs: 20, maxMs: 500 };
 /** On top of the time the broker may hold a request. */
 const ANSWER_MS = 1_000;
 /** How long a worker that stops waits for answers to what it has asked; a broker that lives gives them at once. */

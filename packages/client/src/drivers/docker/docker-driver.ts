@@ -3,7 +3,7 @@
 // 1. A container is named after its task and allocation; one of that name that is there already is replaced.
 // 2. The engine ends and outlives the agent on its own terms: whoever waits for a container waits through its absence.
 // 3. A container is removed once its task's end is on record, so that an agent that is killed learns of it all the same.
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { type Clock, type Logger, pause, retry } from "@steppe/model";
 import {
   type Driver,
   DriverError,
@@ -238,17 +238,15 @@ export class DockerDriver implements Driver {
       await pause(clock, timeoutMs, done.signal);
     }
     const seconds = signal === "" ? Math.ceil(timeoutMs / 1000) : 0;
-    while (!done.signal.aborted) {
-      try {
-        const call = { query: { t: seconds }, timeoutMs: seconds * 1000 + 60_000 };
-        await this.#engine.post(`/containers/${container}/stop`, call);
-        return;
-      } catch (error) {
-        if (error instanceof EngineError && error.status === 404) return;
-        logger.warn({ err: error, container }, "container not stopped; trying again");
-        await pause(clock, RETRY_MS, done.signal);
-      }
-    }
+    const call = { query: { t: seconds }, timeoutMs: seconds * 1000 + 60_000 };
+    const stop = () =>
+      this.#engine.post(`/containers/${container}/stop`, call).catch((error: unknown) => {
+        if (!(error instanceof EngineError && error.status === 404)) throw error;
+      });
+    await retry(clock, done.signal, stop, (err) => {
+      logger.warn({ err, container }, "container not stopped; trying again");
+      return RETRY_MS;
+    });
   }
 
   async #kill(container: string, signal: string): Promise<void> {

@@ -10,7 +10,7 @@
 import { mkdirSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { type Clock, type Logger, pause, retry } from "@steppe/model";
 import { readIfThere } from "../../durable-files.ts";
 import type { TaskContext } from "../driver.ts";
 import { LOG_STREAMS, type LogFiles, type LogStream, logNumbers, logPath, taskLog } from "../output/log-files.ts";
@@ -119,19 +119,13 @@ export class ContainerOutput {
 
   async #keepCopying(channel: Channel, signal: AbortSignal): Promise<void> {
     const { container, clock, logger } = this.#source;
-    while (!signal.aborted) {
-      try {
-        return await this.#copy(channel, signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        // An engine that restarts, or a full disk, may pass. A refusal does not.
-        if (error instanceof EngineError && REFUSALS.includes(error.status)) {
-          return logger.warn({ err: error, container }, "the engine refuses the container's output");
-        }
-        logger.warn({ err: error, container }, "container output interrupted; retrying");
-        await pause(clock, RETRY_MS, signal);
-      }
-    }
+    const copy = () => this.#copy(channel, signal);
+    await retry(clock, signal, copy, (err) => {
+      // An engine that restarts, or a full disk, may pass. A refusal does not.
+      if (err instanceof EngineError && REFUSALS.includes(err.status)) throw err;
+      logger.warn({ err, container }, "container output interrupted; retrying");
+      return RETRY_MS;
+    }).catch((err: unknown) => logger.warn({ err, container }, "the engine refuses the container's output"));
   }
 
   async #copy(channel: Channel, signal: AbortSignal): Promise<void> {
