@@ -255,7 +255,8 @@ function credentialsOf(
           checkServerIdentity: (_host, { subjectaltname }) =>
             tls.verifyNames ? serverRefusal(certificateNames(subjectaltname), region) : undefined,
         });
-  // grpc-js keeps the socket of an attempt that hangs, and tells of it nowhere else.
+  // grpc-js keeps the socket of an attempt that hangs, and tells of it nowhere else. This method is private, so the
+  // version is pinned and channel.test.ts guards it.
   const createConnector = made._createSecureConnector.bind(made);
   made._createSecureConnector = (...given) => {
     const connector = createConnector(...given);
