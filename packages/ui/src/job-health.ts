@@ -1,4 +1,4 @@
-import type { JobStatus } from "./api/contract.ts";
+import type { JobStatus } from "@steppe/api-client";
 
 /** How a job is, in one word: what its status `running` does not tell. */
 export function healthOf({

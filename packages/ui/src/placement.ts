@@ -1,7 +1,7 @@
-import type { PlacementFailure } from "./api/contract.ts";
+import type { AllocMetric } from "@steppe/api-client";
 
 /** Why the allocations of a group find no place, in sentences. */
-export function placementWords(failure: PlacementFailure): string[] {
+export function placementWords(failure: AllocMetric): string[] {
   const { NodesEvaluated, NodesExhausted, NodesAvailable, ConstraintFiltered, ClassFiltered, DimensionExhausted } =
     failure;
   const nodes = (count: number) => `${count} ${count === 1 ? "node" : "nodes"}`;

@@ -1,6 +1,6 @@
 // What is known of each region: shown on every page, and still there of one that no longer answers.
 import { effect, signal } from "@preact/signals";
-import type { RegionLog, RegionSummary } from "./api/contract.ts";
+import type { RegionLog, RegionSummary } from "@steppe/api-client";
 
 export interface Seen {
   readonly summary: RegionSummary;

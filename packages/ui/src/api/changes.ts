@@ -1,8 +1,8 @@
 // One event stream for all that a page shows. Browsers keep six connections to a host, for all tabs together: so each tab
 // has one, and none while it is hidden.
 import { signal } from "@preact/signals";
-import { linesOf } from "./lines.ts";
-import { open, token } from "./request.ts";
+import { readLines } from "@steppe/api-client";
+import { api, token } from "./request.ts";
 
 export interface Follower {
   /** `Job`, or `Job:web` for what is about that job alone. */
@@ -68,14 +68,14 @@ function adjust(): void {
 }
 
 async function read(topics: readonly string[], signal: AbortSignal): Promise<void> {
-  const search = topics.map((topic) => `topic=${encodeURIComponent(topic)}`).join("&");
+  const query = { region: "*", namespace: "*", index: "now", payload: false, topic: topics };
   while (!signal.aborted) {
     try {
-      const response = await open(`event/stream?region=*&namespace=*&index=now&payload=false&${search}`, { signal });
+      const response = await api.stream("GET /v1/event/stream", { query, signal });
       isLive.value = true;
       // What happened since the page was loaded, or while there was no stream.
       for (const { changed } of followers) changed();
-      for await (const line of linesOf(response)) take(JSON.parse(line) as Line);
+      for await (const line of readLines(response)) take(JSON.parse(line) as Line);
     } catch (error) {
       if (signal.aborted) return;
       console.warn("changes are not heard of", error);

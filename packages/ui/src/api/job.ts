@@ -1,55 +1,39 @@
 // Writes about one job.
+import type { Allocation, Job, JobSubmission } from "@steppe/api-client";
 import type { JobName } from "../address.ts";
-import type { Allocation, Job } from "./contract.ts";
-import { ask, get, part, put } from "./request.ts";
-
-/** The text that a version was made from, with the variables given then. */
-export interface Submission {
-  readonly Source: string;
-  readonly Format: string;
-  readonly Variables: string;
-  readonly VariableFlags: Readonly<Record<string, string>> | null;
-}
-
-export function targetOf({ region, namespace }: JobName) {
-  return { region, query: { namespace } };
-}
-
-export function pathOf({ id }: JobName, rest = ""): string {
-  return `job/${part(id)}${rest}`;
-}
+import { api } from "./request.ts";
 
 /** Undefined where only the job itself is known. */
 export async function submissionOf(
   name: JobName,
   version: number,
   signal?: AbortSignal,
-): Promise<Submission | undefined> {
-  const { region, namespace } = name;
-  const options = { region, query: { namespace, version }, signal };
-  return await get<Submission>(pathOf(name, "/submission"), options).catch(() => undefined);
+): Promise<JobSubmission | undefined> {
+  return await api.call("GET /v1/job/{id}/submission", { ...name, query: { version }, signal }).catch(() => undefined);
 }
 
 /** As it was, with the source and the variables that were given. */
 export async function startAgain(name: JobName, job: Job): Promise<void> {
   const Submission = await submissionOf(name, job.Version);
-  await put("jobs", { Job: { ...job, Stop: false }, ...(Submission && { Submission }) }, targetOf(name));
+  await api.call("PUT /v1/jobs", {
+    ...name,
+    body: { Job: { ...job, Stop: false }, ...(Submission && { Submission }) },
+  });
 }
 
 export function stop(name: JobName, purge: boolean): Promise<unknown> {
-  const { region, namespace } = name;
-  return get(pathOf(name), { method: "DELETE", region, query: { namespace, purge } });
+  return api.call("DELETE /v1/job/{id}", { ...name, query: { purge } });
 }
 
 /** Resolves once the allocation's tasks run again. The request alone returns as soon as they have stopped. */
 export async function restartAllocation({ region, namespace }: JobName, id: string): Promise<void> {
-  const read = (index: number) => ask<Allocation>(`allocation/${id}`, { region, query: { namespace, index } });
+  const read = (index: number) => api.reply("GET /v1/allocation/{id}", { id, region, query: { namespace, index } });
   let now = await read(0);
   const running = Object.entries(now.body.TaskStates ?? {}).filter(([, { State }]) => State === "running");
   const starts = new Map(running.map(([task, { StartedAt }]) => [task, StartedAt]));
   const isRestarting = ({ TaskStates }: Allocation) =>
     Object.entries(TaskStates ?? {}).some(([task, it]) => it.State !== "dead" && it.StartedAt === starts.get(task));
-  await put(`client/allocation/${id}/restart`, { AllTasks: true }, { region });
+  await api.call("PUT /v1/client/allocation/{id}/restart", { id, region, body: { AllTasks: true } });
   while (isRestarting(now.body)) {
     now = await read(now.index);
     if (["failed", "lost", "unknown"].includes(now.body.ClientStatus)) {
@@ -60,16 +44,16 @@ export async function restartAllocation({ region, namespace }: JobName, id: stri
 
 export function scale(name: JobName, group: string, count: number): Promise<unknown> {
   const body = { Count: count, Target: { Group: group }, Message: "scaled on the web page" };
-  return put(pathOf(name, "/scale"), body, targetOf(name));
+  return api.call("PUT /v1/job/{id}/scale", { ...name, body });
 }
 
 export function revert(name: JobName, version: number): Promise<unknown> {
-  return put(pathOf(name, "/revert"), { JobID: name.id, JobVersion: version }, targetOf(name));
+  return api.call("PUT /v1/job/{id}/revert", { ...name, body: { JobID: name.id, JobVersion: version } });
 }
 
 export function dispatch(name: JobName, meta: Readonly<Record<string, string>>, payload: string): Promise<unknown> {
   const bytes = String.fromCharCode(...new TextEncoder().encode(payload));
   const Meta = Object.fromEntries(Object.entries(meta).filter(([, value]) => value !== ""));
   const body = { Meta, ...(payload !== "" && { Payload: btoa(bytes) }) };
-  return put(pathOf(name, "/dispatch"), body, targetOf(name));
+  return api.call("PUT /v1/job/{id}/dispatch", { ...name, body });
 }

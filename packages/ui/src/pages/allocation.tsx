@@ -1,7 +1,7 @@
+import type { Allocation as AllocationFields, Route } from "@steppe/api-client";
 import { address, to, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
-import type { Allocation as AllocationFields } from "../api/contract.ts";
-import { get, put } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
@@ -26,7 +26,7 @@ export function Allocation() {
   const region = query.get("region") || about.value.Region;
   const loaded = useLoaded(
     `allocation ${region} ${id}`,
-    (signal) => get<AllocationFields>(`allocation/${id}`, { region, signal }),
+    (signal) => api.call("GET /v1/allocation/{id}", { id, region, signal }),
     { region, topics: [eventTopic("Allocation", id)] },
   );
   const { value } = loaded;
@@ -60,16 +60,20 @@ interface PartProps {
 
 function Buttons({ region, allocation: { ID, ClientStatus }, reload }: PartProps & { readonly reload: () => void }) {
   if (ClientStatus !== "running") return null;
-  const act = (path: string, body: object) => async () => {
-    await put(path, body, { region });
+  const act = (route: Route, body: object) => async () => {
+    await api.call(route, { id: ID, body, region });
     reload();
   };
   return (
     <span class="buttons">
-      <Action confirm="Restart its tasks?" run={act(`client/allocation/${ID}/restart`, { AllTasks: true })}>
+      <Action confirm="Restart its tasks?" run={act("PUT /v1/client/allocation/{id}/restart", { AllTasks: true })}>
         Restart
       </Action>
-      <Action tone="danger" confirm="Stop it? Another one takes its place." run={act(`allocation/${ID}/stop`, {})}>
+      <Action
+        tone="danger"
+        confirm="Stop it? Another one takes its place."
+        run={act("PUT /v1/allocation/{id}/stop", {})}
+      >
         Stop
       </Action>
     </span>
@@ -98,7 +102,7 @@ function Overview({ region, allocation }: PartProps) {
           }}
         />
       </section>
-      {ClientStatus === "running" && <Plots path={`client/allocation/${ID}/stats`} region={region} />}
+      {ClientStatus === "running" && <Plots of="allocation" id={ID} region={region} />}
       <Ports allocation={allocation} />
       <Services region={region} allocation={allocation} />
       {Object.keys(allocation.TaskStates ?? {}).map((task) => (

@@ -1,8 +1,8 @@
 import { useSignal } from "@preact/signals";
+import type { Node } from "@steppe/api-client";
 import { address } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
-import type { Node } from "../api/contract.ts";
-import { get, put } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { filterOf } from "../filter.ts";
@@ -23,10 +23,14 @@ export function Client() {
   const { path, query } = address.value;
   const id = path[1] ?? "";
   const region = query.get("region") || about.value.Region;
-  const loaded = useLoaded(`client ${region} ${id}`, (signal) => get<Node>(`node/${id}`, { region, signal }), {
-    region,
-    topics: [eventTopic("Node", id)],
-  });
+  const loaded = useLoaded(
+    `client ${region} ${id}`,
+    (signal) => api.call("GET /v1/node/{id}", { id, region, signal }),
+    {
+      region,
+      topics: [eventTopic("Node", id)],
+    },
+  );
   const { value: node } = loaded;
   return (
     <>
@@ -37,7 +41,7 @@ export function Client() {
       </div>
       <Problem of={loaded} what="the client" />
       {node && <About region={region} node={node} />}
-      {node?.Status === "ready" && <Plots path="client/stats" region={region} query={{ node_id: id }} />}
+      {node?.Status === "ready" && <Plots of="node" id={id} region={region} />}
       <section class="card" aria-labelledby="allocations">
         <h2 id="allocations">Allocations</h2>
         <AllocationList region={region} namespace="*" filter={filterOf({ NodeID: id })} topic="Allocation" withJob />
@@ -98,8 +102,8 @@ const NS: ReadonlyMap<string, number> = new Map([
 function Buttons({ region, node, reload }: { region: string; node: Node; reload: () => void }) {
   const { ID, DrainStrategy, SchedulingEligibility } = node;
   const chosen = useSignal({ deadline: "1h", ignoreSystem: false });
-  const write = (what: string, body: object) => async () => {
-    await put(`node/${ID}/${what}`, { NodeID: ID, ...body }, { region });
+  const write = (what: "drain" | "eligibility", body: object) => async () => {
+    await api.call(`PUT /v1/node/{id}/${what}`, { id: ID, region, body: { NodeID: ID, ...body } });
     reload();
   };
   if (DrainStrategy !== null) {

@@ -1,6 +1,6 @@
+import type { NodeListStub } from "@steppe/api-client";
 import { address, choose, to } from "../address.ts";
-import type { InRegion, NodeStub } from "../api/contract.ts";
-import { ask, EVERYWHERE } from "../api/request.ts";
+import { api, EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { Badge } from "../parts/badge.tsx";
@@ -22,7 +22,7 @@ export function Clients() {
   const options = { filter, per_page: 50, next_token: pages.token };
   const loaded = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => ask<readonly InRegion<NodeStub>[]>("nodes", { region: region || EVERYWHERE, query: options, signal }),
+    (signal) => api.reply("GET /v1/nodes", { region: region || EVERYWHERE, query: options, signal }),
     { region: region || undefined, topics: ["Node"] },
   );
   const { body = [], nextToken = "", missing } = loaded.value ?? {};
@@ -70,7 +70,7 @@ export function Clients() {
   );
 }
 
-type State = Pick<NodeStub, "Status" | "Drain" | "SchedulingEligibility">;
+type State = Pick<NodeListStub, "Status" | "Drain" | "SchedulingEligibility">;
 
 export function NodeState({ node: { Status, Drain, SchedulingEligibility } }: { readonly node: State }) {
   return (
@@ -81,7 +81,7 @@ export function NodeState({ node: { Status, Drain, SchedulingEligibility } }: { 
   );
 }
 
-export function healthyDrivers(drivers: NodeStub["Drivers"]): string {
+export function healthyDrivers(drivers: NodeListStub["Drivers"]): string {
   return Object.entries(drivers ?? {})
     .flatMap(([name, info]) => (info?.Healthy ? [name] : []))
     .sort()

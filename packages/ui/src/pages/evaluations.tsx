@@ -1,6 +1,5 @@
 import { address, choose, toJob } from "../address.ts";
-import type { Evaluation, InRegion } from "../api/contract.ts";
-import { ask, EVERYWHERE } from "../api/request.ts";
+import { api, EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { Badge } from "../parts/badge.tsx";
@@ -38,8 +37,7 @@ export function Evaluations() {
   const options = { namespace: "*", filter, per_page: 25, next_token: pages.token, reverse: true };
   const loaded = useLoaded(
     `${key} ${pages.token}`,
-    (signal) =>
-      ask<readonly InRegion<Evaluation>[]>("evaluations", { region: region || EVERYWHERE, query: options, signal }),
+    (signal) => api.reply("GET /v1/evaluations", { region: region || EVERYWHERE, query: options, signal }),
     { region: region || undefined, topics: ["Evaluation"] },
   );
   const { body = [], nextToken = "", missing } = loaded.value ?? {};

@@ -1,9 +1,9 @@
 import { useSignal } from "@preact/signals";
+import type { Deployment, Evaluation, Job as JobFields, JobStatus } from "@steppe/api-client";
 import { address, type JobName, readJobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
-import type { Deployment, Evaluation, Job as JobFields, JobStatus } from "../api/contract.ts";
-import { dispatch, pathOf, restartAllocation, startAgain, stop, targetOf } from "../api/job.ts";
-import { get, put } from "../api/request.ts";
+import { dispatch, restartAllocation, startAgain, stop } from "../api/job.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { healthOf } from "../job-health.ts";
@@ -67,17 +67,13 @@ export function Job() {
 
 async function load(name: JobName, signal: AbortSignal): Promise<LoadedJob> {
   const { region, namespace, id } = name;
-  const options = { ...targetOf(name), signal };
+  const options = { ...name, signal };
   const filter = `JobID == ${JSON.stringify(id)} and Status == "blocked"`;
   const [job, [status], deployment, [blocked]] = await Promise.all([
-    get<JobFields>(pathOf(name), options),
-    get<readonly JobStatus[]>("jobs/statuses", {
-      ...options,
-      method: "POST",
-      body: { Jobs: [{ ID: id, Namespace: namespace }] },
-    }),
-    get<Deployment | null>(pathOf(name, "/deployment"), options),
-    get<readonly Evaluation[]>("evaluations", { region, signal, query: { namespace, filter, per_page: 1 } }),
+    api.call("GET /v1/job/{id}", options),
+    api.call("POST /v1/jobs/statuses", { ...options, body: { Jobs: [{ ID: id, Namespace: namespace }] } }),
+    api.call("GET /v1/job/{id}/deployment", options),
+    api.call("GET /v1/evaluations", { region, signal, query: { namespace, filter, per_page: 1 } }),
   ]);
   if (status === undefined) throw new Error("The job is gone.");
   return { job, status, deployment, blocked };
@@ -146,7 +142,7 @@ function Launch({ name, job: { ParameterizedJob }, reload }: { name: JobName; jo
   const { MetaRequired, MetaOptional, Payload = "forbidden" } = ParameterizedJob ?? {};
   const launch = async () => {
     if (ParameterizedJob) await dispatch(name, given.value, payload.value);
-    else await put(pathOf(name, "/periodic/force"), {}, targetOf(name));
+    else await api.call("PUT /v1/job/{id}/periodic/force", name);
     reload();
   };
   return (

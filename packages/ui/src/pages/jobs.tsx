@@ -1,6 +1,6 @@
+import type { JobStatus } from "@steppe/api-client";
 import { address, choose, to, toJob } from "../address.ts";
-import type { InRegion, JobStatus } from "../api/contract.ts";
-import { ask, EVERYWHERE } from "../api/request.ts";
+import { api, EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { healthOf } from "../job-health.ts";
@@ -58,7 +58,7 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
   const query = { namespace: "*", per_page: PER_PAGE, filter, next_token: pages.token, include_children: withChildren };
   const jobs = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => ask<readonly InRegion<JobStatus>[]>("jobs/statuses", { region, query, signal }),
+    (signal) => api.reply("GET /v1/jobs/statuses", { region, query, signal }),
     { region, topics: ["Job", "Allocation", "Deployment"] },
   );
   const { body = [], nextToken = "", missing } = jobs.value ?? {};

@@ -1,11 +1,10 @@
 // Output of tasks: followed, searched, downloaded, of several allocations together.
 import { useSignal } from "@preact/signals";
+import { readLines } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import { address, choose, type JobName, to } from "../address.ts";
 import { colourPieces } from "../ansi.ts";
-import type { AllocationStub } from "../api/contract.ts";
-import { linesOf } from "../api/lines.ts";
-import { get, open } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { Action } from "../parts/action.tsx";
@@ -46,7 +45,7 @@ export function JobLogs({ name }: { readonly name: JobName }) {
   const { region, namespace, id } = name;
   const query = { namespace, filter: filterOf({ JobID: id, ClientStatus: "running" }), per_page: 50, reverse: true };
   const loaded = useLoaded(`logs of ${region} ${namespace} ${id}`, (signal) =>
-    get<readonly AllocationStub[]>("allocations", { region, query, signal }),
+    api.call("GET /v1/allocations", { region, query, signal }),
   );
   const all = (loaded.value ?? []).flatMap(({ ID, Name, TaskStates }) =>
     Object.keys(TaskStates ?? {}).map((task) => ({
@@ -112,8 +111,13 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
     }, 100);
     const read = async (source: Source, n: number) => {
       const query = { task: source.task, type, follow: true, plain: true, origin: "end", offset: FIRST_BYTES };
-      const response = await open(`client/fs/logs/${source.allocation}`, { region, query, signal: over.signal });
-      for await (const text of linesOf(response)) waiting.push({ key: count++, source: n, text });
+      const response = await api.stream("GET /v1/client/fs/logs/{id}", {
+        id: source.allocation,
+        region,
+        query,
+        signal: over.signal,
+      });
+      for await (const text of readLines(response)) waiting.push({ key: count++, source: n, text });
     };
     for (const [n, source] of sources.entries()) {
       read(source, n).catch((error: unknown) => {
@@ -183,14 +187,16 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
 async function download(region: string, sources: readonly Source[], type: string): Promise<void> {
   for (const { allocation, task } of sources) {
     const query = { task, type, plain: true, origin: "start" };
-    const response = await open(`client/fs/logs/${allocation}`, { region, query });
-    save(await response.blob(), `${task}-${allocation.slice(0, 8)}.${type}.log`);
+    const response = await api.stream("GET /v1/client/fs/logs/{id}", { id: allocation, region, query });
+    await save(response, `${task}-${allocation.slice(0, 8)}.${type}.log`);
   }
 }
 
-export function save(content: Blob, name: string): void {
+export async function save(chunks: AsyncIterable<BlobPart>, name: string): Promise<void> {
+  const parts: BlobPart[] = [];
+  for await (const chunk of chunks) parts.push(chunk);
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(content);
+  link.href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
   link.download = name;
   link.click();
   URL.revokeObjectURL(link.href);

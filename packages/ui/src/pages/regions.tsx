@@ -1,7 +1,6 @@
 import { useEffect } from "preact/hooks";
-import type { Members } from "../api/contract.ts";
 import { cluster, followFaults } from "../api/faults.ts";
-import { get } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
 import { regions } from "../regions.ts";
@@ -12,11 +11,11 @@ import { RegionMap } from "./regions/region-map.tsx";
 
 /** All regions side by side, and what is between them. */
 export function Regions() {
-  const members = useLoaded("members", (signal) => get<Members>("agent/members", { signal }), {
+  const members = useLoaded("members", (signal) => api.call("GET /v1/agent/members", { signal }), {
     topics: ["Node"],
     everyMs: 2000,
   });
-  const stored = useLoaded("regions", (signal) => get<{ Name: string }[]>("operator/regions", { signal }), {
+  const stored = useLoaded("regions", (signal) => api.call("GET /v1/operator/regions", { signal }), {
     topics: [],
     everyMs: 2000,
   });

@@ -1,9 +1,10 @@
 // A job file with its variables: planned first, then run.
+
 import { useSignal } from "@preact/signals";
+import { ApiError, type Job, type JobPlan } from "@steppe/api-client";
 import { address, go, type JobName } from "../address.ts";
-import type { Evaluation, Job, JobDiff, PlacementFailure } from "../api/contract.ts";
 import { submissionOf } from "../api/job.ts";
-import { ApiError, part, put } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Action } from "../parts/action.tsx";
 import { Diff } from "../parts/diff.tsx";
@@ -75,13 +76,7 @@ interface Planned {
   readonly job: Job;
   readonly source: string;
   readonly variables: string;
-  readonly plan: {
-    readonly Diff: JobDiff | null;
-    readonly FailedTGAllocs: Readonly<Record<string, PlacementFailure>> | null;
-    readonly JobModifyIndex: number;
-    readonly Warnings: string;
-    readonly CreatedEvals: readonly Evaluation[] | null;
-  };
+  readonly plan: JobPlan;
 }
 
 interface JobFileProps {
@@ -168,7 +163,7 @@ function Plan({ planned: { job, plan } }: { readonly planned: Planned }) {
 async function planOf(region: string, source: string, variables: string): Promise<Planned> {
   const job = await jobOf(region, source, variables);
   const target = { region, query: { namespace: job.Namespace || "default" } };
-  const plan = await put<Planned["plan"]>(`job/${part(job.ID)}/plan`, { Job: job, Diff: true }, target);
+  const plan = await api.call("PUT /v1/job/{id}/plan", { ...target, id: job.ID, body: { Job: job, Diff: true } });
   return { job, source, variables, plan };
 }
 
@@ -178,7 +173,10 @@ async function jobOf(region: string, source: string, variables: string): Promise
     const value = JSON.parse(source) as Job | { readonly Job: Job };
     return "Job" in value ? value.Job : value;
   }
-  return await put<Job>("jobs/parse", { JobHCL: source, Variables: variables, Canonicalize: false }, { region });
+  return await api.call("PUT /v1/jobs/parse", {
+    region,
+    body: { JobHCL: source, Variables: variables, Canonicalize: false },
+  });
 }
 
 function isApiJson(source: string): boolean {
@@ -195,6 +193,6 @@ async function run(region: string, { job, source, variables, plan }: Planned): P
   const namespace = job.Namespace || "default";
   const Submission = { Source: source, Format: isApiJson(source) ? "json" : "hcl2", Variables: variables };
   const body = { Job: job, Submission, EnforceIndex: true, JobModifyIndex: plan.JobModifyIndex };
-  await put("jobs", body, { region, query: { namespace } });
+  await api.call("PUT /v1/jobs", { region, namespace, body });
   go(["jobs", `${job.ID}@${namespace}`], { region });
 }

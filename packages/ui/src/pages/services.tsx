@@ -1,15 +1,9 @@
 import { address, to, toJob } from "../address.ts";
-import type { InRegion, ServiceRegistration } from "../api/contract.ts";
-import { ask, EVERYWHERE, part } from "../api/request.ts";
+import { api, EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Missing } from "../parts/missing.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
-
-interface NamespaceServices {
-  readonly Namespace: string;
-  readonly Services: readonly { readonly ServiceName: string; readonly Tags: readonly string[] | null }[];
-}
 
 /** What jobs offer, in all regions; `services/NAME` shows where. */
 export function Services() {
@@ -22,12 +16,7 @@ export function Services() {
 function List() {
   const loaded = useLoaded(
     "services",
-    (signal) =>
-      ask<readonly InRegion<NamespaceServices>[]>("services", {
-        region: EVERYWHERE,
-        query: { namespace: "*" },
-        signal,
-      }),
+    (signal) => api.reply("GET /v1/services", { region: EVERYWHERE, namespace: "*", signal }),
     { topics: ["Service"] },
   );
   const { body = [], missing } = loaded.value ?? {};
@@ -65,12 +54,7 @@ function List() {
 function Places({ name, namespace }: { readonly name: string; readonly namespace: string }) {
   const loaded = useLoaded(
     `service ${namespace} ${name}`,
-    (signal) =>
-      ask<readonly InRegion<ServiceRegistration>[]>(`service/${part(name)}`, {
-        region: EVERYWHERE,
-        query: { namespace },
-        signal,
-      }),
+    (signal) => api.reply("GET /v1/service/{id}", { id: name, region: EVERYWHERE, namespace, signal }),
     { topics: ["Service"] },
   );
   const { body = [], missing } = loaded.value ?? {};
@@ -81,7 +65,7 @@ function Places({ name, namespace }: { readonly name: string; readonly namespace
         <Problem of={loaded} what="the service" />
         <Missing regions={missing} />
         <Table heads={["Address", "Region", "Job", "Allocation", "Tags"]}>
-          {body.map(({ ID, Region, Address, Port, JobID, AllocID, Tags }) => (
+          {body.map(({ ID, Region = "", Address, Port, JobID, AllocID, Tags }) => (
             <tr key={`${Region} ${ID}`}>
               <td>
                 <code>

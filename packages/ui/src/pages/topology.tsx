@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
+import type { AllocListStub, NodeListStub } from "@steppe/api-client";
 import { address, to } from "../address.ts";
-import type { AllocationStub, NodeStub } from "../api/contract.ts";
-import { get } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { toneOf } from "../parts/badge.tsx";
@@ -66,8 +66,8 @@ export function Topology() {
 async function load(region: string, signal: AbortSignal) {
   const filter = 'ClientStatus == "running" or ClientStatus == "pending"';
   const [nodes, allocations] = await Promise.all([
-    get<readonly NodeStub[]>("nodes", { region, signal, query: { resources: true, per_page: NODES_MAX } }),
-    get<readonly AllocationStub[]>("allocations", {
+    api.call("GET /v1/nodes", { region, signal, query: { resources: true, per_page: NODES_MAX } }),
+    api.call("GET /v1/allocations", {
       region,
       signal,
       query: { namespace: "*", resources: true, task_states: false, filter },
@@ -77,7 +77,7 @@ async function load(region: string, signal: AbortSignal) {
   return { nodes, placed };
 }
 
-function placedOf({ ID, JobID, NodeID, AllocatedResources }: AllocationStub): Placed & { readonly node: string } {
+function placedOf({ ID, JobID, NodeID, AllocatedResources }: AllocListStub): Placed & { readonly node: string } {
   const tasks = Object.values(AllocatedResources?.Tasks ?? {});
   return {
     id: ID,
@@ -92,13 +92,13 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, it) => total + it, 0);
 }
 
-function memoryOf({ NodeResources }: NodeStub): number {
+function memoryOf({ NodeResources }: NodeListStub): number {
   return NodeResources?.Memory?.MemoryMB ?? 0;
 }
 
 interface NodeBoxProps {
   readonly region: string;
-  readonly node: NodeStub;
+  readonly node: NodeListStub;
   readonly placed: readonly Placed[];
   /** Whose allocations are shown among the others. */
   readonly job: { value: string | undefined };

@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
+import { ApiError } from "@steppe/api-client";
 import { address, choose, go, to } from "../address.ts";
-import type { InRegion, Variable, VariableMetadata } from "../api/contract.ts";
-import { ApiError, ask, EVERYWHERE, get, part, put } from "../api/request.ts";
+import { api, EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Action } from "../parts/action.tsx";
 import { Missing } from "../parts/missing.tsx";
@@ -30,7 +30,7 @@ function List({ region }: { readonly region: string }) {
   const query = { namespace: "*", prefix, per_page: 50, next_token: pages.token };
   const loaded = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => ask<readonly InRegion<VariableMetadata>[]>("vars", { region: region || EVERYWHERE, query, signal }),
+    (signal) => api.reply("GET /v1/vars", { region: region || EVERYWHERE, query, signal }),
     { everyMs: 10_000 },
   );
   const { body = [], nextToken = "", missing } = loaded.value ?? {};
@@ -83,8 +83,8 @@ type Items = readonly (readonly [key: string, value: string])[];
 function One({ region, namespace, path }: Place) {
   const loaded = useLoaded(`variable ${region} ${namespace} ${path}`, async (signal) => {
     if (path === "") return { items: [["", ""]] as Items, index: 0 };
-    const options = { region, query: { namespace }, signal };
-    const variable = await get<Variable>(`var/${path.split("/").map(part).join("/")}`, options);
+    const options = { region, namespace, signal };
+    const variable = await api.call("GET /v1/var/{id}", { ...options, id: path });
     return { items: Object.entries(variable.Items) as Items, index: variable.ModifyIndex };
   });
   return (
@@ -113,11 +113,14 @@ function Form({
     items.value = items.value.with(n, change);
   };
   const target = { region, query: { namespace, cas: index } };
-  const pathOf = () => `var/${name.value.split("/").map(part).join("/")}`;
   const save = async () => {
     const Items = Object.fromEntries(items.value.filter(([key]) => key !== ""));
     try {
-      await put(pathOf(), { Path: name.value, Namespace: namespace, Items }, target);
+      await api.call("PUT /v1/var/{id}", {
+        ...target,
+        id: name.value,
+        body: { Path: name.value, Namespace: namespace, Items },
+      });
     } catch (error) {
       if (error instanceof ApiError && error.status === 409) throw new Error("Somebody else has changed it since.");
       throw error;
@@ -125,7 +128,7 @@ function Form({
     go(["variables"], { region });
   };
   const remove = async () => {
-    await get(pathOf(), { method: "DELETE", ...target });
+    await api.call("DELETE /v1/var/{id}", { ...target, id: name.value });
     go(["variables"], { region });
   };
   return (

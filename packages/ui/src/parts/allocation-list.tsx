@@ -1,6 +1,6 @@
+import type { AllocListStub } from "@steppe/api-client";
 import { to } from "../address.ts";
-import type { AllocationStub } from "../api/contract.ts";
-import { ask } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Badge } from "./badge.tsx";
 import { PageButtons, usePages } from "./pages.tsx";
@@ -25,7 +25,7 @@ export function AllocationList({ region, namespace, filter, topic, withJob = fal
   const query = { namespace, filter, per_page: PER_PAGE, next_token: pages.token, reverse: true };
   const list = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => ask<readonly AllocationStub[]>("allocations", { region, query, signal }),
+    (signal) => api.reply("GET /v1/allocations", { region, query, signal }),
     { region, topics: [topic] },
   );
   const { body = [], nextToken = "" } = list.value ?? {};
@@ -48,7 +48,7 @@ export function AllocationList({ region, namespace, filter, topic, withJob = fal
 
 interface RowProps {
   readonly region: string;
-  readonly allocation: AllocationStub;
+  readonly allocation: AllocListStub;
   readonly withJob: boolean;
 }
 

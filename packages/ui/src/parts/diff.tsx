@@ -1,6 +1,7 @@
 // What a plan or a version changes, as the API tells it: objects in objects, each with its fields.
+
+import type { FieldDiff, JobDiff, ObjectDiff } from "@steppe/api-client";
 import type { ComponentChildren } from "preact";
-import type { FieldDiff, JobDiff, ObjectDiff } from "../api/contract.ts";
 
 const SIGNS: ReadonlyMap<string, string> = new Map([
   ["Added", "+"],

@@ -1,19 +1,13 @@
 // Finds anything by a part of its name, in all regions.
+
 import { useSignal } from "@preact/signals";
+import type { FuzzyMatches } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import { to, toJob } from "../address.ts";
-import { EVERYWHERE, get } from "../api/request.ts";
+import { api, EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "./problem.tsx";
 import { Search } from "./search.tsx";
-
-interface Found {
-  readonly Matches: Readonly<
-    Record<string, readonly { readonly ID: string; readonly Scope: readonly string[] | null }[]>
-  >;
-  /** In the order of the matches. */
-  readonly Regions: Readonly<Record<string, readonly string[]>>;
-}
 
 interface Match {
   readonly kind: string;
@@ -70,8 +64,7 @@ export function Finder() {
 function Matches({ text, onChosen }: { readonly text: string; readonly onChosen: () => void }) {
   const loaded = useLoaded(`find ${text}`, async (signal) => {
     const body = { Text: text, Context: "all", Namespace: "*" };
-    const options = { region: EVERYWHERE, query: { namespace: "*" }, method: "POST", body, signal } as const;
-    return matchesOf(await get<Found>("search/fuzzy", options));
+    return matchesOf(await api.call("POST /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal }));
   });
   return (
     <>
@@ -93,7 +86,7 @@ function Matches({ text, onChosen }: { readonly text: string; readonly onChosen:
   );
 }
 
-function matchesOf({ Matches, Regions }: Found): Match[] {
+function matchesOf({ Matches, Regions }: FuzzyMatches): Match[] {
   const regions = new Map(Object.entries(Regions));
   return Object.entries(Matches).flatMap(([context, matches]) =>
     matches.flatMap(({ ID, Scope }, n) => {

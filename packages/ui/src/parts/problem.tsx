@@ -1,4 +1,4 @@
-import { ApiError } from "../api/request.ts";
+import { ApiError } from "@steppe/api-client";
 import type { Loaded } from "../api/use-loaded.ts";
 
 /** What is there instead of something that is not loaded, and a word above what is old. */

@@ -1,13 +1,12 @@
 import { choose } from "../address.ts";
-import type { Members } from "../api/contract.ts";
-import { get } from "../api/request.ts";
+import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { about, regions } from "../regions.ts";
 
 /** Sorted; those that cannot be reached too. The own one is known at once. */
 export function useRegionNames(): readonly string[] {
   const { value } = useLoaded("region names", async (signal) => {
-    const { Members } = await get<Members>("agent/members", { signal });
+    const { Members } = await api.call("GET /v1/agent/members", { signal });
     return Members.filter(({ Status }) => Status !== "left").map(({ Tags }) => Tags.region);
   });
   return [...new Set([about.value.Region, ...(value ?? regions.value.keys())])].sort();

@@ -1,8 +1,8 @@
-import type { PlacementFailure } from "../api/contract.ts";
+import type { AllocMetric } from "@steppe/api-client";
 import { placementWords } from "../placement.ts";
 
 /** Why groups find no place. */
-export function Waiting({ failures }: { readonly failures: Readonly<Record<string, PlacementFailure>> | null }) {
+export function Waiting({ failures }: { readonly failures: Readonly<Record<string, AllocMetric>> | null }) {
   const groups = Object.entries(failures ?? {});
   if (groups.length === 0) return null;
   return (

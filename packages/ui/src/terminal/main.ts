@@ -3,7 +3,7 @@ import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
 import "./terminal.css";
-import { apiPath, token } from "../api/request.ts";
+import { api, token } from "../api/request.ts";
 
 interface Message {
   readonly stdout?: { readonly data?: string };
@@ -31,7 +31,10 @@ fit.fit();
 terminal.focus();
 
 const query = { task, tty: true, command: JSON.stringify(SHELL), ws_handshake: true };
-const address = new URL(apiPath(`client/allocation/${allocation}/exec`, { region, query }), location.href);
+const address = new URL(
+  api.url("GET /v1/client/allocation/{id}/exec", { id: allocation, region, query }),
+  location.href,
+);
 address.protocol = address.protocol.replace("http", "ws");
 address.hash = "";
 const socket = new WebSocket(address);

@@ -1,5 +1,6 @@
+import { readText } from "@steppe/api-client";
 import { to } from "../../address.ts";
-import { get, open } from "../../api/request.ts";
+import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { bytesText } from "../../bytes.ts";
 import { Action } from "../../parts/action.tsx";
@@ -7,14 +8,6 @@ import { Problem } from "../../parts/problem.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { save } from "../logs.tsx";
-
-interface FileStat {
-  readonly Name: string;
-  readonly IsDir: boolean;
-  readonly Size: number;
-  readonly FileMode: string;
-  readonly ModTime: string;
-}
 
 interface FilesProps {
   readonly region: string;
@@ -34,18 +27,23 @@ export function Files({ region, allocation, path }: FilesProps) {
     `file ${allocation} ${name}`,
     async (signal) => {
       const options = { region, query, signal };
-      const stat = await get<FileStat>(`client/fs/stat/${allocation}`, options);
-      if (stat.IsDir) return { stat, files: await get<readonly FileStat[]>(`client/fs/ls/${allocation}`, options) };
+      const stat = await api.call("GET /v1/client/fs/stat/{id}", { ...options, id: allocation });
+      if (stat.IsDir)
+        return { stat, files: await api.call("GET /v1/client/fs/ls/{id}", { ...options, id: allocation }) };
       const offset = Math.max(stat.Size - SHOWN_BYTES, 0);
       const part = { ...options, query: { ...query, offset, limit: SHOWN_BYTES } };
-      return { stat, offset, text: await (await open(`client/fs/readat/${allocation}`, part)).text() };
+      return {
+        stat,
+        offset,
+        text: await readText(await api.stream("GET /v1/client/fs/readat/{id}", { ...part, id: allocation })),
+      };
     },
     { everyMs: 5000 },
   );
   const { stat, files, text, offset = 0 } = loaded.value ?? {};
   const download = async () => {
-    const response = await open(`client/fs/cat/${allocation}`, { region, query });
-    save(await response.blob(), path.at(-1) ?? "file");
+    const response = await api.stream("GET /v1/client/fs/cat/{id}", { id: allocation, region, query });
+    await save(response, path.at(-1) ?? "file");
   };
   return (
     <section class="card" aria-label="Files">

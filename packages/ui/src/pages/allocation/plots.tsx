@@ -1,24 +1,15 @@
 // CPU and memory as they are used, while one looks.
+import type { HostStats, Usage } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
-import { get } from "../../api/request.ts";
+import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { Problem } from "../../parts/problem.tsx";
 
 const EVERY_MS = 2000;
 /** Four minutes. */
 const KEPT = 120;
-
-/** Of an allocation or of a node, whose numbers have other names. */
-interface Usage {
-  readonly ResourceUsage?: {
-    readonly CpuStats: { readonly Percent: number };
-    readonly MemoryStats: { readonly RSS: number; readonly Usage: number };
-  };
-  readonly CPU?: readonly { readonly TotalPercent: number }[];
-  readonly Memory?: { readonly Used: number };
-}
 
 interface Sample {
   readonly second: number;
@@ -27,12 +18,15 @@ interface Sample {
   readonly mib: number;
 }
 
-export function Plots({ path, region, query = {} }: { path: string; region: string; query?: Record<string, string> }) {
+export function Plots({ of, id, region }: { of: "node" | "allocation"; id: string; region: string }) {
   const samples = useRef<readonly Sample[]>([]);
   const loaded = useLoaded(
-    `${path} ${region} ${JSON.stringify(query)}`,
+    `usage ${region} ${id}`,
     async (signal) => {
-      const usage = await get<Usage>(path, { region, query, signal });
+      const usage =
+        of === "node"
+          ? await api.call("GET /v1/client/stats", { region, query: { node_id: id }, signal })
+          : await api.call("GET /v1/client/allocation/{id}/stats", { id, region, signal });
       samples.current = [...samples.current, sampleOf(usage)].slice(-KEPT);
       return samples.current;
     },
@@ -52,11 +46,11 @@ export function Plots({ path, region, query = {} }: { path: string; region: stri
   );
 }
 
-function sampleOf({ ResourceUsage, CPU = [], Memory }: Usage): Sample {
+function sampleOf({ ResourceUsage, CPU = [], Memory }: Partial<Usage & HostStats>): Sample {
   const { RSS = 0, Usage: used = 0 } = ResourceUsage?.MemoryStats ?? {};
   return {
     second: Date.now() / 1000,
-    cpu: ResourceUsage?.CpuStats.Percent ?? CPU.reduce((sum, it) => sum + it.TotalPercent, 0) / (CPU.length || 1),
+    cpu: ResourceUsage?.CpuStats?.Percent ?? CPU.reduce((sum, it) => sum + it.TotalPercent, 0) / (CPU.length || 1),
     mib: (RSS || used || Memory?.Used || 0) / 1024 / 1024,
   };
 }

@@ -1,6 +1,6 @@
+import type { Allocation } from "@steppe/api-client";
 import { eventTopic } from "../../api/changes.ts";
-import type { Allocation, ServiceRegistration } from "../../api/contract.ts";
-import { get } from "../../api/request.ts";
+import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";
@@ -28,16 +28,6 @@ export function Ports({ allocation }: { readonly allocation: Allocation }) {
   );
 }
 
-interface Check {
-  readonly ID: string;
-  readonly Check: string;
-  readonly Service: string;
-  readonly Status: string;
-  readonly Output: string;
-}
-
-type Checks = Readonly<Record<string, Check>>;
-
 interface ServicesProps {
   readonly region: string;
   readonly allocation: Allocation;
@@ -49,10 +39,12 @@ export function Services({ region, allocation: { ID, ClientStatus } }: ServicesP
     `services ${ID} ${ClientStatus}`,
     async (signal) => {
       const [services, checks] = await Promise.all([
-        get<readonly ServiceRegistration[]>(`allocation/${ID}/services`, { region, signal }),
-        ClientStatus === "running" ? get<Checks>(`client/allocation/${ID}/checks`, { region, signal }) : ({} as Checks),
+        api.call("GET /v1/allocation/{id}/services", { id: ID, region, signal }),
+        ClientStatus === "running"
+          ? api.call("GET /v1/client/allocation/{id}/checks", { id: ID, region, signal })
+          : undefined,
       ]);
-      return { services, checks: Object.values(checks) };
+      return { services, checks: Object.values(checks ?? {}) };
     },
     { region, topics: [eventTopic("Service", ID)], everyMs: 10_000 },
   );

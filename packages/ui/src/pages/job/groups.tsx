@@ -1,5 +1,5 @@
+import type { Job, JobStatus } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
-import type { Job, JobStatus } from "../../api/contract.ts";
 import { scale } from "../../api/job.ts";
 import { Action } from "../../parts/action.tsx";
 import { AllocationBar, countBy } from "../../parts/allocation-bar.tsx";

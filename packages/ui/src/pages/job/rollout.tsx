@@ -1,7 +1,6 @@
+import type { Deployment } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
-import type { Deployment } from "../../api/contract.ts";
-import { targetOf } from "../../api/job.ts";
-import { put } from "../../api/request.ts";
+import { api } from "../../api/request.ts";
 import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";
@@ -22,9 +21,9 @@ export function Rollout({ name, deployment, reload }: RolloutProps) {
   const isActive = ACTIVE.includes(Status);
   const waits = groups.some(([, { DesiredCanaries, Promoted }]) => DesiredCanaries > 0 && !Promoted);
   const write =
-    (action: string, more: object = {}) =>
+    (action: "promote" | "pause" | "fail", more: object = {}) =>
     async () => {
-      await put(`deployment/${action}/${ID}`, { DeploymentID: ID, ...more }, targetOf(name));
+      await api.call(`PUT /v1/deployment/${action}/{id}`, { ...name, id: ID, body: { DeploymentID: ID, ...more } });
       reload();
     };
   return (

@@ -1,7 +1,7 @@
+import { ApiError, type Member } from "@steppe/api-client";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
-import type { Member, RegionLog, RegionSummary } from "../../api/contract.ts";
-import { ApiError, get } from "../../api/request.ts";
+import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
@@ -52,8 +52,8 @@ async function learn(name: string, signal: AbortSignal): Promise<void> {
   const options = { region: name, signal: AbortSignal.any([signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]) };
   try {
     const [summary, log] = await Promise.all([
-      get<RegionSummary>("status/summary", options),
-      get<RegionLog>("operator/raft/configuration", options).catch((error: unknown) => {
+      api.call("GET /v1/status/summary", options),
+      api.call("GET /v1/operator/raft/configuration", options).catch((error: unknown) => {
         // Who may not see that sees the rest.
         if (error instanceof ApiError && error.status === 403) return undefined;
         throw error;
