@@ -47,8 +47,8 @@ describe("dev agent", () => {
     expect(put.index).toBe(put.body.EvalCreateIndex);
     const get = await call("GET", url);
     expect(get.body).toMatchObject({ ID: SEED_ID, Type: "service", Priority: 50, Meta: { foo: "bar" } });
-    expect(get.headers.get("x-nomad-knownleader")).toBe("true");
-    expect(get.headers.get("x-nomad-lastcontact")).toBe("0");
+    expect(get.headers["x-nomad-knownleader"]).toBe("true");
+    expect(get.headers["x-nomad-lastcontact"]).toBe("0");
     const [evaluation] = (await call("GET", `${url}/evaluations`)).body;
     expect(evaluation).toMatchObject({
       ID: put.body.EvalID,

@@ -5,7 +5,7 @@ import { BareConnection } from "./live/bare-connection.ts";
 import { INSPECTED, Inspected } from "./live/inspected.ts";
 import { cpuMs, residentMb } from "./live/processes.ts";
 import { regionOn } from "./live/region.ts";
-import { inParallel, Requests } from "./live/requests.ts";
+import { apiAt, inParallel, registerJob } from "./live/requests.ts";
 import { percentile, ROUNDS, rounds } from "./live/rounds.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
@@ -21,13 +21,10 @@ export const blocking: Scenario = {
   async run() {
     await using live = await regionOn("embedded", { environment: INSPECTED });
     const { directHttp: http, pid } = live.server;
-    const requests = new Requests();
-    await inParallel(MOST, 64, (n) =>
-      requests.put(`${http}/v1/jobs`, { Job: mockTaskJob(`other-${n}`, { count: 0 }) }),
-    );
-    const watched = await Watched.open(http, requests);
+    await inParallel(MOST, 64, (n) => registerJob(http, mockTaskJob(`other-${n}`, { count: 0 })));
+    const watched = await Watched.open(http);
     await watched.write();
-    const waiting = new Waiting(http, requests);
+    const waiting = new Waiting(http);
     const restMb = residentMb(pid);
     const wakes: Table["rows"] = [];
     const one = await connections(http, 1);
@@ -51,7 +48,6 @@ export const blocking: Scenario = {
     const withAll = await inspected.liveBytes();
     await waiting.end();
     const liveBytes = (withAll - (await inspected.liveBytes())) / MOST;
-    requests.close();
     return [
       {
         title: "Wake-up, ms after the write was answered (negative: before it)",
@@ -100,17 +96,15 @@ interface Woken {
 /** The job that is waited for. Its writer reads answers as those who wait do: both are timed by their first byte. */
 class Watched {
   readonly #http: string;
-  readonly #requests: Requests;
   readonly #writer: BareConnection;
   #priority = 1;
 
-  static async open(http: string, requests: Requests): Promise<Watched> {
-    return new Watched(http, requests, await BareConnection.open(http));
+  static async open(http: string): Promise<Watched> {
+    return new Watched(http, await BareConnection.open(http));
   }
 
-  private constructor(http: string, requests: Requests, writer: BareConnection) {
+  private constructor(http: string, writer: BareConnection) {
     this.#http = http;
-    this.#requests = requests;
     this.#writer = writer;
   }
 
@@ -124,7 +118,7 @@ class Watched {
     await woken;
     const { EvalID } = JSON.parse(body) as { EvalID: string };
     // Its end changes the job too.
-    await evaluated(this.#requests, this.#http, EvalID);
+    await evaluated(this.#http, EvalID);
     return beganMs;
   }
 
@@ -134,10 +128,10 @@ class Watched {
 
   /** Waits on each of the connections and changes the job when the server has them all, beside `others`. */
   async wake(waiting: readonly BareConnection[], others: number): Promise<Woken> {
-    const { index } = await this.#requests.send("GET", `${this.#http}/v1/job/watched`);
+    const { index } = await apiAt(this.#http).reply("GET /v1/job/{id}", { id: "watched" });
     const asked = waiting.map((connection) => connection.send("GET", `/v1/job/watched?index=${index}&wait=60s`));
     await Promise.all(asked.map(({ written }) => written));
-    await untilWaiting(this.#requests, this.#http, waiting.length + others);
+    await untilWaiting(this.#http, waiting.length + others);
     const sentMs = performance.now();
     const woken = Promise.all(asked.map(({ ended }) => ended));
     const written = this.write(woken);
@@ -150,12 +144,10 @@ class Watched {
 /** Queries of other jobs, each on a connection of its own, that nothing wakes. */
 class Waiting {
   readonly #http: string;
-  readonly #requests: Requests;
   readonly #connections: BareConnection[] = [];
 
-  constructor(http: string, requests: Requests) {
+  constructor(http: string) {
     this.#http = http;
-    this.#requests = requests;
   }
 
   async grow(count: number): Promise<void> {
@@ -167,23 +159,20 @@ class Waiting {
         this.#connections.push(connection);
       }
     }
-    await untilWaiting(this.#requests, this.#http, count);
+    await untilWaiting(this.#http, count);
   }
 
   async end(): Promise<void> {
     for (const connection of this.#connections) connection.close();
-    await untilWaiting(this.#requests, this.#http, 0);
+    await untilWaiting(this.#http, 0);
   }
 }
 
 /** Until the server counts so many blocking queries. */
-async function untilWaiting(requests: Requests, http: string, count: number): Promise<void> {
-  interface Self {
-    readonly stats: { readonly nomad: { readonly blocking_queries: string } };
-  }
+async function untilWaiting(http: string, count: number): Promise<void> {
   for (;;) {
-    const { stats } = await requests.get<Self>(`${http}/v1/agent/self`);
-    if (Number(stats.nomad.blocking_queries) === count) return;
+    const { stats } = await apiAt(http).call("GET /v1/agent/self");
+    if (Number(stats.nomad?.blocking_queries) === count) return;
     await new Promise((resolve) => setImmediate(resolve));
   }
 }

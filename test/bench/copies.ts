@@ -84,6 +84,6 @@ async function firstContact(): Promise<Table["rows"]> {
 function untilCopied(http: string, least: number): Promise<void> {
   return eventually("a copy answers", 60_000, async () => {
     const { headers, index, text } = await call("GET", `${http}/v1/jobs?region=there&max_stale=5s&per_page=1`);
-    if (headers.get("steppe-copied-regions") !== "there" || index < least) throw new Error(text);
+    if (headers["steppe-copied-regions"] !== "there" || index < least) throw new Error(text);
   });
 }

@@ -2,7 +2,7 @@
 import { mockTaskJob } from "../kit/jobs.ts";
 import { cpuMs } from "./live/processes.ts";
 import { addRegion, firstServer, regionOn } from "./live/region.ts";
-import { Requests } from "./live/requests.ts";
+import { apiAt, registerJob } from "./live/requests.ts";
 import { ROUNDS, rounds, SECONDS } from "./live/rounds.ts";
 import { needWrk, wrk } from "./live/wrk.ts";
 import type { Scenario, Table } from "./scenario.ts";
@@ -15,11 +15,9 @@ export const forward: Scenario = {
     await using live = await regionOn("embedded");
     const other = firstServer(await addRegion(live.cluster, "other", "embedded"));
     const { server } = live;
-    const requests = new Requests();
-    await requests.put(`${other.directHttp}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
+    await registerJob(other.directHttp, mockTaskJob("web", { count: 0 }));
     // The regions have to hear of each other first.
-    while (!(await requests.get<string[]>(`${server.directHttp}/v1/regions`)).includes("other")) await pause(100);
-    requests.close();
+    while (!(await apiAt(server.directHttp).call("GET /v1/regions")).includes("other")) await pause(100);
     const rows: Table["rows"] = [];
     for (const concurrency of [1, 32]) {
       const direct = `${other.directHttp}/v1/job/web`;

@@ -6,7 +6,7 @@ import { simulateNodes } from "../kit/simulate-nodes.ts";
 import { pause, running } from "./evaluation.ts";
 import { cpuMs, PeakMemory, residentMb } from "./live/processes.ts";
 import { addRegion, firstServer, type Log, pidsOf, regionOn, startCluster } from "./live/region.ts";
-import { gauge, inParallel, Requests } from "./live/requests.ts";
+import { apiAt, gauge, inParallel, registerJob } from "./live/requests.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
 /** Allocations of one job, and jobs sent at once. */
@@ -63,16 +63,14 @@ async function million(log: Log, type: string, jobs: number): Promise<Table["row
   await using live = await regionOn(log, { workers: log === "embedded" ? 0 : WORKERS });
   const { cluster, region, server } = live;
   const agents = await simulateNodes(cluster, region, 5_000);
-  const requests = new Requests();
   const parts = [pidsOf(region.servers), pidsOf(region.workers), pidsOf(region.nats), [agents.pid]];
   const cpu = () => parts.map((pids) => cpuMs(pids));
   using peak = new PeakMemory([server.pid]);
   const [before, from] = [cpu(), performance.now()];
-  const reached = await fill(requests, region, type, jobs, from);
+  const reached = await fill(region, type, jobs, from);
   const after = cpu();
   const each = after.map((ms, i) => figure(((ms - (before[i] ?? 0)) * 1e3) / reached.placed.count));
-  const invariants = await verify(requests, server.directHttp, reached.running.isAll ? jobs : undefined);
-  requests.close();
+  const invariants = await verify(server.directHttp, reached.running.isAll ? jobs : undefined);
   return [log, type, ...cells(reached.placed), ...cells(reached.running), ...each, figure(peak.mb), invariants];
 }
 
@@ -89,7 +87,7 @@ function cells({ count, ms, isAll }: Reached): [string, string] {
 }
 
 /** Sends the jobs, and waits until all are placed, and until all are told running; no longer than the limit. */
-async function fill(requests: Requests, region: Region, Type: string, jobs: number, from: number) {
+async function fill(region: Region, Type: string, jobs: number, from: number) {
   const { directHttp: http } = firstServer(region);
   const total = jobs * COUNT;
   const isOver = () => performance.now() - from > LIMIT_MS;
@@ -106,35 +104,26 @@ async function fill(requests: Requests, region: Region, Type: string, jobs: numb
   };
   await inParallel(jobs, AT_ONCE, async (n) => {
     if (isOver()) return;
-    await requests.put(`${http}/v1/jobs`, {
-      Job: mockTaskJob(`${region.name}-${n}`, { count: COUNT, cpu: CPU, type: Type }),
-    });
+    await registerJob(http, mockTaskJob(`${region.name}-${n}`, { count: COUNT, cpu: CPU, type: Type }));
   });
-  const placed = await reached("placed", () => gauge(requests, http, "state.allocations"), Math.max(50, jobs));
-  return { placed, running: await reached("told running", () => running(requests, http), 1_000) };
+  const placed = await reached("placed", () => gauge(http, "state.allocations"), Math.max(50, jobs));
+  return { placed, running: await reached("told running", () => running(http), 1_000) };
 }
 
 /** Between two words on how far it is. */
 const TELL_MS = 10_000;
 
-interface Stub {
-  readonly Name: string;
-  readonly NodeID: string;
-  readonly DesiredStatus: string;
-  readonly ClientStatus: string;
-}
-
 /**
  * Every name once, no node over-committed, and when so many `jobs` are to be whole, every allocation running. Tells
  * how many it looked at; throws otherwise.
  */
-async function verify(requests: Requests, http: string, jobs: number | undefined): Promise<string> {
+async function verify(http: string, jobs: number | undefined): Promise<string> {
   const taken = new Map<string, number>();
   let seen = 0;
-  const ids = (await requests.get<{ ID: string }[]>(`${http}/v1/jobs`)).map(({ ID }) => ID);
+  const ids = (await apiAt(http).call("GET /v1/jobs")).map(({ ID }) => ID);
   if (jobs !== undefined && ids.length !== jobs) throw new Error(`${ids.length} jobs instead of ${jobs}`);
   await inParallel(ids.length, 2, async (n) => {
-    const allocations = await requests.get<Stub[]>(`${http}/v1/job/${ids[n]}/allocations`);
+    const allocations = await apiAt(http).call("GET /v1/job/{id}/allocations", { id: ids[n] as string });
     const live = allocations.filter((it) => it.DesiredStatus === "run");
     const running = live.filter((it) => it.ClientStatus === "running");
     const names = new Set(live.map(({ Name }) => Name));
@@ -165,7 +154,6 @@ export const c2m: Scenario = {
       nodes.push((await simulateNodes(cluster, region, 610)).pid);
       all.push(region);
     }
-    const requests = new Requests();
     const from = performance.now();
     const servers = pidsOf(all.flatMap((region) => region.servers));
     const pids = [...servers, ...nodes];
@@ -173,8 +161,8 @@ export const c2m: Scenario = {
     const before = cpuMs(servers);
     // One region after the other would be faster, and would not be ten regions at work.
     const filled = new AbortController();
-    const progress = growth(requests, all, jobs * COUNT * regions, filled.signal);
-    const times = await Promise.all(all.map((region) => fill(requests, region, "service", jobs, from)));
+    const progress = growth(all, jobs * COUNT * regions, filled.signal);
+    const times = await Promise.all(all.map((region) => fill(region, "service", jobs, from)));
     filled.abort();
     const cpu = cpuMs(servers) - before;
     const [placed, running] = [sum(times.map((it) => it.placed)), sum(times.map((it) => it.running))];
@@ -189,9 +177,8 @@ export const c2m: Scenario = {
       ["the most at once, MB", figure(peak.mb)],
     ];
     const whole = running.isAll ? jobs : undefined;
-    for (const region of all) rows.push([region.name, await verify(requests, firstServer(region).directHttp, whole)]);
+    for (const region of all) rows.push([region.name, await verify(firstServer(region).directHttp, whole)]);
     const grown = await progress;
-    requests.close();
     return [
       { title: `C2M: ${figure(jobs * COUNT * regions)} on 6,100 nodes in ten regions`, columns: ["", "result"], rows },
       {
@@ -210,15 +197,13 @@ function sum(all: readonly Reached[]): Reached {
 }
 
 /** CPU of the servers an allocation, for each tenth of the way, until the signal aborts. */
-async function growth(requests: Requests, regions: readonly Region[], total: number, signal: AbortSignal) {
+async function growth(regions: readonly Region[], total: number, signal: AbortSignal) {
   const rows: Table["rows"] = [];
   const servers = pidsOf(regions.flatMap((region) => region.servers));
   let [countBefore, cpuBefore] = [0, cpuMs(servers)];
   while (countBefore < total && !signal.aborted) {
     await pause(500);
-    const counts = await Promise.all(
-      regions.map((it) => gauge(requests, firstServer(it).directHttp, "state.allocations")),
-    );
+    const counts = await Promise.all(regions.map((it) => gauge(firstServer(it).directHttp, "state.allocations")));
     const count = counts.reduce((sum, it) => sum + it, 0);
     if (count - countBefore < total / 10 && count < total) continue;
     const cpu = cpuMs(servers);

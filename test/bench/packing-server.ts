@@ -3,7 +3,7 @@ import { mockTaskJob } from "../kit/jobs.ts";
 import { simulateNodes } from "../kit/simulate-nodes.ts";
 import { placed } from "./evaluation.ts";
 import { regionOn } from "./live/region.ts";
-import { Requests } from "./live/requests.ts";
+import { apiAt, registerJob } from "./live/requests.ts";
 import { type Task, workload } from "./packing.ts";
 import { median, type Scenario } from "./scenario.ts";
 
@@ -52,10 +52,8 @@ async function nodesUsed(jobs: readonly Job[]): Promise<number> {
   await using live = await regionOn("embedded");
   const { cluster, region, server } = live;
   await simulateNodes(cluster, region, NODES, SHAPE);
-  const requests = new Requests();
-  for (const Job of jobs) await requests.put(`${server.directHttp}/v1/jobs`, { Job });
-  await placed(requests, server.directHttp, TASKS);
-  const allocations = await requests.get<{ NodeID: string }[]>(`${server.directHttp}/v1/allocations`);
-  requests.close();
+  for (const Job of jobs) await registerJob(server.directHttp, Job);
+  await placed(server.directHttp, TASKS);
+  const allocations = await apiAt(server.directHttp).call("GET /v1/allocations");
   return new Set(allocations.map(({ NodeID }) => NodeID)).size;
 }

@@ -2,7 +2,6 @@
 
 import { startAgent } from "../kit/steppe.ts";
 import { OtherClient } from "./live/other-client.ts";
-import { Requests } from "./live/requests.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";
 import { BURDENS, type Burden } from "./load/burdens.ts";
 import type { Scenario } from "./scenario.ts";
@@ -26,14 +25,12 @@ export const pauses: Scenario = {
 /** On an agent that has just started: what it does for the first time is slowest. */
 async function once({ prepare, request }: Burden): Promise<{ ms: number }> {
   const agent = await startAgent("-dev");
-  const requests = new Requests(2_000);
   try {
-    await prepare?.(agent.http, requests);
+    await prepare?.(agent.http);
     await using other = await OtherClient.open(agent.http);
-    await request(agent.http, requests);
+    await request(agent.http);
     return { ms: await other.worstMs() };
   } finally {
-    requests.close();
     await agent.process.stop(60_000);
   }
 }

@@ -3,7 +3,7 @@ import { mockTaskJob } from "../kit/jobs.ts";
 import { simulateNodes } from "../kit/simulate-nodes.ts";
 import { cpuMs } from "./live/processes.ts";
 import { type Log, regionOn } from "./live/region.ts";
-import { gauge, inParallel, Requests } from "./live/requests.ts";
+import { gauge, inParallel, registerJob } from "./live/requests.ts";
 import { ROUNDS, rounds, SECONDS } from "./live/rounds.ts";
 import { needWrk, wrk } from "./live/wrk.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
@@ -39,13 +39,9 @@ async function readsOn(log: Log): Promise<Table["rows"]> {
   await using live = await regionOn(log);
   const { cluster, region, server } = live;
   await simulateNodes(cluster, region, NODES);
-  const requests = new Requests();
-  await requests.put(`${server.directHttp}/v1/jobs`, { Job: mockTaskJob("large", { count: ALLOCATIONS }) });
-  while ((await gauge(requests, server.directHttp, "state.allocations")) < ALLOCATIONS) await pause(100);
-  await inParallel(JOBS, 64, (n) =>
-    requests.put(`${server.directHttp}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: 0 }) }),
-  );
-  requests.close();
+  await registerJob(server.directHttp, mockTaskJob("large", { count: ALLOCATIONS }));
+  while ((await gauge(server.directHttp, "state.allocations")) < ALLOCATIONS) await pause(100);
+  await inParallel(JOBS, 64, (n) => registerJob(server.directHttp, mockTaskJob(`job-${n}`, { count: 0 })));
   const rows: Table["rows"] = [];
   for (const [what, path, concurrencies] of PATHS) {
     for (const mode of MODES) {

@@ -5,7 +5,7 @@ import { mockTaskJob } from "../kit/jobs.ts";
 import { simulateNodes } from "../kit/simulate-nodes.ts";
 import { PeakMemory, residentMb } from "./live/processes.ts";
 import { regionOn } from "./live/region.ts";
-import { Requests } from "./live/requests.ts";
+import { apiAt } from "./live/requests.ts";
 import { percentile } from "./live/rounds.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
@@ -51,8 +51,7 @@ export const soak: Scenario = {
     await using live = await regionOn("embedded", { serverOptions: GARBAGE });
     const { server, cluster, region } = live;
     await simulateNodes(cluster, region, 50);
-    const requests = new Requests(AT_ONCE * 2);
-    const churn = new Churn(requests, server.directHttp);
+    const churn = new Churn(server.directHttp);
     await churn.run(WARM_UP_MS, Number.POSITIVE_INFINITY);
     const highest = await churn.run(CALIBRATION_MS, Number.POSITIVE_INFINITY);
     const rate = RATE ?? highest.perSecond / 2;
@@ -62,7 +61,7 @@ export const soak: Scenario = {
       const { perSecond, times } = await churn.run((MINUTES * 60_000) / SLICES, rate);
       const folder = join(cluster.folder, server.id, "data");
       const [resident, sizes] = [residentMb(server.pid), sizesMb(folder)];
-      const { Count } = await requests.get<{ Count: number }>(`${server.directHttp}/v1/evaluations/count`);
+      const { Count } = await apiAt(server.directHttp).call("GET /v1/evaluations/count");
       rows.push([
         figure((MINUTES * (slice + 1)) / SLICES),
         ...[
@@ -77,7 +76,6 @@ export const soak: Scenario = {
         ].map(figure),
       ]);
     }
-    requests.close();
     const column = (name: string) => rows.map((row) => Number(String(row[COLUMNS.indexOf(name)]).replaceAll(",", "")));
     return [
       {
@@ -96,12 +94,10 @@ export const soak: Scenario = {
 
 /** Registers jobs, updates each once and stops each when `LIVE` newer ones are there. */
 class Churn {
-  readonly #requests: Requests;
   readonly #http: string;
   #next = 0;
 
-  constructor(requests: Requests, http: string) {
-    this.#requests = requests;
+  constructor(http: string) {
     this.#http = http;
   }
 
@@ -126,11 +122,11 @@ class Churn {
   #write(n: number): Promise<unknown> {
     const id = Math.floor(n / 3);
     const job = (priority: number) => ({ Job: { ...mockTaskJob(`churn-${id}`, { cpu: 1 }), Priority: priority } });
-    if (n % 3 === 0) return this.#requests.put(`${this.#http}/v1/jobs`, job(50));
-    if (n % 3 === 1) return this.#requests.put(`${this.#http}/v1/jobs`, job(60));
+    if (n % 3 === 0) return apiAt(this.#http).call("PUT /v1/jobs", { body: job(50) });
+    if (n % 3 === 1) return apiAt(this.#http).call("PUT /v1/jobs", { body: job(60) });
     return id < LIVE
-      ? this.#requests.put(`${this.#http}/v1/jobs`, job(70))
-      : this.#requests.send("DELETE", `${this.#http}/v1/job/churn-${id - LIVE}?purge=true`);
+      ? apiAt(this.#http).call("PUT /v1/jobs", { body: job(70) })
+      : apiAt(this.#http).call("DELETE /v1/job/{id}", { id: `churn-${id - LIVE}`, query: { purge: true } });
   }
 }
 

@@ -1,13 +1,14 @@
 // From nothing to answers, and the memory that takes.
+
 import { execFileSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
-import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { nodeTransport } from "@steppe/api-client";
 import { mockTaskJob } from "../kit/jobs.ts";
 import { Process } from "../kit/process.ts";
 import { cpuMs, residentMb, threads } from "./live/processes.ts";
-import { inParallel, Requests } from "./live/requests.ts";
+import { apiAt, inParallel, registerJob } from "./live/requests.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";
 import type { Scenario } from "./scenario.ts";
 
@@ -56,7 +57,7 @@ export const start: Scenario = {
 };
 
 const ports = () => ["-bind", "127.0.0.1", "-http-port", String(PORT_HTTP), "-rpc-port", "0"];
-const URL_LEADER = `http://127.0.0.1:${PORT_HTTP}/v1/status/leader`;
+const HTTP = `http://127.0.0.1:${PORT_HTTP}`;
 
 const measured = (count: number, command: readonly string[]) => rounds(count, () => once(command));
 
@@ -85,25 +86,14 @@ async function answered(agent: Process): Promise<void> {
 }
 
 function leaderNow(): Promise<string> {
-  return new Promise((resolve) => {
-    const sent = request(URL_LEADER, { agent: false }, (response) => {
-      let text = "";
-      response.setEncoding("utf8");
-      response.on("data", (chunk) => (text += chunk));
-      response.on("end", () => resolve(response.statusCode === 200 ? (JSON.parse(text) as string) : ""));
-    });
-    // Not listening yet.
-    sent.on("error", () => resolve(""));
-    sent.end();
-  });
+  const api = apiAt(HTTP).with({ transport: nodeTransport({ agent: false }) });
+  // Not listening yet.
+  return api.call("GET /v1/status/leader").catch(() => "");
 }
 
 async function fill([file = "", ...args]: readonly string[]): Promise<void> {
   const agent = new Process("agent", file, args);
   await answered(agent);
-  const requests = new Requests();
-  const url = `http://127.0.0.1:${PORT_HTTP}/v1/jobs`;
-  await inParallel(JOBS, 64, (n) => requests.put(url, { Job: mockTaskJob(`job-${n}`, { count: 0 }) }));
-  requests.close();
+  await inParallel(JOBS, 64, (n) => registerJob(HTTP, mockTaskJob(`job-${n}`, { count: 0 })));
   await agent.stop(30_000);
 }

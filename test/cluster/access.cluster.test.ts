@@ -35,7 +35,7 @@ test("a local token reads nothing of another region, not from its copy either", 
   const local = (await manage(eu, "PUT", "/v1/acl/token", { Type: "management" })).body.SecretID;
   const path = "/v1/nodes?region=us&max_stale=5s";
   await eventually("eu has a copy of us", 20_000, async () => {
-    expect((await manage(eu, "GET", path)).headers.get("steppe-copied-regions")).toBe("us");
+    expect((await manage(eu, "GET", path)).headers["steppe-copied-regions"]).toBe("us");
   });
   expect(await call("GET", `${http(eu)}${path}`, undefined, as(local))).toMatchObject({ status: 403 });
 });
@@ -79,7 +79,7 @@ test("a global token holds everywhere until it is deleted; cut off, a region goe
 
   await eventually("eu has a copy of us", 10_000, async () => {
     const young = await call("GET", `${http(eu)}/v1/nodes?region=us&max_stale=5s`, undefined, as(secret));
-    expect(young.headers.get("steppe-copied-regions")).toBe("us");
+    expect(young.headers["steppe-copied-regions"]).toBe("us");
   });
   cluster.cut("us");
   expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).toMatchObject({ status: 200 });

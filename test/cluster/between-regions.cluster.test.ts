@@ -20,7 +20,7 @@ const us = (path: string) => `${cluster.region("us").http}/v1/${path}`;
 const eu = (path: string) => `${cluster.region("eu").http}/v1/${path}`;
 const register = (url: string, id: string, version: string, job: object = {}) =>
   call("PUT", url, { Job: mockTaskJob(id, { job: { Meta: { version }, ...job } }) });
-const missing = async () => (await call("GET", us("jobs?region=*"))).headers.get("steppe-missing-regions");
+const missing = async () => (await call("GET", us("jobs?region=*"))).headers["steppe-missing-regions"];
 const expectVersions = (path: string, versions: readonly string[]) =>
   eventually(`eu has ${path}`, WAIT_MS, async () => {
     const { body } = await call("GET", eu(path));
@@ -88,7 +88,7 @@ test("a stopped region is reported as missing, also after a restart, until it is
   expect((await call("DELETE", us("operator/region/eu"))).status).toBe(400);
   expect((await call("DELETE", us("operator/region/mars"))).status).toBe(404);
   expect(await steppe("status", "-region", "*", "earlier")).toMatch(/ID +=? *earlier/);
-  const copied = async (query: string) => (await call("GET", us(`jobs?${query}`))).headers.get("steppe-copied-regions");
+  const copied = async (query: string) => (await call("GET", us(`jobs?${query}`))).headers["steppe-copied-regions"];
   await expect.poll(() => copied("region=eu&max_stale=1m"), { timeout: WAIT_MS }).toBe("eu");
   await cluster.stop("eu/server-1");
   expect([await missing(), await copied("region=*&stale")]).toEqual(["eu", "eu"]);
@@ -103,7 +103,7 @@ test("a stopped region is reported as missing, also after a restart, until it is
   expect(await steppe("region", "list")).toMatch(/eu +missing\nus +reachable/);
 
   expect(await steppe("region", "remove", "eu")).toBe('Removed region "eu"');
-  expect(await missing()).toBeNull();
+  expect(await missing()).toBeUndefined();
   await cluster.stop("us/server-1");
   await cluster.restart("us/server-1");
   expect((await call("GET", us("operator/regions"))).body).toEqual([{ Name: "us", Reachable: true }]);

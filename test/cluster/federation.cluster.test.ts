@@ -29,7 +29,7 @@ test("region=*: rows of both with their region; one that is cut off is named, an
   const jobs = `${http(us)}/v1/jobs?region=*`;
   const both = await call("GET", jobs);
   expect(both.body.map(({ Region, ID }: Json) => `${ID}@${Region}`)).toEqual(["web@eu", "web@us"]);
-  expect(both.headers.get("steppe-missing-regions")).toBeNull();
+  expect(both.headers["steppe-missing-regions"]).toBeUndefined();
   const metrics = await call("GET", `${http(us)}/v1/metrics?region=*&format=prometheus`);
   expect(metrics.text).toContain('steppe_region_answered{region="eu"} 1\n');
   expect(metrics.text).toContain('nomad_runtime_sys_bytes{region="us"');
@@ -38,7 +38,7 @@ test("region=*: rows of both with their region; one that is cut off is named, an
   cluster.cut("eu");
   const without = await waiting;
   expect(without.body.map(({ Region }: Json) => Region)).toEqual(["us"]);
-  expect(without.headers.get("steppe-missing-regions")).toBe("eu");
+  expect(without.headers["steppe-missing-regions"]).toBe("eu");
   const back = call("GET", `${jobs}&index=${without.index}&wait=30s`);
   cluster.heal();
   const again = await back;
@@ -49,7 +49,7 @@ test("a copy answers for a region that is cut off: it is told to be one, with it
   const stale = `${http(us)}/v1/jobs?region=eu&stale`;
   const young = `${stale}&max_stale=3s`;
   await eventually("us has a copy of eu", 15_000, async () => {
-    expect((await call("GET", young)).headers.get("steppe-copied-regions")).toBe("eu");
+    expect((await call("GET", young)).headers["steppe-copied-regions"]).toBe("eu");
   });
   await register(eu, "before");
   const seen = (await call("GET", `${http(eu)}/v1/jobs`)).index;
@@ -61,9 +61,9 @@ test("a copy answers for a region that is cut off: it is told to be one, with it
   expect([direct.status, direct.body]).toEqual([500, "No path to region"]);
   const copy = await call("GET", stale);
   expect(copy.body.map(({ ID }: Json) => ID)).toEqual(["before", "web"]);
-  expect(copy.headers.get("steppe-copied-regions")).toBe("eu");
+  expect(copy.headers["steppe-copied-regions"]).toBe("eu");
   expect(copy.index).toBe(seen);
-  const ageMs = Number(copy.headers.get("x-nomad-lastcontact"));
+  const ageMs = Number(copy.headers["x-nomad-lastcontact"]);
   expect(ageMs).toBeGreaterThan(0);
   expect((await call("GET", `${stale}&max_stale=1ms`)).status).toBe(500);
   const all = await call("GET", `${http(us)}/v1/jobs?region=*&stale`);
@@ -87,7 +87,7 @@ test("cut for a minute under writes: the copy never goes back or ahead, tells it
   const look = async () => {
     const { index, headers } = await copied();
     indexes.push(index);
-    return { index, ageMs: Number(headers.get("x-nomad-lastcontact")) };
+    return { index, ageMs: Number(headers["x-nomad-lastcontact"]) };
   };
   await eventually("the copy has writes", 10_000, async () => expect((await copied()).body.length).toBeGreaterThan(5));
   cluster.cut("eu");

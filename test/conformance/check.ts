@@ -48,7 +48,7 @@ function checkAnswer(answer: Answer<Json>, expected: Expected): void {
   const { status, body } = answer;
   // The body tells why, so it stands beside the status.
   expect({ status, ...(status !== (expected.status ?? 200) && { body }) }).toEqual({ status: expected.status ?? 200 });
-  for (const [name, value] of Object.entries(expected.headers ?? {})) checkHeader(answer.headers, name, value);
+  for (const [name, value] of Object.entries(expected.headers ?? {})) checkHeader(answer, name, value);
   if (typeof expected.text === "string") expect(answer.text).toBe(expected.text);
   else if (expected.text !== undefined) expect(answer.text).toMatch(expected.text);
   if ("body" in expected) checkBody(body, expected.body);
@@ -57,8 +57,8 @@ function checkAnswer(answer: Answer<Json>, expected: Expected): void {
   }
 }
 
-function checkHeader(headers: Headers, name: string, expected: string | RegExp | null): void {
-  const value = headers.get(name);
+function checkHeader({ headers }: Answer<Json>, name: string, expected: string | RegExp | null): void {
+  const value = headers[name.toLowerCase()] ?? null;
   if (expected instanceof RegExp) expect({ [name]: value }).toEqual({ [name]: expect.stringMatching(expected) });
   else expect({ [name]: value }).toEqual({ [name]: expected });
 }

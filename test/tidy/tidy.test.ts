@@ -11,6 +11,7 @@ const CORE = ["proto", "model", "state", "scheduler", "log", "watch", "control",
 /** What the product code of each package may import. `runtime` makes real clocks: only those who wire may have it. */
 const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   proto: [],
+  "api-client": ["proto"],
   model: ["proto"],
   runtime: ["model"],
   jobspec: ["model"],
@@ -27,13 +28,25 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   federation: [...CORE, "access", "server"],
   api: [...CORE, "access", "client", "server", "federation"],
   http: ["proto", "model", "job-files", "server", "api"],
-  agent: [...CORE, "runtime", "jobspec", "job-files", "access", "client", "server", "federation", "api", "http"],
-  // Only their types and the table of operations: it runs in a browser.
-  ui: ["proto", "cluster"],
+  agent: [
+    ...CORE,
+    "runtime",
+    "jobspec",
+    "job-files",
+    "access",
+    "client",
+    "server",
+    "federation",
+    "api",
+    "http",
+    "api-client",
+  ],
+  // Of `cluster`, only types and the table of operations: it runs in a browser.
+  ui: ["cluster", "api-client"],
   certificates: [],
   template: [],
-  cluster: ["proto", "model", "jobspec"],
-  cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster"],
+  cluster: ["proto", "model", "jobspec", "api-client"],
+  cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster", "api-client"],
   // Drives them all; none of them may see it.
   sim: [...CORE, "runtime", "client", "server", "federation", "agent"],
 };

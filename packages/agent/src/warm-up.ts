@@ -1,4 +1,5 @@
-import { Agent as Connections, request } from "node:http";
+import { Agent as Connections } from "node:http";
+import { ApiClient, ignoreApiError, nodeTransport } from "@steppe/api-client";
 import { type Clock, silentLogger } from "@steppe/model";
 import { startAgent } from "./agent.ts";
 import { devConfig } from "./config/index.ts";
@@ -30,13 +31,14 @@ export async function warmUp(forMs: number, clock: Clock): Promise<number> {
     () => undefined,
   );
   const connections = new Connections({ keepAlive: true, maxSockets: AT_ONCE });
+  const api = new ApiClient({ transport: nodeTransport({ agent: connections }), baseUrl: `http://${agent.http}` });
   let jobs = 0;
   const client = async () => {
     while (clock.monotonicMs() < untilMs) {
       jobs += 1;
-      const url = `http://${agent.http}/v1/job/warm-up-${jobs}`;
-      await send(connections, "PUT", url, JSON.stringify({ Job: { ...JOB, ID: `warm-up-${jobs}` } }));
-      await send(connections, "GET", url);
+      const id = `warm-up-${jobs}`;
+      await api.call("PUT /v1/job/{id}", { id, body: { Job: { ...JOB, ID: id } } }).catch(ignoreApiError);
+      await api.call("GET /v1/job/{id}", { id }).catch(ignoreApiError);
     }
   };
   try {
@@ -46,16 +48,4 @@ export async function warmUp(forMs: number, clock: Clock): Promise<number> {
     connections.destroy();
     await agent.close();
   }
-}
-
-function send(agent: Connections, method: string, url: string, body?: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const sent = request(url, { agent, method, headers: { "content-type": "application/json" } }, (answer) => {
-      answer.resume();
-      answer.on("end", resolve);
-      answer.on("error", reject);
-    });
-    sent.on("error", reject);
-    sent.end(body);
-  });
 }

@@ -27,9 +27,9 @@ interface CallOptions extends Defaults, Pick<HttpRequest, "signal" | "upload"> {
 }
 
 /** A route with `{id}` requires one. */
-export type OptionsFor<R> = [Extract<R, `${string}{id}${string}`>] extends [never]
-  ? [options?: CallOptions]
-  : [options: CallOptions & { readonly id: string }];
+export type OptionsFor<R> =
+  | [options: CallOptions & { readonly id: string }]
+  | (R extends `${string}{id}${string}` ? never : [options?: CallOptions]);
 
 export interface Reply<Body> {
   readonly body: Body;
@@ -49,6 +49,11 @@ export class ApiError extends Error {
     super(text || `the agent answered with status ${status}`);
     this.status = status;
   }
+}
+
+/** For `catch`, to ignore an error status but not a failed connection. */
+export function ignoreApiError(error: unknown): undefined {
+  if (!(error instanceof ApiError)) throw error;
 }
 
 /** `api.call("GET /v1/job/{id}", { id })` resolves with a `Job`. Rejects with an `ApiError` or the transport's error. */

@@ -1,6 +1,14 @@
 // The client of Steppe's HTTP API. It runs in browsers and on Node 20.
 export type * from "./bodies.ts";
-export { ApiClient, ApiError, type Connection, type OptionsFor, type Query, type Reply } from "./client.ts";
+export {
+  ApiClient,
+  ApiError,
+  type Connection,
+  ignoreApiError,
+  type OptionsFor,
+  type Query,
+  type Reply,
+} from "./client.ts";
 export { missingRegions, rawRequest, readLines, readText, tokenHeader } from "./http.ts";
 export type { Route, Routes } from "./routes.ts";
 export { fetchTransport, nodeTransport, type Transport } from "./transports.ts";

@@ -1,16 +1,10 @@
 // What Steppe is for, told while it happens: three regions, a job registered from one into another and watched until it
 // runs, and again while a server of that region is killed.
+import type { AllocListStub, ApiClient } from "@steppe/api-client";
+import { apiAt } from "./api.ts";
 import { Cluster } from "./cluster.ts";
-import type { Answer } from "./http.ts";
 import type { Region } from "./region.ts";
 import { until } from "./until.ts";
-
-interface Allocation {
-  readonly ID: string;
-  readonly Name: string;
-  readonly NodeName: string;
-  readonly ClientStatus: string;
-}
 
 const RUN_TIMEOUT_MS = 60_000;
 
@@ -31,43 +25,34 @@ export async function demo(say: (line: string) => void): Promise<void> {
   await victim.kill();
   say(`Killed ${victim.id} (SIGKILL).`);
   await registerAcross(us, eu, "hello-again", say);
-  const { body } = await eu.request<{ ID: string; Status: string }[]>("GET", "/v1/jobs");
-  say(`${survivor.id} has both jobs: ${body.map(({ ID, Status }) => `${ID} (${Status})`).join(", ")}.`);
+  const jobs = await apiAt(eu.http, eu.token, RUN_TIMEOUT_MS).call("GET /v1/jobs");
+  say(`${survivor.id} has both jobs: ${jobs.map(({ ID, Status }) => `${ID} (${Status})`).join(", ")}.`);
 }
 
 async function registerAcross(from: Region, to: Region, id: string, say: (line: string) => void): Promise<void> {
+  const api = apiAt(from.http, from.token, RUN_TIMEOUT_MS).with({ region: to.name });
   const sent = performance.now();
-  const registered = await from.request<{ EvalID: string }>("PUT", `/v1/job/${id}?region=${to.name}`, {
-    Job: demoJob(id),
+  await api.call("PUT /v1/job/{id}", { id, body: { Job: demoJob(id) } }).catch((cause: Error) => {
+    throw new Error(`registering ${id} was refused: ${cause.message}`, { cause });
   });
-  if (registered.status !== 200) throw new Error(`registering ${id} was refused: ${registered.text}`);
   const took = (performance.now() - sent).toFixed(1);
   say(`Registered job "${id}" through ${from.name} into ${to.name} in ${took} ms.`);
-  const { body } = await watch<Allocation[]>(
-    (query) => from.request("GET", `/v1/job/${id}/allocations?region=${to.name}&${query}`),
-    (allocations) => allocations.length > 0 && allocations.every(({ ClientStatus }) => ClientStatus === "running"),
-  );
+  const allocations = await allRunning(api, id);
   say(`A blocking query through ${from.name} saw it run ${Math.round(performance.now() - sent)} ms after the request:`);
-  for (const { ID, Name, NodeName } of body) say(`  ${Name} on ${NodeName} (${ID.slice(0, 8)})`);
+  for (const { ID, Name, NodeName } of allocations) say(`  ${Name} on ${NodeName} (${ID.slice(0, 8)})`);
   const here = await from.request("GET", `/v1/job/${id}`);
   say(`In ${from.name} itself the job does not exist (${here.status} ${here.text}): it lives in ${to.name} alone.`);
 }
 
-/** Asks again whenever something has changed, until `isDone`. */
-async function watch<Body>(
-  ask: (query: string) => Promise<Answer<Body>>,
-  isDone: (body: Body) => boolean,
-): Promise<Answer<Body>> {
-  let index = 0;
-  return await until(
-    "all allocations run",
-    async () => {
-      const answer = await ask(`index=${index}&wait=5s`);
-      index = answer.index;
-      return answer.status === 200 && isDone(answer.body) && answer;
-    },
-    { timeoutMs: RUN_TIMEOUT_MS, pauseMs: 0 },
-  );
+/** Unlike `api.watch`, it retries a failed query: a server may just have been killed. */
+function allRunning(api: ApiClient, id: string): Promise<AllocListStub[]> {
+  const query = { index: 0, wait: "5s" };
+  const attempt = async () => {
+    const { body, index } = await api.reply("GET /v1/job/{id}/allocations", { id, query });
+    query.index = index;
+    return body.length > 0 && body.every(({ ClientStatus }) => ClientStatus === "running") && body;
+  };
+  return until("all allocations run", attempt, { timeoutMs: RUN_TIMEOUT_MS, pauseMs: 0 });
 }
 
 function counted(parts: readonly unknown[], name: string): string {

@@ -1,3 +1,5 @@
+import { tokenHeader } from "@steppe/api-client";
+import { apiAt } from "./api.ts";
 import { type Answer, type RequestOptions, request } from "./http.ts";
 import type { Part } from "./part.ts";
 import type { Regions } from "./regions.ts";
@@ -70,9 +72,9 @@ export class Region {
   /** The server that leads it, `eu/server-1`; undefined when nobody does, as far as its servers know. */
   async leader(): Promise<string | undefined> {
     for (const { directHttp } of this.runningServers) {
-      const asked = request<string>("GET", `${directHttp}/v1/status/leader`, undefined, { timeoutMs: 2_000 });
-      const { body } = await asked.catch(() => ({ body: "" }));
-      const leader = this.runningServers.find(({ rpc }) => rpc === body);
+      const api = apiAt(directHttp, undefined, 2_000);
+      const address = await api.call("GET /v1/status/leader").catch(() => "");
+      const leader = this.runningServers.find(({ rpc }) => rpc === address);
       if (leader !== undefined) return leader.id;
     }
     return undefined;
@@ -118,6 +120,6 @@ export class Region {
   #withToken(options: RequestOptions = {}): RequestOptions {
     const hasOwn = Object.keys(options.headers ?? {}).some((name) => /^(x-nomad-token|authorization)$/i.test(name));
     if (this.token === undefined || hasOwn) return options;
-    return { ...options, headers: { ...options.headers, "X-Nomad-Token": this.token } };
+    return { ...options, headers: { ...options.headers, ...tokenHeader(this.token) } };
   }
 }

@@ -1,15 +1,16 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: job files have them
 // Requests that once kept a server from answering anybody else, for seconds or for good.
+import { readText } from "@steppe/api-client";
 import { call, watchUntil } from "../../kit/api.ts";
 import { mockTaskJob } from "../../kit/jobs.ts";
-import { inParallel, type Requests } from "../live/requests.ts";
+import { apiAt, inParallel, registerJob } from "../live/requests.ts";
 
 export interface Burden {
   readonly name: string;
   /** What has to be there; no part of what is measured. */
-  prepare?(http: string, requests: Requests): Promise<void>;
+  prepare?(http: string): Promise<void>;
   /** Resolves when all that it caused is over. */
-  request(http: string, requests: Requests): Promise<void>;
+  request(http: string): Promise<void>;
 }
 
 const text = <T>(count: number, of: (i: number) => T, joint = "\n") =>
@@ -58,11 +59,11 @@ export const BURDENS: readonly Burden[] = [
   planOf3000("the first plan with diff of a job of 3,000 groups"),
   {
     name: "a job of 1,000 groups: registered, and run on one node",
-    request: (http, requests) => runGroups(http, requests, 1_000),
+    request: (http) => runGroups(http, 1_000),
   },
   {
     name: "the same job: stopped and purged",
-    prepare: (http, requests) => runGroups(http, requests, 1_000),
+    prepare: (http) => runGroups(http, 1_000),
     async request(http) {
       await call("DELETE", `${http}/v1/job/wide?purge=true`);
       await watchUntil<{ ClientStatus: string }[]>(
@@ -117,8 +118,8 @@ function wide(count: number) {
   return { ...mockTaskJob("wide"), TaskGroups };
 }
 
-async function runGroups(http: string, requests: Requests, count: number): Promise<void> {
-  await requests.put(`${http}/v1/jobs`, { Job: wide(count) });
+async function runGroups(http: string, count: number): Promise<void> {
+  await registerJob(http, wide(count));
   interface Summary {
     readonly Summary: Record<string, { Running: number }>;
   }
@@ -143,17 +144,17 @@ function wokenBy(name: string, queries: number, jobs: number, ahead = 0): Burden
   let index = 0;
   return {
     name,
-    async prepare(http, requests) {
-      await inParallel(jobs, 64, (n) =>
-        requests.put(`${http}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: 0 }) }),
-      );
+    async prepare(http) {
+      await inParallel(jobs, 64, (n) => registerJob(http, mockTaskJob(`job-${n}`, { count: 0 })));
       ({ index } = await call("GET", `${http}/v1/jobs?per_page=1`));
     },
-    async request(http, requests) {
-      const url = `${http}/v1/jobs?index=${index + ahead}&wait=5s`;
-      const waiting = Array.from({ length: queries }, () => requests.send("GET", url));
+    async request(http) {
+      const query = { index: index + ahead, wait: "5s" };
+      const waiting = Array.from({ length: queries }, () =>
+        apiAt(http).stream("GET /v1/jobs", { query }).then(readText),
+      );
       await new Promise((resolve) => setTimeout(resolve, 1_000));
-      await requests.put(`${http}/v1/jobs`, { Job: mockTaskJob("one-more", { count: 0 }) });
+      await registerJob(http, mockTaskJob("one-more", { count: 0 }));
       await Promise.all(waiting);
     },
   };

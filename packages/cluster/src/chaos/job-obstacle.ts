@@ -1,8 +1,9 @@
 // Why a job is not up yet.
-import type { AllocListStub, Evaluation, Job } from "@steppe/proto";
+import type { AllocListStub, Evaluation, Job, Route, Routes } from "@steppe/api-client";
 import { messageOf } from "./errors.ts";
 import { type JobSpec, namespaceOf } from "./job-spec.ts";
-import { type ChaosTarget, readRegion, runningServers } from "./target.ts";
+import { readRegion } from "./servers.ts";
+import { type ChaosTarget, runningServers } from "./target.ts";
 
 export interface Obstacle {
   /** If it persists, a `minor` one is accepted, a `pending` one is waited for, and a `fatal` one ends the run. */
@@ -10,18 +11,13 @@ export interface Obstacle {
   readonly text: string;
 }
 
-type Read = <Body>(suffix: string) => Promise<Body>;
+type Read = <R extends Route>(route: R) => Promise<Routes[R]>;
 
 const EVENTS_SHOWN = 4;
 
 /** Undefined when all of the job's allocations in that region are running, with their services registered. */
 export async function jobObstacle(target: ChaosTarget, job: JobSpec, region: string): Promise<Obstacle | undefined> {
-  const read: Read = (suffix) =>
-    readRegion(
-      target,
-      region,
-      `/v1/job/${encodeURIComponent(job.ID)}${suffix}?namespace=${encodeURIComponent(namespaceOf(job))}`,
-    );
+  const read: Read = (route) => readRegion(target, region, route, { id: job.ID, namespace: namespaceOf(job) });
   const found = await inspect(read).catch(
     (error): Obstacle => ({
       severity: runningServers(target, region).length > 0 ? "pending" : "minor",
@@ -32,16 +28,16 @@ export async function jobObstacle(target: ChaosTarget, job: JobSpec, region: str
 }
 
 async function inspect(read: Read): Promise<Obstacle | undefined> {
-  const [job, all] = await Promise.all([read<Job>(""), read<AllocListStub[]>("/allocations")]);
+  const [job, all] = await Promise.all([read("GET /v1/job/{id}"), read("GET /v1/job/{id}/allocations")]);
   if (job.Periodic || job.ParameterizedJob) return undefined;
   const current = all.filter((it) => it.JobVersion === job.Version && it.DesiredStatus === "run" && !it.NextAllocation);
   const withStatus = (status: string): AllocListStub[] => current.filter((it) => it.ClientStatus === status);
   const [running, pending, failed] = [withStatus("running"), withStatus("pending"), withStatus("failed")];
   const up = running.length + (job.Type.endsWith("batch") ? withStatus("complete").length : 0);
-  const count = job.TaskGroups.reduce((sum, { Count }) => sum + (Count ?? 1), 0);
+  const count = (job.TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
   const wanted = job.Type.startsWith("sys") ? Math.max(up + pending.length, 1) : count;
   if (up >= wanted) return await unregistered(read, job, running);
-  const unplaced = placementFailures(await read<Evaluation[]>("/evaluations"));
+  const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));
   const isStuck = pending.length === 0 && unplaced.length + failed.length > 0 && failed.every(hasFailedForGood);
   const reasons = new Set([...unplaced, ...failed.concat(pending).flatMap(taskEvents)]);
   const text = [`${up} of ${wanted} allocations are running`, ...reasons].join("\n    ");
@@ -50,10 +46,12 @@ async function inspect(read: Read): Promise<Obstacle | undefined> {
 }
 
 async function unregistered(read: Read, job: Job, running: readonly AllocListStub[]): Promise<Obstacle | undefined> {
-  const serving = job.TaskGroups.filter((group) =>
-    [group, ...group.Tasks].some(({ Services }) => Services?.some(({ Provider }) => Provider === "nomad")),
-  ).map(({ Name }) => Name);
-  const registered = (await read<{ AllocID: string }[]>("/services")).map(({ AllocID }) => AllocID);
+  const serving = (job.TaskGroups ?? [])
+    .filter((group) =>
+      [group, ...(group.Tasks ?? [])].some(({ Services }) => Services?.some(({ Provider }) => Provider === "nomad")),
+    )
+    .map(({ Name }) => Name);
+  const registered = (await read("GET /v1/job/{id}/services")).map(({ AllocID }) => AllocID);
   const missing = running.find(({ ID, TaskGroup }) => serving.includes(TaskGroup) && !registered.includes(ID));
   return missing && { severity: "minor", text: `${missing.Name} has registered no service` };
 }

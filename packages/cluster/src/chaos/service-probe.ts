@@ -4,7 +4,8 @@ import { messageOf } from "./errors.ts";
 import { type JobSpec, mayDeclare, namespaceOf } from "./job-spec.ts";
 import { regionNames } from "./layout.ts";
 import { type PlannedProbe, splitService } from "./plan-probe.ts";
-import { type ChaosTarget, callServer, onAnyServer, type TargetPart } from "./target.ts";
+import { callServer } from "./servers.ts";
+import { type ChaosTarget, onAnyServer, type TargetPart } from "./target.ts";
 
 interface Instance {
   readonly Address: string;
@@ -61,8 +62,8 @@ export class ServiceProbe {
   /** A stale read is answered even while the region's log is down. */
   async #list(server: TargetPart): Promise<Instance[]> {
     const lists = this.#namespaces.map((namespace) => {
-      const path = `/v1/service/${this.#service.name}?stale&namespace=${encodeURIComponent(namespace)}`;
-      return callServer<Instance[]>(this.#target, server, path, { timeoutMs: this.#timeoutMs });
+      const options = { id: this.#service.name, namespace, query: { stale: true }, timeoutMs: this.#timeoutMs };
+      return callServer(this.#target, server, "GET /v1/service/{id}", options);
     });
     return (await Promise.all(lists)).flat();
   }

@@ -4,7 +4,8 @@ import type { RunContext } from "./context.ts";
 import { errorIn } from "./errors.ts";
 import { type JobSpec, namespaceOf, regionsOf } from "./job-spec.ts";
 import { regionNames } from "./layout.ts";
-import { type ChaosTarget, callServer, readRegion, runningServers } from "./target.ts";
+import { callServer, readRegion } from "./servers.ts";
+import { type ChaosTarget, runningServers, type TargetPart } from "./target.ts";
 
 const WRITE_TIMEOUT_MS = 60_000;
 
@@ -19,7 +20,8 @@ export async function submitJobs(context: RunContext): Promise<void> {
 }
 
 async function validate({ target }: RunContext, job: JobSpec): Promise<void> {
-  const { ValidationErrors } = await write<{ ValidationErrors?: string[] | null }>(target, job, "/v1/validate/job");
+  const server = serverOf(target, regionsOf(job, regionNames(target)));
+  const { ValidationErrors } = await callServer(target, server, "PUT /v1/validate/job", writeOf(job));
   if (ValidationErrors?.length) throw new Error(ValidationErrors.join("\n"));
 }
 
@@ -29,30 +31,31 @@ async function createNamespace({ target, tell, signal }: RunContext, job: JobSpe
   if (Name === "default") return;
   for (const region of regionsOf(job, regionNames(target))) {
     const exists = async (): Promise<boolean> =>
-      (await readRegion<{ Name: string }[]>(target, region, "/v1/namespaces")).some((it) => it.Name === Name);
+      (await readRegion(target, region, "GET /v1/namespaces")).some((it) => it.Name === Name);
     if (await exists()) continue;
     tell(`Creating the namespace ${Name} in ${region}`);
-    await put(target, region, "/v1/namespace", { Name });
+    const write = { body: { Name }, timeoutMs: WRITE_TIMEOUT_MS };
+    await callServer(target, serverOf(target, [region]), "PUT /v1/namespace", write);
     await until(`${region} has the namespace ${Name}`, exists, { signal });
   }
 }
 
 async function register({ target, tell, note }: RunContext, job: JobSpec): Promise<void> {
   tell(`Running job ${job.ID} in ${regionsOf(job, regionNames(target)).join(", ")}`);
-  const { Warnings } = await write<{ Warnings?: string }>(target, job, "/v1/jobs");
+  const server = serverOf(target, regionsOf(job, regionNames(target)));
+  const { Warnings } = await callServer(target, server, "PUT /v1/jobs", writeOf(job));
   if (Warnings) note(`Job ${job.ID}: ${Warnings.replace(/\s+/g, " ").trim()}`);
 }
 
-function write<Body>(target: ChaosTarget, job: JobSpec, path: string): Promise<Body> {
-  const [region = ""] = regionsOf(job, regionNames(target));
-  return put(target, region, `${path}?namespace=${encodeURIComponent(namespaceOf(job))}`, { Job: job });
+function writeOf(job: JobSpec) {
+  return { namespace: namespaceOf(job), body: { Job: job }, timeoutMs: WRITE_TIMEOUT_MS };
 }
 
-async function put<Body>(target: ChaosTarget, region: string, path: string, body: object): Promise<Body> {
+/** A server of the first of the regions. */
+function serverOf(target: ChaosTarget, [region = ""]: readonly string[]): TargetPart {
   const [server] = runningServers(target, region);
   if (server === undefined) throw new Error(`no server of ${region} is running`);
   // The ledger records only what passes the API proxy, but a fault there from before the run is not meant for us.
   const isProxyBroken = target.faults.some(({ operation }) => OPERATIONS[operation.kind].requests !== undefined);
-  const via = isProxyBroken ? server : { ...server, directHttp: server.http };
-  return await callServer(target, via, path, { body, timeoutMs: WRITE_TIMEOUT_MS });
+  return isProxyBroken ? server : { ...server, directHttp: server.http };
 }

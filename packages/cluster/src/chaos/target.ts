@@ -1,10 +1,8 @@
 import type { Duplex } from "node:stream";
 import type { Fault } from "../faults.ts";
-import { request } from "../http.ts";
 import type { Operation } from "../operations.ts";
 import type { Part } from "../part.ts";
 import type { ContainerSettings } from "../regions.ts";
-import { messageOf } from "./errors.ts";
 import { countParts, type Layout } from "./layout.ts";
 import type { WriteSummary } from "./result.ts";
 import type { ClusterShape } from "./scenario.ts";
@@ -28,8 +26,6 @@ export interface ChaosTarget {
   connect(host: string, port: number): Promise<Duplex>;
   saveLogs(folder: string): Promise<void>;
 }
-
-const READ_TIMEOUT_MS = 3_000;
 
 export function layoutOf({ parts, token, containers }: ChaosTarget): Layout {
   const http = parts.find(({ role }) => role === "server")?.http;
@@ -56,27 +52,4 @@ export async function onAnyServer<T>(
   const servers = runningServers(target, region);
   if (servers.length === 0) throw new Error(`no server of ${region} is running`);
   return await Promise.any(servers.map(attempt));
-}
-
-export function readRegion<Body>(target: ChaosTarget, region: string, path: string): Promise<Body> {
-  return onAnyServer(target, region, (server) => callServer<Body>(target, server, path));
-}
-
-/** GET, or PUT with a body. It goes past the API proxy, whose faults are meant for the user's client. Rejects unless 200. */
-export async function callServer<Body>(
-  { token }: ChaosTarget,
-  { id, directHttp }: TargetPart,
-  path: string,
-  { body, timeoutMs = READ_TIMEOUT_MS }: { readonly body?: object; readonly timeoutMs?: number } = {},
-): Promise<Body> {
-  const headers = token === undefined ? {} : { "X-Nomad-Token": token };
-  const answer = await request<Body>(body ? "PUT" : "GET", `${directHttp}${path}`, body, { headers, timeoutMs }).catch(
-    (cause) => {
-      throw new Error(`${id} did not answer (${cause.name === "AbortError" ? "timed out" : messageOf(cause)})`, {
-        cause,
-      });
-    },
-  );
-  if (answer.status !== 200) throw new Error(`${id} answered ${answer.status}: ${answer.text.trim()}`);
-  return answer.body;
 }

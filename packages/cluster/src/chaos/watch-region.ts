@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunContext } from "./context.ts";
 import type { RegionSample, RegionTimeline } from "./result.ts";
-import { type ChaosTarget, callServer, onAnyServer, readRegion } from "./target.ts";
+import { callServer, readRegion } from "./servers.ts";
+import { type ChaosTarget, onAnyServer } from "./target.ts";
 
 const POLL_MS = 500;
 
@@ -24,11 +25,11 @@ export function watchRegion({ target, signal, now }: RunContext, name: string): 
 
 /** As the region's servers see it: they learn of a dead node only when it misses its heartbeat. */
 export async function countRunning(target: ChaosTarget, region: string, job?: string): Promise<number | "unknown"> {
-  const path = `/v1/allocations?namespace=*&task_states=false&filter=${encodeURIComponent('ClientStatus == "running"')}`;
-  const read = (query: string): Promise<{ JobID: string }[]> => readRegion(target, region, `${path}${query}`);
+  const query = { namespace: "*", task_states: false, filter: 'ClientStatus == "running"' };
+  const read = (stale?: true) => readRegion(target, region, "GET /v1/allocations", { query: { ...query, stale } });
   // A server that is cut off from the log has an old count, so its word is taken only if no other answers.
-  const running = await read("")
-    .catch(() => read("&stale"))
+  const running = await read()
+    .catch(() => read(true))
     .catch(() => undefined);
   const isCounted = (id: string): boolean => job === undefined || id === job || id.startsWith(`${job}/`);
   return running?.filter(({ JobID }) => isCounted(JobID)).length ?? "unknown";
@@ -37,7 +38,7 @@ export async function countRunning(target: ChaosTarget, region: string, job?: st
 async function leaderOf(target: ChaosTarget, region: string): Promise<string> {
   let fallback = "unknown";
   return await onAnyServer(target, region, async (server) => {
-    const address = await callServer<string>(target, server, "/v1/status/leader");
+    const address = await callServer(target, server, "GET /v1/status/leader");
     fallback = "none";
     if (address === "") throw new Error("another server may know a leader");
     return target.parts.find(({ rpc }) => rpc === address)?.id ?? address;

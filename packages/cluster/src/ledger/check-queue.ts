@@ -1,4 +1,4 @@
-import { fromAnyServer, read, readLog } from "./direct.ts";
+import { directApi, fromAnyServer, readLog } from "./direct.ts";
 import type { Entries } from "./entries.ts";
 import { beganAnew } from "./judge.ts";
 import type { RegionView } from "./views.ts";
@@ -8,8 +8,8 @@ export async function checkQueue(region: RegionView, store: Entries): Promise<vo
   const waiting = store.all().filter(({ queue, count }) => queue?.region === region.name && count > 0);
   if (waiting.length === 0) return;
   const found = await fromAnyServer(region, async (server) => {
-    const { body } = await read<{ ID: string; Status: string }[]>(region, server, "/v1/queued-writes");
-    const statuses = new Map(body.map(({ ID, Status }) => [ID, Status]));
+    const writes = await directApi(region, server).call("GET /v1/queued-writes");
+    const statuses = new Map(writes.map(({ ID, Status }) => [ID, Status]));
     return { statuses, log: await readLog(region, server) };
   });
   if (found === undefined) return;

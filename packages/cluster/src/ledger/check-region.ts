@@ -1,18 +1,16 @@
 // Reads a region back, and stores the verdicts on its entries.
-import { request } from "../http.ts";
+import type { ApiClient, JobListStub } from "@steppe/api-client";
 import type { Part } from "../part.ts";
-import { fromAnyServer, read, readLog } from "./direct.ts";
-import { findUnansweredDispatches, type JobStub } from "./dispatches.ts";
+import { directApi, fromAnyServer, readLog } from "./direct.ts";
+import { findUnansweredDispatches } from "./dispatches.ts";
 import { type Entries, type Entry, keyOf, type Subject, type Verdict } from "./entries.ts";
-import { tokenHeader } from "./failover-client.ts";
 import { beforeRollback, beganAnew, type Contents, judge, type Stored, withLog } from "./judge.ts";
-import type { ProbeVariable } from "./probe.ts";
 import type { CheckedRegion } from "./summary.ts";
 import type { RegionView } from "./views.ts";
 
 interface Reading extends Contents {
   readonly server: Part;
-  readonly jobs: readonly JobStub[];
+  readonly jobs: readonly JobListStub[];
 }
 
 /** `active`: the probes that are still being written to. All others are deleted once they are judged. */
@@ -31,20 +29,21 @@ export async function checkRegion(
     const entries = all.map((entry): Entry => (entry.verdict === "lost" ? entry : { ...entry, verdict: "unchecked" }));
     return { region: region.name, wasAsked: false, entries };
   }
-  const get = async <Body>(path: string) => (await read<Body>(region, reading.server, path)).body;
-  await findUnansweredDispatches(store, region.name, reading.jobs, get).catch(() => undefined);
+  const api = directApi(region, reading.server);
+  const readJob = (name: { id: string }) => api.call("GET /v1/job/{id}", name);
+  await findUnansweredDispatches(store, region.name, reading.jobs, readJob).catch(() => undefined);
   const measured: Entry[] = [];
-  for (const entry of applied) measured.push(await measureRollback(store, withLog(entry, reading.log), reading, get));
+  for (const entry of applied) measured.push(await measureRollback(store, withLog(entry, reading.log), reading, api));
   const judged = judgeAndStore(store, measured, reading);
   for (const probe of idle) await retire(region, store, probe, reading);
   return { region: region.name, wasAsked: true, entries: [...judged, ...queued] };
 }
 
 async function readRegion(region: RegionView, server: Part): Promise<Reading> {
-  type VariableStub = { Namespace: string; Path: string; CreateIndex: number; ModifyIndex: number };
+  const api = directApi(region, server).with({ namespace: "*" });
   const log = await readLog(region, server);
-  const jobs = await read<JobStub[]>(region, server, "/v1/jobs?namespace=*");
-  const variables = await read<VariableStub[]>(region, server, "/v1/vars?namespace=*");
+  const jobs = await api.reply("GET /v1/jobs");
+  const variables = await api.reply("GET /v1/vars");
   if (log !== (await readLog(region, server))) return await readRegion(region, server);
   const objects = new Map<string, Stored>();
   const put = (kind: Subject["kind"], namespace: string, name: string, createIndex: number, modifyIndex: number) =>
@@ -55,15 +54,10 @@ async function readRegion(region: RegionView, server: Part): Promise<Reading> {
 }
 
 /** A probe that went back to an earlier write has lost only the writes after that one. */
-async function measureRollback(
-  store: Entries,
-  entry: Entry,
-  { objects }: Contents,
-  get: (path: string) => Promise<ProbeVariable>,
-): Promise<Entry> {
+async function measureRollback(store: Entries, entry: Entry, { objects }: Contents, api: ApiClient): Promise<Entry> {
   const index = objects.get(keyOf(entry))?.modifyIndex ?? entry.index;
   if (entry.kind !== "probe" || index >= entry.index) return entry;
-  const kept = (await get(`/v1/var/${entry.name}`).catch(() => undefined))?.Items?.count;
+  const kept = (await api.call("GET /v1/var/{id}", { id: entry.name }).catch(() => undefined))?.Items?.count;
   if (kept === undefined) return entry;
   store.update(entry.id, { index, rolledBack: entry.count - Number(kept), isRetired: false });
   return store.get(entry.id);
@@ -91,6 +85,6 @@ async function retire(region: RegionView, store: Entries, probe: Entry, { server
   // Saved first, or a holder that dies now would find the deletion as a loss. The next check repeats a failed one.
   store.update(probe.id, { isRetired: true });
   store.save();
-  const options = { headers: tokenHeader(region.token), timeoutMs: 2_000 };
-  await request("DELETE", `${server.directHttp}/v1/var/${probe.name}`, undefined, options).catch(() => undefined);
+  const api = directApi(region, server, 2_000);
+  await api.call("DELETE /v1/var/{id}", { id: probe.name }).catch(() => undefined);
 }

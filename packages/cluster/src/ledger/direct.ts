@@ -1,33 +1,20 @@
 // How observers reach a region: past the API proxy, with the management token.
-import { type Answer, type RequestOptions, request } from "../http.ts";
+
+import type { ApiClient } from "@steppe/api-client";
+import { apiAt } from "../api.ts";
 import { qualityOf } from "../network/rules.ts";
 import type { Part } from "../part.ts";
-import { tokenHeader } from "./failover-client.ts";
 import type { RegionView } from "./views.ts";
 
 const TIMEOUT_MS = 10_000;
 
-export function ask<Body>(
-  region: RegionView,
-  server: Part,
-  path: string,
-  options?: RequestOptions,
-): Promise<Answer<Body>> {
-  const headers = tokenHeader(region.token);
-  return request("GET", `${server.directHttp}${path}`, undefined, { headers, timeoutMs: TIMEOUT_MS, ...options });
-}
-
-/** Rejects unless the status is 200. */
-export async function read<Body>(...args: Parameters<typeof ask>): Promise<Answer<Body>> {
-  const answer = await ask<Body>(...args);
-  if (answer.status !== 200) throw new Error(answer.text);
-  return answer;
+export function directApi(region: RegionView, server: Part, timeoutMs = TIMEOUT_MS): ApiClient {
+  return apiAt(server.directHttp, region.token, timeoutMs);
 }
 
 /** Identifies the log that a server follows. Empty for a release that does not tell. */
-export async function readLog(region: RegionView, server: Part, options?: RequestOptions): Promise<string> {
-  type Members = { ServerName: string; Members: { Name: string; Tags: { log?: string } }[] };
-  const { ServerName, Members } = (await read<Members>(region, server, "/v1/agent/members", options)).body;
+export async function readLog(region: RegionView, server: Part, options = { timeoutMs: TIMEOUT_MS }): Promise<string> {
+  const { ServerName, Members } = await directApi(region, server).call("GET /v1/agent/members", options);
   return Members.find(({ Name }) => Name === ServerName)?.Tags.log ?? "";
 }
 

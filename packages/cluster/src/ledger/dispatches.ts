@@ -1,5 +1,7 @@
 // Tells a retried dispatch from a deliberate second one: a retry repeats a request whose response never arrived.
+
 import { isDeepStrictEqual } from "node:util";
+import type { JobListStub } from "@steppe/api-client";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
 import type { Entries } from "./entries.ts";
 
@@ -62,27 +64,19 @@ export class Dispatches {
   }
 }
 
-export interface JobStub {
-  readonly ID: string;
-  readonly ParentID: string;
-  readonly Namespace: string;
-  readonly CreateIndex: number;
-  readonly JobModifyIndex: number;
-  /** Unix nanoseconds. */
-  readonly SubmitTime: number;
-}
+type JobStub = Pick<JobListStub, "ID" | "ParentID" | "Namespace" | "CreateIndex" | "JobModifyIndex" | "SubmitTime">;
 
 /** A server may die after it dispatched and before it answered. That leaves a job which no response has named. */
 export async function findUnansweredDispatches(
   store: Entries,
   region: string,
   jobs: readonly JobStub[],
-  get: (path: string) => Promise<{ Meta: unknown; Payload: unknown }>,
+  readJob: (name: { id: string; namespace: string }) => Promise<{ Meta: unknown; Payload: unknown }>,
 ): Promise<void> {
   const entries = store.of(region);
   const named = new Set(entries.map(({ name }) => name));
   const inputOf = async ({ ID, Namespace }: JobStub): Promise<unknown> => {
-    const { Meta, Payload } = await get(`/v1/job/${encodeURIComponent(ID)}?namespace=${Namespace}`);
+    const { Meta, Payload } = await readJob({ id: ID, namespace: Namespace });
     return { Meta, Payload };
   };
   for (const { id, name, namespace, unanswered } of entries) {

@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { tokenHeader } from "@steppe/api-client";
 import { type Answer, request } from "../http.ts";
 
 /** `ok`: a final response came, yes or no. `failed`: it had no effect. `unknown`: it may have taken effect. */
@@ -89,10 +90,6 @@ export class FailoverClient {
   #noteFailure(server: string | undefined, status: number | undefined, text: string): void {
     if (!this.#signal?.aborted) this.failedAttempts.push({ server, time: performance.now(), status, text });
   }
-}
-
-export function tokenHeader(token: string | undefined): Record<string, string> {
-  return token === undefined ? {} : { "X-Nomad-Token": token };
 }
 
 function hadNoEffect({ status, text, headers }: Answer<unknown>): boolean {

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { Entries } from "./entries.ts";
 import type { FailoverClient, Sent } from "./failover-client.ts";
 
-export interface ProbeVariable {
+interface ProbeVariable {
   readonly ModifyIndex: number;
   /** `count`: the writes so far, including this one. `write`: this one's own ID. */
   readonly Items: { readonly count?: string; readonly write?: string } | null;

@@ -1,7 +1,8 @@
 // Whether regions reach each other, and their nodes. Only what the faults in effect allow to recover is waited for.
+import { ApiError } from "@steppe/api-client";
 import type { Part } from "../part.ts";
 import { until } from "../until.ts";
-import { areLinked, ask, read } from "./direct.ts";
+import { areLinked, directApi } from "./direct.ts";
 import { RECOVERY_MS, type Watch } from "./watch.ts";
 
 export interface Unreachable {
@@ -44,13 +45,13 @@ async function checkServer({ region, serving }: Watch, server: Part, to: Watch):
   const isStalled = to.serving.length === 0 && to.region.runningServers.length > 0;
   const timeoutMs = isStalled ? STALLED_TIMEOUT_MS : RECOVERY_MS;
   const shouldReach = serving.includes(server) && to.serving.some((other) => areLinked(region, server, other));
-  const path = `/v1/jobs?region=${to.region.name}&prefix=none`;
+  const api = directApi(region, server, timeoutMs).with({ region: to.region.name });
   let answer = NO_RESPONSE;
-  const reaches = async (): Promise<boolean> => {
-    const response = await ask(region, server, path, { timeoutMs }).catch(() => undefined);
-    answer = response?.text.trim() ?? NO_RESPONSE;
-    return response?.status === 200;
-  };
+  const reaches = () =>
+    api.call("GET /v1/jobs", { query: { prefix: "none" } }).catch((error: unknown) => {
+      answer = error instanceof ApiError ? error.message : NO_RESPONSE;
+      return false;
+    });
   const reached = await until("it is reached", reaches, { timeoutMs: shouldReach ? RECOVERY_MS : 0 }).catch(
     () => false,
   );
@@ -64,8 +65,8 @@ export async function awaitNodes({ region, serving }: Watch): Promise<string[]> 
   );
   let missing: Part[] = [];
   const areReady = async (): Promise<boolean> => {
-    const { body } = await read<{ Name: string; Status: string }[]>(region, serving[0] as Part, "/v1/nodes");
-    missing = expected.filter(({ name }) => !body.some(({ Name, Status }) => Name === name && Status === "ready"));
+    const nodes = await directApi(region, serving[0] as Part).call("GET /v1/nodes");
+    missing = expected.filter(({ name }) => !nodes.some(({ Name, Status }) => Name === name && Status === "ready"));
     return missing.length === 0;
   };
   if (expected.length > 0) await until("nodes are ready", areReady, { timeoutMs: RECOVERY_MS }).catch(() => undefined);

@@ -1,8 +1,9 @@
 // What a region's clients notice of an action. Each server has a writer of its own, so that one server's trouble is
 // not taken for the region's.
+import { ignoreApiError } from "@steppe/api-client";
 import type { Part } from "../part.ts";
 import { until } from "../until.ts";
-import { ask, fromAnyServer, viableServers } from "./direct.ts";
+import { directApi, fromAnyServer, viableServers } from "./direct.ts";
 import type { ProbeWriter } from "./probe-writer.ts";
 import type { RegionView } from "./views.ts";
 import { type Gap, gapsBetween, longest } from "./writer.ts";
@@ -141,17 +142,20 @@ function writableServers(region: RegionView): readonly Part[] {
 
 /** A leader that is cut off is still named until its lease expires, so only one that serves counts. */
 async function agreedLeader(region: RegionView, serving: readonly Part[]): Promise<string | undefined> {
-  const named = await Promise.all(serving.map((server) => ask<string>(region, server, "/v1/status/leader")));
-  return serving.find(({ rpc }) => named.every(({ body }) => body === rpc))?.id;
+  const ask = (server: Part) => directApi(region, server).call("GET /v1/status/leader").catch(ignoreApiError);
+  const named = await Promise.all(serving.map(ask));
+  return serving.find(({ rpc }) => named.every((address) => address === rpc))?.id;
 }
 
 /** In a new region variables wait for the first key, which is no effect of the action. */
 async function awaitKeys(region: RegionView): Promise<void> {
   const isSettled = async (): Promise<boolean> => {
     const answer = await fromAnyServer(region, (server) =>
-      ask<{ keys: unknown[] }>(region, server, "/.well-known/jwks.json?stale"),
+      directApi(region, server)
+        .call("GET /.well-known/jwks.json", { query: { stale: true } })
+        .catch(ignoreApiError),
     );
-    return answer?.status !== 200 || answer.body.keys.length > 0;
+    return answer?.keys.length !== 0;
   };
   await until("the region has keys", isSettled, { timeoutMs: RECOVERY_MS }).catch(() => undefined);
 }
