@@ -1,9 +1,17 @@
 import { describe, expect, test } from "vitest";
-import { connectionOf } from "./api/connection.ts";
+import { AGENT_FLAGS, connectionOf } from "./api/connection.ts";
 import { readArguments, secondsOf, UsageError } from "./command-line.ts";
 import { findCommand } from "./commands.ts";
+import { flag } from "./flag.ts";
 
-const FLAGS = { json: "switch", t: "text", diff: "toggle", var: "texts", n: "number", group: "list" } as const;
+const FLAGS = {
+  json: flag.switch("As JSON."),
+  t: flag.text("TEXT", "A template."),
+  diff: flag.toggle("Differences."),
+  var: flag.texts("K=V", "A variable."),
+  n: flag.number("N", "Lines."),
+  group: flag.list("NAME", "Groups."),
+};
 
 describe("a command line", () => {
   test.each([
@@ -61,7 +69,7 @@ describe("a command", () => {
 });
 
 describe("an agent's address", () => {
-  const flags = { ...readArguments([], {})[0] } as Parameters<typeof connectionOf>[0];
+  const [flags] = readArguments([], AGENT_FLAGS);
 
   test("is that of the environment, and a flag is stronger", () => {
     const env = { NOMAD_ADDR: "http://10.0.0.1:4646", NOMAD_REGION: "eu", NOMAD_TOKEN: "s" };

@@ -1,16 +1,19 @@
+import type { Command } from "./command.ts";
+
 /** Each command is loaded only when it is called, so that none pays for the others. */
-export interface Command {
+interface Entry {
   readonly summary: string;
-  load(): Promise<CommandBody>;
+  load(): Promise<Command>;
 }
 
-export interface CommandBody {
-  readonly usage: string;
-  /** Resolves with the exit code. */
-  run(args: readonly string[]): Promise<number>;
+function lazy<Name extends string>(
+  summary: string,
+  module: () => Promise<Record<NoInfer<Name>, Command>>,
+  name: Name,
+): Entry {
+  return { summary, load: async () => (await module())[name] };
 }
 
-const command = (summary: string, load: Command["load"]): Command => ({ summary, load });
 const aclBindingRule = () => import("./commands/acl/binding-rule.ts");
 const aclMethod = () => import("./commands/acl/auth-method.ts");
 const aclPolicy = () => import("./commands/acl/policy.ts");
@@ -31,117 +34,132 @@ const jobChange = () => import("./commands/job/change.ts");
 const region = () => import("./commands/region.ts");
 const jobVersions = () => import("./commands/job/versions.ts");
 
-export const COMMANDS: Readonly<Record<string, Command>> = {
-  agent: command("Run a server, a node agent, or both", () => import("./commands/agent.ts")),
-  worker: command("Run a scheduling worker", () => import("./commands/worker.ts")),
-  "simulate-nodes": command(
+export const COMMANDS: Readonly<Record<string, Entry>> = {
+  agent: lazy("Run a server, a node agent, or both", () => import("./commands/agent.ts"), "agent"),
+  worker: lazy("Run a scheduling worker", () => import("./commands/worker.ts"), "worker"),
+  "simulate-nodes": lazy(
     "Register many nodes that pretend to run what they are given",
     () => import("./commands/simulate-nodes.ts"),
+    "simulateNodes",
   ),
-  "job run": command("Register a job, new or changed", async () => (await jobSubmit()).run),
-  "job plan": command("Tell what running a job file would change", async () => (await jobSubmit()).plan),
-  "job status": command("List jobs, or tell all of one", async () => (await jobStatus()).status),
-  "job stop": command("Stop jobs", async () => (await jobChange()).stop),
-  "job logs": command("Output of all allocations of a job", () => import("./commands/job/logs.ts")),
-  "job allocs": command("List a job's allocations", async () => (await jobStatus()).allocs),
-  "job deployments": command("List a job's deployments", async () => (await jobStatus()).deployments),
-  "job eval": command("Look at a job again", async () => (await jobChange()).evaluate),
-  "job periodic force": command("Launch a periodic job now", async () => (await jobChange()).periodicForce),
-  "job restart": command("Restart a job's allocations, batch by batch", async () => (await jobChange()).restart),
-  "job history": command("Tell a job's versions", async () => (await jobVersions()).history),
-  "job revert": command("Go back to an older version of a job", async () => (await jobVersions()).revert),
-  "job promote": command("Go on from a job's canaries to all instances", async () => (await jobVersions()).promote),
-  "job dispatch": command("Start an instance of a parameterized job", async () => (await jobChange()).dispatch),
-  "job scale": command("Change how many instances a group has", async () => (await jobChange()).scale),
-  "job inspect": command("Print a job as JSON, or its file", async () => (await jobVersions()).inspect),
-  "job validate": command("Tell whether a job file would be taken", async () => (await jobSubmit()).validate),
-  "job init": command("Write a first job file", async () => (await jobSubmit()).init),
-  "alloc status": command("Tell all of an allocation", async () => (await alloc()).status),
-  "alloc logs": command("Output of a task", async () => (await alloc()).logs),
-  "alloc exec": command("Run a command beside a task", async () => (await alloc()).exec),
-  "alloc fs": command("List and print files of an allocation", async () => (await alloc()).fs),
-  "alloc restart": command("Restart an allocation's tasks", async () => (await alloc()).restart),
-  "alloc stop": command("Stop an allocation, and place it again", async () => (await alloc()).stop),
-  "alloc signal": command("Send a signal to an allocation's tasks", async () => (await alloc()).signal),
-  "node status": command("List nodes, or tell all of one", async () => (await node()).status),
-  "node drain": command("Move allocations away from a node", async () => (await node()).drain),
-  "node eligibility": command("Let a node take allocations, or not", async () => (await node()).eligibility),
-  "node intro create": command(
+  "job run": lazy("Register a job, new or changed", jobSubmit, "run"),
+  "job plan": lazy("Tell what running a job file would change", jobSubmit, "plan"),
+  "job status": lazy("List jobs, or tell all of one", jobStatus, "status"),
+  "job stop": lazy("Stop jobs", jobChange, "stop"),
+  "job logs": lazy("Output of all allocations of a job", () => import("./commands/job/logs.ts"), "logs"),
+  "job allocs": lazy("List a job's allocations", jobStatus, "allocs"),
+  "job deployments": lazy("List a job's deployments", jobStatus, "deployments"),
+  "job eval": lazy("Look at a job again", jobChange, "evaluate"),
+  "job periodic force": lazy("Launch a periodic job now", jobChange, "periodicForce"),
+  "job restart": lazy("Restart a job's allocations, batch by batch", jobChange, "restart"),
+  "job history": lazy("Tell a job's versions", jobVersions, "history"),
+  "job revert": lazy("Go back to an older version of a job", jobVersions, "revert"),
+  "job promote": lazy("Go on from a job's canaries to all instances", jobVersions, "promote"),
+  "job dispatch": lazy("Start an instance of a parameterized job", jobChange, "dispatch"),
+  "job scale": lazy("Change how many instances a group has", jobChange, "scale"),
+  "job inspect": lazy("Print a job as JSON, or its file", jobVersions, "inspect"),
+  "job validate": lazy("Tell whether a job file would be taken", jobSubmit, "validate"),
+  "job init": lazy("Write a first job file", jobSubmit, "init"),
+  "alloc status": lazy("Tell all of an allocation", alloc, "status"),
+  "alloc logs": lazy("Output of a task", alloc, "logs"),
+  "alloc exec": lazy("Run a command beside a task", alloc, "exec"),
+  "alloc fs": lazy("List and print files of an allocation", alloc, "fs"),
+  "alloc restart": lazy("Restart an allocation's tasks", alloc, "restart"),
+  "alloc stop": lazy("Stop an allocation, and place it again", alloc, "stop"),
+  "alloc signal": lazy("Send a signal to an allocation's tasks", alloc, "signal"),
+  "node status": lazy("List nodes, or tell all of one", node, "status"),
+  "node drain": lazy("Move allocations away from a node", node, "drain"),
+  "node eligibility": lazy("Let a node take allocations, or not", node, "eligibility"),
+  "node intro create": lazy(
     "Make a token that introduces a new node",
-    async () => (await import("./commands/node-intro.ts")).create,
+    () => import("./commands/node-intro.ts"),
+    "create",
   ),
-  "node pool list": command("List node pools", async () => (await nodePool()).list),
-  "node pool info": command("Tell all of a node pool", async () => (await nodePool()).info),
-  "node pool nodes": command("List the nodes of a node pool", async () => (await nodePool()).nodes),
-  "node pool jobs": command("List the jobs of a node pool", async () => (await nodePool()).jobs),
-  "node pool apply": command("Write a node pool", async () => (await nodePool()).apply),
-  "node pool delete": command("Delete a node pool", async () => (await nodePool()).remove),
-  "deployment list": command("List deployments", async () => (await deployment()).list),
-  "deployment status": command("Tell how far a deployment is", async () => (await deployment()).status),
-  "deployment promote": command("Go on from canaries to all instances", async () => (await deployment()).promote),
-  "deployment fail": command("End a deployment as failed", async () => (await deployment()).fail),
-  "deployment pause": command("Hold a deployment", async () => (await deployment()).pause),
-  "deployment resume": command("Go on with a deployment", async () => (await deployment()).resume),
-  "eval status": command("Tell what an evaluation came to", async () => (await evaluate()).status),
-  "eval list": command("List evaluations", async () => (await evaluate()).list),
-  "var put": command("Write a variable", async () => (await variable()).put),
-  "var get": command("Print a variable", async () => (await variable()).get),
-  "var list": command("List variables", async () => (await variable()).list),
-  "var purge": command("Delete a variable", async () => (await variable()).purge),
-  "service list": command("List services", async () => (await service()).list),
-  "service info": command("Tell where a service is offered", async () => (await service()).info),
-  "namespace list": command("List namespaces", async () => (await namespace()).list),
-  "namespace status": command("Tell all of a namespace", async () => (await namespace()).status),
-  "namespace inspect": command("Print a namespace as JSON", async () => (await namespace()).inspect),
-  "namespace apply": command("Write a namespace", async () => (await namespace()).apply),
-  "namespace delete": command("Delete a namespace", async () => (await namespace()).remove),
-  "acl bootstrap": command("Make the first management token", async () => (await aclToken()).bootstrap),
-  "acl auth-method create": command("Make a way to log in", async () => (await aclMethod()).create),
-  "acl auth-method list": command("List ways to log in", async () => (await aclMethod()).list),
-  "acl auth-method info": command("Tell all of a way to log in", async () => (await aclMethod()).info),
-  "acl auth-method update": command("Change a way to log in", async () => (await aclMethod()).update),
-  "acl auth-method delete": command("Delete a way to log in", async () => (await aclMethod()).remove),
-  "acl binding-rule create": command("Make a binding rule", async () => (await aclBindingRule()).create),
-  "acl binding-rule list": command("List binding rules", async () => (await aclBindingRule()).list),
-  "acl binding-rule info": command("Tell all of a binding rule", async () => (await aclBindingRule()).info),
-  "acl binding-rule update": command("Change a binding rule", async () => (await aclBindingRule()).update),
-  "acl binding-rule delete": command("Delete a binding rule", async () => (await aclBindingRule()).remove),
-  login: command("Get a token through an auth method", async () => (await import("./commands/login.ts")).login),
-  "acl policy apply": command("Write a policy", async () => (await aclPolicy()).apply),
-  "acl policy list": command("List policies", async () => (await aclPolicy()).list),
-  "acl policy info": command("Tell all of a policy", async () => (await aclPolicy()).info),
-  "acl policy self": command("List the policies of the token in use", async () => (await aclPolicy()).self),
-  "acl policy delete": command("Delete a policy", async () => (await aclPolicy()).remove),
-  "acl replication status": command("Show the status of ACL replication", async () => (await aclReplication()).status),
-  "acl replication resume": command("Resume paused ACL replication", async () => (await aclReplication()).resume),
-  "acl role create": command("Make a role", async () => (await aclRole()).create),
-  "acl role list": command("List roles", async () => (await aclRole()).list),
-  "acl role info": command("Tell all of a role", async () => (await aclRole()).info),
-  "acl role update": command("Change a role", async () => (await aclRole()).update),
-  "acl role delete": command("Delete a role", async () => (await aclRole()).remove),
-  "acl token create": command("Make a token", async () => (await aclToken()).create),
-  "acl token list": command("List tokens", async () => (await aclToken()).list),
-  "acl token info": command("Tell all of a token", async () => (await aclToken()).info),
-  "acl token self": command("Tell all of the token in use", async () => (await aclToken()).self),
-  "acl token update": command("Change a token", async () => (await aclToken()).update),
-  "acl token delete": command("Delete a token", async () => (await aclToken()).remove),
-  fmt: command("Put job files in order", () => import("./commands/fmt.ts")),
-  status: command("Tell all of what has a name or an ID", () => import("./commands/status.ts")),
-  "server members": command("List servers of all regions", () => import("./commands/server-members.ts")),
-  "region list": command("List all known regions", async () => (await region()).list),
-  "region remove": command("Forget a region that is gone", async () => (await region()).remove),
-  monitor: command("Follow an agent's log", () => import("./commands/monitor.ts")),
-  "system gc": command("Take away what has ended", () => import("./commands/system-gc.ts")),
-  cluster: command("Run regions on this machine, and break them on purpose", () => import("./commands/cluster.ts")),
-  "chaos run": command(
+  "node pool list": lazy("List node pools", nodePool, "list"),
+  "node pool info": lazy("Tell all of a node pool", nodePool, "info"),
+  "node pool nodes": lazy("List the nodes of a node pool", nodePool, "nodes"),
+  "node pool jobs": lazy("List the jobs of a node pool", nodePool, "jobs"),
+  "node pool apply": lazy("Write a node pool", nodePool, "apply"),
+  "node pool delete": lazy("Delete a node pool", nodePool, "remove"),
+  "deployment list": lazy("List deployments", deployment, "list"),
+  "deployment status": lazy("Tell how far a deployment is", deployment, "status"),
+  "deployment promote": lazy("Go on from canaries to all instances", deployment, "promote"),
+  "deployment fail": lazy("End a deployment as failed", deployment, "fail"),
+  "deployment pause": lazy("Hold a deployment", deployment, "pause"),
+  "deployment resume": lazy("Go on with a deployment", deployment, "resume"),
+  "eval status": lazy("Tell what an evaluation came to", evaluate, "status"),
+  "eval list": lazy("List evaluations", evaluate, "list"),
+  "var put": lazy("Write a variable", variable, "put"),
+  "var get": lazy("Print a variable", variable, "get"),
+  "var list": lazy("List variables", variable, "list"),
+  "var purge": lazy("Delete a variable", variable, "purge"),
+  "service list": lazy("List services", service, "list"),
+  "service info": lazy("Tell where a service is offered", service, "info"),
+  "namespace list": lazy("List namespaces", namespace, "list"),
+  "namespace status": lazy("Tell all of a namespace", namespace, "status"),
+  "namespace inspect": lazy("Print a namespace as JSON", namespace, "inspect"),
+  "namespace apply": lazy("Write a namespace", namespace, "apply"),
+  "namespace delete": lazy("Delete a namespace", namespace, "remove"),
+  "acl bootstrap": lazy("Make the first management token", aclToken, "bootstrap"),
+  "acl auth-method create": lazy("Make a way to log in", aclMethod, "create"),
+  "acl auth-method list": lazy("List ways to log in", aclMethod, "list"),
+  "acl auth-method info": lazy("Tell all of a way to log in", aclMethod, "info"),
+  "acl auth-method update": lazy("Change a way to log in", aclMethod, "update"),
+  "acl auth-method delete": lazy("Delete a way to log in", aclMethod, "remove"),
+  "acl binding-rule create": lazy("Make a binding rule", aclBindingRule, "create"),
+  "acl binding-rule list": lazy("List binding rules", aclBindingRule, "list"),
+  "acl binding-rule info": lazy("Tell all of a binding rule", aclBindingRule, "info"),
+  "acl binding-rule update": lazy("Change a binding rule", aclBindingRule, "update"),
+  "acl binding-rule delete": lazy("Delete a binding rule", aclBindingRule, "remove"),
+  login: lazy("Get a token through an auth method", () => import("./commands/login.ts"), "login"),
+  "acl policy apply": lazy("Write a policy", aclPolicy, "apply"),
+  "acl policy list": lazy("List policies", aclPolicy, "list"),
+  "acl policy info": lazy("Tell all of a policy", aclPolicy, "info"),
+  "acl policy self": lazy("List the policies of the token in use", aclPolicy, "self"),
+  "acl policy delete": lazy("Delete a policy", aclPolicy, "remove"),
+  "acl replication status": lazy("Show the status of ACL replication", aclReplication, "status"),
+  "acl replication resume": lazy("Resume paused ACL replication", aclReplication, "resume"),
+  "acl role create": lazy("Make a role", aclRole, "create"),
+  "acl role list": lazy("List roles", aclRole, "list"),
+  "acl role info": lazy("Tell all of a role", aclRole, "info"),
+  "acl role update": lazy("Change a role", aclRole, "update"),
+  "acl role delete": lazy("Delete a role", aclRole, "remove"),
+  "acl token create": lazy("Make a token", aclToken, "create"),
+  "acl token list": lazy("List tokens", aclToken, "list"),
+  "acl token info": lazy("Tell all of a token", aclToken, "info"),
+  "acl token self": lazy("Tell all of the token in use", aclToken, "self"),
+  "acl token update": lazy("Change a token", aclToken, "update"),
+  "acl token delete": lazy("Delete a token", aclToken, "remove"),
+  fmt: lazy("Put job files in order", () => import("./commands/fmt.ts"), "fmt"),
+  status: lazy("Tell all of what has a name or an ID", () => import("./commands/status.ts"), "status"),
+  "server members": lazy("List servers of all regions", () => import("./commands/server-members.ts"), "members"),
+  "region list": lazy("List all known regions", region, "list"),
+  "region remove": lazy("Forget a region that is gone", region, "remove"),
+  monitor: lazy("Follow an agent's log", () => import("./commands/monitor.ts"), "monitor"),
+  "system gc": lazy("Take away what has ended", () => import("./commands/system-gc.ts"), "gc"),
+  cluster: lazy(
+    "Run regions on this machine, and break them on purpose",
+    () => import("./commands/cluster.ts"),
+    "cluster",
+  ),
+  "chaos run": lazy(
     "Inject faults while probing a service, and judge the result",
     () => import("./commands/chaos/run.ts"),
+    "run",
   ),
-  demo: command("See three regions at work, and a server of one killed", () => import("./commands/demo.ts")),
-  operator: command("Manage snapshots, the keyring and a region's log", () => import("./commands/operator.ts")),
-  tls: command("Make certificates for mutual TLS", () => import("./commands/tls.ts")),
-  completion: command("Complete commands, flags and names in a shell", () => import("./commands/completion.ts")),
-  version: command("Print the version", () => import("./commands/version.ts")),
+  demo: lazy("See three regions at work, and a server of one killed", () => import("./commands/demo.ts"), "demo"),
+  operator: lazy(
+    "Manage snapshots, the keyring and a region's log",
+    () => import("./commands/operator.ts"),
+    "operator",
+  ),
+  tls: lazy("Make certificates for mutual TLS", () => import("./commands/tls.ts"), "tls"),
+  completion: lazy(
+    "Complete commands, flags and names in a shell",
+    () => import("./commands/completion.ts"),
+    "completion",
+  ),
+  version: lazy("Print the version", () => import("./commands/version.ts"), "version"),
 };
 
 /** What people type every day. */
@@ -165,12 +183,12 @@ export const SHORT_FORMS: Readonly<Record<string, string>> = {
 /** The command that a command line begins with, and what is left for it. */
 export function findCommand(
   args: readonly string[],
-): { readonly name: string; readonly command: Command; readonly rest: readonly string[] } | undefined {
+): (Entry & { readonly name: string; readonly rest: readonly string[] }) | undefined {
   for (const words of [3, 2, 1]) {
     const typed = args.slice(0, words).join(" ");
     const name = (Object.hasOwn(SHORT_FORMS, typed) ? SHORT_FORMS[typed] : undefined) ?? typed;
     const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
-    if (command !== undefined && args.length >= words) return { name, command, rest: args.slice(words) };
+    if (command !== undefined && args.length >= words) return { ...command, name, rest: args.slice(words) };
   }
   return undefined;
 }

@@ -1,5 +1,9 @@
-import { readApiCommand } from "./api/connection.ts";
+import { Api } from "./api/api.ts";
+import { AGENT_FLAGS, connectionOf } from "./api/connection.ts";
+import type { Command } from "./command.ts";
+import { readArguments } from "./command-line.ts";
 import { COMMANDS, findCommand, SHORT_FORMS } from "./commands.ts";
+import { allFlags } from "./help.ts";
 
 /** What may stand where a command's usage says so: the path of a list, and the field of its items. */
 const NAMES: Readonly<Record<string, readonly [list: string, field: string]>> = {
@@ -21,7 +25,7 @@ export async function complete(line: string): Promise<number> {
   const words = line.split(/\s+/).slice(1);
   const last = words.at(-1) ?? "";
   const found = findCommand(words.slice(0, -1));
-  const candidates = found === undefined ? nextWords(words.slice(0, -1)) : await forCommand(found, last);
+  const candidates = found === undefined ? nextWords(words.slice(0, -1)) : await forCommand(await found.load(), last);
   const fitting = [...new Set(candidates)].filter((it) => it.startsWith(last)).sort();
   process.stdout.write(fitting.map((it) => `${it}\n`).join(""));
   return 0;
@@ -34,13 +38,12 @@ function nextWords(typed: readonly string[]): string[] {
     .flatMap((name) => name[typed.length] ?? []);
 }
 
-async function forCommand({ command }: NonNullable<ReturnType<typeof findCommand>>, last: string): Promise<string[]> {
-  const { usage } = await command.load();
-  if (last.startsWith("-")) return [...usage.matchAll(/(?<=^ {2}|, |\|)-[a-z][\w-]*/gm)].map(([flag]) => flag);
-  const [, argument = ""] = /^Usage:.*?\] \[?([A-Z]+)/.exec(usage) ?? [];
+async function forCommand(command: Command, last: string): Promise<string[]> {
+  if (last.startsWith("-")) return [...allFlags(command).keys()].map((name) => `-${name}`);
+  const [, argument = ""] = /^.*?\] \[?([A-Z]+)/.exec(command.usage) ?? [];
   const [list, field] = NAMES[argument] ?? [];
   if (list === undefined || field === undefined) return [];
-  const { api } = readApiCommand([], {});
+  const api = new Api(connectionOf(readArguments([], AGENT_FLAGS)[0]));
   // Without an agent there are no names.
   const items = await api.get<Record<string, string>[]>(list, { prefix: last }).catch(() => []);
   return items.flatMap((item) => item[field] ?? []);

@@ -11,16 +11,17 @@ async function main(args: CommandLine): Promise<number> {
   const words = asksHelp ? args.slice(1) : args;
   const found = findCommand(VERSION_FLAGS.includes(words[0] ?? "") ? ["version"] : words);
   if (found === undefined) return help(words);
-  const { name, command, rest } = found;
-  const { usage, run } = await command.load();
+  const { name, load, rest } = found;
+  const command = await load();
   // What follows a command to run beside a task is that command's.
   const own = name === "alloc exec" ? rest.slice(0, 1) : rest;
   if (asksHelp || own.some((arg) => HELP_FLAGS.includes(arg))) {
-    process.stdout.write(`${usage}\n`);
+    const { helpOf } = await import("./help.ts");
+    process.stdout.write(`${helpOf(command)}\n`);
     return 0;
   }
   try {
-    return await run(rest);
+    return await command.run(rest);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     process.stderr.write(`steppe ${name}: ${error.message}\n\`steppe ${name} -help\` tells all options.\n`);

@@ -1,46 +1,36 @@
 // How a command reaches an agent: by the flags and environment variables that Nomad's commands take.
+
 import { readdirSync, readFileSync } from "node:fs";
 import type { RequestOptions } from "node:http";
 import { join } from "node:path";
-import { type CommandLine, type Flags, type FlagTable, readArguments, UsageError } from "../command-line.ts";
+import { type Command, command, type Declaration } from "../command.ts";
+import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
+import { flag, section } from "../flag.ts";
 import { Api } from "./api.ts";
 
-export const AGENT_FLAGS = {
-  address: "text",
-  region: "text",
-  namespace: "text",
-  token: "text",
-  "ca-cert": "text",
-  "ca-path": "text",
-  "client-cert": "text",
-  "client-key": "text",
-  "tls-server-name": "text",
-  "tls-skip-verify": "switch",
-  insecure: "switch",
-  "no-color": "switch",
-  "force-color": "switch",
-} as const;
+export const AGENT_FLAGS = section("General options", {
+  address: flag.text("URL", "An agent's HTTP API, also unix://PATH; NOMAD_ADDR or http://127.0.0.1:4646."),
+  region: flag.text("NAME", "Where it is not the agent's own; NOMAD_REGION."),
+  namespace: flag.text("NAME", '"default" unless set; "*" is all, for lists. NOMAD_NAMESPACE.'),
+  token: flag.text("SECRET", "NOMAD_TOKEN."),
+  "ca-cert": flag.text("PATH", "For https: the CA certificate; NOMAD_CACERT."),
+  "ca-path": flag.text("DIR", "For https: a folder of CA certificates; NOMAD_CAPATH."),
+  "client-cert": flag.text("PATH", "For https: the client certificate; NOMAD_CLIENT_CERT."),
+  "client-key": flag.text("PATH", "For https: its private key; NOMAD_CLIENT_KEY."),
+  "tls-server-name": flag.text("NAME", "For https: the server name to verify; NOMAD_TLS_SERVER_NAME."),
+  "tls-skip-verify": flag.switch("For https: do not verify the agent's certificate; NOMAD_SKIP_VERIFY."),
+  insecure: flag.switch("Same as -tls-skip-verify."),
+  "no-color": flag.switch("Plain text on a terminal, too; NOMAD_CLI_NO_COLOR."),
+  "force-color": flag.switch("Colours elsewhere, too; NOMAD_CLI_FORCE_COLOR."),
+});
 
-export const AGENT_OPTIONS = `
-  -address URL         An agent's HTTP API, also unix://PATH; NOMAD_ADDR or http://127.0.0.1:4646.
-  -region NAME         Where it is not the agent's own; NOMAD_REGION.
-  -namespace NAME      "default" unless set; "*" is all, for lists. NOMAD_NAMESPACE.
-  -token SECRET        NOMAD_TOKEN.
-  -ca-cert, -ca-path, -client-cert, -client-key, -tls-server-name, -tls-skip-verify
-                       For https; NOMAD_CACERT, NOMAD_CAPATH, NOMAD_CLIENT_CERT, NOMAD_CLIENT_KEY,
-                       NOMAD_TLS_SERVER_NAME, NOMAD_SKIP_VERIFY.
-  -no-color, -force-color
-                       Plain text on a terminal, too, or colours elsewhere; NOMAD_CLI_NO_COLOR,
-                       NOMAD_CLI_FORCE_COLOR.`;
-
-/** What is on the command line of a command that asks an agent. */
-export function readApiCommand<const F extends FlagTable>(
-  args: CommandLine,
-  flags: F,
-  options?: Parameters<typeof readArguments>[2],
-): { readonly api: Api; readonly flags: Flags<F>; readonly names: readonly string[] } {
-  const [given, names] = readArguments(args, { ...AGENT_FLAGS, ...flags }, options);
-  return { api: new Api(connectionOf(given as Flags<typeof AGENT_FLAGS>)), flags: given as Flags<F>, names };
+/** A command that calls an agent: it also takes the general options, and gets a client for them. */
+export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { readonly api: Api }>): Command {
+  return command({
+    ...declaration,
+    flags: { ...declaration.flags, ...AGENT_FLAGS },
+    run: (input) => declaration.run({ ...input, api: new Api(connectionOf(input.flags)) }),
+  });
 }
 
 export interface Connection {

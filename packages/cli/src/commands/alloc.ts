@@ -1,20 +1,26 @@
 import type { Allocation, AllocListStub, TaskState } from "@steppe/proto";
 import type { Api } from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { findAllocation } from "../api/find.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
 import { type Flags, UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
+import { flag } from "../flag.ts";
 import { type FollowOptions, readFile, readOutput } from "../output/follow.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { scores } from "../output/placement.ts";
 import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
 import { formatSize } from "../output/size.ts";
 import { formatTime, formatWhen } from "../output/time.ts";
+import { MONITOR_FLAGS } from "../shared-flags.ts";
 
-const STATUS_FLAGS = { ...FORMAT_FLAGS, short: "switch", stats: "switch", verbose: "switch" } as const;
+const STATUS_FLAGS = {
+  short: flag.switch("The state of each task only."),
+  stats: flag.switch("What its tasks use now, too."),
+  verbose: flag.switch("Whole IDs and times, and how nodes scored for it."),
+  ...FORMAT_FLAGS,
+};
 
-type StatusFlags = ReturnType<typeof readApiCommand<typeof STATUS_FLAGS>>["flags"];
+type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
 /** Used now, in MHz and bytes. */
 interface Use {
@@ -24,19 +30,12 @@ interface Use {
   };
 }
 
-export const status: CommandBody = {
-  usage: `Usage: steppe alloc status [options] ALLOC
-
-  Tells what an allocation is, how its tasks are, and what happened to them. With -json or -t and no ALLOC: all of them.
-
-  -short               The state of each task only.
-  -stats               What its tasks use now, too.
-  -verbose             Whole IDs and times, and how nodes scored for it.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, STATUS_FLAGS);
-    const [name] = names;
+export const status = apiCommand({
+  usage: "alloc status [options] ALLOC",
+  description:
+    "Tells what an allocation is, how its tasks are, and what happened to them. With -json or -t and no ALLOC: all of them.",
+  flags: STATUS_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) {
       if (await printFormatted(flags, () => api.get<AllocListStub[]>("/v1/allocations"))) return 0;
       throw new UsageError("ALLOC is needed");
@@ -62,7 +61,7 @@ ${AGENT_OPTIONS}`,
     if (flags.verbose && allocation.Metrics != null) printSection("Placement Metrics", scores(allocation.Metrics));
     return 0;
   },
-};
+});
 
 function about(it: Allocation, { verbose, short }: StatusFlags): [string, string | number | undefined][] {
   const health = it.DeploymentStatus?.Healthy;
@@ -169,44 +168,38 @@ async function use(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promi
 }
 
 /** How much of an output or a file is wanted. */
-const TAIL_FLAGS = { f: "switch", tail: "switch", n: "number", c: "number" } as const;
-
-const TAIL_OPTIONS = `
-  -tail                The last lines only.
-  -n N                 So many lines of them; 10 unless set.
-  -c N                 So many bytes.`;
+const TAIL_FLAGS = {
+  tail: flag.switch("The last lines only."),
+  n: flag.number("N", "So many lines of them; 10 unless set."),
+  c: flag.number("N", "So many bytes."),
+};
 
 const LINES = 10;
 
-function followOptions({ f, tail, n, c }: Flags<typeof TAIL_FLAGS>): FollowOptions {
+function followOptions({ f, tail, n, c }: Flags<typeof TAIL_FLAGS> & { readonly f: boolean }): FollowOptions {
   const isTail = tail || n !== undefined;
   return { follow: f, bytes: c, lines: isTail && c === undefined ? (n ?? LINES) : undefined };
 }
 
-/** Which allocation is meant; `verbose` is accepted for scripts. */
-const ANY_FLAGS = { job: "switch", group: "text", verbose: "switch" } as const;
+/** Which allocation is meant. */
+const ANY_FLAGS = {
+  job: flag.switch("Of any running allocation of that job."),
+  group: flag.text("NAME", "With -job: of that group."),
+  verbose: flag.switch("Accepted for scripts; has no effect."),
+};
 
-const ANY_OPTIONS = `
-  -job                 Of any running allocation of that job.
-  -group NAME          With -job: of that group.`;
-
-const LOGS_FLAGS = { ...TAIL_FLAGS, ...ANY_FLAGS, stderr: "switch", stdout: "switch", task: "text" } as const;
-
-export const logs: CommandBody = {
-  usage: `Usage: steppe alloc logs [options] ALLOC [TASK]
-       steppe alloc logs -job [options] JOB [TASK]
-
-  Prints what a task wrote.
-
-  -f                   Go on with what it writes, of both streams unless one is named.
-  -stderr, -stdout     That stream; stdout unless said.
-  -task NAME           Where the allocation has several.
-${TAIL_OPTIONS}
-${ANY_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, LOGS_FLAGS);
-    const [name, taskName] = names;
+export const logs = apiCommand({
+  usage: "alloc logs [options] ALLOC [TASK]\nalloc logs -job [options] JOB [TASK]",
+  description: "Prints what a task wrote.",
+  flags: {
+    f: flag.switch("Go on with what it writes, of both streams unless one is named."),
+    stderr: flag.switch("Standard error."),
+    stdout: flag.switch("Standard output; the default."),
+    task: flag.text("NAME", "Where the allocation has several."),
+    ...TAIL_FLAGS,
+    ...ANY_FLAGS,
+  },
+  async run({ api, flags, names: [name, taskName] }) {
     if (name === undefined) throw new UsageError(flags.job ? "JOB is needed" : "ALLOC is needed");
     const found = await findAllocation(api, name, flags);
     const task = taskOf(found, flags.task ?? taskName);
@@ -225,7 +218,7 @@ ${AGENT_OPTIONS}`,
     );
     return 0;
   },
-};
+});
 
 /** The task that is named, or the only one. */
 function taskOf({ ID, Job, TaskGroup }: Allocation, name: string | undefined): string {
@@ -239,23 +232,18 @@ function taskOf({ ID, Job, TaskGroup }: Allocation, name: string | undefined): s
   return only;
 }
 
-const EXEC_FLAGS = { ...ANY_FLAGS, task: "text", i: "toggle", t: "toggle", e: "text" } as const;
-
-export const exec: CommandBody = {
-  usage: `Usage: steppe alloc exec [options] ALLOC COMMAND [ARGUMENT …]
-       steppe alloc exec -job [options] JOB COMMAND [ARGUMENT …]
-
-  Runs a command beside a task, and ends with its exit code.
-
-  -task NAME           Where the allocation has several.
-  -i=false             Without standard input.
-  -t=false             Without a terminal; there is one where this is one.
-  -e CHARACTER         Behind a new line, followed by ".", it ends the session; "~" unless set, "none".
-${ANY_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, EXEC_FLAGS, { flagsFirst: true });
-    const [name, ...command] = names;
+export const exec = apiCommand({
+  usage: "alloc exec [options] ALLOC COMMAND [ARGUMENT …]\nalloc exec -job [options] JOB COMMAND [ARGUMENT …]",
+  description: "Runs a command beside a task, and ends with its exit code.",
+  flags: {
+    task: flag.text("NAME", "Where the allocation has several."),
+    i: flag.negatable("Without standard input."),
+    t: flag.negatable("Without a terminal; there is one where this is one."),
+    e: flag.text("CHARACTER", 'Behind a new line, followed by ".", it ends the session; "~" unless set, "none".'),
+    ...ANY_FLAGS,
+  },
+  flagsFirst: true,
+  async run({ api, flags, names: [name, ...command] }) {
     if (name === undefined || command.length === 0) throw new UsageError("ALLOC and COMMAND are needed");
     const found = await findAllocation(api, name, flags);
     const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true;
@@ -265,12 +253,12 @@ ${AGENT_OPTIONS}`,
       allocation: found.ID,
       task: taskOf(found, flags.task),
       command,
-      hasInput: flags.i !== false,
-      isTerminal: flags.t !== false && isTerminal,
+      hasInput: flags.i,
+      isTerminal: flags.t && isTerminal,
       escapeCharacter: flags.e ?? "~",
     });
   },
-};
+});
 
 interface FileFacts {
   readonly Name: string;
@@ -281,23 +269,18 @@ interface FileFacts {
   readonly ContentType: string;
 }
 
-const FS_FLAGS = { ...FORMAT_FLAGS, ...TAIL_FLAGS, ...ANY_FLAGS, stat: "switch", H: "switch" } as const;
-
-export const fs: CommandBody = {
-  usage: `Usage: steppe alloc fs [options] ALLOC [PATH]
-
-  Lists a folder of an allocation, or prints a file.
-
-  -stat                Facts of the file, not what is in it.
-  -H                   Sizes in bytes.
-  -f                   Go on with what is added to the file.
-${TAIL_OPTIONS}
-${ANY_OPTIONS}
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FS_FLAGS);
-    const [name, path = "/"] = names;
+export const fs = apiCommand({
+  usage: "alloc fs [options] ALLOC [PATH]",
+  description: "Lists a folder of an allocation, or prints a file.",
+  flags: {
+    stat: flag.switch("Facts of the file, not what is in it."),
+    H: flag.switch("Sizes in bytes."),
+    f: flag.switch("Go on with what is added to the file."),
+    ...TAIL_FLAGS,
+    ...ANY_FLAGS,
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [name, path = "/"] }) {
     if (name === undefined) throw new UsageError("ALLOC is needed");
     const { ID, Namespace } = await findAllocation(api, name, flags);
     const target = api.with({ namespace: Namespace });
@@ -324,18 +307,17 @@ ${AGENT_OPTIONS}`,
     print(listed);
     return 0;
   },
-};
+});
 
-export const restart: CommandBody = {
-  usage: `Usage: steppe alloc restart [options] ALLOC [TASK]
-
-  Restarts the tasks of an allocation that run, or one of them, where they are.
-
-  -all-tasks           Also those that ended, and hooks.
-  -task NAME           That one.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { "all-tasks": "switch", task: "text", verbose: "switch" });
+export const restart = apiCommand({
+  usage: "alloc restart [options] ALLOC [TASK]",
+  description: "Restarts the tasks of an allocation that run, or one of them, where they are.",
+  flags: {
+    "all-tasks": flag.switch("Also those that ended, and hooks."),
+    task: flag.text("NAME", "That one."),
+    verbose: flag.switch("Accepted for scripts; has no effect."),
+  },
+  async run({ api, flags, names }) {
     const [name, task = flags.task ?? ""] = names;
     if (name === undefined) throw new UsageError("ALLOC is needed");
     const { ID, Namespace } = await findAllocation(api, name);
@@ -343,22 +325,13 @@ ${AGENT_OPTIONS}`,
     await api.with({ namespace: Namespace }).put(`/v1/client/allocation/${ID}/restart`, body);
     return 0;
   },
-};
+});
 
-const STOP_FLAGS = { "no-shutdown-delay": "switch", detach: "switch", verbose: "switch" } as const;
-
-export const stop: CommandBody = {
-  usage: `Usage: steppe alloc stop [options] ALLOC
-
-  Stops an allocation; its job places another one.
-
-  -no-shutdown-delay   Do not wait for shutdown_delay.
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, STOP_FLAGS);
-    const [name] = names;
+export const stop = apiCommand({
+  usage: "alloc stop [options] ALLOC",
+  description: "Stops an allocation; its job places another one.",
+  flags: { "no-shutdown-delay": flag.switch("Do not wait for shutdown_delay."), ...MONITOR_FLAGS },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("ALLOC is needed");
     const { ID, Namespace } = await findAllocation(api, name);
     const target = api.with({ namespace: Namespace });
@@ -368,18 +341,17 @@ ${AGENT_OPTIONS}`,
     print(EvalID);
     return 0;
   },
-};
+});
 
-export const signal: CommandBody = {
-  usage: `Usage: steppe alloc signal [options] ALLOC [TASK]
-
-  Sends a signal to the tasks of an allocation, or to one of them.
-
-  -s SIGNAL            SIGKILL unless set.
-  -task NAME           To that one.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { s: "text", task: "text", verbose: "switch" });
+export const signal = apiCommand({
+  usage: "alloc signal [options] ALLOC [TASK]",
+  description: "Sends a signal to the tasks of an allocation, or to one of them.",
+  flags: {
+    s: flag.text("SIGNAL", "SIGKILL unless set."),
+    task: flag.text("NAME", "To that one."),
+    verbose: flag.switch("Accepted for scripts; has no effect."),
+  },
+  async run({ api, flags, names }) {
     const [name, task = flags.task ?? ""] = names;
     if (name === undefined) throw new UsageError("ALLOC is needed");
     const { ID, Namespace } = await findAllocation(api, name);
@@ -387,4 +359,4 @@ ${AGENT_OPTIONS}`,
     await api.with({ namespace: Namespace }).put(`/v1/client/allocation/${ID}/signal`, body);
     return 0;
   },
-};
+});

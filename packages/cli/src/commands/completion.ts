@@ -1,13 +1,6 @@
+import { command } from "../command.ts";
 import { UsageError } from "../command-line.ts";
 import { print } from "../output/print.ts";
-
-export const usage = `Usage: steppe completion bash|zsh|fish
-
-  Prints what makes a shell complete commands, flags, and names of jobs, allocations and nodes:
-
-  bash                 eval "$(steppe completion bash)" in ~/.bashrc
-  zsh                  eval "$(steppe completion zsh)" in ~/.zshrc
-  fish                 steppe completion fish | source in ~/.config/fish/config.fish`;
 
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: "complete -o default -C steppe steppe",
@@ -15,9 +8,19 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   fish: "complete -c steppe -a '(COMP_LINE=(commandline -cp) steppe)'",
 };
 
-export async function run([shell = ""]: readonly string[]): Promise<number> {
-  const script = SCRIPTS[shell];
-  if (script === undefined) throw new UsageError("say bash, zsh or fish");
-  print(script);
-  return 0;
-}
+export const completion = command({
+  usage: "completion bash|zsh|fish",
+  description: `Prints what makes a shell complete commands, flags, and names of jobs, allocations and nodes:
+
+  bash                 eval "$(steppe completion bash)" in ~/.bashrc
+  zsh                  eval "$(steppe completion zsh)" in ~/.zshrc
+  fish                 steppe completion fish | source in ~/.config/fish/config.fish`,
+  flags: {},
+  keepUnknown: true,
+  async run({ names: [shell = ""] }) {
+    const script = SCRIPTS[shell];
+    if (script === undefined) throw new UsageError("say bash, zsh or fish");
+    print(script);
+    return 0;
+  },
+});

@@ -1,36 +1,34 @@
 import type { Deployment } from "@steppe/proto";
 import type { Api } from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorDeployment, monitorEvaluation } from "../api/monitor.ts";
 import { type Flags, UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
+import { flag } from "../flag.ts";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
+import { MONITOR_FLAGS } from "../shared-flags.ts";
 
-export const list: CommandBody = {
-  usage: `Usage: steppe deployment list [options]
-
-  Lists deployments, the newest first.
-
-  -filter EXPRESSION   Only those that it fits.
-  -verbose             Whole IDs.
-  -region '*'          Of all regions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, { ...FORMAT_FLAGS, filter: "text", verbose: "switch" });
+export const list = apiCommand({
+  usage: "deployment list [options]",
+  description: "Lists deployments, the newest first. With -region '*': of all regions.",
+  flags: {
+    filter: flag.text("EXPRESSION", "Only those that it fits."),
+    verbose: flag.switch("Whole IDs."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
     const query = { filter: flags.filter, reverse: true };
     return await printDeployments(api, await api.list<Deployment>("/v1/deployments", query), flags);
   },
-};
+});
 
 /** As a table, or as the flags say. */
 export async function printDeployments(
   api: Api,
   deployments: readonly (Deployment & { readonly Region?: string })[],
-  flags: Flags<typeof FORMAT_FLAGS & { readonly verbose: "switch" }>,
+  flags: Flags<typeof FORMAT_FLAGS> & { readonly verbose: boolean },
 ): Promise<number> {
   if (await printFormatted(flags, deployments)) return 0;
   const listed = tableOf(deployments, [
@@ -45,20 +43,16 @@ export async function printDeployments(
   return 0;
 }
 
-const STATUS_FLAGS = { ...FORMAT_FLAGS, monitor: "switch", wait: "text", verbose: "switch" } as const;
-
-export const status: CommandBody = {
-  usage: `Usage: steppe deployment status [options] [DEPLOYMENT]
-
-  Tells how far a deployment is; without one, lists them.
-
-  -monitor             Until it is over. Exit code 1 unless it succeeds.
-  -wait SPAN           Accepted for scripts; what changes is told at once.
-  -verbose             Whole IDs.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, STATUS_FLAGS);
+export const status = apiCommand({
+  usage: "deployment status [options] [DEPLOYMENT]",
+  description: "Tells how far a deployment is; without one, lists them.",
+  flags: {
+    monitor: flag.switch("Until it is over. Exit code 1 unless it succeeds."),
+    wait: flag.text("SPAN", "Accepted for scripts; what changes is told at once."),
+    verbose: flag.switch("Whole IDs."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names }) {
     if (names.length === 0) {
       return await printDeployments(api, await api.list<Deployment>("/v1/deployments", { reverse: true }), flags);
     }
@@ -69,70 +63,47 @@ ${AGENT_OPTIONS}`,
     printSection("Deployed", deployedGroups(deployment));
     return 0;
   },
-};
+});
 
-const CHANGE_FLAGS = { detach: "switch", verbose: "switch" } as const;
-
-export const promote: CommandBody = {
-  usage: `Usage: steppe deployment promote [options] DEPLOYMENT
-
-  Goes on from canaries to all instances.
-
-  -group NAME          Of that group only; repeatable.
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { ...CHANGE_FLAGS, group: "list" });
+export const promote = apiCommand({
+  usage: "deployment promote [options] DEPLOYMENT",
+  description: "Goes on from canaries to all instances.",
+  flags: { group: flag.list("NAME", "Of that group only; repeatable."), ...MONITOR_FLAGS },
+  async run({ api, flags, names }) {
     const deployment = await findDeployment(api, names[0]);
     const { group: Groups } = flags;
     return await changeDeployment(api, deployment, "promote", { All: Groups.length === 0, Groups }, flags);
   },
-};
+});
 
-export const fail: CommandBody = {
-  usage: `Usage: steppe deployment fail [options] DEPLOYMENT
-
-  Ends a deployment as failed; jobs with auto_revert go back to their last stable version.
-
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, CHANGE_FLAGS);
+export const fail = apiCommand({
+  usage: "deployment fail [options] DEPLOYMENT",
+  description: "Ends a deployment as failed; jobs with auto_revert go back to their last stable version.",
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names }) {
     return await changeDeployment(api, await findDeployment(api, names[0]), "fail", {}, flags);
   },
-};
+});
 
-export const pause: CommandBody = {
-  usage: `Usage: steppe deployment pause [options] DEPLOYMENT
-
-  Holds a deployment: no more instances are changed until it is resumed.
-
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, CHANGE_FLAGS);
+export const pause = apiCommand({
+  usage: "deployment pause [options] DEPLOYMENT",
+  description: "Holds a deployment: no more instances are changed until it is resumed.",
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names }) {
     const deployment = await findDeployment(api, names[0]);
     return await changeDeployment(api, deployment, "pause", { Pause: true }, flags);
   },
-};
+});
 
-export const resume: CommandBody = {
-  usage: `Usage: steppe deployment resume [options] DEPLOYMENT
-
-  Goes on with a deployment that was paused.
-
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, CHANGE_FLAGS);
+export const resume = apiCommand({
+  usage: "deployment resume [options] DEPLOYMENT",
+  description: "Goes on with a deployment that was paused.",
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names }) {
     const deployment = await findDeployment(api, names[0]);
     return await changeDeployment(api, deployment, "pause", { Pause: false }, flags);
   },
-};
+});
 
 async function findDeployment(api: Api, name: string | undefined): Promise<Deployment> {
   if (name === undefined) throw new UsageError("DEPLOYMENT is needed");
@@ -147,7 +118,7 @@ export async function changeDeployment(
   { ID, Namespace }: Pick<Deployment, "ID" | "Namespace">,
   change: "promote" | "fail" | "pause",
   body: object,
-  { detach, verbose }: Flags<typeof CHANGE_FLAGS>,
+  { detach, verbose }: Flags<typeof MONITOR_FLAGS>,
 ): Promise<number> {
   const target = api.with({ namespace: Namespace });
   const path = `/v1/deployment/${change}/${ID}`;

@@ -1,27 +1,24 @@
 import type { Evaluation, EvaluationStub } from "@steppe/proto";
-import type {} from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
 import { UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { failuresByGroup } from "../output/placement.ts";
 import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
 import { formatWhen } from "../output/time.ts";
+import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
-export const status: CommandBody = {
-  usage: `Usage: steppe eval status [options] EVALUATION
-
-  Tells what an evaluation came to, and why groups found no node.
-
-  -monitor             Until it is over. Exit code 2 when something could not be placed.
-  -verbose             Whole IDs and times.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { ...FORMAT_FLAGS, monitor: "switch", verbose: "switch" });
-    const [name] = names;
+export const status = apiCommand({
+  usage: "eval status [options] EVALUATION",
+  description: "Tells what an evaluation came to, and why groups found no node.",
+  flags: {
+    monitor: flag.switch("Until it is over. Exit code 2 when something could not be placed."),
+    verbose: flag.switch("Whole IDs and times."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("EVALUATION is needed");
     const everywhere = api.with({ namespace: api.connection.namespace || "*" });
     const found = await findById<EvaluationStub>(everywhere, "/v1/evaluations", name, "evaluation");
@@ -50,42 +47,20 @@ ${AGENT_OPTIONS}`,
     if (failures.length > 0) printSection("Failed Placements", failures.join("\n"));
     return 0;
   },
-};
+});
 
-const LIST_FLAGS = {
-  ...FORMAT_FLAGS,
-  job: "text",
-  status: "text",
-  filter: "text",
-  "per-page": "number",
-  "page-token": "text",
-  verbose: "switch",
-} as const;
-
-export const list: CommandBody = {
-  usage: `Usage: steppe eval list [options]
-
-  Lists evaluations, the newest first.
-
-  -job NAME            Of that job.
-  -status STATUS       pending, complete, blocked, failed or canceled.
-  -filter EXPRESSION   Only those that it fits.
-  -per-page N, -page-token TOKEN
-                       So many, from there on.
-  -verbose             Whole IDs.
-  -region '*'          Of all regions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, LIST_FLAGS);
-    const query = {
-      job: flags.job,
-      status: flags.status,
-      filter: flags.filter,
-      per_page: flags["per-page"],
-      next_token: flags["page-token"],
-      reverse: true,
-    };
+export const list = apiCommand({
+  usage: "eval list [options]",
+  description: "Lists evaluations, the newest first. With -region '*': of all regions.",
+  flags: {
+    job: flag.text("NAME", "Of that job."),
+    status: flag.text("STATUS", "pending, complete, blocked, failed or canceled."),
+    verbose: flag.switch("Whole IDs."),
+    ...PAGE_FLAGS,
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
+    const query = { job: flags.job, status: flags.status, ...pageQuery(flags), reverse: true };
     const evaluations = await api.list<EvaluationStub>("/v1/evaluations", query);
     if (await printFormatted(flags, evaluations)) return 0;
     const listed = tableOf(evaluations, [
@@ -102,7 +77,7 @@ ${AGENT_OPTIONS}`,
     print(evaluations.length === 0 ? "No evals found" : listed);
     return 0;
   },
-};
+});
 
 /** Groups that found no node; the list has them only of today's servers. */
 function failures(evaluation: EvaluationStub): number {

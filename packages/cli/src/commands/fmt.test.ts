@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { readInput } from "../read-input.ts";
-import { run } from "./fmt.ts";
+import { fmt } from "./fmt.ts";
 
 let dir: string;
 let file: string;
@@ -28,7 +28,7 @@ test.each([
   const next = join(dir, "b.hcl");
   writeFileSync(file, bytes);
   writeFileSync(next, "b=1");
-  expect(await run(["-list=false", file, next])).toBe(1);
+  expect(await fmt.run(["-list=false", file, next])).toBe(1);
   expect(stderr).toHaveBeenCalledWith(expect.stringContaining(message));
   expect([readFileSync(file), readFileSync(next, "utf8")]).toEqual([bytes, "b = 1\n"]);
 });
@@ -41,7 +41,7 @@ test.each([
   ["HCL 1", 'options = {\n  "a.b" = 1\n}\nmeta {\n  "c.d" = 12345678901234567890\n}\n'],
 ])("%s keeps every byte", async (_, text) => {
   writeFileSync(file, `z=1\n\n${text}`);
-  expect(await run(["-list=false", file])).toBe(0);
+  expect(await fmt.run(["-list=false", file])).toBe(0);
   expect(readFileSync(file, "utf8")).toBe(`z = 1\n\n${text}`);
 });
 
@@ -49,7 +49,7 @@ test("links and permissions stay", async () => {
   writeFileSync(file, "a    =    1\n", { mode: 0o600 });
   linkSync(file, join(dir, "hard"));
   symlinkSync(file, join(dir, "soft"));
-  await run(["-list=false", join(dir, "soft")]);
+  await fmt.run(["-list=false", join(dir, "soft")]);
   expect([readFileSync(join(dir, "hard"), "utf8"), statSync(file).mode & 0o777]).toEqual(["a = 1\n", 0o600]);
 });
 

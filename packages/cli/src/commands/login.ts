@@ -2,35 +2,27 @@ import { randomUUID } from "node:crypto";
 import { createServer } from "node:http";
 import type { AclAuthMethodListStub } from "@steppe/proto";
 import type { Api } from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print } from "../output/print.ts";
 import { printToken, type Token } from "./acl/token.ts";
 
-const FLAGS = {
-  ...FORMAT_FLAGS,
-  method: "text",
-  "login-token": "text",
-  "oidc-callback-addr": "text",
-  // Of older scripts: the method's own type counts.
-  type: "text",
-} as const;
-
-export const login: CommandBody = {
-  usage: `Usage: steppe login [options]
-
-  Gives a token to those whom somebody else vouches for, as the cluster's auth methods say.
-
-  -method NAME         The default one unless set.
-  -login-token TOKEN   The identity to log in with; methods of type OIDC ask in a browser instead.
-  -oidc-callback-addr HOST:PORT
-                       Where this command waits for the browser; localhost:4649 unless set.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FLAGS);
+export const login = apiCommand({
+  usage: "login [options]",
+  description: "Gives a token to those whom somebody else vouches for, as the cluster's auth methods say.",
+  flags: {
+    method: flag.text("NAME", "The default one unless set."),
+    "login-token": flag.text("TOKEN", "The identity to log in with; methods of type OIDC ask in a browser instead."),
+    "oidc-callback-addr": flag.text(
+      "HOST:PORT",
+      "Where this command waits for the browser; localhost:4649 unless set.",
+    ),
+    type: flag.text("TYPE", "Accepted for older scripts; the method's own type counts."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
     const methods = await api.get<AclAuthMethodListStub[]>("/v1/acl/auth-methods");
     const method = methods.find(({ Name, Default }) => (flags.method === undefined ? Default : Name === flags.method));
     if (method === undefined) {
@@ -50,7 +42,7 @@ ${AGENT_OPTIONS}`,
     printToken(token);
     return 0;
   },
-};
+});
 
 /** The provider sends the browser back to this command, with what the cluster needs to ask who it was. */
 async function byBrowser(api: Api, AuthMethodName: string, address: string): Promise<Token> {

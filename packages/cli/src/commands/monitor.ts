@@ -1,26 +1,24 @@
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
+import { flag } from "../flag.ts";
 
-export const usage = `Usage: steppe monitor [options]
-
-  Follows the log of an agent, until it is interrupted.
-
-  -log-level LEVEL     trace, debug, info, warn or error; info unless set.
-  -node-id ID          Of that node's agent.
-  -server-id NAME      Of that server, or "leader".
-  -json                As JSON.
-${AGENT_OPTIONS}`;
-
-const FLAGS = { "log-level": "text", "node-id": "text", "server-id": "text", json: "switch" } as const;
-
-export async function run(args: readonly string[]): Promise<number> {
-  const { api, flags } = readApiCommand(args, FLAGS);
-  const log = await api.stream("/v1/agent/monitor", {
-    log_level: flags["log-level"] ?? "info",
-    node_id: flags["node-id"],
-    server_id: flags["server-id"],
-    log_json: flags.json,
-    plain: true,
-  });
-  for await (const piece of log) process.stdout.write(piece);
-  return 0;
-}
+export const monitor = apiCommand({
+  usage: "monitor [options]",
+  description: "Follows the log of an agent, until it is interrupted.",
+  flags: {
+    "log-level": flag.text("LEVEL", "trace, debug, info, warn or error; info unless set."),
+    "node-id": flag.text("ID", "Of that node's agent."),
+    "server-id": flag.text("NAME", 'Of that server, or "leader".'),
+    json: flag.switch("As JSON."),
+  },
+  async run({ api, flags }) {
+    const log = await api.stream("/v1/agent/monitor", {
+      log_level: flags["log-level"] ?? "info",
+      node_id: flags["node-id"],
+      server_id: flags["server-id"],
+      log_json: flags.json,
+      plain: true,
+    });
+    for await (const piece of log) process.stdout.write(piece);
+    return 0;
+  },
+});

@@ -1,21 +1,18 @@
 import { existsSync } from "node:fs";
 import type { Namespace } from "@steppe/proto";
 import { type Api, ApiError } from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { readInput } from "../read-input.ts";
 
-export const list: CommandBody = {
-  usage: `Usage: steppe namespace list [options]
-
-  Lists namespaces.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const list = apiCommand({
+  usage: "namespace list [options]",
+  description: "Lists namespaces.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const namespaces = await api.get<Namespace[]>("/v1/namespaces");
     if (await printFormatted(flags, namespaces)) return 0;
     const listed = tableOf(namespaces, [
@@ -25,23 +22,18 @@ ${AGENT_OPTIONS}`,
     print(listed);
     return 0;
   },
-};
+});
 
-const APPLY_FLAGS = { description: "text", quota: "text", json: "switch" } as const;
-
-export const apply: CommandBody = {
-  usage: `Usage: steppe namespace apply [options] NAME
-       steppe namespace apply [options] FILE|-
-
-  Makes a namespace, or changes what is said of one: by its name, or by a file with name, description, meta, capabilities,
-  node_pool_config.
-
-  -description TEXT    What it is for.
-  -json                The file is JSON as the API has it.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, APPLY_FLAGS);
-    const [name] = names;
+export const apply = apiCommand({
+  usage: "namespace apply [options] NAME\nnamespace apply [options] FILE|-",
+  description: `Makes a namespace, or changes what is said of one: by its name, or by a file with name, description, meta, capabilities,
+  node_pool_config.`,
+  flags: {
+    description: flag.text("TEXT", "What it is for."),
+    json: flag.switch("The file is JSON as the API has it."),
+    quota: flag.text("NAME", "The quota to store with the namespace."),
+  },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAME is needed");
     const namespace =
       name === "-" || existsSync(name) ? await readFile(name, flags.json) : { Name: name, ...(await find(api, name)) };
@@ -54,7 +46,7 @@ ${AGENT_OPTIONS}`,
     print(`Successfully applied namespace "${namespace.Name}"!`);
     return 0;
   },
-};
+});
 
 async function readFile(file: string, isJson: boolean): Promise<{ readonly Name?: unknown }> {
   const text = await readInput(file);
@@ -71,15 +63,11 @@ async function find(api: Api, name: string): Promise<Namespace | undefined> {
   }
 }
 
-export const status: CommandBody = {
-  usage: `Usage: steppe namespace status [options] NAME
-
-  Tells all of a namespace.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FORMAT_FLAGS);
-    const [name] = names;
+export const status = apiCommand({
+  usage: "namespace status [options] NAME",
+  description: "Tells all of a namespace.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAME is needed");
     const namespace = await api.get<Namespace>(`/v1/namespace/${encodeURIComponent(name)}`);
     if (await printFormatted(flags, namespace)) return 0;
@@ -107,36 +95,28 @@ ${AGENT_OPTIONS}`,
     }
     return 0;
   },
-};
+});
 
-export const inspect: CommandBody = {
-  usage: `Usage: steppe namespace inspect [options] NAME
-
-  Prints a namespace as JSON.
-
-  -t TEMPLATE          By a Go template.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { t: "text" });
-    const [name] = names;
+export const inspect = apiCommand({
+  usage: "namespace inspect [options] NAME",
+  description: "Prints a namespace as JSON.",
+  flags: { t: flag.text("TEMPLATE", "By a Go template.") },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAME is needed");
     const namespace = await api.get<Namespace>(`/v1/namespace/${encodeURIComponent(name)}`);
     await printFormatted({ json: true, t: flags.t }, namespace);
     return 0;
   },
-};
+});
 
-export const remove: CommandBody = {
-  usage: `Usage: steppe namespace delete [options] NAME
-
-  Deletes a namespace that has no jobs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, names } = readApiCommand(args, {});
-    const [name] = names;
+export const remove = apiCommand({
+  usage: "namespace delete [options] NAME",
+  description: "Deletes a namespace that has no jobs.",
+  flags: {},
+  async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("NAME is needed");
     await api.delete(`/v1/namespace/${encodeURIComponent(name)}`);
     print(`Successfully deleted namespace "${name}"!`);
     return 0;
   },
-};
+});

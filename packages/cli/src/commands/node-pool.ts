@@ -1,24 +1,21 @@
 import type { JobListStub, NodeListStub, NodePool } from "@steppe/proto";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { jobTable } from "../output/jobs.ts";
 import { nodeTable } from "../output/nodes.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { formatSpan } from "../output/time.ts";
 import { readInput } from "../read-input.ts";
+import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
-export const apply: CommandBody = {
-  usage: `Usage: steppe node pool apply [options] FILE|-
-
-  Makes a node pool, or changes it: node_pool "name" { description = "…", meta { … }, scheduler_config { … } }
-
-  -json                The file is JSON as the API has it.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { json: "switch" });
-    const [file] = names;
+export const apply = apiCommand({
+  usage: "node pool apply [options] FILE|-",
+  description:
+    'Makes a node pool, or changes it: node_pool "name" { description = "…", meta { … }, scheduler_config { … } }',
+  flags: { json: flag.switch("The file is JSON as the API has it.") },
+  async run({ api, flags, names: [file] }) {
     if (file === undefined) throw new UsageError("FILE is needed");
     const text = await readInput(file);
     const { parseNodePool } = await import("@steppe/job-files");
@@ -27,24 +24,14 @@ ${AGENT_OPTIONS}`,
     print(`Successfully applied node pool "${pool.Name}"!`);
     return 0;
   },
-};
+});
 
-const LIST_FLAGS = { ...FORMAT_FLAGS, filter: "text", "per-page": "number", "page-token": "text" } as const;
-
-export const list: CommandBody = {
-  usage: `Usage: steppe node pool list [options]
-
-  Lists node pools.
-
-  -filter EXPRESSION   Only those that it fits.
-  -per-page N, -page-token TOKEN
-                       So many, from there on.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, LIST_FLAGS);
-    const page = { filter: flags.filter, per_page: flags["per-page"], next_token: flags["page-token"] };
-    const pools = await api.get<NodePool[]>("/v1/node/pools", page);
+export const list = apiCommand({
+  usage: "node pool list [options]",
+  description: "Lists node pools.",
+  flags: { ...PAGE_FLAGS, ...FORMAT_FLAGS },
+  async run({ api, flags }) {
+    const pools = await api.get<NodePool[]>("/v1/node/pools", pageQuery(flags));
     if (await printFormatted(flags, pools)) return 0;
     const listed = tableOf(pools, [
       ["Name", (it) => it.Name],
@@ -53,17 +40,13 @@ ${AGENT_OPTIONS}`,
     print(listed);
     return 0;
   },
-};
+});
 
-export const info: CommandBody = {
-  usage: `Usage: steppe node pool info [options] POOL
-
-  Tells all of a node pool.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FORMAT_FLAGS);
-    const [name] = names;
+export const info = apiCommand({
+  usage: "node pool info [options] POOL",
+  description: "Tells all of a node pool.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
     const pool = await api.get<NodePool>(`/v1/node/pool/${encodeURIComponent(name)}`);
     if (await printFormatted(flags, pool)) return 0;
@@ -86,74 +69,42 @@ ${AGENT_OPTIONS}`,
     printSection("Scheduler Configuration", configuration ?? "No scheduler configuration");
     return 0;
   },
-};
+});
 
-const NODES_FLAGS = {
-  ...FORMAT_FLAGS,
-  filter: "text",
-  "per-page": "number",
-  "page-token": "text",
-  verbose: "switch",
-} as const;
-
-export const nodes: CommandBody = {
-  usage: `Usage: steppe node pool nodes [options] POOL
-
-  Lists the nodes of a node pool.
-
-  -filter EXPRESSION   Only nodes that it fits.
-  -per-page N, -page-token TOKEN
-                       So many, from there on.
-  -verbose             Whole IDs, addresses, versions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, NODES_FLAGS);
-    const [name] = names;
+export const nodes = apiCommand({
+  usage: "node pool nodes [options] POOL",
+  description: "Lists the nodes of a node pool.",
+  flags: { verbose: flag.switch("Whole IDs, addresses, versions."), ...PAGE_FLAGS, ...FORMAT_FLAGS },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
-    const page = { filter: flags.filter, per_page: flags["per-page"], next_token: flags["page-token"] };
-    const nodes = await api.get<NodeListStub[]>(`/v1/node/pool/${encodeURIComponent(name)}/nodes`, page);
+    const nodes = await api.get<NodeListStub[]>(`/v1/node/pool/${encodeURIComponent(name)}/nodes`, pageQuery(flags));
     if (await printFormatted(flags, nodes)) return 0;
     print(nodes.length === 0 ? "No nodes registered" : nodeTable(nodes, api.connection, flags));
     return 0;
   },
-};
+});
 
-const JOBS_FLAGS = { ...FORMAT_FLAGS, filter: "text", "per-page": "number", "page-token": "text" } as const;
-
-export const jobs: CommandBody = {
-  usage: `Usage: steppe node pool jobs [options] POOL
-
-  Lists the jobs of a node pool.
-
-  -filter EXPRESSION   Only jobs that it fits.
-  -per-page N, -page-token TOKEN
-                       So many, from there on.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, JOBS_FLAGS);
-    const [name] = names;
+export const jobs = apiCommand({
+  usage: "node pool jobs [options] POOL",
+  description: "Lists the jobs of a node pool.",
+  flags: { ...PAGE_FLAGS, ...FORMAT_FLAGS },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
-    const page = { filter: flags.filter, per_page: flags["per-page"], next_token: flags["page-token"] };
-    const jobs = await api.get<JobListStub[]>(`/v1/node/pool/${encodeURIComponent(name)}/jobs`, page);
+    const jobs = await api.get<JobListStub[]>(`/v1/node/pool/${encodeURIComponent(name)}/jobs`, pageQuery(flags));
     if (await printFormatted(flags, jobs)) return 0;
     print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection));
     return 0;
   },
-};
+});
 
-export const remove: CommandBody = {
-  usage: `Usage: steppe node pool delete [options] POOL
-
-  Deletes a node pool that has no nodes and no jobs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, names } = readApiCommand(args, {});
-    const [name] = names;
+export const remove = apiCommand({
+  usage: "node pool delete [options] POOL",
+  description: "Deletes a node pool that has no nodes and no jobs.",
+  flags: {},
+  async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
     await api.delete(`/v1/node/pool/${encodeURIComponent(name)}`);
     print(`Successfully deleted node pool "${name}"!`);
     return 0;
   },
-};
+});

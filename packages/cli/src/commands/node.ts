@@ -1,30 +1,29 @@
 import type { Allocation, AllocListStub, Node, NodeListStub } from "@steppe/proto";
 import type { Api } from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
-import { assignmentOf, secondsOf, UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
+import { assignmentOf, type Flags, secondsOf, UsageError } from "../command-line.ts";
+import { flag } from "../flag.ts";
 import { allocationTable } from "../output/allocations.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { nodeTable } from "../output/nodes.ts";
 import { facts, print, printSection, shortId, table, tableOf } from "../output/print.ts";
 import { formatSpan, formatTime } from "../output/time.ts";
+import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 const STATUS_FLAGS = {
+  self: flag.switch("The node of the agent that is asked."),
+  allocs: flag.switch("In the list, how many allocations run on each."),
+  stats: flag.switch("What the machine uses now, too."),
+  short: flag.switch("Only facts and allocations."),
+  os: flag.switch("In the list, the operating system of each."),
+  quiet: flag.switch("In the list, only whole IDs."),
+  verbose: flag.switch("Whole IDs, addresses, drivers, attributes."),
+  ...PAGE_FLAGS,
   ...FORMAT_FLAGS,
-  self: "switch",
-  allocs: "switch",
-  stats: "switch",
-  short: "switch",
-  filter: "text",
-  "per-page": "number",
-  "page-token": "text",
-  os: "switch",
-  quiet: "switch",
-  verbose: "switch",
-} as const;
+};
 
-type StatusFlags = ReturnType<typeof readApiCommand<typeof STATUS_FLAGS>>["flags"];
+type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
 interface HostStats {
   readonly Uptime: number;
@@ -32,27 +31,11 @@ interface HostStats {
   readonly CPUTicksConsumed: number;
 }
 
-export const status: CommandBody = {
-  usage: `Usage: steppe node status [options] [NODE]
-
-  Lists nodes, or tells all of one.
-
-  -self                The node of the agent that is asked.
-  -allocs              In the list, how many allocations run on each.
-  -stats               What the machine uses now, too.
-  -short               Only facts and allocations.
-  -filter EXPRESSION   Only nodes that it fits.
-  -per-page N, -page-token TOKEN
-                       So many, from there on.
-  -os                  In the list, the operating system of each.
-  -quiet               In the list, only whole IDs.
-  -verbose             Whole IDs, addresses, drivers, attributes.
-  -region '*'          Nodes of all regions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, STATUS_FLAGS);
-    const [name] = names;
+export const status = apiCommand({
+  usage: "node status [options] [NODE]",
+  description: "Lists nodes, or tells all of one. With -region '*': nodes of all regions.",
+  flags: STATUS_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined && !flags.self) return await list(api, flags);
     const node = await findNode(api, name, flags.self);
     if (await printFormatted(flags, node)) return 0;
@@ -64,7 +47,7 @@ ${AGENT_OPTIONS}`,
     describe(node, allocations, stats, flags);
     return 0;
   },
-};
+});
 
 /** The list has them whole, with their jobs. */
 async function allocationsOf(api: Api, { ID }: Node): Promise<AllocListStub[]> {
@@ -73,13 +56,7 @@ async function allocationsOf(api: Api, { ID }: Node): Promise<AllocListStub[]> {
 }
 
 async function list(api: Api, flags: StatusFlags): Promise<number> {
-  const query = {
-    filter: flags.filter,
-    per_page: flags["per-page"],
-    next_token: flags["page-token"],
-    resources: flags.verbose,
-    os: flags.os,
-  };
+  const query = { ...pageQuery(flags), resources: flags.verbose, os: flags.os };
   const nodes = await api.list<NodeListStub>("/v1/nodes", query);
   if (await printFormatted(flags, nodes)) return 0;
   if (flags.quiet) {
@@ -169,42 +146,28 @@ function printResources(node: Node, allocations: readonly AllocListStub[], stats
 }
 
 const DRAIN_FLAGS = {
-  enable: "switch",
-  disable: "switch",
-  monitor: "switch",
-  deadline: "text",
-  force: "switch",
-  "no-deadline": "switch",
-  "ignore-system": "switch",
-  "keep-ineligible": "switch",
-  m: "text",
-  meta: "texts",
-  detach: "switch",
-  self: "switch",
-  yes: "switch",
-} as const;
+  enable: flag.switch("Start draining the node."),
+  disable: flag.switch("Stop draining the node."),
+  deadline: flag.text("SPAN", "How long they may take, as in 1h; then they are stopped. 1h unless set."),
+  force: flag.switch("Stop them at once."),
+  "no-deadline": flag.switch("Wait for as long as they take."),
+  "ignore-system": flag.switch("Leave those of system jobs."),
+  "keep-ineligible": flag.switch("With -disable: the node still takes no new ones."),
+  m: flag.text("TEXT", "Why; kept with the node."),
+  meta: flag.texts("NAME=VALUE", "Kept with the node, too; repeatable."),
+  monitor: flag.switch("Only tell of a drain that goes on."),
+  detach: flag.switch("Do not wait for its end."),
+  self: flag.switch("The node of the agent that is asked."),
+  yes: flag.switch("Accepted for scripts; nothing is asked."),
+};
 
-type DrainFlags = ReturnType<typeof readApiCommand<typeof DRAIN_FLAGS>>["flags"];
+type DrainFlags = Flags<typeof DRAIN_FLAGS>;
 
-export const drain: CommandBody = {
-  usage: `Usage: steppe node drain -enable|-disable|-monitor [options] NODE
-
-  Moves allocations away from a node, and tells of each, or ends that.
-
-  -deadline SPAN       How long they may take, as in 1h; then they are stopped. 1h unless set.
-  -force               Stop them at once.
-  -no-deadline         Wait for as long as they take.
-  -ignore-system       Leave those of system jobs.
-  -keep-ineligible     With -disable: the node still takes no new ones.
-  -m TEXT              Why; kept with the node.
-  -meta NAME=VALUE     Kept with the node, too; repeatable.
-  -monitor             Only tell of a drain that goes on.
-  -detach              Do not wait for its end.
-  -self                The node of the agent that is asked.
-  -yes                 Accepted for scripts; nothing is asked.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, DRAIN_FLAGS);
+export const drain = apiCommand({
+  usage: "node drain -enable|-disable|-monitor [options] NODE",
+  description: "Moves allocations away from a node, and tells of each, or ends that.",
+  flags: DRAIN_FLAGS,
+  async run({ api, flags, names }) {
     if ([flags.enable, flags.disable, flags.monitor].filter(Boolean).length !== 1) {
       throw new UsageError("say one of -enable, -disable and -monitor");
     }
@@ -222,7 +185,7 @@ ${AGENT_OPTIONS}`,
     if (!flags.disable && !flags.detach) await monitor(api, ID);
     return 0;
   },
-};
+});
 
 /** What is noted of a drain; its end keeps what was noted at its begin. */
 function metaOf({ LastDrain }: Node, { disable, m, meta }: DrainFlags): Record<string, string> {
@@ -255,15 +218,15 @@ async function monitor(api: Api, id: string): Promise<void> {
   say(`Drain complete for node ${id}`);
 }
 
-export const eligibility: CommandBody = {
-  usage: `Usage: steppe node eligibility -enable|-disable [options] NODE
-
-  Lets a node take new allocations, or not. What runs there goes on.
-
-  -self                The node of the agent that is asked.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { enable: "switch", disable: "switch", self: "switch" });
+export const eligibility = apiCommand({
+  usage: "node eligibility -enable|-disable [options] NODE",
+  description: "Lets a node take new allocations, or not. What runs there goes on.",
+  flags: {
+    enable: flag.switch("Mark the node as eligible."),
+    disable: flag.switch("Mark the node as ineligible."),
+    self: flag.switch("The node of the agent that is asked."),
+  },
+  async run({ api, flags, names }) {
     if (flags.enable === flags.disable) throw new UsageError("say -enable or -disable");
     const { ID } = await findNode(api, names[0], flags.self);
     const Eligibility = flags.enable ? "eligible" : "ineligible";
@@ -271,4 +234,4 @@ ${AGENT_OPTIONS}`,
     print(`Node "${ID}" scheduling eligibility set: ${Eligibility} for scheduling`);
     return 0;
   },
-};
+});

@@ -1,15 +1,8 @@
 import type { Api } from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { apiCommand } from "../api/connection.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print, tableOf } from "../output/print.ts";
-
-export const usage = `Usage: steppe server members [options]
-
-  Lists the servers of all regions, and who leads each.
-
-  -verbose, -detailed  All that they tell of themselves.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`;
 
 interface Member {
   readonly Name: string;
@@ -19,35 +12,43 @@ interface Member {
   readonly Tags: Readonly<Record<string, string>>;
 }
 
-export async function run(args: readonly string[]): Promise<number> {
-  const { api, flags } = readApiCommand(args, { ...FORMAT_FLAGS, verbose: "switch", detailed: "switch" });
-  const { Members } = await api.get<{ Members: Member[] }>("/v1/agent/members");
-  const leaders = await leadersOf(api, [...new Set(Members.map(({ Tags }) => Tags.region ?? ""))]);
-  const leads = ({ Addr, Tags }: Member) => leaders.has(`${Addr}:${Tags.port}`);
-  const tagged = Members.map((it) => ({ ...it, Tags: { ...it.Tags, Leader: String(leads(it)) } }));
-  if (await printFormatted(flags, tagged)) return 0;
-  const listed = tableOf(Members, [
-    ["Name", (it) => it.Name],
-    ["Address", (it) => it.Addr],
-    ["Port", (it) => it.Port],
-    ["Status", (it) => it.Status],
-    ["Leader", leads],
-    ["Raft Version", (it) => it.Tags.raft_vsn],
-    ["Build", (it) => it.Tags.build],
-    ["Datacenter", (it) => it.Tags.dc],
-    ["Region", (it) => it.Tags.region],
-    [
-      "Tags",
-      (it) =>
-        Object.entries(it.Tags)
-          .map(([name, value]) => `${name}=${value}`)
-          .join(","),
-      flags.verbose || flags.detailed,
-    ],
-  ]);
-  print(listed);
-  return 0;
-}
+export const members = apiCommand({
+  usage: "server members [options]",
+  description: "Lists the servers of all regions, and who leads each.",
+  flags: {
+    verbose: flag.switch("All that they tell of themselves."),
+    detailed: flag.switch("Same as -verbose."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
+    const { Members } = await api.get<{ Members: Member[] }>("/v1/agent/members");
+    const leaders = await leadersOf(api, [...new Set(Members.map(({ Tags }) => Tags.region ?? ""))]);
+    const leads = ({ Addr, Tags }: Member) => leaders.has(`${Addr}:${Tags.port}`);
+    const tagged = Members.map((it) => ({ ...it, Tags: { ...it.Tags, Leader: String(leads(it)) } }));
+    if (await printFormatted(flags, tagged)) return 0;
+    const listed = tableOf(Members, [
+      ["Name", (it) => it.Name],
+      ["Address", (it) => it.Addr],
+      ["Port", (it) => it.Port],
+      ["Status", (it) => it.Status],
+      ["Leader", leads],
+      ["Raft Version", (it) => it.Tags.raft_vsn],
+      ["Build", (it) => it.Tags.build],
+      ["Datacenter", (it) => it.Tags.dc],
+      ["Region", (it) => it.Tags.region],
+      [
+        "Tags",
+        (it) =>
+          Object.entries(it.Tags)
+            .map(([name, value]) => `${name}=${value}`)
+            .join(","),
+        flags.verbose || flags.detailed,
+      ],
+    ]);
+    print(listed);
+    return 0;
+  },
+});
 
 /** Addresses of those that lead. A region that cannot be reached has none. */
 async function leadersOf(api: Api, regions: readonly string[]): Promise<ReadonlySet<string>> {

@@ -1,27 +1,21 @@
 import type { ServiceRegistration, ServiceStub } from "@steppe/proto";
-import type {} from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../output/formatted.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print, shortId, tableOf } from "../output/print.ts";
+import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 interface ServicesOfNamespace {
   readonly Namespace: string;
   readonly Services: readonly ServiceStub[];
 }
 
-export const list: CommandBody = {
-  usage: `Usage: steppe service list [options]
-
-  Lists services that jobs offer.
-
-  -name NAME           Only that one.
-  -region '*'          Of all regions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, { ...FORMAT_FLAGS, name: "text" });
+export const list = apiCommand({
+  usage: "service list [options]",
+  description: "Lists services that jobs offer. With -region '*': of all regions.",
+  flags: { name: flag.text("NAME", "Only that one."), ...FORMAT_FLAGS },
+  async run({ api, flags }) {
     const namespaces = await api.list<ServicesOfNamespace>("/v1/services");
     if (await printFormatted(flags, namespaces)) return 0;
     const services = namespaces.flatMap(({ Services, ...where }) => Services.map((it) => ({ ...it, ...where })));
@@ -35,35 +29,16 @@ ${AGENT_OPTIONS}`,
     print(named.length === 0 ? "No services found" : listed);
     return 0;
   },
-};
+});
 
-const INFO_FLAGS = {
-  ...FORMAT_FLAGS,
-  filter: "text",
-  "per-page": "number",
-  "page-token": "text",
-  verbose: "switch",
-} as const;
-
-export const info: CommandBody = {
-  usage: `Usage: steppe service info [options] SERVICE
-
-  Tells where a service is offered, and by whom.
-
-  -filter EXPRESSION   Only where it fits.
-  -per-page N, -page-token TOKEN
-                       So many, from there on.
-  -verbose             Whole IDs.
-  -region '*'          In all regions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, INFO_FLAGS);
-    const [name] = names;
+export const info = apiCommand({
+  usage: "service info [options] SERVICE",
+  description: "Tells where a service is offered, and by whom. With -region '*': in all regions.",
+  flags: { verbose: flag.switch("Whole IDs."), ...PAGE_FLAGS, ...FORMAT_FLAGS },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("SERVICE is needed");
     const path = `/v1/service/${encodeURIComponent(name)}`;
-    const query = { filter: flags.filter, per_page: flags["per-page"], next_token: flags["page-token"] };
-    const places = await api.list<ServiceRegistration>(path, query);
+    const places = await api.list<ServiceRegistration>(path, pageQuery(flags));
     if (await printFormatted(flags, places)) return 0;
     if (places.length === 0) throw new Error(`nobody offers a service "${name}"`);
     const listed = tableOf(places, [
@@ -77,4 +52,4 @@ ${AGENT_OPTIONS}`,
     print(listed);
     return 0;
   },
-};
+});

@@ -1,38 +1,40 @@
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
-import { COMMANDS } from "../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS } from "../output/formatted.ts";
+import type { Api } from "../api/api.ts";
+import { apiCommand } from "../api/connection.ts";
+import type { Command } from "../command.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS } from "../output/formatted.ts";
 
-export const usage = `Usage: steppe status [options] [NAME|ID]
+type Loader = () => Promise<{ readonly status: Command }>;
 
-  Lists jobs, or tells all of what has that name or ID: a job, an allocation, a node, a deployment or an evaluation.
-
-  -short               Less.
-  -verbose             Whole IDs and times.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`;
+const job: Loader = () => import("./job/status.ts");
 
 /** By the search's word for a kind of thing, the command that tells of it; the first that matches is meant. */
-const KINDS: readonly (readonly [context: string, command: string])[] = [
-  ["jobs", "job status"],
-  ["allocs", "alloc status"],
-  ["nodes", "node status"],
-  ["deployment", "deployment status"],
-  ["evals", "eval status"],
+const KINDS: readonly (readonly [context: string, load: Loader])[] = [
+  ["jobs", job],
+  ["allocs", () => import("./alloc.ts")],
+  ["nodes", () => import("./node.ts")],
+  ["deployment", () => import("./deployment.ts")],
+  ["evals", () => import("./eval.ts")],
 ];
 
-export async function run(args: readonly string[]): Promise<number> {
-  const { api, names } = readApiCommand(args, { ...FORMAT_FLAGS, short: "switch", verbose: "switch", evals: "switch" });
-  const [Prefix] = names;
-  const found = Prefix === undefined ? undefined : await kindOf(Prefix);
-  const command = await COMMANDS[found ?? "job status"]?.load();
-  if (command === undefined) throw new Error(`no command "${found}"`);
-  return await command.run(args);
+export const status = apiCommand({
+  usage: "status [options] [NAME|ID]",
+  description:
+    "Lists jobs, or tells all of what has that name or ID: a job, an allocation, a node, a deployment or an evaluation.",
+  flags: {
+    short: flag.switch("Less."),
+    verbose: flag.switch("Whole IDs and times."),
+    evals: flag.switch("For a job: its evaluations, too."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, names: [Prefix], args }) {
+    const found = Prefix === undefined ? undefined : await kindOf(api, Prefix);
+    const { status } = await (found ?? job)();
+    return await status.run(args);
+  },
+});
 
-  async function kindOf(prefix: string) {
-    const { Matches } = await api.put<{ Matches: Record<string, string[]> }>("/v1/search", {
-      Prefix: prefix,
-      Context: "all",
-    });
-    return KINDS.find(([context]) => (Matches[context] ?? []).length > 0)?.[1];
-  }
+async function kindOf(api: Api, Prefix: string): Promise<Loader | undefined> {
+  const { Matches } = await api.put<{ Matches: Record<string, string[]> }>("/v1/search", { Prefix, Context: "all" });
+  return KINDS.find(([context]) => (Matches[context] ?? []).length > 0)?.[1];
 }

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { run } from "./tls.ts";
+import { tls } from "./tls.ts";
 
 let folder: string;
 let before: string;
@@ -23,8 +23,8 @@ const certificate = (name: string) => new X509Certificate(readFileSync(join(fold
 
 describe("steppe tls", () => {
   it("ca and certificates, belong together, name role and region, and keys are the owner's only", async () => {
-    await run(["ca", "create"]);
-    await run(["cert", "create", "-server", "-region", "EU", "-additional-dnsname", "api.example", "-days=30"]);
+    await tls.run(["ca", "create"]);
+    await tls.run(["cert", "create", "-server", "-region", "EU", "-additional-dnsname", "api.example", "-days=30"]);
     const [ca, server] = [certificate("steppe-agent-ca.pem"), certificate("EU-server-steppe.pem")];
 
     expect(server.checkIssued(ca)).toBe(true);
@@ -35,7 +35,7 @@ describe("steppe tls", () => {
   });
 
   it("what exists, is not overwritten", async () => {
-    await expect(run(["ca", "create"])).rejects.toThrow("steppe-agent-ca-key.pem exists; it is not overwritten");
+    await expect(tls.run(["ca", "create"])).rejects.toThrow("steppe-agent-ca-key.pem exists; it is not overwritten");
   });
 
   it.each([
@@ -47,6 +47,6 @@ describe("steppe tls", () => {
       'none.pem cannot be read (ENOENT); "steppe tls ca create" makes it',
     ],
   ])("%j, is refused with what to say", async (args, message) => {
-    await expect(run(args)).rejects.toThrow(message);
+    await expect(tls.run(args)).rejects.toThrow(message);
   });
 });

@@ -2,40 +2,37 @@ import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import type { Variable, VariableMetadata } from "@steppe/proto";
 import { ApiError } from "../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../api/connection.ts";
+import { apiCommand } from "../api/connection.ts";
 import { type Flags, UsageError } from "../command-line.ts";
-import type { CommandBody } from "../commands.ts";
+import { flag } from "../flag.ts";
 import { printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { formatTime } from "../output/time.ts";
+import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 /** How a variable is shown. */
-const FORM_FLAGS = { out: "text", template: "text", t: "text", json: "switch" } as const;
+const FORM_FLAGS = {
+  template: flag.text("TEXT", "A Go template."),
+  t: flag.text("TEXT", "Same as -template."),
+  json: flag.switch("Same as -out json."),
+};
 
-const PUT_FLAGS = {
-  ...FORM_FLAGS,
-  "check-index": "number",
-  force: "switch",
-  in: "text",
-  verbose: "switch",
-} as const;
-
-export const put: CommandBody = {
-  usage: `Usage: steppe var put [options] PATH KEY=VALUE …
-       steppe var put [options] PATH @FILE|-
-
-  Writes a variable: these items, or those of a file in HCL or JSON. A new one, unless said otherwise.
-
-  -check-index N       Only if its modify index is N.
-  -force               Whatever there is.
-  -out FORM            What was written as table, json, hcl, or go-template with -template; none says only
-                       that it was, as on a terminal unless set. To a pipe it is json.
-  -template, -t TEXT   A Go template.
-  -in json|hcl         Accepted for scripts; a file tells by what is in it.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, PUT_FLAGS);
-    const [Path, ...items] = names;
+export const put = apiCommand({
+  usage: "var put [options] PATH KEY=VALUE …\nvar put [options] PATH @FILE|-",
+  description: "Writes a variable: these items, or those of a file in HCL or JSON. A new one, unless said otherwise.",
+  flags: {
+    "check-index": flag.number("N", "Only if its modify index is N."),
+    force: flag.switch("Whatever there is."),
+    out: flag.text(
+      "FORM",
+      `What was written as table, json, hcl, or go-template with -template; none says only that it was, as on a
+      terminal unless set. To a pipe it is json.`,
+    ),
+    in: flag.text("json|hcl", "Accepted for scripts; a file tells by what is in it."),
+    verbose: flag.switch("With output other than none: also confirm the write on standard error."),
+    ...FORM_FLAGS,
+  },
+  async run({ api, flags, names: [Path, ...items] }) {
     if (Path === undefined || items.length === 0) throw new UsageError("PATH and KEY=VALUE are needed");
     const Items = /^(-|@.*)$/.test(items[0] as string) ? await itemsOfFile(items[0] as string) : itemsOf(items);
     try {
@@ -54,7 +51,7 @@ ${AGENT_OPTIONS}`,
       });
     }
   },
-};
+});
 
 function itemsOf(pairs: readonly string[]): Record<string, string> {
   const entries = pairs.map((pair): [string, string] => {
@@ -72,7 +69,7 @@ async function itemsOfFile(name: string): Promise<Record<string, string>> {
   return readItems(decodeUtf8(bytes), name === "-" ? "standard input" : name.slice(1));
 }
 
-type FormFlags = Flags<typeof FORM_FLAGS>;
+type FormFlags = Flags<typeof FORM_FLAGS> & { readonly out: string | undefined };
 
 /** Programs that read a pipe get JSON, as Nomad's command gives it. */
 function formOf({ out, template, t, json }: FormFlags, onTerminal: string): string {
@@ -114,21 +111,18 @@ function hclText(text: string): string {
   return JSON.stringify(text).replace(/([$%])\{/g, "$1$1{");
 }
 
-const GET_FLAGS = { ...FORM_FLAGS, item: "text" } as const;
-
-export const get: CommandBody = {
-  usage: `Usage: steppe var get [options] PATH
-
-  Prints a variable.
-
-  -item KEY            Only the value of that item.
-  -out FORM            table, json, hcl, or go-template with -template; unless set, table on a terminal, and
-                       json to a pipe.
-  -template, -t TEXT   A Go template.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, GET_FLAGS);
-    const [path] = names;
+export const get = apiCommand({
+  usage: "var get [options] PATH",
+  description: "Prints a variable.",
+  flags: {
+    item: flag.text("KEY", "Only the value of that item."),
+    out: flag.text(
+      "FORM",
+      "table, json, hcl, or go-template with -template; unless set, table on a terminal, and json to a pipe.",
+    ),
+    ...FORM_FLAGS,
+  },
+  async run({ api, flags, names: [path] }) {
     if (path === undefined) throw new UsageError("PATH is needed");
     const variable = await api.get<Variable>(`/v1/var/${encodeURI(path)}`);
     if (flags.item !== undefined) {
@@ -140,37 +134,23 @@ ${AGENT_OPTIONS}`,
     await show(variable, formOf(flags, "table"), flags);
     return 0;
   },
-};
+});
 
-const LIST_FLAGS = {
-  ...FORM_FLAGS,
-  q: "switch",
-  filter: "text",
-  "per-page": "number",
-  "page-token": "text",
-} as const;
-
-export const list: CommandBody = {
-  usage: `Usage: steppe var list [options] [PREFIX]
-
-  Lists the paths of variables.
-
-  -out FORM            table, json, terse (only the paths), or go-template with -template; unless set, table on a
-                       terminal, and json to a pipe.
-  -template, -t TEXT   A Go template.
-  -q                   Only the paths.
-  -filter EXPRESSION   Only those that it fits.
-  -per-page N, -page-token TOKEN
-                       So many, from there on.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, LIST_FLAGS);
-    const variables = await api.get<VariableMetadata[]>("/v1/vars", {
-      prefix: names[0],
-      filter: flags.filter,
-      per_page: flags["per-page"],
-      next_token: flags["page-token"],
-    });
+export const list = apiCommand({
+  usage: "var list [options] [PREFIX]",
+  description: "Lists the paths of variables.",
+  flags: {
+    out: flag.text(
+      "FORM",
+      `table, json, terse (only the paths), or go-template with -template; unless set, table on a terminal, and
+      json to a pipe.`,
+    ),
+    q: flag.switch("Only the paths."),
+    ...FORM_FLAGS,
+    ...PAGE_FLAGS,
+  },
+  async run({ api, flags, names }) {
+    const variables = await api.get<VariableMetadata[]>("/v1/vars", { prefix: names[0], ...pageQuery(flags) });
     const form = flags.q ? "terse" : formOf(flags, "table");
     if (await printFormatted({ json: form === "json", t: flags.template ?? flags.t }, variables)) return 0;
     const listed = tableOf(variables, [
@@ -182,21 +162,16 @@ ${AGENT_OPTIONS}`,
     else print(variables.length === 0 ? "No variables found" : listed);
     return 0;
   },
-};
+});
 
-export const purge: CommandBody = {
-  usage: `Usage: steppe var purge [options] PATH
-
-  Deletes a variable.
-
-  -check-index N       Only if its modify index is N.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { "check-index": "number" });
-    const [path] = names;
+export const purge = apiCommand({
+  usage: "var purge [options] PATH",
+  description: "Deletes a variable.",
+  flags: { "check-index": flag.number("N", "Only if its modify index is N.") },
+  async run({ api, flags, names: [path] }) {
     if (path === undefined) throw new UsageError("PATH is needed");
     await api.delete(`/v1/var/${encodeURI(path)}`, { cas: flags["check-index"] });
     print(`Successfully purged variable "${path}"!`);
     return 0;
   },
-};
+});

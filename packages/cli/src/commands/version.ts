@@ -1,9 +1,13 @@
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
+import { command } from "../command.ts";
 
-export const usage =
-  "Usage: steppe version\n\n  Prints the version of Steppe, of the Nomad API it speaks and of its Node.";
-
-export async function run(): Promise<number> {
-  process.stdout.write(`Steppe v${STEPPE_VERSION}\nNomad API v${API_VERSION}\nNode ${process.version}\n`);
-  return 0;
-}
+export const version = command({
+  usage: "version",
+  description: "Prints the version of Steppe, of the Nomad API it speaks and of its Node.",
+  flags: {},
+  keepUnknown: true,
+  async run() {
+    process.stdout.write(`Steppe v${STEPPE_VERSION}\nNomad API v${API_VERSION}\nNode ${process.version}\n`);
+    return 0;
+  },
+});

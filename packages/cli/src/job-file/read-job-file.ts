@@ -4,25 +4,17 @@ import { buffer } from "node:stream/consumers";
 import { decodeUtf8, readJob } from "@steppe/job-files";
 import type { Job, JobSubmission } from "@steppe/proto";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
+import { flag } from "../flag.ts";
 import { fileFunctions } from "./file-functions.ts";
 
 export const JOB_FILE_FLAGS = {
-  var: "texts",
-  "var-file": "texts",
-  json: "switch",
-  "hcl2-strict": "toggle",
-  "consul-namespace": "text",
-  "vault-namespace": "text",
-} as const;
-
-export const JOB_FILE_OPTIONS = `
-  FILE                 A job file, a URL, or - for standard input. It is read here, not by the agent.
-  -var NAME=VALUE      Of the file's variables; repeatable. Also NOMAD_VAR_NAME in the environment.
-  -var-file PATH       A file with values of variables; repeatable.
-  -json                The file has a job in JSON, as "job inspect" prints it.
-  -hcl2-strict=false   Ignore values of variables that the file does not have.
-  -consul-namespace NAME, -vault-namespace NAME
-                       Kept with the job.`;
+  var: flag.texts("NAME=VALUE", "Of the file's variables; repeatable. Also NOMAD_VAR_NAME in the environment."),
+  "var-file": flag.texts("PATH", "A file with values of variables; repeatable."),
+  json: flag.switch('The file has a job in JSON, as "job inspect" prints it.'),
+  "hcl2-strict": flag.negatable("Ignore values of variables that the file does not have."),
+  "consul-namespace": flag.text("NAME", "Kept with the job."),
+  "vault-namespace": flag.text("NAME", "Kept with the job."),
+};
 
 export interface ReadJob {
   readonly Job: Job;
@@ -51,7 +43,7 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
   const Job = readJob({
     text: Source,
     filename: path === "-" ? "standard input" : path,
-    variables: { files, texts, environment, isStrict: flags["hcl2-strict"] !== false },
+    variables: { files, texts, environment, isStrict: flags["hcl2-strict"] },
     functions: new Map(fileFunctions(folder)),
   }) as Job;
   const VariableFlags = Object.fromEntries([...environment, ...texts]);

@@ -1,30 +1,20 @@
 import type { AclAuthMethod, AclAuthMethodConfig, AclAuthMethodListStub } from "@steppe/proto";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { flag } from "../../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { readInput } from "../../read-input.ts";
 
 const FLAGS = {
+  type: flag.text("TYPE", "JWT or OIDC."),
+  "max-token-ttl": flag.text("SPAN", "How long the tokens that it gives are valid, as in 1h."),
+  "token-locality": flag.text("WHERE", "local (this region) or global."),
+  "token-name-format": flag.text("TEXT", `Name of those tokens, where \${value.x} is a claim.`),
+  default: flag.toggle("Logins that name no method use it. For update also -default=false."),
+  config: flag.text("JSON|@FILE|-", "Who signs identities, and what their claims mean."),
   ...FORMAT_FLAGS,
-  type: "text",
-  "max-token-ttl": "text",
-  "token-locality": "text",
-  "token-name-format": "text",
-  default: "switch",
-  config: "text",
-} as const;
-
-const OPTIONS = `
-  -type TYPE           JWT or OIDC.
-  -max-token-ttl SPAN  How long the tokens that it gives are valid, as in 1h.
-  -token-locality WHERE
-                       local (this region) or global.
-  -token-name-format TEXT
-                       Name of those tokens, where \${value.x} is a claim.
-  -default             Logins that name no method use it. For update also -default=false.
-  -config JSON|@FILE|- Who signs identities, and what their claims mean.`;
+};
 
 /** What the API calls it, by what people read. */
 const CONFIG_FIELDS = {
@@ -83,7 +73,7 @@ async function fieldsOf(flags: Flags<typeof FLAGS>): Promise<object> {
     MaxTokenTTL: flags["max-token-ttl"],
     TokenLocality: flags["token-locality"],
     TokenNameFormat: flags["token-name-format"],
-    Default: flags.default,
+    Default: flags.default ?? false,
     Config: flags.config === undefined ? undefined : JSON.parse(await configText(flags.config)),
   };
 }
@@ -93,17 +83,11 @@ async function configText(given: string): Promise<string> {
   return given.startsWith("@") ? await readInput(given.slice(1)) : given;
 }
 
-export const create: CommandBody = {
-  usage: `Usage: steppe acl auth-method create [options]
-
-  Lets people or programs log in by an identity that somebody else gives them.
-
-  -name NAME           Needed.
-${OPTIONS}
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, { ...FLAGS, name: "text" });
+export const create = apiCommand({
+  usage: "acl auth-method create [options]",
+  description: "Lets people or programs log in by an identity that somebody else gives them.",
+  flags: { name: flag.text("NAME", "Needed."), ...FLAGS },
+  async run({ api, flags }) {
     if (flags.name === undefined) throw new UsageError("-name is needed");
     const method = await api.put<AclAuthMethod>("/v1/acl/auth-method", {
       Name: flags.name,
@@ -112,39 +96,28 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, method))) printMethod(method);
     return 0;
   },
-};
+});
 
-export const update: CommandBody = {
-  usage: `Usage: steppe acl auth-method update [options] METHOD
-
-  Changes an auth method; what is not given stays.
-${OPTIONS}
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    // A switch is on or not given; this one can also be turned off.
-    const others = args.filter((it) => !/^--?default=false$/.test(it));
-    const { api, flags, names } = readApiCommand(others, FLAGS);
-    const [Name] = names;
+export const update = apiCommand({
+  usage: "acl auth-method update [options] METHOD",
+  description: "Changes an auth method; what is not given stays.",
+  flags: FLAGS,
+  async run({ api, flags, names: [Name] }) {
     if (Name === undefined) throw new UsageError("METHOD is needed");
     const path = `/v1/acl/auth-method/${encodeURIComponent(Name)}`;
     const before = await api.get<AclAuthMethod>(path);
-    const isDefault = flags.default || (before.Default && others.length === args.length);
-    const fields = await fieldsOf({ ...flags, default: isDefault });
+    const fields = await fieldsOf({ ...flags, default: flags.default ?? before.Default });
     const method = await api.put<AclAuthMethod>(path, { Name, ...fields });
     if (!(await printFormatted(flags, method))) printMethod(method);
     return 0;
   },
-};
+});
 
-export const list: CommandBody = {
-  usage: `Usage: steppe acl auth-method list [options]
-
-  Lists the ways to log in. Needs no token.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const list = apiCommand({
+  usage: "acl auth-method list [options]",
+  description: "Lists the ways to log in. Needs no token.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const methods = await api.get<AclAuthMethodListStub[]>("/v1/acl/auth-methods");
     if (await printFormatted(flags, methods)) return 0;
     const listed = tableOf(methods, [
@@ -155,35 +128,28 @@ ${AGENT_OPTIONS}`,
     print(methods.length === 0 ? "No ACL auth methods found" : listed);
     return 0;
   },
-};
+});
 
-export const info: CommandBody = {
-  usage: `Usage: steppe acl auth-method info [options] METHOD
-
-  Tells all of an auth method but its secret.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FORMAT_FLAGS);
-    const [name] = names;
+export const info = apiCommand({
+  usage: "acl auth-method info [options] METHOD",
+  description: "Tells all of an auth method but its secret.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("METHOD is needed");
     const method = await api.get<AclAuthMethod>(`/v1/acl/auth-method/${encodeURIComponent(name)}`);
     if (!(await printFormatted(flags, method))) printMethod(method);
     return 0;
   },
-};
+});
 
-export const remove: CommandBody = {
-  usage: `Usage: steppe acl auth-method delete [options] METHOD
-
-  Deletes an auth method. Tokens that it gave stay until they expire.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, names } = readApiCommand(args, {});
-    const [name] = names;
+export const remove = apiCommand({
+  usage: "acl auth-method delete [options] METHOD",
+  description: "Deletes an auth method. Tokens that it gave stay until they expire.",
+  flags: {},
+  async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("METHOD is needed");
     await api.delete(`/v1/acl/auth-method/${encodeURIComponent(name)}`);
     print(`ACL auth method ${name} successfully deleted`);
     return 0;
   },
-};
+});

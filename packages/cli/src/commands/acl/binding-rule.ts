@@ -1,24 +1,18 @@
 import type { AclBindingRule, AclBindingRuleListStub } from "@steppe/proto";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { flag } from "../../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, tableOf } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 
 const FLAGS = {
+  description: flag.text("TEXT", "What it is for."),
+  selector: flag.text("FILTER", `Whom it is for, as in '"dev" in list.groups'; unset: everybody.`),
+  "bind-type": flag.text("TYPE", "role, policy or management."),
+  "bind-name": flag.text("NAME", `The role or policy, where \${value.x} is a claim.`),
   ...FORMAT_FLAGS,
-  description: "text",
-  selector: "text",
-  "bind-type": "text",
-  "bind-name": "text",
-} as const;
-
-const OPTIONS = `
-  -description TEXT    What it is for.
-  -selector FILTER     Whom it is for, as in '"dev" in list.groups'; unset: everybody.
-  -bind-type TYPE      role, policy or management.
-  -bind-name NAME      The role or policy, where \${value.x} is a claim.`;
+};
 
 function printRule(rule: AclBindingRule): void {
   print(
@@ -44,35 +38,24 @@ const fieldsOf = (flags: Flags<typeof FLAGS>) => ({
   BindName: flags["bind-name"],
 });
 
-export const create: CommandBody = {
-  usage: `Usage: steppe acl binding-rule create [options]
-
-  Says what those get who log in by an auth method.
-
-  -auth-method NAME    Needed.
-${OPTIONS}
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, { ...FLAGS, "auth-method": "text" });
+export const create = apiCommand({
+  usage: "acl binding-rule create [options]",
+  description: "Says what those get who log in by an auth method.",
+  flags: { "auth-method": flag.text("NAME", "Needed."), ...FLAGS },
+  async run({ api, flags }) {
     const AuthMethod = flags["auth-method"];
     if (AuthMethod === undefined) throw new UsageError("-auth-method is needed");
     const rule = await api.put<AclBindingRule>("/v1/acl/binding-rule", { AuthMethod, ...fieldsOf(flags) });
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
   },
-};
+});
 
-export const update: CommandBody = {
-  usage: `Usage: steppe acl binding-rule update [options] RULE
-
-  Changes a binding rule, by its ID; what is not given stays.
-${OPTIONS}
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FLAGS);
-    const [ID] = names;
+export const update = apiCommand({
+  usage: "acl binding-rule update [options] RULE",
+  description: "Changes a binding rule, by its ID; what is not given stays.",
+  flags: FLAGS,
+  async run({ api, flags, names: [ID] }) {
     if (ID === undefined) throw new UsageError("RULE is needed");
     const path = `/v1/acl/binding-rule/${encodeURIComponent(ID)}`;
     const { Description, Selector } = await api.get<AclBindingRule>(path);
@@ -81,16 +64,13 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
   },
-};
+});
 
-export const list: CommandBody = {
-  usage: `Usage: steppe acl binding-rule list [options]
-
-  Lists binding rules.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const list = apiCommand({
+  usage: "acl binding-rule list [options]",
+  description: "Lists binding rules.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const rules = await api.get<AclBindingRuleListStub[]>("/v1/acl/binding-rules");
     if (await printFormatted(flags, rules)) return 0;
     const listed = tableOf(rules, [
@@ -101,35 +81,28 @@ ${AGENT_OPTIONS}`,
     print(rules.length === 0 ? "No ACL binding rules found" : listed);
     return 0;
   },
-};
+});
 
-export const info: CommandBody = {
-  usage: `Usage: steppe acl binding-rule info [options] RULE
-
-  Tells all of a binding rule, by its ID.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FORMAT_FLAGS);
-    const [id] = names;
+export const info = apiCommand({
+  usage: "acl binding-rule info [options] RULE",
+  description: "Tells all of a binding rule, by its ID.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [id] }) {
     if (id === undefined) throw new UsageError("RULE is needed");
     const rule = await api.get<AclBindingRule>(`/v1/acl/binding-rule/${encodeURIComponent(id)}`);
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
   },
-};
+});
 
-export const remove: CommandBody = {
-  usage: `Usage: steppe acl binding-rule delete [options] RULE
-
-  Deletes a binding rule, by its ID.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, names } = readApiCommand(args, {});
-    const [id] = names;
+export const remove = apiCommand({
+  usage: "acl binding-rule delete [options] RULE",
+  description: "Deletes a binding rule, by its ID.",
+  flags: {},
+  async run({ api, names: [id] }) {
     if (id === undefined) throw new UsageError("RULE is needed");
     await api.delete(`/v1/acl/binding-rule/${encodeURIComponent(id)}`);
     print(`ACL binding rule ${id} successfully deleted`);
     return 0;
   },
-};
+});

@@ -1,25 +1,22 @@
 import type { AclPolicy, AclPolicyListStub } from "@steppe/proto";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { flag } from "../../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { readInput } from "../../read-input.ts";
 import type { Token } from "./token.ts";
 
-export const apply: CommandBody = {
-  usage: `Usage: steppe acl policy apply [options] NAME FILE|-
-
-  Writes a policy: what tokens that have it may do.
-
-  -description TEXT    What it is for.
-  -job JOB, -group GROUP, -task TASK
-                       Who has it without a token: tasks of that job in -namespace, or of that group, or that task.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const known = { description: "text", job: "text", group: "text", task: "text" } as const;
-    const { api, flags, names } = readApiCommand(args, known);
-    const [Name, file] = names;
+export const apply = apiCommand({
+  usage: "acl policy apply [options] NAME FILE|-",
+  description: "Writes a policy: what tokens that have it may do.",
+  flags: {
+    description: flag.text("TEXT", "What it is for."),
+    job: flag.text("JOB", "Who has it without a token: tasks of that job in -namespace."),
+    group: flag.text("GROUP", "With -job: only tasks of that group."),
+    task: flag.text("TASK", "With -group: only that task."),
+  },
+  async run({ api, flags, names: [Name, file] }) {
     if (Name === undefined || file === undefined) throw new UsageError("NAME and FILE are needed");
     const path = `/v1/acl/policy/${encodeURIComponent(Name)}`;
     const { job: JobID, group: Group = "", task: Task = "" } = flags;
@@ -30,16 +27,13 @@ ${AGENT_OPTIONS}`,
     print(`Successfully wrote "${Name}" ACL policy!`);
     return 0;
   },
-};
+});
 
-export const list: CommandBody = {
-  usage: `Usage: steppe acl policy list [options]
-
-  Lists policies: all to a management token, to others their own.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const list = apiCommand({
+  usage: "acl policy list [options]",
+  description: "Lists policies: all to a management token, to others their own.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const policies = await api.get<AclPolicyListStub[]>("/v1/acl/policies");
     if (await printFormatted(flags, policies)) return 0;
     const listed = tableOf(policies, [
@@ -49,17 +43,13 @@ ${AGENT_OPTIONS}`,
     print(policies.length === 0 ? "No policies found" : listed);
     return 0;
   },
-};
+});
 
-export const info: CommandBody = {
-  usage: `Usage: steppe acl policy info [options] POLICY
-
-  Tells all of a policy, with its rules.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FORMAT_FLAGS);
-    const [name] = names;
+export const info = apiCommand({
+  usage: "acl policy info [options] POLICY",
+  description: "Tells all of a policy, with its rules.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POLICY is needed");
     const policy = await api.get<AclPolicy>(`/v1/acl/policy/${encodeURIComponent(name)}`);
     if (await printFormatted(flags, policy)) return 0;
@@ -83,16 +73,13 @@ ${AGENT_OPTIONS}`,
     printSection("Rules", `\n${policy.Rules.trimEnd()}`);
     return 0;
   },
-};
+});
 
-export const self: CommandBody = {
-  usage: `Usage: steppe acl policy self [options]
-
-  Lists the policies of the token that is used, or of the task that asks by its identity.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const self = apiCommand({
+  usage: "acl policy self [options]",
+  description: "Lists the policies of the token that is used, or of the task that asks by its identity.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const { Type } = await api.get<Token>("/v1/acl/token/self");
     if (Type === "management") {
       print("This is a management token. No individual policies are assigned.");
@@ -111,19 +98,16 @@ ${AGENT_OPTIONS}`,
     print(policies.length === 0 ? "No policies found." : listed);
     return 0;
   },
-};
+});
 
-export const remove: CommandBody = {
-  usage: `Usage: steppe acl policy delete [options] POLICY
-
-  Deletes a policy: tokens that have it may no longer do what it allows.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, names } = readApiCommand(args, {});
-    const [name] = names;
+export const remove = apiCommand({
+  usage: "acl policy delete [options] POLICY",
+  description: "Deletes a policy: tokens that have it may no longer do what it allows.",
+  flags: {},
+  async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("POLICY is needed");
     await api.delete(`/v1/acl/policy/${encodeURIComponent(name)}`);
     print(`Successfully deleted ${name} policy!`);
     return 0;
   },
-};
+});

@@ -1,7 +1,7 @@
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { flag } from "../../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection } from "../../output/print.ts";
 
 interface Replication {
@@ -13,36 +13,31 @@ interface Replication {
   readonly Error: string;
 }
 
-export const status: CommandBody = {
-  usage: `Usage: steppe acl replication status [options]
-
-  Compares a region's access rules, namespaces and node pools with the authoritative region's.
-  Exits with 2 if replication is paused or failing.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const status = apiCommand({
+  usage: "acl replication status [options]",
+  description: `Compares a region's access rules, namespaces and node pools with the authoritative region's.
+  Exits with 2 if replication is paused or failing.`,
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const replication = await api.get<Replication>("/v1/acl/replication");
     if (!(await printFormatted(flags, replication))) printReplication(replication, "Pending Changes");
     return ["paused", "failing"].includes(replication.Status) ? 2 : 0;
   },
-};
+});
 
-export const resume: CommandBody = {
-  usage: `Usage: steppe acl replication resume -discard [options]
-
-  Replaces a paused region's access rules, namespaces and node pools with the authoritative region's.
-
-  -discard             Confirms the changes that "steppe acl replication status" lists. They cannot be undone.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, { discard: "switch" } as const);
+export const resume = apiCommand({
+  usage: "acl replication resume -discard [options]",
+  description: "Replaces a paused region's access rules, namespaces and node pools with the authoritative region's.",
+  flags: {
+    discard: flag.switch('Confirms the changes that "steppe acl replication status" lists. They cannot be undone.'),
+  },
+  async run({ api, flags }) {
     if (!flags.discard)
       throw new UsageError("-discard is needed: resuming deletes what the authoritative region lacks");
     printReplication(await api.put<Replication>("/v1/acl/replication/resume", {}), "Changes");
     return 0;
   },
-};
+});
 
 function printReplication(it: Replication, heading: string): void {
   print(

@@ -1,8 +1,8 @@
 import type { AclRole } from "@steppe/proto";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { flag } from "../../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, tableOf } from "../../output/print.ts";
 
 const policiesOf = ({ Policies }: AclRole): string =>
@@ -22,18 +22,16 @@ function roleFacts(role: AclRole): string {
   ]);
 }
 
-export const create: CommandBody = {
-  usage: `Usage: steppe acl role create [options]
-
-  Makes a role: policies that tokens get together.
-
-  -name NAME           Needed.
-  -description TEXT    What it is for.
-  -policy NAME         Needed; repeatable.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, { ...FORMAT_FLAGS, name: "text", description: "text", policy: "list" });
+export const create = apiCommand({
+  usage: "acl role create [options]",
+  description: "Makes a role: policies that tokens get together.",
+  flags: {
+    name: flag.text("NAME", "Needed."),
+    description: flag.text("TEXT", "What it is for."),
+    policy: flag.list("NAME", "Needed; repeatable."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
     if (flags.name === undefined || flags.policy.length === 0) throw new UsageError("-name and -policy are needed");
     const Policies = flags.policy.map((Name) => ({ Name }));
     const fields = { Name: flags.name, Description: flags.description ?? "", Policies };
@@ -41,16 +39,13 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, role))) print(roleFacts(role));
     return 0;
   },
-};
+});
 
-export const list: CommandBody = {
-  usage: `Usage: steppe acl role list [options]
-
-  Lists roles.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const list = apiCommand({
+  usage: "acl role list [options]",
+  description: "Lists roles.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const roles = await api.get<AclRole[]>("/v1/acl/roles");
     if (await printFormatted(flags, roles)) return 0;
     const listed = tableOf(roles, [
@@ -62,48 +57,31 @@ ${AGENT_OPTIONS}`,
     print(roles.length === 0 ? "No ACL roles found" : listed);
     return 0;
   },
-};
+});
 
-export const info: CommandBody = {
-  usage: `Usage: steppe acl role info [options] ROLE
-
-  Tells all of a role, by its ID.
-
-  -by-name             ROLE is its name.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { ...FORMAT_FLAGS, "by-name": "switch" });
-    const [name] = names;
+export const info = apiCommand({
+  usage: "acl role info [options] ROLE",
+  description: "Tells all of a role, by its ID.",
+  flags: { "by-name": flag.switch("ROLE is its name."), ...FORMAT_FLAGS },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("ROLE is needed");
     const role = await api.get<AclRole>(`/v1/acl/role/${flags["by-name"] ? "name/" : ""}${encodeURIComponent(name)}`);
     if (!(await printFormatted(flags, role))) print(roleFacts(role));
     return 0;
   },
-};
+});
 
-const UPDATE_FLAGS = {
-  ...FORMAT_FLAGS,
-  name: "text",
-  description: "text",
-  policy: "list",
-  "no-merge": "switch",
-} as const;
-
-export const update: CommandBody = {
-  usage: `Usage: steppe acl role update [options] ROLE
-
-  Changes a role, by its ID; what is not given stays.
-
-  -name NAME           Another name.
-  -description TEXT    What it is for.
-  -policy NAME         One more policy; repeatable.
-  -no-merge            These options are all that it has from now on.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, UPDATE_FLAGS);
-    const [ID] = names;
+export const update = apiCommand({
+  usage: "acl role update [options] ROLE",
+  description: "Changes a role, by its ID; what is not given stays.",
+  flags: {
+    name: flag.text("NAME", "Another name."),
+    description: flag.text("TEXT", "What it is for."),
+    policy: flag.list("NAME", "One more policy; repeatable."),
+    "no-merge": flag.switch("These options are all that it has from now on."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [ID] }) {
     if (ID === undefined) throw new UsageError("ROLE is needed");
     const { name, description, policy } = flags;
     const alone = flags["no-merge"];
@@ -123,19 +101,16 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, role))) print(roleFacts(role));
     return 0;
   },
-};
+});
 
-export const remove: CommandBody = {
-  usage: `Usage: steppe acl role delete [options] ROLE
-
-  Deletes a role, by its ID.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, names } = readApiCommand(args, {});
-    const [id] = names;
+export const remove = apiCommand({
+  usage: "acl role delete [options] ROLE",
+  description: "Deletes a role, by its ID.",
+  flags: {},
+  async run({ api, names: [id] }) {
     if (id === undefined) throw new UsageError("ROLE is needed");
     await api.delete(`/v1/acl/role/${encodeURIComponent(id)}`);
     print(`ACL role ${id} successfully deleted`);
     return 0;
   },
-};
+});

@@ -1,7 +1,7 @@
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { flag } from "../../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 import { readInput } from "../../read-input.ts";
@@ -50,49 +50,33 @@ function roleLinks(flags: { readonly [flag in "role-id" | "role-name"]: readonly
   return [...flags["role-id"].map((ID) => ({ ID })), ...flags["role-name"].map((Name) => ({ Name }))];
 }
 
-export const bootstrap: CommandBody = {
-  usage: `Usage: steppe acl bootstrap [options] [FILE|-]
-
-  Makes the first management token of a cluster with access control, once. Its secret may be given in a file.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FORMAT_FLAGS);
-    const [file] = names;
+export const bootstrap = apiCommand({
+  usage: "acl bootstrap [options] [FILE|-]",
+  description:
+    "Makes the first management token of a cluster with access control, once. Its secret may be given in a file.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [file] }) {
     const secret = file === undefined ? "" : await readInput(file);
     const token = await api.put<Token>("/v1/acl/bootstrap", { BootstrapSecret: secret.trim() });
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
-};
+});
 
-const CREATE_FLAGS = {
-  ...FORMAT_FLAGS,
-  name: "text",
-  type: "text",
-  policy: "list",
-  "role-id": "list",
-  "role-name": "list",
-  ttl: "text",
-  global: "switch",
-} as const;
-
-export const create: CommandBody = {
-  usage: `Usage: steppe acl token create [options]
-
-  Makes a token, and prints its secret, this once.
-
-  -name TEXT           For people.
-  -type TYPE           client or management; client unless set.
-  -policy NAME         What a client token may do; repeatable.
-  -role-id ID, -role-name NAME
-                       Roles with their policies; repeatable.
-  -ttl SPAN            How long it is valid, as in 8h; for good unless set.
-  -global              In all regions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, CREATE_FLAGS);
+export const create = apiCommand({
+  usage: "acl token create [options]",
+  description: "Makes a token, and prints its secret, this once.",
+  flags: {
+    name: flag.text("TEXT", "For people."),
+    type: flag.text("TYPE", "client or management; client unless set."),
+    policy: flag.list("NAME", "What a client token may do; repeatable."),
+    "role-id": flag.list("ID", "Roles with their policies; repeatable."),
+    "role-name": flag.list("NAME", "The same, by name."),
+    ttl: flag.text("SPAN", "How long it is valid, as in 8h; for good unless set."),
+    global: flag.switch("In all regions."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
     const token = await api.put<Token>("/v1/acl/token", {
       Name: flags.name ?? "",
       Type: flags.type ?? "client",
@@ -104,16 +88,13 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
-};
+});
 
-export const list: CommandBody = {
-  usage: `Usage: steppe acl token list [options]
-
-  Lists tokens, without their secrets.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const list = apiCommand({
+  usage: "acl token list [options]",
+  description: "Lists tokens, without their secrets.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     const tokens = await api.get<Token[]>("/v1/acl/tokens");
     if (await printFormatted(flags, tokens)) return 0;
     const listed = tableOf(tokens, [
@@ -126,63 +107,44 @@ ${AGENT_OPTIONS}`,
     print(tokens.length === 0 ? "No tokens found" : listed);
     return 0;
   },
-};
+});
 
-export const info: CommandBody = {
-  usage: `Usage: steppe acl token info [options] ACCESSOR
-
-  Tells all of a token, by its accessor ID.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, FORMAT_FLAGS);
-    const [accessor] = names;
+export const info = apiCommand({
+  usage: "acl token info [options] ACCESSOR",
+  description: "Tells all of a token, by its accessor ID.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [accessor] }) {
     if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
     const token = await api.get<Token>(`/v1/acl/token/${encodeURIComponent(accessor)}`);
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
-};
+});
 
-export const self: CommandBody = {
-  usage: `Usage: steppe acl token self [options]
-
-  Tells all of the token that is used.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags } = readApiCommand(args, FORMAT_FLAGS);
+export const self = apiCommand({
+  usage: "acl token self [options]",
+  description: "Tells all of the token that is used.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
     if (api.connection.token === "") throw new Error("no token is given: by -token or NOMAD_TOKEN");
     const token = await api.get<Token>("/v1/acl/token/self");
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
-};
+});
 
-const UPDATE_FLAGS = {
-  ...FORMAT_FLAGS,
-  name: "text",
-  type: "text",
-  policy: "list",
-  "role-id": "list",
-  "role-name": "list",
-} as const;
-
-export const update: CommandBody = {
-  usage: `Usage: steppe acl token update [options] ACCESSOR
-
-  Changes a token; what is not given stays.
-
-  -name TEXT           For people.
-  -type TYPE           client or management.
-  -policy NAME         Instead of its policies; repeatable.
-  -role-id ID, -role-name NAME
-                       Instead of its roles; repeatable.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, UPDATE_FLAGS);
-    const [accessor] = names;
+export const update = apiCommand({
+  usage: "acl token update [options] ACCESSOR",
+  description: "Changes a token; what is not given stays.",
+  flags: {
+    name: flag.text("TEXT", "For people."),
+    type: flag.text("TYPE", "client or management."),
+    policy: flag.list("NAME", "Instead of its policies; repeatable."),
+    "role-id": flag.list("ID", "Instead of its roles; repeatable."),
+    "role-name": flag.list("NAME", "The same, by name."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [accessor] }) {
     if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
     const path = `/v1/acl/token/${encodeURIComponent(accessor)}`;
     const before = await api.get<Token>(path);
@@ -197,19 +159,16 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
-};
+});
 
-export const remove: CommandBody = {
-  usage: `Usage: steppe acl token delete [options] ACCESSOR
-
-  Deletes a token, by its accessor ID. Its secret is refused from then on.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, names } = readApiCommand(args, {});
-    const [accessor] = names;
+export const remove = apiCommand({
+  usage: "acl token delete [options] ACCESSOR",
+  description: "Deletes a token, by its accessor ID. Its secret is refused from then on.",
+  flags: {},
+  async run({ api, names: [accessor] }) {
     if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
     await api.delete(`/v1/acl/token/${encodeURIComponent(accessor)}`);
     print(`Token ${accessor} successfully deleted`);
     return 0;
   },
-};
+});

@@ -1,31 +1,59 @@
 // The command's flags as a scenario. A flag has the name of the scenario file's option, with dashes.
+
 import { type ClusterShape, FIELDS, type Fields, readFields, type Scenario } from "@steppe/cluster/chaos";
-import { assignmentOf, type Flags, readFlags, UsageError } from "../../command-line.ts";
-import { UP_FLAGS, type UpFlags } from "../cluster/up-flags.ts";
+import { assignmentOf, type Flags, readArguments, UsageError } from "../../command-line.ts";
+import { flag, section } from "../../flag.ts";
+import { httpPortFlag, UP_FLAGS, type UpFlags } from "../cluster/up-flags.ts";
 
 export const FLAGS = {
-  ...UP_FLAGS,
-  job: "texts",
-  var: "texts",
-  "var-file": "texts",
-  probe: "texts",
-  fault: "texts",
-  seed: "text",
-  kinds: "list",
-  overlap: "toggle",
-  duration: "text",
-  "ready-timeout": "text",
-  "max-outage": "text",
-  "min-availability": "text",
-  "max-latency": "text",
-  "max-recovery": "text",
-  "max-lost-writes": "text",
-  "max-doubled-writes": "text",
-  "max-unchecked-writes": "text",
-  report: "text",
-  json: "switch",
-  dir: "text",
-} as const;
+  ...section("What to test", {
+    job: flag.texts("FILE", "A job in HCL or JSON; repeatable."),
+    var: flag.texts("NAME=VALUE", "A variable of the job files; repeatable."),
+    "var-file": flag.texts("PATH", "A file of such variables; repeatable."),
+    probe: flag.texts(
+      "PROBE",
+      `A URL, a shell command, or service:NAME/PATH, which passes while an instance listed by any reachable
+      region answers 2xx; repeatable.`,
+    ),
+    "ready-timeout": flag.text("2m", "How long jobs and probes may take to come up."),
+  }),
+  ...section("Faults", {
+    fault: flag.texts(
+      "'crash eu'",
+      `An operation of "steppe cluster"; repeatable. Faults are spread over the run and last to its end, unless
+      timed: 'crash eu -at 5s -for 10s'.`,
+    ),
+    seed: flag.text("N", "Random faults, one at a time. The same seed gives the same faults."),
+    kinds: flag.list(
+      "crash,cut",
+      "The kinds that the seed draws from. Default: kill, stop, pause, crash, freeze, cut, slow.",
+    ),
+    overlap: flag.toggle("Let the seed break several regions at once."),
+    duration: flag.text("30s", "Default: 30s, or 10s past the last timed step."),
+  }),
+  ...section("Expectations", {
+    "max-outage": flag.text(
+      "5s",
+      `Longest outage of each probe, or "unlimited". Default 5s, unless one of the next two is given. An outage
+      that never ends violates any limit.`,
+    ),
+    "min-availability": flag.text("99%", "Share of the run without an outage."),
+    "max-recovery": flag.text("10s", "How long an outage may go on once its fault is undone."),
+    "max-latency": flag.text("200ms", "Of each probe's 99th percentile."),
+    "max-lost-writes": flag.text("N", "Of acknowledged writes. Default 0."),
+    "max-doubled-writes": flag.text("N", "Of acknowledged writes. Default 0."),
+    "max-unchecked-writes": flag.text("N", "Of acknowledged writes. Default unlimited."),
+  }),
+  ...section("Output", {
+    report: flag.text("DIR", "For the HTML page, JSON, JUnit XML, logs and scenario.hcl. Default: a temporary folder."),
+    json: flag.switch("Print the result as JSON. Progress goes to standard error."),
+  }),
+  ...section("The cluster that is up is used. If there is none, one is started and removed afterwards", {
+    dir: flag.text("DIR", "The cluster's folder."),
+    ...UP_FLAGS,
+    "http-port": httpPortFlag(0),
+  }),
+};
 
 export type ChaosFlags = Flags<typeof FLAGS>;
 
@@ -48,7 +76,7 @@ export function upFlagsOf(shape: ClusterShape): UpFlags {
     const value = shape[property as keyof ClusterShape];
     return value !== undefined && flagOf(name) in UP_FLAGS ? `-${flagOf(name)}=${value}` : [];
   });
-  return readFlags(args, UP_FLAGS);
+  return readArguments(args, UP_FLAGS)[0];
 }
 
 function jobsOf({ jobs = [] }: Scenario, flags: ChaosFlags): NonNullable<Scenario["jobs"]> {

@@ -1,56 +1,55 @@
 import { resolve } from "node:path";
 import { defaultFolder } from "@steppe/cluster";
-import { type Flags, type FlagTable, type ReadOptions, readArguments, UsageError } from "../../command-line.ts";
+import type { Command, Declaration } from "../../command.ts";
+import { type CommandLine, type Flags, type FlagTable, type ReadOptions, readArguments } from "../../command-line.ts";
+import { flag, section } from "../../flag.ts";
+
+export const COMMON_FLAGS = section("General options", {
+  json: flag.switch("Print JSON."),
+  dir: flag.text("DIR", "A new or empty folder for data and logs; another folder is another cluster."),
+});
+
+export const JSON_FLAGS = { json: COMMON_FLAGS.json };
+
+const [TOGGLE, TEXT] = [flag.toggle("Ignored."), flag.text("VALUE", "Ignored.")];
 
 /** Released versions took these with every subcommand, so where they have no effect they are a warning, not an error. */
 const TOLERATED: FlagTable = {
-  json: "toggle",
-  regions: "text",
-  servers: "text",
-  workers: "text",
-  clients: "text",
-  "nats-nodes": "text",
-  "http-port": "text",
-  docker: "toggle",
-  f: "toggle",
+  json: TOGGLE,
+  regions: TEXT,
+  servers: TEXT,
+  workers: TEXT,
+  clients: TEXT,
+  "nats-nodes": TEXT,
+  "http-port": TEXT,
+  docker: TOGGLE,
+  f: TOGGLE,
 };
 /** Not tolerated by the fault verbs: without one of these, a fault would be another than was asked for. */
-const OF_FAULTS: FlagTable = { from: "text", "one-way": "toggle", latency: "text", loss: "text" };
+const OF_FAULTS: FlagTable = { from: TEXT, "one-way": TOGGLE, latency: TEXT, loss: TEXT };
 
-interface Arguments<F extends FlagTable> {
-  readonly folder: string;
-  readonly flags: Flags<F>;
-  readonly words: readonly string[];
+/** A subcommand: it also takes `-dir`, and gets the cluster's folder. */
+export function clusterCommand<F extends FlagTable>(declaration: Declaration<F, { readonly folder: string }>): Command {
+  return {
+    ...declaration,
+    run: async (args) =>
+      await declaration.run(readOwn(args, declaration.flags, OF_FAULTS, { maxNames: 0, ...declaration })),
+  };
 }
 
-/** Reads a subcommand's own flags and `-dir`. */
-export function argumentsOf<const F extends FlagTable>(args: readonly string[], own: F, wordsMax = 0): Arguments<F> {
-  const read = readOwn(args, own, OF_FAULTS);
-  if (read.words.length > wordsMax) throw new UsageError(`unexpected argument ${JSON.stringify(read.words[wordsMax])}`);
-  return read;
+/** For a fault verb, whose own flags stay among the names. */
+export function verbArguments(args: CommandLine) {
+  return readOwn(args, JSON_FLAGS, {}, { keepUnknown: true });
 }
 
-/** For a fault verb, whose own flags stay among the words. */
-export function verbArguments(args: readonly string[]): Arguments<{ json: "switch" }> {
-  return readOwn(args, { json: "switch" }, {}, { keepUnknown: true });
-}
-
-function readOwn<const F extends FlagTable>(
-  args: readonly string[],
-  own: F,
-  ignored: FlagTable,
-  options?: ReadOptions,
-): Arguments<F> {
-  const [{ dir, ...flags }, words] = readArguments(
-    args,
-    { ...TOLERATED, ...ignored, ...(own as FlagTable), dir: "text" },
-    options,
-  );
+function readOwn<F extends FlagTable>(args: CommandLine, own: F, ignored: FlagTable, options: ReadOptions) {
+  const accepted: FlagTable = { ...TOLERATED, ...ignored, ...own };
+  const [{ dir, ...flags }, names] = readArguments(args, { ...accepted, dir: COMMON_FLAGS.dir }, options);
   for (const [name, value] of Object.entries(flags)) {
     if (value !== undefined && !Object.hasOwn(own, name))
       warn(`-${name} does not apply to this command, and is ignored.`);
   }
-  return { folder: resolve(dir ?? defaultFolder()), flags: flags as Flags<F>, words };
+  return { folder: resolve(dir ?? defaultFolder()), flags: flags as Flags<F>, names, args };
 }
 
 export function warn(text: string): void {

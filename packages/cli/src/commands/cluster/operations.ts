@@ -1,4 +1,5 @@
 // The verbs of `steppe cluster` that inject and undo faults. Their flags and help come from the table of operations.
+
 import {
   type ClusterEvent,
   findControls,
@@ -12,12 +13,12 @@ import {
   VALUE_TYPES,
 } from "@steppe/cluster";
 import { UsageError } from "../../command-line.ts";
+import { helpRow } from "../../help.ts";
 import { verbArguments } from "./arguments.ts";
 import { print } from "./print.ts";
 
 /** A region of containers may take minutes to start on a small machine. */
 const TIMEOUT_MS = 600_000;
-const HELP_COLUMN = 25;
 
 export const OPERATIONS_HELP: string = [
   "  NAME is a part, eu/server-1, or a region, eu. Each verb below reports what clients noticed and what was lost.",
@@ -29,8 +30,8 @@ export const OPERATIONS_HELP: string = [
 ].join("\n");
 
 export async function runOperation(verb: string, args: readonly string[]): Promise<number> {
-  const { folder, flags, words } = verbArguments(args);
-  const operation = readVerb(verb, words);
+  const { folder, flags, names } = verbArguments(args);
+  const operation = readVerb(verb, names);
   const url = `${await findControls(folder)}/v1/operations`;
   if (process.stderr.isTTY) process.stderr.write(`${formatOperation(operation)}: observing the effect …\n`);
   const { status, body } = await request<ClusterEvent & { error: string }>("POST", url, operation, {
@@ -61,7 +62,7 @@ function helpOf(kind: OperationKind): string[] {
     .filter(({ flag }) => flag === undefined)
     .map(({ type }) => VALUE_TYPES[type].placeholder);
   const flags = parameters.flatMap(({ flag, type, help }) =>
-    flag === undefined ? [] : [`    -${flag} ${VALUE_TYPES[type].placeholder}`.padEnd(HELP_COLUMN) + help],
+    flag === undefined ? [] : [helpRow(`    -${flag} ${VALUE_TYPES[type].placeholder}`, help)],
   );
-  return [`  ${[kind, ...positional].join(" ")}`.padEnd(HELP_COLUMN) + summary, ...flags];
+  return [helpRow(`  ${[kind, ...positional].join(" ")}`, summary), ...flags];
 }

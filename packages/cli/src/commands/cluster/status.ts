@@ -1,5 +1,5 @@
 import { type ClusterStatus, findControls, formatOperation, readState, request } from "@steppe/cluster";
-import { argumentsOf } from "./arguments.ts";
+import { clusterCommand, JSON_FLAGS } from "./arguments.ts";
 import { print } from "./print.ts";
 
 /** The controls answer every local user, so the token comes from the state file, which only its owner can read. */
@@ -8,13 +8,17 @@ type Status = ClusterStatus & { readonly token: string | undefined };
 const BROKEN = 3;
 const HEAD = ["Part", "State", "HTTP API", "PID"];
 
-export async function status(args: readonly string[]): Promise<number> {
-  const { folder, flags } = argumentsOf(args, { json: "switch" });
-  const now = await statusOf(folder);
-  print(flags, now, [...describeStatus(now), ...section("Warnings", now.warnings)]);
-  const isWhole = now.regions.every(({ parts }) => parts.every(({ state }) => state === "running"));
-  return isWhole && now.links.length === 0 && now.faults.length === 0 ? 0 : BROKEN;
-}
+export const status = clusterCommand({
+  usage: "cluster status [options]",
+  description: "Show parts, leaders and faults. Exits with 3 when something is broken.",
+  flags: JSON_FLAGS,
+  async run({ folder, flags }) {
+    const now = await statusOf(folder);
+    print(flags, now, [...describeStatus(now), ...section("Warnings", now.warnings)]);
+    const isWhole = now.regions.every(({ parts }) => parts.every(({ state }) => state === "running"));
+    return isWhole && now.links.length === 0 && now.faults.length === 0 ? 0 : BROKEN;
+  },
+});
 
 export async function statusOf(folder: string): Promise<Status> {
   const { status, body } = await request<ClusterStatus & { error: string }>(

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { readFlags } from "../../command-line.ts";
+import { readArguments } from "../../command-line.ts";
 import { checkUpFlags, conflicts, UP_FLAGS } from "./up-flags.ts";
 
-const flags = (line: string) => readFlags(line.split(" "), UP_FLAGS);
+const flags = (line: string) => readArguments(line.split(" "), UP_FLAGS)[0];
 
 test.each([
   ["-docker-jobs", "needs -docker"],

@@ -1,4 +1,5 @@
 // The flags that describe a cluster, for every command that starts one.
+
 import {
   type AnyCluster,
   Cluster,
@@ -7,39 +8,36 @@ import {
   DEFAULT_REGIONS,
   type Regions,
 } from "@steppe/cluster";
-import { type Flags, UsageError } from "../../command-line.ts";
+import { type Flag, type Flags, UsageError } from "../../command-line.ts";
+import { flag } from "../../flag.ts";
 
-export const UP_HELP = `    -regions us,eu,ap    Their names. Default us,eu,ap.
-    -servers N           Servers of each region. Default 2.
-    -workers N           Processes of each that only schedule. Default 0: servers schedule. With -docker, 1.
-    -clients N           Node agents of each. Default 1.
-    -nats-nodes N        NATS nodes of each, 1 or 3; 0: none, with one server. Default 1.
-    -http-port N         HTTP API of the first server of the first region; each further region has 1000
-                         more, each further server 10 more. 0: any that are free. Default 4646.
-    -acl                 Enable access control, with one management token for all regions.
-    -docker              In containers, with mutual TLS between all parts.
-    -docker-jobs         With -docker: jobs may run containers on this machine's engine.
-    -disk-size 256MB     With -docker: the size of each part's disk, for fill-disk.`;
+const HTTP_PORT = 4646;
 
 export const UP_FLAGS = {
-  regions: "list",
-  servers: "number",
-  workers: "number",
-  clients: "number",
-  "nats-nodes": "number",
-  "http-port": "number",
-  acl: "toggle",
-  docker: "toggle",
-  "docker-jobs": "toggle",
-  "disk-size": "text",
-} as const;
+  regions: flag.list("us,eu,ap", "Their names. Default us,eu,ap."),
+  servers: flag.number("N", "Servers of each region. Default 2."),
+  workers: flag.number("N", "Processes of each that only schedule. Default 0: servers schedule. With -docker, 1."),
+  clients: flag.number("N", "Node agents of each. Default 1."),
+  "nats-nodes": flag.number("N", "NATS nodes of each, 1 or 3; 0: none, with one server. Default 1."),
+  "http-port": httpPortFlag(HTTP_PORT),
+  acl: flag.toggle("Enable access control, with one management token for all regions."),
+  docker: flag.toggle("In containers, with mutual TLS between all parts."),
+  "docker-jobs": flag.toggle("With -docker: jobs may run containers on this machine's engine."),
+  "disk-size": flag.text("256MB", "With -docker: the size of each part's disk, for fill-disk."),
+};
 
 export type UpFlags = Flags<typeof UP_FLAGS>;
 
 /** Values of flags in a form that can be stored and compared. */
 type Settings = Readonly<Record<string, string>>;
 
-const HTTP_PORT = 4646;
+export function httpPortFlag(fallback: number): Flag<number | undefined> {
+  return flag.number(
+    "N",
+    `HTTP API of the first server of the first region; each further region has 1000 more, each further server 10 more.
+    0: any that are free. Default ${fallback}.`,
+  );
+}
 
 export function start(flags: UpFlags, more: ClusterOptions = {}): Promise<AnyCluster> {
   const options = { ...checkUpFlags(flags), ...more };

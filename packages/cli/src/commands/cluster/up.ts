@@ -1,49 +1,64 @@
 import { constants } from "node:os";
 import { findControls, hold, NoCluster, readState, startHolder, takeDown } from "@steppe/cluster";
-import { argumentsOf, warn } from "./arguments.ts";
+import { flag } from "../../flag.ts";
+import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
 import { print } from "./print.ts";
 import { describeStatus, statusOf } from "./status.ts";
 import { checkUpFlags, conflicts, settingsOf, start, UP_FLAGS, type UpFlags } from "./up-flags.ts";
 
-const FLAGS = { ...UP_FLAGS, fresh: "switch", json: "switch" } as const;
+const FLAGS = {
+  ...UP_FLAGS,
+  fresh: flag.switch("First erase the cluster that is there, running or stopped."),
+  ...JSON_FLAGS,
+};
 
-export async function up(args: readonly string[]): Promise<number> {
-  const { folder, flags } = argumentsOf(args, FLAGS);
-  const isResumed = !flags.fresh && readState(folder) !== undefined;
-  if (!isResumed) checkUpFlags(flags);
-  if (flags.fresh) await takeDown(folder).catch(unlessNoCluster);
-  else await refuseExisting(folder, flags);
+export const up = clusterCommand({
+  usage: "cluster up [options]",
+  description: "Start a cluster, or resume the one that was stopped, and leave it running.",
+  flags: FLAGS,
+  async run({ folder, flags, args }) {
+    const isResumed = !flags.fresh && readState(folder) !== undefined;
+    if (!isResumed) checkUpFlags(flags);
+    if (flags.fresh) await takeDown(folder).catch(unlessNoCluster);
+    else await refuseExisting(folder, flags);
 
-  const begun = performance.now();
-  const seconds = (): string => ((performance.now() - begun) / 1000).toFixed(1);
-  const progress = (line: string): void => {
-    if (!flags.json) process.stderr.write(`${seconds().padStart(5)} s  ${line}\n`);
-  };
-  const signal = interruption(() => progress("Interrupted: stopping what was started"));
-  progress(`${isResumed ? "Resuming the" : "Creating a"} cluster in ${folder}`);
-  try {
-    await startHolder(folder, args, {
-      signal,
-      onMessage({ kind, text }) {
-        if (kind === "progress") progress(text);
-        if (kind === "warning") warn(text);
-      },
+    const begun = performance.now();
+    const seconds = (): string => ((performance.now() - begun) / 1000).toFixed(1);
+    const progress = (line: string): void => {
+      if (!flags.json) process.stderr.write(`${seconds().padStart(5)} s  ${line}\n`);
+    };
+    const signal = interruption(() => progress("Interrupted: stopping what was started"));
+    progress(`${isResumed ? "Resuming the" : "Creating a"} cluster in ${folder}`);
+    try {
+      await startHolder(folder, args, {
+        signal,
+        onMessage({ kind, text }) {
+          if (kind === "progress") progress(text);
+          if (kind === "warning") warn(text);
+        },
+      });
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      return signal.reason;
+    }
+    const ready = `Ready after ${seconds()} s. It runs until \`steppe cluster down\`.`;
+    const now = await statusOf(folder);
+    return print(flags, now, [...describeStatus(now), "", ready]);
+  },
+});
+
+export const holder = clusterCommand({
+  usage: "cluster hold [options]",
+  description: "The background process that `up` starts.",
+  flags: FLAGS,
+  async run({ folder, flags }) {
+    await hold(folder, {
+      start: (options) => start(flags, options),
+      settings: (cluster) => settingsOf(flags, cluster),
     });
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    return signal.reason;
-  }
-  const ready = `Ready after ${seconds()} s. It runs until \`steppe cluster down\`.`;
-  const now = await statusOf(folder);
-  return print(flags, now, [...describeStatus(now), "", ready]);
-}
-
-/** The background process that `up` starts. */
-export async function holder(args: readonly string[]): Promise<number> {
-  const { folder, flags } = argumentsOf(args, FLAGS);
-  await hold(folder, { start: (options) => start(flags, options), settings: (cluster) => settingsOf(flags, cluster) });
-  return 0;
-}
+    return 0;
+  },
+});
 
 async function refuseExisting(folder: string, flags: UpFlags): Promise<void> {
   if (await findControls(folder).catch(unlessNoCluster)) {

@@ -2,41 +2,29 @@ import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import type { AllocListStub, Job } from "@steppe/proto";
 import type { Api } from "../../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob, monitorEvaluation } from "../../api/monitor.ts";
 import { CapacityLost, reschedule, restartInPlace } from "../../api/restart-allocation.ts";
-import { assignmentOf, secondsOf, UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
+import { assignmentOf, type Flags, secondsOf, UsageError } from "../../command-line.ts";
+import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
 import { facts, print, shortId } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
+import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
-const STOP_FLAGS = {
-  purge: "switch",
-  global: "switch",
-  "no-shutdown-delay": "switch",
-  "eval-priority": "number",
-  detach: "switch",
-  yes: "switch",
-  verbose: "switch",
-} as const;
-
-export const stop: CommandBody = {
-  usage: `Usage: steppe job stop [options] JOB …
-
-  Stops jobs, and tells what comes of it.
-
-  -purge               Forget the job at once.
-  -global              In all regions of a multi-region job.
-  -no-shutdown-delay   Do not wait for shutdown_delay.
-  -eval-priority N     Priority of the evaluation, where it is not the job's.
-  -detach              Print the evaluation's ID and return.
-  -yes                 Accepted for scripts; nothing is asked.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, STOP_FLAGS);
+export const stop = apiCommand({
+  usage: "job stop [options] JOB …",
+  description: "Stops jobs, and tells what comes of it.",
+  flags: {
+    purge: flag.switch("Forget the job at once."),
+    global: flag.switch("In all regions of a multi-region job."),
+    "no-shutdown-delay": flag.switch("Do not wait for shutdown_delay."),
+    "eval-priority": flag.number("N", "Priority of the evaluation, where it is not the job's."),
+    yes: flag.switch("Accepted for scripts; nothing is asked."),
+    ...MONITOR_FLAGS,
+  },
+  async run({ api, flags, names }) {
     if (names.length === 0) throw new UsageError("JOB is needed");
     let code = 0;
     for (const name of names) {
@@ -54,18 +42,13 @@ ${AGENT_OPTIONS}`,
     }
     return code;
   },
-};
+});
 
-export const scale: CommandBody = {
-  usage: `Usage: steppe job scale [options] JOB [GROUP] COUNT
-
-  Changes how many instances a group has, and tells what comes of it.
-
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { detach: "switch", verbose: "switch" });
+export const scale = apiCommand({
+  usage: "job scale [options] JOB [GROUP] COUNT",
+  description: "Changes how many instances a group has, and tells what comes of it.",
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names }) {
     const [name, group, count] = names.length === 2 ? [names[0], undefined, names[1]] : names;
     if (name === undefined || !/^\d+$/.test(count ?? "")) throw new UsageError("JOB and COUNT are needed");
     const { ID, Namespace } = await findJob(api, name);
@@ -74,7 +57,7 @@ ${AGENT_OPTIONS}`,
     const body = { Count: Number(count), Target: { Job: ID, Group }, Message: "submitted using the Steppe CLI" };
     return await changeJob(target, ID, "scale", body, flags);
   },
-};
+});
 
 function onlyGroup({ TaskGroups }: Job): string {
   const [only, another] = TaskGroups.map(({ Name }) => Name);
@@ -82,63 +65,42 @@ function onlyGroup({ TaskGroups }: Job): string {
   throw new UsageError(`name one of the groups ${TaskGroups.map(({ Name }) => Name).join(", ")}`);
 }
 
-const EVALUATE_FLAGS = { "force-reschedule": "switch", detach: "switch", verbose: "switch" } as const;
-
-export const evaluate: CommandBody = {
-  usage: `Usage: steppe job eval [options] JOB
-
-  Looks at a job again, and places what is missing.
-
-  -force-reschedule    Also what has used up its attempts.
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, EVALUATE_FLAGS);
-    const [name] = names;
+export const evaluate = apiCommand({
+  usage: "job eval [options] JOB",
+  description: "Looks at a job again, and places what is missing.",
+  flags: { "force-reschedule": flag.switch("Also what has used up its attempts."), ...MONITOR_FLAGS },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     const body = { JobID: ID, EvalOptions: { ForceReschedule: flags["force-reschedule"] } };
     return await changeJob(api.with({ namespace: Namespace }), ID, "evaluate", body, flags);
   },
-};
+});
 
 const RESTART_FLAGS = {
-  "batch-size": "text",
-  "batch-wait": "text",
-  group: "list",
-  task: "list",
-  "all-tasks": "switch",
-  reschedule: "switch",
-  "no-shutdown-delay": "switch",
-  "on-error": "text",
-  yes: "switch",
-  verbose: "switch",
-} as const;
+  "batch-size": flag.text("N|N%", "So many at a time, or so many of a hundred; 1 unless set."),
+  "batch-wait": flag.text("SPAN|ask", "Between two batches: as in 30s, or until somebody says so; 0 unless set."),
+  group: flag.list("NAME", "Of that group only; repeatable."),
+  task: flag.list("NAME", "That task only; repeatable."),
+  "all-tasks": flag.switch("Also tasks that ended, and hooks."),
+  reschedule: flag.switch("Place them again, rather than restart them where they are."),
+  "no-shutdown-delay": flag.switch("With -reschedule: do not wait for shutdown_delay."),
+  "on-error": flag.text(
+    "ask|fail",
+    'When one cannot be restarted, ask whether to go on, or end. "ask" unless set; where nobody can be asked, end.',
+  ),
+  yes: flag.switch("Go on, and ask nothing."),
+  verbose: flag.switch("Whole IDs."),
+};
 
-type RestartFlags = ReturnType<typeof readApiCommand<typeof RESTART_FLAGS>>["flags"];
+type RestartFlags = Flags<typeof RESTART_FLAGS>;
 
-export const restart: CommandBody = {
-  usage: `Usage: steppe job restart [options] JOB
-
-  Restarts the allocations of a job that run, batch by batch. A batch begins once the one before runs again.
-  If an allocation does not come back, the command ends and leaves the rest running, even with -yes.
-
-  -batch-size N|N%     So many at a time, or so many of a hundred; 1 unless set.
-  -batch-wait SPAN|ask Between two batches: as in 30s, or until somebody says so; 0 unless set.
-  -group NAME          Of that group only; repeatable.
-  -task NAME           That task only; repeatable.
-  -all-tasks           Also tasks that ended, and hooks.
-  -reschedule          Place them again, rather than restart them where they are.
-  -no-shutdown-delay   With -reschedule: do not wait for shutdown_delay.
-  -on-error ask|fail   When one cannot be restarted, ask whether to go on, or end. "ask" unless set; where
-                       nobody can be asked, end.
-  -yes                 Go on, and ask nothing.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, RESTART_FLAGS);
-    const [name] = names;
+export const restart = apiCommand({
+  usage: "job restart [options] JOB",
+  description: `Restarts the allocations of a job that run, batch by batch. A batch begins once the one before runs again.
+  If an allocation does not come back, the command ends and leaves the rest running, even with -yes.`,
+  flags: RESTART_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     checkRestartFlags(flags);
     const { ID, Namespace } = await findJob(api, name);
@@ -178,7 +140,7 @@ ${AGENT_OPTIONS}`,
     print(failed === 0 ? "==> Finished job restart" : `==> ${failed} could not be restarted`);
     return failed === 0 ? 0 : 1;
   },
-};
+});
 
 /** Whether the next batch may begin, once it may. People are asked after one that failed, and where there is no wait. */
 async function goesOn(
@@ -232,34 +194,19 @@ function batchSize(text: string, of: number): number {
   return percent === "%" ? Math.max(1, Math.ceil((of * Number(number)) / 100)) : Number(number);
 }
 
-const DISPATCH_FLAGS = {
-  meta: "texts",
-  "id-prefix-template": "text",
-  "idempotency-token": "text",
-  priority: "number",
-  wait: "switch",
-  detach: "switch",
-  verbose: "switch",
-} as const;
-
-export const dispatch: CommandBody = {
-  usage: `Usage: steppe job dispatch [options] JOB [FILE]
-
-  Starts an instance of a parameterized job, with a file as its payload, or - for standard input.
-
-  -meta NAME=VALUE     Repeatable.
-  -id-prefix-template TEXT
-                       Part of the new job's name.
-  -idempotency-token TEXT
-                       One that was used already starts nothing.
-  -priority N          Of the instance, where it is not the job's.
-  -wait                Until all it runs has ended; exit code 2 when something failed.
-  -detach              Do not wait for what comes of it.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, DISPATCH_FLAGS);
-    const [name, file] = names;
+export const dispatch = apiCommand({
+  usage: "job dispatch [options] JOB [FILE]",
+  description: "Starts an instance of a parameterized job, with a file as its payload, or - for standard input.",
+  flags: {
+    meta: flag.texts("NAME=VALUE", "Repeatable."),
+    "id-prefix-template": flag.text("TEXT", "Part of the new job's name."),
+    "idempotency-token": flag.text("TEXT", "One that was used already starts nothing."),
+    priority: flag.number("N", "Of the instance, where it is not the job's."),
+    wait: flag.switch("Until all it runs has ended; exit code 2 when something failed."),
+    detach: flag.switch("Do not wait for what comes of it."),
+    verbose: flag.switch("Whole IDs."),
+  },
+  async run({ api, flags, names: [name, file] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
@@ -286,7 +233,7 @@ ${AGENT_OPTIONS}`,
     const code = await monitorEvaluation(target, EvalID, flags.verbose);
     return code === 0 && flags.wait ? await untilEnded(target, DispatchedJobID) : code;
   },
-};
+});
 
 /** Resolves with the exit code once no allocation of the job runs any more. */
 async function untilEnded(api: Api, id: string): Promise<number> {
@@ -299,19 +246,13 @@ async function untilEnded(api: Api, id: string): Promise<number> {
   return 1;
 }
 
-export const periodicForce: CommandBody = {
-  usage: `Usage: steppe job periodic force [options] JOB
-
-  Launches a periodic job now.
-
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { detach: "switch", verbose: "switch" });
-    const [name] = names;
+export const periodicForce = apiCommand({
+  usage: "job periodic force [options] JOB",
+  description: "Launches a periodic job now.",
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     return await changeJob(api.with({ namespace: Namespace }), ID, "periodic/force", {}, flags);
   },
-};
+});

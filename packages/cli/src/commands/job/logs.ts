@@ -1,63 +1,65 @@
 import type { AllocListStub } from "@steppe/proto";
 import type { Api } from "../../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
-import { UsageError } from "../../command-line.ts";
+import { type Flags, UsageError } from "../../command-line.ts";
+import { flag } from "../../flag.ts";
 import { readOutput, writeLines } from "../../output/follow.ts";
 import { shortId, styled } from "../../output/print.ts";
 
-export const usage = `Usage: steppe job logs [options] JOB
+const FLAGS = {
+  f: flag.switch("Go on with what they write, and with allocations that come."),
+  n: flag.number("N", "The last N lines of each; 10 with -f unless set, else all."),
+  group: flag.text("NAME", "Of that group only."),
+  task: flag.text("NAME", "Of that task only."),
+  stdout: flag.switch("Standard output; both streams unless one is named."),
+  stderr: flag.switch("Standard error."),
+};
 
-  Output of all tasks of a job, each line behind its allocation and task.
-
-  -f                   Go on with what they write, and with allocations that come.
-  -n N                 The last N lines of each; 10 with -f unless set, else all.
-  -group NAME, -task NAME
-                       Of that group, or task, only.
-  -stdout, -stderr     That stream; both unless said.
-${AGENT_OPTIONS}`;
-
-const FLAGS = { f: "switch", n: "number", group: "text", task: "text", stdout: "switch", stderr: "switch" } as const;
-
-type LogFlags = ReturnType<typeof readApiCommand<typeof FLAGS>>["flags"];
+type LogFlags = Flags<typeof FLAGS>;
 
 const COLOURS = ["cyan", "magenta", "yellow", "green", "blue", "red"] as const;
 
-export async function run(args: readonly string[]): Promise<number> {
-  const { api, flags, names } = readApiCommand(args, FLAGS);
-  const [name] = names;
-  if (name === undefined) throw new UsageError("JOB is needed");
-  const { ID, Namespace } = await findJob(api, name);
-  const target = api.with({ namespace: Namespace });
-  const path = `/v1/job/${encodeURIComponent(ID)}/allocations`;
-  const shown = new Set<string>();
-  const begun: Promise<void>[] = [];
-  const show = (allocations: readonly AllocListStub[], lines: number | undefined) => {
-    const tasks = allocations.flatMap((it) => tasksOf(it, flags)).filter(({ key }) => !shown.has(key));
-    for (const task of tasks) {
-      const prefix = styled(
-        COLOURS[shown.size % COLOURS.length] ?? "cyan",
-        `${shortId(task.allocation)}/${task.task} |`,
-      );
-      shown.add(task.key);
-      begun.push(
-        ...streamsOf(flags).map((type) => follow(target, { ...task, type }, `${prefix} `, { follow: flags.f, lines })),
-      );
+export const logs = apiCommand({
+  usage: "job logs [options] JOB",
+  description: "Output of all tasks of a job, each line behind its allocation and task.",
+  flags: FLAGS,
+  async run({ api, flags, names: [name] }) {
+    if (name === undefined) throw new UsageError("JOB is needed");
+    const { ID, Namespace } = await findJob(api, name);
+    const target = api.with({ namespace: Namespace });
+    const path = `/v1/job/${encodeURIComponent(ID)}/allocations`;
+    const shown = new Set<string>();
+    const begun: Promise<void>[] = [];
+    const show = (allocations: readonly AllocListStub[], lines: number | undefined) => {
+      const tasks = allocations.flatMap((it) => tasksOf(it, flags)).filter(({ key }) => !shown.has(key));
+      for (const task of tasks) {
+        const prefix = styled(
+          COLOURS[shown.size % COLOURS.length] ?? "cyan",
+          `${shortId(task.allocation)}/${task.task} |`,
+        );
+        shown.add(task.key);
+        begun.push(
+          ...streamsOf(flags).map((type) =>
+            follow(target, { ...task, type }, `${prefix} `, { follow: flags.f, lines }),
+          ),
+        );
+      }
+    };
+    if (!flags.f) {
+      show(await target.get<AllocListStub[]>(path), flags.n);
+      await Promise.all(begun);
+      return 0;
     }
-  };
-  if (!flags.f) {
-    show(await target.get<AllocListStub[]>(path), flags.n);
-    await Promise.all(begun);
+    let isFirst = true;
+    for await (const allocations of target.watch<AllocListStub[]>(path)) {
+      // Of those that come later, all of it.
+      show(allocations, isFirst ? (flags.n ?? 10) : undefined);
+      isFirst = false;
+    }
     return 0;
-  }
-  let isFirst = true;
-  for await (const allocations of target.watch<AllocListStub[]>(path)) {
-    // Of those that come later, all of it.
-    show(allocations, isFirst ? (flags.n ?? 10) : undefined);
-    isFirst = false;
-  }
-  return 0;
-}
+  },
+});
 
 function streamsOf({ stdout, stderr }: LogFlags): readonly ("stdout" | "stderr")[] {
   if (stdout === stderr) return ["stdout", "stderr"];

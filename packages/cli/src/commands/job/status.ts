@@ -1,12 +1,12 @@
 import type { AllocListStub, Deployment, Evaluation, Job, JobListStub, JobSummary } from "@steppe/proto";
 import type { Api } from "../../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
-import { UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
+import { type Flags, UsageError } from "../../command-line.ts";
+import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
 import { deployedGroups, deploymentFacts } from "../../output/deployment.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { jobStatus, jobTable } from "../../output/jobs.ts";
 import { failuresByGroup, whyWaiting } from "../../output/placement.ts";
 import { facts, print, printSection, shortId, styled, tableOf } from "../../output/print.ts";
@@ -14,30 +14,21 @@ import { formatTime } from "../../output/time.ts";
 import { printDeployments } from "../deployment.ts";
 
 const STATUS_FLAGS = {
+  short: flag.switch("Only the job's own facts."),
+  evals: flag.switch("Its evaluations, too."),
+  "all-allocs": flag.switch("Also allocations of a job that had this name before."),
+  verbose: flag.switch("Whole IDs and times."),
   ...FORMAT_FLAGS,
-  short: "switch",
-  evals: "switch",
-  "all-allocs": "switch",
-  verbose: "switch",
-} as const;
+};
 
-type StatusFlags = ReturnType<typeof readApiCommand<typeof STATUS_FLAGS>>["flags"];
+type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
-export const status: CommandBody = {
-  usage: `Usage: steppe job status [options] [JOB]
-
-  Lists jobs with their health, or tells all of one: why it waits, if it does, on top.
-
-  -short               Only the job's own facts.
-  -evals               Its evaluations, too.
-  -all-allocs          Also allocations of a job that had this name before.
-  -verbose             Whole IDs and times.
-  -region '*'          Jobs of all regions.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, STATUS_FLAGS);
-    const [name] = names;
+export const status = apiCommand({
+  usage: "job status [options] [JOB]",
+  description: `Lists jobs with their health, or tells all of one: why it waits, if it does, on top.
+  With -region '*': jobs of all regions.`,
+  flags: STATUS_FLAGS,
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) return await list(api, flags);
     const { ID, Namespace, Region = api.connection.region } = await findJob(api, name);
     const target = api.with({ namespace: Namespace, region: Region });
@@ -49,7 +40,7 @@ ${AGENT_OPTIONS}`,
     if (!flags.short && (Periodic != null || ParameterizedJob != null)) await printChildren(target, told.job);
     return 0;
   },
-};
+});
 
 async function list(api: Api, flags: StatusFlags): Promise<number> {
   const jobs = await api.list<JobListStub>("/v1/jobs", { meta: flags.t !== undefined });
@@ -193,18 +184,15 @@ function printSummary(job: Job, { Summary, Children }: JobSummary): void {
   printSection("Summary", summary);
 }
 
-export const allocs: CommandBody = {
-  usage: `Usage: steppe job allocs [options] JOB
-
-  Lists a job's allocations.
-
-  -all                 Also those of a job that had this name before.
-  -verbose             Whole IDs and times.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { ...FORMAT_FLAGS, all: "switch", verbose: "switch" });
-    const [name] = names;
+export const allocs = apiCommand({
+  usage: "job allocs [options] JOB",
+  description: "Lists a job's allocations.",
+  flags: {
+    all: flag.switch("Also those of a job that had this name before."),
+    verbose: flag.switch("Whole IDs and times."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     const path = `/v1/job/${encodeURIComponent(ID)}/allocations`;
@@ -212,22 +200,18 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, allocations))) print(allocationTable(allocations, flags.verbose));
     return 0;
   },
-};
+});
 
-export const deployments: CommandBody = {
-  usage: `Usage: steppe job deployments [options] JOB
-
-  Lists a job's deployments, the newest first.
-
-  -latest              Only the newest, with its groups.
-  -all                 Also those of a job that had this name before.
-  -verbose             Whole IDs.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const known = { ...FORMAT_FLAGS, latest: "switch", all: "switch", verbose: "switch" } as const;
-    const { api, flags, names } = readApiCommand(args, known);
-    const [name] = names;
+export const deployments = apiCommand({
+  usage: "job deployments [options] JOB",
+  description: "Lists a job's deployments, the newest first.",
+  flags: {
+    latest: flag.switch("Only the newest, with its groups."),
+    all: flag.switch("Also those of a job that had this name before."),
+    verbose: flag.switch("Whole IDs."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     const [target, path] = [api.with({ namespace: Namespace }), `/v1/job/${encodeURIComponent(ID)}`];
@@ -246,4 +230,4 @@ ${AGENT_OPTIONS}`,
     printSection("Deployed", deployedGroups(latest));
     return 0;
   },
-};
+});

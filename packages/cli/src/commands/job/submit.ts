@@ -1,50 +1,41 @@
 import { existsSync, writeFileSync } from "node:fs";
 import type { Job, JobPlanResponse, Variable, VariableMetadata } from "@steppe/proto";
 import type { Api } from "../../api/api.ts";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { monitorEvaluation } from "../../api/monitor.ts";
+import type { Command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
-import { JOB_FILE_FLAGS, JOB_FILE_OPTIONS, readJobFile } from "../../job-file/read-job-file.ts";
+import { flag } from "../../flag.ts";
+import { JOB_FILE_FLAGS, readJobFile } from "../../job-file/read-job-file.ts";
 import { jobDiff } from "../../output/diff.ts";
 import { printFormatted } from "../../output/formatted.ts";
 import { failuresByGroup } from "../../output/placement.ts";
 import { print, styled } from "../../output/print.ts";
+import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
-const RUN_FLAGS = {
-  ...JOB_FILE_FLAGS,
-  "check-index": "number",
-  detach: "switch",
-  output: "switch",
-  "preserve-counts": "switch",
-  "preserve-resources": "switch",
-  "policy-override": "switch",
-  "eval-priority": "number",
-  verbose: "switch",
-} as const;
+const ABOUT_FILE = "FILE: a job file, a URL, or - for standard input. It is read here, not by the agent.";
 
 interface Registered {
   readonly EvalID: string;
   readonly Warnings: string;
 }
 
-export const run: CommandBody = {
-  usage: `Usage: steppe job run [options] FILE
-
-  Registers a job, new or changed, and tells what comes of it until its deployment is over.
+export const run = apiCommand({
+  usage: "job run [options] FILE",
+  description: `Registers a job, new or changed, and tells what comes of it until its deployment is over.
   Exit code 2: something could not be placed.
-${JOB_FILE_OPTIONS}
-  -check-index N       Only if the job's modify index is N, as "job plan" told it; 0 for a new job.
-  -detach              Print the evaluation's ID and return.
-  -output              Print the job as JSON, and register nothing.
-  -preserve-counts     Keep the counts that the job has now.
-  -preserve-resources  Keep what its tasks may use now.
-  -policy-override     Past soft policies.
-  -eval-priority N     Priority of the evaluation, where it is not the job's.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, RUN_FLAGS);
+  ${ABOUT_FILE}`,
+  flags: {
+    ...JOB_FILE_FLAGS,
+    "check-index": flag.number("N", `Only if the job's modify index is N, as "job plan" told it; 0 for a new job.`),
+    output: flag.switch("Print the job as JSON, and register nothing."),
+    "preserve-counts": flag.switch("Keep the counts that the job has now."),
+    "preserve-resources": flag.switch("Keep what its tasks may use now."),
+    "policy-override": flag.switch("Past soft policies."),
+    "eval-priority": flag.number("N", "Priority of the evaluation, where it is not the job's."),
+    ...MONITOR_FLAGS,
+  },
+  async run({ api, flags, names }) {
     const { Job, Submission } = await readJobFile(names[0], flags);
     if (flags.output) {
       print(JSON.stringify({ Job }, null, 4));
@@ -70,55 +61,46 @@ ${AGENT_OPTIONS}`,
     }
     return await monitorEvaluation(target, EvalID, flags.verbose);
   },
-};
+});
 
-const PLAN_FLAGS = {
-  ...JOB_FILE_FLAGS,
-  diff: "toggle",
-  "policy-override": "switch",
-  verbose: "switch",
-  "json-output": "switch",
-  t: "text",
-} as const;
-
-export const plan: CommandBody = {
-  usage: `Usage: steppe job plan [options] FILE
-
-  Tells what running a job file would change, and changes nothing.
+const planJob = apiCommand({
+  usage: "job plan [options] FILE",
+  description: `Tells what running a job file would change, and changes nothing.
   Exit code 0: no allocation would be made or stopped; 1: some would; 255: an error.
-${JOB_FILE_OPTIONS}
-  -diff=false          Without the differences to the job that is there.
-  -policy-override     Past soft policies.
-  -verbose             What stays as it is, too.
-  -json-output         The agent's answer as JSON.
-  -t TEMPLATE          The agent's answer by a Go template.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    // Not the 1 of other commands, which is "something would change" here.
-    return await planJob(args).catch((error: Error) => {
+  ${ABOUT_FILE}`,
+  flags: {
+    ...JOB_FILE_FLAGS,
+    diff: flag.negatable("Without the differences to the job that is there."),
+    "policy-override": flag.switch("Past soft policies."),
+    verbose: flag.switch("What stays as it is, too."),
+    "json-output": flag.switch("The agent's answer as JSON."),
+    t: flag.text("TEMPLATE", "The agent's answer by a Go template."),
+  },
+  async run({ api, flags, names: [path] }) {
+    const { Job } = await readJobFile(path, flags);
+    const target = ofJob(api, Job);
+    const answer = await target.put<JobPlanResponse>(`/v1/job/${encodeURIComponent(Job.ID)}/plan`, {
+      Job,
+      Diff: flags.diff,
+      PolicyOverride: flags["policy-override"],
+    });
+    const groups = Object.values(answer.Annotations?.DesiredTGUpdates ?? {});
+    const isChange = groups.some((it) => it.Place + it.Stop + it.Migrate + it.DestructiveUpdate + it.Canary > 0);
+    if (!(await printFormatted({ json: flags["json-output"], t: flags.t }, answer)))
+      describe(answer, path as string, flags.verbose);
+    return isChange ? 1 : 0;
+  },
+});
+
+export const plan: Command = {
+  ...planJob,
+  // Not the 1 of other commands, which is "something would change" here.
+  run: (args) =>
+    planJob.run(args).catch((error: Error) => {
       process.stderr.write(`steppe job plan: ${error.message}\n`);
       return 255;
-    });
-  },
+    }),
 };
-
-async function planJob(args: readonly string[]): Promise<number> {
-  const { api, flags, names } = readApiCommand(args, PLAN_FLAGS);
-  const [path] = names;
-  const { Job } = await readJobFile(path, flags);
-  const target = ofJob(api, Job);
-  const Diff = flags.diff !== false;
-  const answer = await target.put<JobPlanResponse>(`/v1/job/${encodeURIComponent(Job.ID)}/plan`, {
-    Job,
-    Diff,
-    PolicyOverride: flags["policy-override"],
-  });
-  const groups = Object.values(answer.Annotations?.DesiredTGUpdates ?? {});
-  const isChange = groups.some((it) => it.Place + it.Stop + it.Migrate + it.DestructiveUpdate + it.Canary > 0);
-  if (!(await printFormatted({ json: flags["json-output"], t: flags.t }, answer)))
-    describe(answer, path as string, flags.verbose);
-  return isChange ? 1 : 0;
-}
 
 function describe(answer: JobPlanResponse, path: string, verbose: boolean): void {
   if (answer.Diff != null) print(`${jobDiff(answer.Diff, verbose)}\n`);
@@ -138,14 +120,12 @@ interface Validated {
   readonly Warnings: string;
 }
 
-export const validate: CommandBody = {
-  usage: `Usage: steppe job validate [options] FILE
-
-  Tells whether a job file would be taken. Exit code 1 when it would not.
-${JOB_FILE_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, JOB_FILE_FLAGS);
+export const validate = apiCommand({
+  usage: "job validate [options] FILE",
+  description: `Tells whether a job file would be taken. Exit code 1 when it would not.
+  ${ABOUT_FILE}`,
+  flags: JOB_FILE_FLAGS,
+  async run({ api, flags, names }) {
     const { Job } = await readJobFile(names[0], flags);
     const { ValidationErrors, Warnings } = await ofJob(api, Job).put<Validated>("/v1/validate/job", { Job });
     if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
@@ -158,7 +138,7 @@ ${AGENT_OPTIONS}`,
     for (const error of errors) print(`  * ${error}`);
     return 1;
   },
-};
+});
 
 const EXAMPLE = `# steppe job run example.nomad.hcl
 job "example" {
@@ -201,18 +181,15 @@ job "example" {
 /** Variables here hold job files to begin with, in their item "template". */
 const TEMPLATES = "nomad/job-templates/";
 
-export const init: CommandBody = {
-  usage: `Usage: steppe job init [options] [FILE]
-
-  Writes a first job file, example.nomad.hcl unless named; none that exists is overwritten.
-
-  -short               Without comments.
-  -template NAME       The one that is kept as variable ${TEMPLATES}NAME.
-  -list-templates      Only list the names of those.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const known = { short: "switch", template: "text", "list-templates": "switch" } as const;
-    const { api, flags, names } = readApiCommand(args, known);
+export const init = apiCommand({
+  usage: "job init [options] [FILE]",
+  description: "Writes a first job file, example.nomad.hcl unless named; none that exists is overwritten.",
+  flags: {
+    short: flag.switch("Without comments."),
+    template: flag.text("NAME", `The one that is kept as variable ${TEMPLATES}NAME.`),
+    "list-templates": flag.switch("Only list the names of those."),
+  },
+  async run({ api, flags, names }) {
     if (flags["list-templates"]) {
       const templates = await api.get<VariableMetadata[]>("/v1/vars", { prefix: TEMPLATES });
       for (const { Path } of templates) print(Path.slice(TEMPLATES.length));
@@ -227,7 +204,7 @@ ${AGENT_OPTIONS}`,
     print(`Example job file written to ${path}`);
     return 0;
   },
-};
+});
 
 async function templateOf(api: Api, name: string): Promise<string> {
   const { Items } = await api.get<Variable>(`/v1/var/${encodeURI(TEMPLATES + name)}`);

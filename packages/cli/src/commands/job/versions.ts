@@ -1,23 +1,15 @@
 import type { Deployment, Job, JobDiff, JobListStub, JobSubmission } from "@steppe/proto";
-import { AGENT_OPTIONS, readApiCommand } from "../../api/connection.ts";
+import { apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob } from "../../api/monitor.ts";
 import { UsageError } from "../../command-line.ts";
-import type { CommandBody } from "../../commands.ts";
+import { flag } from "../../flag.ts";
 import { jobDiff } from "../../output/diff.ts";
-import { FORMAT_FLAGS, FORMAT_OPTIONS, printFormatted } from "../../output/formatted.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
+import { MONITOR_FLAGS } from "../../shared-flags.ts";
 import { changeDeployment } from "../deployment.ts";
-
-const HISTORY_FLAGS = {
-  ...FORMAT_FLAGS,
-  p: "switch",
-  full: "switch",
-  version: "number",
-  "diff-version": "number",
-  "diff-tag": "text",
-} as const;
 
 interface Versions {
   readonly Versions: readonly Job[];
@@ -25,21 +17,18 @@ interface Versions {
   readonly Diffs: readonly JobDiff[] | null;
 }
 
-export const history: CommandBody = {
-  usage: `Usage: steppe job history [options] JOB
-
-  Tells a job's versions, the newest first.
-
-  -p                   Also what each changed.
-  -diff-version N, -diff-tag TAG
-                       With -p: compared with that version, not with the one before.
-  -full                Also the whole job, as JSON.
-  -version N           That version only.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, HISTORY_FLAGS);
-    const [name] = names;
+export const history = apiCommand({
+  usage: "job history [options] JOB",
+  description: "Tells a job's versions, the newest first.",
+  flags: {
+    p: flag.switch("Also what each changed."),
+    "diff-version": flag.number("N", "With -p: compared with that version, not with the one before."),
+    "diff-tag": flag.text("TAG", "The same, by tag."),
+    full: flag.switch("Also the whole job, as JSON."),
+    version: flag.number("N", "That version only."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     const path = `/v1/job/${encodeURIComponent(ID)}/versions`;
@@ -67,23 +56,18 @@ ${AGENT_OPTIONS}`,
     print(texts.join("\n\n"));
     return 0;
   },
-};
+});
 
-const INSPECT_FLAGS = { ...FORMAT_FLAGS, version: "number", hcl: "switch", "with-vars": "switch" } as const;
-
-export const inspect: CommandBody = {
-  usage: `Usage: steppe job inspect [options] JOB
-
-  Prints a job as JSON, as "job run -json" reads it. With -json or -t and no JOB: a list of all.
-
-  -version N           An older version.
-  -hcl                 The job file, as it was written.
-  -with-vars           With -hcl: also the values of its variables.
-${FORMAT_OPTIONS}
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, INSPECT_FLAGS);
-    const [name] = names;
+export const inspect = apiCommand({
+  usage: "job inspect [options] JOB",
+  description: 'Prints a job as JSON, as "job run -json" reads it. With -json or -t and no JOB: a list of all.',
+  flags: {
+    version: flag.number("N", "An older version."),
+    hcl: flag.switch("The job file, as it was written."),
+    "with-vars": flag.switch("With -hcl: also the values of its variables."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) {
       if (await printFormatted(flags, () => api.get<JobListStub[]>("/v1/jobs"))) return 0;
       throw new UsageError("JOB is needed");
@@ -106,7 +90,7 @@ ${AGENT_OPTIONS}`,
     if (!(await printFormatted(flags, Job))) print(JSON.stringify({ Job }, null, 4));
     return 0;
   },
-};
+});
 
 /** As a file for -var-file may have them, on the standard error: the job's own file alone goes into a pipe. */
 function printVariables({ Variables, VariableFlags }: JobSubmission): void {
@@ -114,17 +98,11 @@ function printVariables({ Variables, VariableFlags }: JobSubmission): void {
   process.stderr.write(`\n${[...flags, Variables].filter((text) => text !== "").join("\n")}\n`);
 }
 
-export const revert: CommandBody = {
-  usage: `Usage: steppe job revert [options] JOB VERSION|TAG
-
-  Goes back to an older version of a job, which becomes its newest one.
-
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { detach: "switch", verbose: "switch" });
-    const [name, version] = names;
+export const revert = apiCommand({
+  usage: "job revert [options] JOB VERSION|TAG",
+  description: "Goes back to an older version of a job, which becomes its newest one.",
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names: [name, version] }) {
     if (name === undefined || version === undefined) throw new UsageError("JOB and VERSION are needed");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
@@ -135,20 +113,13 @@ ${AGENT_OPTIONS}`,
     if (JobVersion === undefined) throw new Error(`job "${ID}" has no version with the tag "${version}"`);
     return await changeJob(target, ID, "revert", { JobID: ID, JobVersion }, flags);
   },
-};
+});
 
-export const promote: CommandBody = {
-  usage: `Usage: steppe job promote [options] JOB
-
-  Goes on from the canaries of a job's deployment to all instances.
-
-  -group NAME          Of that group only; repeatable.
-  -detach              Print the evaluation's ID and return.
-  -verbose             Whole IDs.
-${AGENT_OPTIONS}`,
-  async run(args) {
-    const { api, flags, names } = readApiCommand(args, { group: "list", detach: "switch", verbose: "switch" });
-    const [name] = names;
+export const promote = apiCommand({
+  usage: "job promote [options] JOB",
+  description: "Goes on from the canaries of a job's deployment to all instances.",
+  flags: { group: flag.list("NAME", "Of that group only; repeatable."), ...MONITOR_FLAGS },
+  async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     const path = `/v1/job/${encodeURIComponent(ID)}/deployment`;
@@ -157,4 +128,4 @@ ${AGENT_OPTIONS}`,
     const { group: Groups } = flags;
     return await changeDeployment(api, deployment, "promote", { All: Groups.length === 0, Groups }, flags);
   },
-};
+});

@@ -1,0 +1,64 @@
+import {
+  type CommandLine,
+  type Flags,
+  type FlagTable,
+  type ReadOptions,
+  readArguments,
+  UsageError,
+} from "./command-line.ts";
+
+export interface Command {
+  /** What follows `steppe`, with a line for each form. */
+  readonly usage: string;
+  readonly description: string;
+  readonly flags: FlagTable;
+  /** Documented in this command's help. */
+  readonly subcommands?: Readonly<Record<string, Command>>;
+  /** The end of the help. */
+  readonly epilogue?: string;
+  /** Resolves with the exit code. */
+  run(args: CommandLine): Promise<number>;
+}
+
+interface Input<F extends FlagTable> {
+  readonly flags: Flags<F>;
+  /** The positional arguments. */
+  readonly names: readonly string[];
+  /** Unparsed, to pass on to another command. */
+  readonly args: CommandLine;
+}
+
+/** `Context` is what a kind of command gets besides its command line, such as an API client. */
+export interface Declaration<F extends FlagTable, Context = unknown>
+  extends Pick<Command, "usage" | "description">,
+    ReadOptions {
+  readonly flags: F;
+  run(input: Input<F> & Context): Promise<number>;
+}
+
+export function command<F extends FlagTable>(declaration: Declaration<F>): Command {
+  return {
+    ...declaration,
+    async run(args) {
+      const [flags, names] = readArguments(args, declaration.flags, declaration);
+      return await declaration.run({ flags, names, args });
+    },
+  };
+}
+
+/** Subcommands of two words, such as `snapshot save`, that share one page of help. */
+export function commandGroup(description: string, subcommands: Readonly<Record<string, Command>>): Command {
+  const usages = Object.values(subcommands).map(({ usage }) => usage);
+  return {
+    usage: usages.join("\n"),
+    description,
+    flags: {},
+    subcommands,
+    async run([noun, verb, ...args]) {
+      const subcommand = subcommands[`${noun} ${verb}`];
+      if (subcommand !== undefined) return await subcommand.run(args);
+      const names = Object.keys(subcommands).map((name) => `"${name}"`);
+      throw new UsageError(`say ${names.slice(0, -1).join(", ")} or ${names.at(-1)}`);
+    },
+  };
+}
