@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { AGENT_FLAGS, connectionOf } from "./api/connection.ts";
-import { readArguments, secondsOf, UsageError } from "./command-line.ts";
+import { readArguments, UsageError } from "./command-line.ts";
 import { findCommand } from "./commands.ts";
+import { secondsOf } from "./duration.ts";
 import { flag } from "./flag.ts";
 
 const FLAGS = {
@@ -40,6 +41,7 @@ describe("a command line", () => {
     ["0.5s", 0.5],
     ["250ms", 0.25],
     ["30", 30],
+    ["1m30", 90],
   ])("with the span %s, means %d s", (text, seconds) => expect(secondsOf("wait", text)).toBe(seconds));
 
   test.each(["", "1d", "soon", "-1s"])("with the span %j, is refused", (text) => {

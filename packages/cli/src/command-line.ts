@@ -72,13 +72,3 @@ export function assignmentOf(flag: string, text: string): [string, string] {
   if (at < 1) throw new UsageError(`-${flag} needs NAME=VALUE, got ${JSON.stringify(text)}`);
   return [text.slice(0, at), text.slice(at + 1)];
 }
-
-const SECONDS: Readonly<Record<string, number>> = { h: 3600, m: 60, s: 1, ms: 0.001, "": 1 };
-
-/** Seconds of a span such as `1h30m`, or of a bare number of them. */
-export function secondsOf(flag: string, text: string): number {
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|[hms]|$)/g)];
-  if (text === "" || parts.map(([part]) => part).join("") !== text)
-    throw new UsageError(`-${flag} needs a span such as 1h30m, got ${JSON.stringify(text)}`);
-  return parts.reduce((sum, [, count, unit = ""]) => sum + Number(count) * (SECONDS[unit] ?? 0), 0);
-}

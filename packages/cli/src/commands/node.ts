@@ -2,7 +2,8 @@ import type { Allocation, AllocListStub, Node, NodeListStub } from "@steppe/prot
 import type { Api } from "../api/api.ts";
 import { apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
-import { assignmentOf, type Flags, secondsOf, UsageError } from "../command-line.ts";
+import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
+import { secondsOf } from "../duration.ts";
 import { flag } from "../flag.ts";
 import { allocationTable } from "../output/allocations.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
