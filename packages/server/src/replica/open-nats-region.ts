@@ -1,5 +1,6 @@
 import type { LogIdentity } from "@steppe/log";
 import { connectNats, createNatsBus, type NatsOptions, openJetStreamLog, openRegionLogs } from "@steppe/log/nats";
+import { retry } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { compact, upload } from "../compaction/compactor.ts";
 import { sourceOf } from "../compaction/entry-source.ts";
@@ -73,17 +74,17 @@ async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {
 /** Closes the connection when it throws. */
 async function requireStream(
   connection: Awaited<ReturnType<typeof connectNats>>,
-  { config, clock, logger, signal }: RegionNeeds,
+  { config, clock, logger, signal = new AbortController().signal }: RegionNeeds,
 ): Promise<void> {
   const logs = await openRegionLogs({ connection, region: config.region, replicas: natsOf(config).replicas, clock });
   try {
-    for (;;) {
-      const found = await logs
-        .list()
-        .catch((err: unknown) => void logger.warn({ err }, "waiting for NATS to list its logs"));
-      if (found !== undefined) return await refuseLostStream(found, createFiles(), serverFolder(config.dataDir));
-      await clock.after(RETRY_MS, signal);
-    }
+    const list = () => logs.list();
+    const found = await retry(clock, signal, list, (err) => {
+      logger.warn({ err }, "waiting for NATS to list its logs");
+      return RETRY_MS;
+    });
+    if (found === undefined) throw signal.reason;
+    await refuseLostStream(found, createFiles(), serverFolder(config.dataDir));
   } catch (error) {
     await connection.close();
     throw error;

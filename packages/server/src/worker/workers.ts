@@ -1,6 +1,6 @@
 import { Worker } from "@steppe/control";
 import type { RegionBus } from "@steppe/log";
-import { type Clock, type Logger, pause, type Random } from "@steppe/model";
+import { type Clock, type Logger, type Random, retry } from "@steppe/model";
 import { schedule, scheduling, splitPlan, Underway, VerdictCache } from "@steppe/scheduler";
 import { onAppliedOf, proposeTo } from "../leader.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
@@ -113,17 +113,14 @@ class Pool implements Workers {
 
 async function startWhenCaughtUp(workers: readonly Worker[], parts: WorkerParts, signal: AbortSignal): Promise<void> {
   const { freshness, applier } = parts.replica;
-  while (!signal.aborted) {
-    try {
-      await applier.waitFor(await freshness.lastIndex(signal), signal);
-      for (const worker of workers) worker.start();
-      return;
-    } catch (err) {
-      if (signal.aborted) return;
-      parts.logger.warn({ err }, "workers wait until the log answers");
-      await pause(parts.clock, RETRY_MS, signal);
-    }
-  }
+  const start = async () => {
+    await applier.waitFor(await freshness.lastIndex(signal), signal);
+    for (const worker of workers) worker.start();
+  };
+  await retry(parts.clock, signal, start, (err) => {
+    parts.logger.warn({ err }, "workers wait until the log answers");
+    return RETRY_MS;
+  });
 }
 
 function createWorker(
