@@ -10,12 +10,14 @@ import { Process } from "../kit/process.ts";
 import { atRest } from "./live/rest.ts";
 import { ROUNDS, SECONDS } from "./live/rounds.ts";
 import { needWrk, wrk } from "./live/wrk.ts";
-import { median, type Scenario } from "./scenario.ts";
+import { median, type Scenario, type Table } from "./scenario.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
-const COMMIT = process.env.BENCH_AGAINST ?? "5c748c9";
+const COMMIT = process.env.BENCH_AGAINST ?? "cb24cca";
 const COLD_SECONDS = 10;
 const WARM_UP_SECONDS = 12;
+/** Single starts vary by more than the difference that is looked for. */
+const STARTS = 31;
 const concurrency = 32;
 
 type Rates = Record<"cold" | "register" | "read" | "forward", number>;
@@ -30,10 +32,11 @@ const ROWS: readonly (readonly [string, keyof Rates, keyof Rates])[] = [
 
 export const against: Scenario = {
   name: "against",
-  summary: "registering, reading and forwarding, in turns with the commit BENCH_AGAINST (default: the release)",
+  summary: "start-up, registering, reading and forwarding, in turns with the commit BENCH_AGAINST (default: cb24cca)",
   async run() {
     needWrk();
     const [own, other] = [await steppeCommand(), commandOf(COMMIT)];
+    const startUp = await compareStartUp(own, other);
     const pairs: (readonly [Rates, Rates])[] = [];
     for (let round = 1; round <= ROUNDS; round++) {
       console.error(`round ${round} of ${ROUNDS}`);
@@ -46,14 +49,14 @@ export const against: Scenario = {
       median(pairs.map(([a, b]) => a[here] / b[there])),
     ]);
     const title = `Requests a second, ${concurrency} at once, embedded log`;
-    return [{ title, columns: ["what", "this checkout", COMMIT, "ratio"], rows }];
+    return [startUp, { title, columns: ["what", "this checkout", COMMIT, "ratio"], rows }];
   },
 };
 
 function commandOf(commit: string): readonly string[] {
   const hash = execFileSync("git", ["-C", ROOT, "rev-parse", commit], { encoding: "utf8" }).trim();
   const folder = join(tmpdir(), `steppe-against-${hash}`);
-  // The release has the second layout.
+  // Release 5c748c9 has the second layout.
   const built = () => ["dist/steppe.js", "dist/lib/steppe.js"].map((it) => join(folder, it)).find(existsSync);
   if (built() === undefined) {
     console.error(`building ${commit} in ${folder}`);
@@ -62,6 +65,33 @@ function commandOf(commit: string): readonly string[] {
     execFileSync("sh", ["-c", script, "sh", ROOT, hash], { cwd: folder, stdio: ["ignore", "ignore", "inherit"] });
   }
   return [process.execPath, built() ?? ""];
+}
+
+async function compareStartUp(own: readonly string[], other: readonly string[]): Promise<Table> {
+  const pairs: (readonly [number, number])[] = [];
+  for (let turn = 0; turn < STARTS; turn++) pairs.push([await startUpMs(own), await startUpMs(other)]);
+  const row = [
+    "from process start until the API answers",
+    median(pairs.map(([a]) => a)),
+    median(pairs.map(([, b]) => b)),
+    median(pairs.map(([a, b]) => a - b)),
+  ];
+  const title = `Start-up of an empty server in ms, ${STARTS} turns`;
+  return { title, columns: ["what", "this checkout", COMMIT, "difference"], rows: [row] };
+}
+
+async function startUpMs(command: readonly string[]): Promise<number> {
+  const began = performance.now();
+  await using server = await startServer(command, "here");
+  await answered(`${server.http}/v1/jobs`);
+  return performance.now() - began;
+}
+
+function answered(url: string): Promise<void> {
+  return eventually(`${url} answers`, 30_000, async () => {
+    const { status, text } = await call("GET", url);
+    if (status !== 200) throw new Error(text);
+  });
 }
 
 async function ratesOf(command: readonly string[]): Promise<Rates> {
@@ -81,10 +111,7 @@ async function writeRates(command: readonly string[]): Promise<Pick<Rates, "cold
 
 async function readRates(command: readonly string[]): Promise<Pick<Rates, "read" | "forward">> {
   const rate = async (url: string) => {
-    await eventually("the job is found", 30_000, async () => {
-      const { status, text } = await call("GET", url);
-      if (status !== 200) throw new Error(text);
-    });
+    await answered(url);
     await wrk({ url, concurrency, seconds: WARM_UP_SECONDS });
     return (await wrk({ url, concurrency, seconds: SECONDS })).perSecond;
   };
