@@ -1,4 +1,4 @@
-import { indexOf, missingRegions, readText, tokenHeader } from "./http.ts";
+import { indexOf, missingRegions, nextToken, readText, tokenHeader } from "./http.ts";
 import type { Route, Routes, StreamRoute } from "./routes.ts";
 import type { HttpRequest, HttpResponse, Transport } from "./transports.ts";
 
@@ -110,7 +110,7 @@ export class ApiClient<C extends Connection = Connection> {
     return {
       body: text === "" ? undefined : JSON.parse(text),
       index: indexOf(response),
-      nextToken: response.headers["x-nomad-nexttoken"]?.toString() ?? "",
+      nextToken: nextToken(response),
       missing: missingRegions(response),
     };
   }

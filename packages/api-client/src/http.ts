@@ -9,6 +9,10 @@ export function indexOf({ headers }: HttpResponse): number {
   return Number(headers["x-nomad-index"] ?? 0);
 }
 
+export function nextToken({ headers }: HttpResponse): string {
+  return headers["x-nomad-nexttoken"]?.toString() ?? "";
+}
+
 export function missingRegions({ headers }: HttpResponse): string[] {
   return headers["steppe-missing-regions"]?.toString().split(", ") ?? [];
 }

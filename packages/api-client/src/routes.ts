@@ -40,7 +40,6 @@ export interface Routes {
   "PUT /v1/deployment/fail/{id}": Evaluated;
   "PUT /v1/deployment/pause/{id}": Evaluated;
   "PUT /v1/deployment/promote/{id}": Evaluated;
-  "PUT /v1/deployment/unblock/{id}": Evaluated;
 
   "GET /v1/allocations": Rows<json.AllocListStub>;
   "GET /v1/allocation/{id}": json.Allocation;
@@ -86,8 +85,8 @@ export interface Routes {
   "GET /v1/acl/token/{id}": json.AclToken;
   "PUT /v1/acl/token/{id}": json.AclToken;
   "DELETE /v1/acl/token/{id}": unknown;
-  "GET /v1/acl/policies": json.Json<proto.AclPolicyListStub>[];
-  "GET /v1/acl/policy/self": json.Json<proto.AclPolicyListStub>[];
+  "GET /v1/acl/policies": json.AclPolicyListStub[];
+  "GET /v1/acl/policy/self": json.AclPolicyListStub[];
   "GET /v1/acl/policy/{id}": json.Json<proto.AclPolicy>;
   "PUT /v1/acl/policy/{id}": unknown;
   "DELETE /v1/acl/policy/{id}": unknown;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { AGENT_FLAGS, connectionOf } from "./api/connection.ts";
+import { AGENT_FLAGS, connect } from "./api/connection.ts";
 import { readArguments, UsageError } from "./command-line.ts";
 import { findCommand } from "./commands.ts";
 import { secondsOf } from "./duration.ts";
@@ -75,19 +75,21 @@ describe("an agent's address", () => {
 
   test("is that of the environment, and a flag is stronger", () => {
     const env = { NOMAD_ADDR: "http://10.0.0.1:4646", NOMAD_REGION: "eu", NOMAD_TOKEN: "s" };
-    expect(connectionOf(flags, env)).toMatchObject({
+    expect(connect(flags, env).connection).toMatchObject({
       options: { host: "10.0.0.1", port: "4646" },
       region: "eu",
       token: "s",
     });
-    expect(connectionOf({ ...flags, address: "[::1]:5" }, env)).toMatchObject({ options: { host: "::1", port: "5" } });
+    expect(connect({ ...flags, address: "[::1]:5" }, env).connection).toMatchObject({
+      options: { host: "::1", port: "5" },
+    });
   });
 
   test("may be a socket, or secure", () => {
-    expect(connectionOf(flags, { NOMAD_ADDR: "unix:///run/steppe.sock" }).options).toEqual({
+    expect(connect(flags, { NOMAD_ADDR: "unix:///run/steppe.sock" }).connection.options).toEqual({
       socketPath: "/run/steppe.sock",
     });
-    const { isSecure, options } = connectionOf(flags, { NOMAD_ADDR: "https://a", NOMAD_SKIP_VERIFY: "true" });
+    const { isSecure, options } = connect(flags, { NOMAD_ADDR: "https://a", NOMAD_SKIP_VERIFY: "true" }).connection;
     expect([isSecure, options]).toMatchObject([true, { host: "a", port: "443", rejectUnauthorized: false }]);
   });
 });

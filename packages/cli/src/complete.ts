@@ -1,23 +1,29 @@
-import { Api } from "./api/api.ts";
-import { AGENT_FLAGS, connectionOf } from "./api/connection.ts";
+import type { Route, Routes } from "@steppe/api-client";
+import { AGENT_FLAGS, connect } from "./api/connection.ts";
 import type { Command } from "./command.ts";
 import { readArguments } from "./command-line.ts";
 import { COMMANDS, findCommand, SHORT_FORMS } from "./commands.ts";
 import { allFlags } from "./help.ts";
 
-/** What may stand where a command's usage says so: the path of a list, and the field of its items. */
-const NAMES: Readonly<Record<string, readonly [list: string, field: string]>> = {
-  JOB: ["/v1/jobs", "ID"],
-  ALLOC: ["/v1/allocations", "ID"],
-  NODE: ["/v1/nodes", "ID"],
-  DEPLOYMENT: ["/v1/deployments", "ID"],
-  EVALUATION: ["/v1/evaluations", "ID"],
-  PATH: ["/v1/vars", "Path"],
-  NAME: ["/v1/namespaces", "Name"],
-  POOL: ["/v1/node/pools", "Name"],
-  POLICY: ["/v1/acl/policies", "Name"],
-  ROLE: ["/v1/acl/roles", "ID"],
-  ACCESSOR: ["/v1/acl/tokens", "AccessorID"],
+/** The routes that list objects and need no ID. */
+type List = Exclude<
+  { [R in Route]: Routes[R] extends Record<string, unknown>[] ? R : never }[Route],
+  `${string}{id}${string}`
+>;
+
+/** What may stand where a command's usage says so: the route of a list, and the field of its items. */
+const NAMES: Readonly<Record<string, readonly [list: List, field: string]>> = {
+  JOB: ["GET /v1/jobs", "ID"],
+  ALLOC: ["GET /v1/allocations", "ID"],
+  NODE: ["GET /v1/nodes", "ID"],
+  DEPLOYMENT: ["GET /v1/deployments", "ID"],
+  EVALUATION: ["GET /v1/evaluations", "ID"],
+  PATH: ["GET /v1/vars", "Path"],
+  NAME: ["GET /v1/namespaces", "Name"],
+  POOL: ["GET /v1/node/pools", "Name"],
+  POLICY: ["GET /v1/acl/policies", "Name"],
+  ROLE: ["GET /v1/acl/roles", "ID"],
+  ACCESSOR: ["GET /v1/acl/tokens", "AccessorID"],
 };
 
 /** Prints what the last word of a command line may become, a line for each. */
@@ -43,8 +49,8 @@ async function forCommand(command: Command, last: string): Promise<string[]> {
   const [, argument = ""] = /^.*?\] \[?([A-Z]+)/.exec(command.usage) ?? [];
   const [list, field] = NAMES[argument] ?? [];
   if (list === undefined || field === undefined) return [];
-  const api = new Api(connectionOf(readArguments([], AGENT_FLAGS)[0]));
+  const api = connect(readArguments([], AGENT_FLAGS)[0]);
   // Without an agent there are no names.
-  const items = await api.get<Record<string, string>[]>(list, { prefix: last }).catch(() => []);
-  return items.flatMap((item) => item[field] ?? []);
+  const items: Record<string, unknown>[] = await api.call(list, { query: { prefix: last } }).catch(() => []);
+  return items.map((item) => String(item[field]));
 }

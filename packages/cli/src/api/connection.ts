@@ -3,10 +3,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import type { RequestOptions } from "node:http";
 import { join } from "node:path";
+import { ApiClient, type Connection } from "@steppe/api-client";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
-import { Api } from "./api.ts";
+import { agentTransport } from "./transport.ts";
 
 export const AGENT_FLAGS = section("General options", {
   address: flag.text("URL", "An agent's HTTP API, also unix://PATH; NOMAD_ADDR or http://127.0.0.1:4646."),
@@ -29,35 +30,36 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
   return command({
     ...declaration,
     flags: { ...declaration.flags, ...AGENT_FLAGS },
-    run: (input) => declaration.run({ ...input, api: new Api(connectionOf(input.flags)) }),
+    run: (input) => declaration.run({ ...input, api: connect(input.flags) }),
   });
 }
 
-export interface Connection {
-  /** For each request. */
+export type Api = ApiClient<AgentConnection>;
+
+interface AgentConnection extends Connection {
+  /** For websockets. */
   readonly options: RequestOptions;
   readonly isSecure: boolean;
-  /** As it was given; for messages. */
-  readonly address: string;
   readonly region: string;
   readonly namespace: string;
   readonly token: string;
 }
 
-export function connectionOf(flags: Flags<typeof AGENT_FLAGS>, env: NodeJS.ProcessEnv = process.env): Connection {
+export function connect(flags: Flags<typeof AGENT_FLAGS>, env: NodeJS.ProcessEnv = process.env): Api {
   const address = flags.address || env.NOMAD_ADDR || "http://127.0.0.1:4646";
   const url = URL.parse(address.includes("://") ? address : `http://${address}`);
   if (url === null) throw new UsageError(`-address or NOMAD_ADDR needs a URL, got ${JSON.stringify(address)}`);
   const isSecure = url.protocol === "https:";
   const place = url.protocol === "unix:" ? { socketPath: url.pathname } : { host: hostOf(url), port: portOf(url) };
-  return {
-    options: { ...place, ...(isSecure && tlsOptions(flags, env)) },
+  const options = { ...place, ...(isSecure && tlsOptions(flags, env)) };
+  return new ApiClient<AgentConnection>({
+    transport: agentTransport(address, { ...options, protocol: isSecure ? "https:" : "http:" }),
+    options,
     isSecure,
-    address,
     region: flags.region ?? env.NOMAD_REGION ?? "",
     namespace: flags.namespace ?? env.NOMAD_NAMESPACE ?? "",
     token: flags.token ?? env.NOMAD_TOKEN ?? "",
-  };
+  });
 }
 
 const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, "");

@@ -1,5 +1,5 @@
 import WebSocket from "ws";
-import type { Api } from "./api.ts";
+import type { Api } from "./connection.ts";
 
 export interface TaskCommand {
   readonly allocation: string;
@@ -53,11 +53,14 @@ export async function runInTask(api: Api, command: TaskCommand): Promise<number>
 
 function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand): WebSocket {
   const { options, isSecure, token } = api.connection;
-  const target = api.target(`/v1/client/allocation/${allocation}/exec`, {
-    task,
-    command: JSON.stringify(command),
-    tty: isTerminal,
-    ws_handshake: token === "" ? undefined : true,
+  const target = api.url("GET /v1/client/allocation/{id}/exec", {
+    id: allocation,
+    query: {
+      task,
+      command: JSON.stringify(command),
+      tty: isTerminal,
+      ws_handshake: token === "" ? undefined : true,
+    },
   });
   const { socketPath, host, port } = options;
   const place =

@@ -1,22 +1,20 @@
-import type { Allocation, AllocListStub, Node, NodeListStub } from "@steppe/proto";
+import type { Allocation, AllocListStub, Node, Routes } from "@steppe/api-client";
 import { UsageError } from "../command-line.ts";
 import { print, shortId, table } from "../output/print.ts";
-import type { Api, Query } from "./api.ts";
+import type { Api } from "./connection.ts";
 
 /** No single thing is meant; what there is to choose from is printed. */
 class AmbiguousError extends Error {}
 
 /** The one whose ID begins so. People give the eight characters that tables show. */
-export async function findById<T extends { readonly ID: string; readonly Name?: string }>(
+export async function findById<Kind extends "node" | "allocation" | "deployment" | "evaluation">(
   api: Api,
-  list: string,
+  kind: Kind,
   prefix: string,
-  kind: string,
-  query: Query = {},
-): Promise<T> {
+): Promise<Routes[`GET /v1/${Kind}s`][number]> {
   // IDs are cut after whole bytes.
   const even = prefix.length % 2 === 1 && !prefix.includes("-") ? prefix.slice(0, -1) : prefix;
-  const { rows: found, missing } = await api.partialList<T>(list, { ...query, prefix: even });
+  const { body: found, missing } = await api.reply(`GET /v1/${kind}s`, { query: { prefix: even } });
   const matching = found.filter(({ ID }) => ID.startsWith(prefix));
   const exact = matching.find(({ ID }) => ID === prefix);
   const [only, another] = exact === undefined ? matching : [exact];
@@ -25,14 +23,16 @@ export async function findById<T extends { readonly ID: string; readonly Name?: 
   print(
     table(
       ["ID", "Name"],
-      matching.map(({ ID, Name }) => [shortId(ID, true), Name]),
+      matching.map((it) => [shortId(it.ID, true), "Name" in it ? it.Name : undefined]),
     ),
   );
   throw new AmbiguousError(`"${prefix}" is the beginning of ${matching.length} ${kind}s' IDs`);
 }
 
-function notFound(text: string, missing: string | undefined): Error {
-  return new Error(missing === undefined ? text : `not found in the regions that answered; it may be in ${missing}`);
+function notFound(text: string, missing: readonly string[]): Error {
+  return new Error(
+    missing.length === 0 ? text : `not found in the regions that answered; it may be in ${missing.join(", ")}`,
+  );
 }
 
 interface FoundJob {
@@ -45,7 +45,7 @@ interface FoundJob {
 /** The job of that name, or the only one whose name begins so. */
 export async function findJob(api: Api, name: string): Promise<FoundJob> {
   const { namespace } = api.connection;
-  const { rows: found, missing } = await api.partialList<FoundJob>("/v1/jobs", { prefix: name });
+  const { body: found, missing } = await api.reply("GET /v1/jobs", { query: { prefix: name } });
   const exact = found.filter(({ ID }) => ID === name);
   const matching = exact.length > 0 ? exact : found;
   const [only, another] = matching;
@@ -67,16 +67,16 @@ export async function findJob(api: Api, name: string): Promise<FoundJob> {
 
 /** The node of that ID, or its beginning; with `self` that of the agent which is asked. */
 export async function findNode(api: Api, name: string | undefined, self = false): Promise<Node> {
-  return await api.get<Node>(`/v1/node/${self ? await ownNode(api) : await idOf(api, name)}`);
+  return await api.call("GET /v1/node/{id}", { id: self ? await ownNode(api) : await idOf(api, name) });
 }
 
 async function idOf(api: Api, name: string | undefined): Promise<string> {
   if (name === undefined) throw new UsageError("NODE is needed, or -self");
-  return (await findById<NodeListStub>(api, "/v1/nodes", name, "node")).ID;
+  return (await findById(api, "node", name)).ID;
 }
 
 async function ownNode(api: Api): Promise<string> {
-  const { stats } = await api.get<{ stats: { client?: { node_id?: string } } }>("/v1/agent/self");
+  const { stats } = await api.call("GET /v1/agent/self");
   const id = stats.client?.node_id;
   if (id === undefined) throw new Error("the agent that is asked is no node");
   return id;
@@ -90,16 +90,13 @@ export async function findAllocation(
 ): Promise<Allocation> {
   // An ID says where it is.
   const everywhere = api.with({ namespace: api.connection.namespace || "*" });
-  const { ID, Namespace } = job
-    ? await runningOf(api, name, group)
-    : await findById<AllocListStub>(everywhere, "/v1/allocations", name, "allocation");
-  return await api.with({ namespace: Namespace }).get<Allocation>(`/v1/allocation/${ID}`);
+  const { ID, Namespace } = job ? await runningOf(api, name, group) : await findById(everywhere, "allocation", name);
+  return await api.with({ namespace: Namespace }).call("GET /v1/allocation/{id}", { id: ID });
 }
 
 async function runningOf(api: Api, name: string, group: string | undefined): Promise<AllocListStub> {
   const job = await findJob(api, name);
-  const path = `/v1/job/${encodeURIComponent(job.ID)}/allocations`;
-  const allocations = await api.with({ namespace: job.Namespace }).get<AllocListStub[]>(path);
+  const allocations = await api.with({ namespace: job.Namespace }).call("GET /v1/job/{id}/allocations", { id: job.ID });
   const running = allocations.find(
     (it) => it.ClientStatus === "running" && (group === undefined || it.TaskGroup === group),
   );

@@ -1,10 +1,10 @@
 // What a change of a job leads to, told while it happens: the evaluation, its allocations, the deployment.
-import type { AllocListStub, Deployment, Evaluation } from "@steppe/proto";
+import type { Evaluation } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
 import { failuresByGroup } from "../output/placement.ts";
 import { facts, print, shortId, styled } from "../output/print.ts";
 import { formatTime } from "../output/time.ts";
-import type { Api } from "./api.ts";
+import type { Api } from "./connection.ts";
 
 const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
 const line = (text: string): void => print(`    ${now()}: ${text}`);
@@ -17,7 +17,7 @@ export async function monitorEvaluation(api: Api, id: string, verbose = false): 
   const evaluation = await finished(api, id);
   if (evaluation.JobID !== "") line(`Evaluation triggered by job "${evaluation.JobID}"`);
   if (evaluation.DeploymentID !== "") line(`Evaluation within deployment: ${short(evaluation.DeploymentID)}`);
-  for (const allocation of await api.get<AllocListStub[]>(`/v1/evaluation/${id}/allocations`)) {
+  for (const allocation of await api.call("GET /v1/evaluation/{id}/allocations", { id })) {
     const verb = allocation.CreateIndex < evaluation.CreateIndex ? "modified" : "created";
     line(
       `Allocation ${short(allocation.ID)} ${verb}: node ${short(allocation.NodeID)}, group "${allocation.TaskGroup}"`,
@@ -42,7 +42,7 @@ export async function monitorEvaluation(api: Api, id: string, verbose = false): 
 }
 
 async function finished(api: Api, id: string): Promise<Evaluation> {
-  for await (const evaluation of api.watch<Evaluation>(`/v1/evaluation/${id}`)) {
+  for await (const evaluation of api.watch("GET /v1/evaluation/{id}", { id })) {
     if (["complete", "failed", "canceled"].includes(evaluation.Status)) return evaluation;
   }
   throw new Error(`evaluation ${id} is gone`);
@@ -52,7 +52,7 @@ async function finished(api: Api, id: string): Promise<Evaluation> {
 export async function monitorDeployment(api: Api, id: string, verbose = false): Promise<string> {
   head(`Monitoring deployment "${shortId(id, verbose)}"`);
   let before = "";
-  for await (const deployment of api.watch<Deployment>(`/v1/deployment/${id}`)) {
+  for await (const deployment of api.watch("GET /v1/deployment/{id}", { id })) {
     const isOver = ["successful", "failed", "cancelled"].includes(deployment.Status);
     const shown = `${facts(deploymentFacts(deployment, verbose))}\n\n${styled("bold", "Deployed")}\n${deployedGroups(deployment)}`;
     // On a terminal each state takes the place of the last one; elsewhere only the end is told.
@@ -74,11 +74,11 @@ function indented(text: string): string {
 export async function changeJob(
   api: Api,
   id: string,
-  change: string,
+  change: "evaluate" | "periodic/force" | "revert" | "scale",
   body: object,
   { detach, verbose = false }: { readonly detach: boolean; readonly verbose?: boolean },
 ): Promise<number> {
-  const { EvalID } = await api.put<{ EvalID: string }>(`/v1/job/${encodeURIComponent(id)}/${change}`, body);
+  const { EvalID } = await api.call(`PUT /v1/job/{id}/${change}`, { id, body });
   if (EvalID !== "" && !detach) return await monitorEvaluation(api, EvalID, verbose);
   print(EvalID === "" ? `Job "${id}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

@@ -1,23 +1,23 @@
 // Restarts or replaces one allocation, and waits until it serves again: only then is it safe to take the next one down.
-import type { Allocation, Evaluation, TaskState } from "@steppe/proto";
+import type { Allocation, Evaluation, TaskState } from "@steppe/api-client";
 import { failuresByGroup } from "../output/placement.ts";
 import { shortId } from "../output/print.ts";
-import type { Api } from "./api.ts";
+import type { Api } from "./connection.ts";
 
 /** An allocation went down and nothing took its place. Restarting more would do the same to the rest of the job. */
 export class CapacityLost extends Error {}
 
 /** Restarts those of `tasks` that the allocation has, or every running task if none is named. */
 export async function restartInPlace(api: Api, id: string, tasks: readonly string[], AllTasks: boolean): Promise<void> {
-  const before = await api.get<Allocation>(`/v1/allocation/${id}`);
+  const before = await api.call("GET /v1/allocation/{id}", { id });
   const states = Object.entries(before.TaskStates ?? {});
   const restarted = states.filter(([name, { State }]) =>
     tasks.length === 0 ? State === "running" : tasks.includes(name),
   );
   for (const TaskName of tasks.length === 0 ? [""] : restarted.map(([name]) => name)) {
-    await api.put(`/v1/client/allocation/${id}/restart`, { TaskName, AllTasks });
+    await api.call("PUT /v1/client/allocation/{id}/restart", { id, body: { TaskName, AllTasks } });
   }
-  for await (const allocation of api.watch<Allocation>(`/v1/allocation/${id}`)) {
+  for await (const allocation of api.watch("GET /v1/allocation/{id}", { id })) {
     if (isBroken(allocation)) throw new CapacityLost(`it is ${allocation.ClientStatus} after the restart`);
     // The status alone says "running" until the node reports the restart.
     const isBack = restarted.every(([name, { StartedAt }]) => {
@@ -30,7 +30,7 @@ export async function restartInPlace(api: Api, id: string, tasks: readonly strin
 
 /** Resolves with the ID of the replacement once that runs. A replacement that fails is followed to its own. */
 export async function reschedule(api: Api, id: string, noShutdownDelay: boolean): Promise<string> {
-  await api.put(`/v1/allocation/${id}/stop`, {}, { no_shutdown_delay: noShutdownDelay });
+  await api.call("PUT /v1/allocation/{id}/stop", { id, query: { no_shutdown_delay: noShutdownDelay } });
   let current = id;
   do current = await replacementOf(api, current);
   while (!(await comesUp(api, current)));
@@ -38,10 +38,10 @@ export async function reschedule(api: Api, id: string, noShutdownDelay: boolean)
 }
 
 async function replacementOf(api: Api, id: string): Promise<string> {
-  const read = () => api.get<Allocation>(`/v1/allocation/${id}`);
+  const read = () => api.call("GET /v1/allocation/{id}", { id });
   const { JobID, TaskGroup } = await read();
   let failures: string[] = [];
-  for await (const evaluations of api.watch<Evaluation[]>(`/v1/job/${encodeURIComponent(JobID)}/evaluations`)) {
+  for await (const evaluations of api.watch("GET /v1/job/{id}/evaluations", { id: JobID })) {
     // Read after the evaluations, so that it shows the work of all that have finished.
     const { NextAllocation, FollowupEvalID } = await read();
     if (NextAllocation) return NextAllocation;
@@ -63,10 +63,10 @@ function isDelayed({ WaitUntil }: Evaluation): boolean {
 
 /** An allocation counts as running as soon as a prestart task does, so this waits for the main tasks. */
 async function comesUp(api: Api, id: string): Promise<boolean> {
-  for await (const allocation of api.watch<Allocation>(`/v1/allocation/${id}`)) {
+  for await (const allocation of api.watch("GET /v1/allocation/{id}", { id })) {
     const { DesiredStatus, Job, TaskGroup } = allocation;
     if (DesiredStatus !== "run" || isBroken(allocation)) break;
-    const tasks = Job?.TaskGroups.find(({ Name }) => Name === TaskGroup)?.Tasks ?? [];
+    const tasks = Job?.TaskGroups?.find(({ Name }) => Name === TaskGroup)?.Tasks ?? [];
     const main = tasks.filter(({ Lifecycle }) => !Lifecycle?.Hook);
     const haveStarted = main.every(({ Name }) => (stateOf(allocation, Name)?.State ?? "pending") !== "pending");
     if (haveStarted && allocation.ClientStatus !== "pending") return true;

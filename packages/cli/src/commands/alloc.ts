@@ -1,11 +1,10 @@
-import type { Allocation, AllocListStub, TaskState } from "@steppe/proto";
-import type { Api } from "../api/api.ts";
-import { apiCommand } from "../api/connection.ts";
+import type { Allocation, TaskState, Usage } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { findAllocation } from "../api/find.ts";
+import { type FollowOptions, readFile, readOutput } from "../api/follow.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
-import { type FollowOptions, readFile, readOutput } from "../output/follow.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { scores } from "../output/placement.ts";
 import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
@@ -22,14 +21,6 @@ const STATUS_FLAGS = {
 
 type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
-/** Used now, in MHz and bytes. */
-interface Use {
-  readonly ResourceUsage: {
-    readonly CpuStats: { readonly TotalTicks: number } | null;
-    readonly MemoryStats: { readonly RSS: number; readonly Usage: number } | null;
-  };
-}
-
 export const status = apiCommand({
   usage: "alloc status [options] ALLOC",
   description:
@@ -37,7 +28,7 @@ export const status = apiCommand({
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) {
-      if (await printFormatted(flags, () => api.get<AllocListStub[]>("/v1/allocations"))) return 0;
+      if (await printFormatted(flags, () => api.call("GET /v1/allocations"))) return 0;
       throw new UsageError("ALLOC is needed");
     }
     const allocation = await findAllocation(api, name);
@@ -48,8 +39,8 @@ export const status = apiCommand({
       const states = tableOf(tasks, [
         ["Name", ([task]) => task],
         ["State", ([, it]) => it.State],
-        ["Last Event", ([, it]) => it.Events.at(-1)?.Type],
-        ["Time", ([, it]) => formatWhen(it.Events.at(-1)?.Time, flags.verbose)],
+        ["Last Event", ([, it]) => it.Events?.at(-1)?.Type],
+        ["Time", ([, it]) => formatWhen(it.Events?.at(-1)?.Time, flags.verbose)],
       ]);
       printSection("Tasks", states);
       return 0;
@@ -94,7 +85,7 @@ function about(it: Allocation, { verbose, short }: StatusFlags): [string, string
 function printAddresses({ AllocatedResources, Job, TaskGroup }: Allocation): void {
   const ports = AllocatedResources?.Shared?.Ports ?? [];
   if (ports.length === 0) return;
-  const group = Job?.TaskGroups.find(({ Name }) => Name === TaskGroup);
+  const group = Job?.TaskGroups?.find(({ Name }) => Name === TaskGroup);
   const dynamic = (group?.Networks ?? []).flatMap((it) => it.DynamicPorts ?? []).map(({ Label }) => Label);
   const addresses = tableOf(ports, [
     ["Label", (it) => `*${it.Label}`],
@@ -104,19 +95,11 @@ function printAddresses({ AllocatedResources, Job, TaskGroup }: Allocation): voi
   printSection("Allocation Addresses:", addresses);
 }
 
-/** As the node sees them, which makes them. */
-interface CheckResult {
-  readonly Service: string;
-  readonly Task: string;
-  readonly Check: string;
-  readonly Mode: string;
-  readonly Status: string;
-}
-
 async function printChecks(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promise<void> {
   if (ClientStatus !== "running") return;
-  const path = `/v1/client/allocation/${ID}/checks`;
-  const checks = Object.values(await api.with({ namespace: Namespace }).get<Record<string, CheckResult>>(path));
+  const checks = Object.values(
+    await api.call("GET /v1/client/allocation/{id}/checks", { id: ID, namespace: Namespace }),
+  );
   if (checks.length === 0) return;
   const results = tableOf(checks, [
     ["Service", (it) => it.Service],
@@ -128,7 +111,7 @@ async function printChecks(api: Api, { ID, Namespace, ClientStatus }: Allocation
   printSection("Nomad Service Checks:", results);
 }
 
-function printTask(allocation: Allocation, task: string, state: TaskState, used: Use | undefined): void {
+function printTask(allocation: Allocation, task: string, state: TaskState, used: Usage | undefined): void {
   printSection(`Task "${task}" is "${state.State}"`, "");
   const given = allocation.AllocatedResources?.Tasks?.[task];
   const [cpu, memory] = [given?.Cpu?.CpuShares ?? 0, given?.Memory?.MemoryMB ?? 0];
@@ -159,11 +142,9 @@ function printTask(allocation: Allocation, task: string, state: TaskState, used:
   print(`Task Events:\n${times}\n\nRecent Events:\n${events}`);
 }
 
-async function use(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promise<Readonly<Record<string, Use>>> {
+async function use(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promise<Readonly<Record<string, Usage>>> {
   if (ClientStatus !== "running") return {};
-  const { Tasks } = await api
-    .with({ namespace: Namespace })
-    .get<{ Tasks: Record<string, Use> }>(`/v1/client/allocation/${ID}/stats`);
+  const { Tasks } = await api.call("GET /v1/client/allocation/{id}/stats", { id: ID, namespace: Namespace });
   return Tasks;
 }
 
@@ -260,15 +241,6 @@ export const exec = apiCommand({
   },
 });
 
-interface FileFacts {
-  readonly Name: string;
-  readonly IsDir: boolean;
-  readonly Size: number;
-  readonly FileMode: string;
-  readonly ModTime: string;
-  readonly ContentType: string;
-}
-
 export const fs = apiCommand({
   usage: "alloc fs [options] ALLOC [PATH]",
   description: "Lists a folder of an allocation, or prints a file.",
@@ -284,18 +256,19 @@ export const fs = apiCommand({
     if (name === undefined) throw new UsageError("ALLOC is needed");
     const { ID, Namespace } = await findAllocation(api, name, flags);
     const target = api.with({ namespace: Namespace });
-    const file = await target.get<FileFacts>(`/v1/client/fs/stat/${ID}`, { path });
+    const file = await target.call("GET /v1/client/fs/stat/{id}", { id: ID, query: { path } });
     const options = followOptions(flags);
     if (!file.IsDir && !flags.stat && (options.follow || options.lines !== undefined || options.bytes !== undefined)) {
       for await (const piece of readFile(target, ID, path, options)) process.stdout.write(piece);
       return 0;
     }
     if (!file.IsDir && !flags.stat) {
-      for await (const piece of await target.stream(`/v1/client/fs/cat/${ID}`, { path })) process.stdout.write(piece);
+      for await (const piece of await target.stream("GET /v1/client/fs/cat/{id}", { id: ID, query: { path } }))
+        process.stdout.write(piece);
       return 0;
     }
     const files =
-      file.IsDir && !flags.stat ? await target.get<FileFacts[]>(`/v1/client/fs/ls/${ID}`, { path }) : [file];
+      file.IsDir && !flags.stat ? await target.call("GET /v1/client/fs/ls/{id}", { id: ID, query: { path } }) : [file];
     if (await printFormatted(flags, files)) return 0;
     const listed = tableOf(files, [
       ["Mode", (it) => it.FileMode],
@@ -322,7 +295,7 @@ export const restart = apiCommand({
     if (name === undefined) throw new UsageError("ALLOC is needed");
     const { ID, Namespace } = await findAllocation(api, name);
     const body = { TaskName: task, AllTasks: flags["all-tasks"] };
-    await api.with({ namespace: Namespace }).put(`/v1/client/allocation/${ID}/restart`, body);
+    await api.call("PUT /v1/client/allocation/{id}/restart", { id: ID, namespace: Namespace, body });
     return 0;
   },
 });
@@ -336,7 +309,7 @@ export const stop = apiCommand({
     const { ID, Namespace } = await findAllocation(api, name);
     const target = api.with({ namespace: Namespace });
     const query = { no_shutdown_delay: flags["no-shutdown-delay"] };
-    const { EvalID } = await target.put<{ EvalID: string }>(`/v1/allocation/${ID}/stop`, {}, query);
+    const { EvalID } = await target.call("PUT /v1/allocation/{id}/stop", { id: ID, query });
     if (!flags.detach) return await monitorEvaluation(target, EvalID, flags.verbose);
     print(EvalID);
     return 0;
@@ -356,7 +329,7 @@ export const signal = apiCommand({
     if (name === undefined) throw new UsageError("ALLOC is needed");
     const { ID, Namespace } = await findAllocation(api, name);
     const body = { Signal: flags.s ?? "SIGKILL", Task: task };
-    await api.with({ namespace: Namespace }).put(`/v1/client/allocation/${ID}/signal`, body);
+    await api.call("PUT /v1/client/allocation/{id}/signal", { id: ID, namespace: Namespace, body });
     return 0;
   },
 });

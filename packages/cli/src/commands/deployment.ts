@@ -1,6 +1,5 @@
-import type { Deployment } from "@steppe/proto";
-import type { Api } from "../api/api.ts";
-import { apiCommand } from "../api/connection.ts";
+import type { Deployment } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorDeployment, monitorEvaluation } from "../api/monitor.ts";
 import { type Flags, UsageError } from "../command-line.ts";
@@ -20,7 +19,7 @@ export const list = apiCommand({
   },
   async run({ api, flags }) {
     const query = { filter: flags.filter, reverse: true };
-    return await printDeployments(api, await api.list<Deployment>("/v1/deployments", query), flags);
+    return await printDeployments(api, await api.call("GET /v1/deployments", { query }), flags);
   },
 });
 
@@ -54,7 +53,7 @@ export const status = apiCommand({
   },
   async run({ api, flags, names }) {
     if (names.length === 0) {
-      return await printDeployments(api, await api.list<Deployment>("/v1/deployments", { reverse: true }), flags);
+      return await printDeployments(api, await api.call("GET /v1/deployments", { query: { reverse: true } }), flags);
     }
     const deployment: Deployment = await findDeployment(api, names[0]);
     if (await printFormatted(flags, deployment)) return 0;
@@ -109,7 +108,7 @@ async function findDeployment(api: Api, name: string | undefined): Promise<Deplo
   if (name === undefined) throw new UsageError("DEPLOYMENT is needed");
   // An ID says where it is.
   const everywhere = api.with({ namespace: api.connection.namespace || "*" });
-  return await findById<Deployment>(everywhere, "/v1/deployments", name, "deployment");
+  return await findById(everywhere, "deployment", name);
 }
 
 /** Asks for a change of a deployment, and tells what comes of it unless `detach`. */
@@ -117,12 +116,12 @@ export async function changeDeployment(
   api: Api,
   { ID, Namespace }: Pick<Deployment, "ID" | "Namespace">,
   change: "promote" | "fail" | "pause",
-  body: object,
+  fields: object,
   { detach, verbose }: Flags<typeof MONITOR_FLAGS>,
 ): Promise<number> {
   const target = api.with({ namespace: Namespace });
-  const path = `/v1/deployment/${change}/${ID}`;
-  const { EvalID } = await target.put<{ EvalID: string }>(path, { DeploymentID: ID, ...body });
+  const body = { DeploymentID: ID, ...fields };
+  const { EvalID } = await target.call(`PUT /v1/deployment/${change}/{id}`, { id: ID, body });
   if (EvalID !== "" && !detach) return await monitorEvaluation(target, EvalID, verbose);
   print(EvalID === "" ? `Deployment "${ID}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

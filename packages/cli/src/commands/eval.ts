@@ -1,4 +1,4 @@
-import type { Evaluation, EvaluationStub } from "@steppe/proto";
+import type { Evaluation } from "@steppe/api-client";
 import { apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
@@ -21,10 +21,10 @@ export const status = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("EVALUATION is needed");
     const everywhere = api.with({ namespace: api.connection.namespace || "*" });
-    const found = await findById<EvaluationStub>(everywhere, "/v1/evaluations", name, "evaluation");
+    const found = await findById(everywhere, "evaluation", name);
     const target = api.with({ namespace: found.Namespace });
     if (flags.monitor) return await monitorEvaluation(target, found.ID, flags.verbose);
-    const evaluation = await target.get<Evaluation>(`/v1/evaluation/${found.ID}`);
+    const evaluation = await target.call("GET /v1/evaluation/{id}", { id: found.ID });
     if (await printFormatted(flags, evaluation)) return 0;
     const failures = failuresByGroup(evaluation);
     const about = facts([
@@ -61,7 +61,7 @@ export const list = apiCommand({
   },
   async run({ api, flags }) {
     const query = { job: flags.job, status: flags.status, ...pageQuery(flags), reverse: true };
-    const evaluations = await api.list<EvaluationStub>("/v1/evaluations", query);
+    const evaluations = await api.call("GET /v1/evaluations", { query });
     if (await printFormatted(flags, evaluations)) return 0;
     const listed = tableOf(evaluations, [
       ["Region", (it) => it.Region, api.connection.region === "*"],
@@ -80,7 +80,7 @@ export const list = apiCommand({
 });
 
 /** Groups that found no node; the list has them only of today's servers. */
-function failures(evaluation: EvaluationStub): number {
+function failures(evaluation: Evaluation): number {
   const { FailedTGAllocs } = evaluation as { FailedTGAllocs?: object | null };
   return Object.keys(FailedTGAllocs ?? {}).length;
 }

@@ -1,13 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { createServer } from "node:http";
-import type { AclAuthMethodListStub } from "@steppe/proto";
-import type { Api } from "../api/api.ts";
-import { apiCommand } from "../api/connection.ts";
+import type { AclToken } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print } from "../output/print.ts";
-import { printToken, type Token } from "./acl/token.ts";
+import { printToken } from "./acl/token.ts";
 
 export const login = apiCommand({
   usage: "login [options]",
@@ -23,7 +22,7 @@ export const login = apiCommand({
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
-    const methods = await api.get<AclAuthMethodListStub[]>("/v1/acl/auth-methods");
+    const methods = await api.call("GET /v1/acl/auth-methods");
     const method = methods.find(({ Name, Default }) => (flags.method === undefined ? Default : Name === flags.method));
     if (method === undefined) {
       throw new UsageError(
@@ -36,7 +35,7 @@ export const login = apiCommand({
     const token =
       Type === "OIDC"
         ? await byBrowser(api, AuthMethodName, flags["oidc-callback-addr"] ?? "localhost:4649")
-        : await api.put<Token>("/v1/acl/login", { AuthMethodName, LoginToken });
+        : await api.call("PUT /v1/acl/login", { body: { AuthMethodName, LoginToken } });
     if (await printFormatted(flags, token)) return 0;
     print(`Successfully logged in via ${Type} and ${AuthMethodName}\n`);
     printToken(token);
@@ -45,7 +44,7 @@ export const login = apiCommand({
 });
 
 /** The provider sends the browser back to this command, with what the cluster needs to ask who it was. */
-async function byBrowser(api: Api, AuthMethodName: string, address: string): Promise<Token> {
+async function byBrowser(api: Api, AuthMethodName: string, address: string): Promise<AclToken> {
   const place = URL.parse(`http://${address}`);
   if (place === null) throw new UsageError("-oidc-callback-addr needs HOST:PORT");
   const RedirectURI = `http://${address}/oidc/callback`;
@@ -59,12 +58,12 @@ async function byBrowser(api: Api, AuthMethodName: string, address: string): Pro
   server.on("error", came.reject).listen(Number(place.port || "80"), place.hostname);
   try {
     const request = { AuthMethodName, RedirectURI, ClientNonce: randomUUID() };
-    const { AuthURL } = await api.put<{ AuthURL: string }>("/v1/acl/oidc/auth-url", request);
+    const { AuthURL } = await api.call("PUT /v1/acl/oidc/auth-url", { body: request });
     process.stderr.write(`Log in here, in a browser on this machine:\n\n${AuthURL}\n\n`);
     const given = await came.promise;
     if (given.has("error")) throw new Error(`${given.get("error")}: ${given.get("error_description") ?? ""}`);
     const [Code, State, Iss] = ["code", "state", "iss"].map((name) => given.get(name) ?? "");
-    return await api.put<Token>("/v1/acl/oidc/complete-auth", { ...request, Code, State, Iss });
+    return await api.call("PUT /v1/acl/oidc/complete-auth", { body: { ...request, Code, State, Iss } });
   } finally {
     server.close();
     server.closeAllConnections();

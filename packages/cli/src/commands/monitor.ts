@@ -11,13 +11,14 @@ export const monitor = apiCommand({
     json: flag.switch("As JSON."),
   },
   async run({ api, flags }) {
-    const log = await api.stream("/v1/agent/monitor", {
+    const query = {
       log_level: flags["log-level"] ?? "info",
       node_id: flags["node-id"],
       server_id: flags["server-id"],
       log_json: flags.json,
       plain: true,
-    });
+    };
+    const log = await api.stream("GET /v1/agent/monitor", { query });
     for await (const piece of log) process.stdout.write(piece);
     return 0;
   },

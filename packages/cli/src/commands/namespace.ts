@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
-import type { Namespace } from "@steppe/proto";
-import { type Api, ApiError } from "../api/api.ts";
-import { apiCommand } from "../api/connection.ts";
+import { ApiError, type Namespace } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
@@ -13,7 +12,7 @@ export const list = apiCommand({
   description: "Lists namespaces.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const namespaces = await api.get<Namespace[]>("/v1/namespaces");
+    const namespaces = await api.call("GET /v1/namespaces");
     if (await printFormatted(flags, namespaces)) return 0;
     const listed = tableOf(namespaces, [
       ["Name", (it) => it.Name],
@@ -38,11 +37,12 @@ export const apply = apiCommand({
     const namespace =
       name === "-" || existsSync(name) ? await readFile(name, flags.json) : { Name: name, ...(await find(api, name)) };
     const { description: Description, quota: Quota } = flags;
-    await api.put("/v1/namespace", {
+    const body = {
       ...namespace,
       ...(Description !== undefined && { Description }),
       ...(Quota !== undefined && { Quota }),
-    });
+    };
+    await api.call("PUT /v1/namespace", { body });
     print(`Successfully applied namespace "${namespace.Name}"!`);
     return 0;
   },
@@ -56,7 +56,7 @@ async function readFile(file: string, isJson: boolean): Promise<{ readonly Name?
 
 async function find(api: Api, name: string): Promise<Namespace | undefined> {
   try {
-    return await api.get<Namespace>(`/v1/namespace/${encodeURIComponent(name)}`);
+    return await api.call("GET /v1/namespace/{id}", { id: name });
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return undefined;
     throw error;
@@ -69,7 +69,7 @@ export const status = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAME is needed");
-    const namespace = await api.get<Namespace>(`/v1/namespace/${encodeURIComponent(name)}`);
+    const namespace = await api.call("GET /v1/namespace/{id}", { id: name });
     if (await printFormatted(flags, namespace)) return 0;
     const { Capabilities: may, NodePoolConfiguration: pools } = namespace;
     const list = (names: readonly string[] | null | undefined, otherwise = "") => names?.join(",") || otherwise;
@@ -103,7 +103,7 @@ export const inspect = apiCommand({
   flags: { t: flag.text("TEMPLATE", "By a Go template.") },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAME is needed");
-    const namespace = await api.get<Namespace>(`/v1/namespace/${encodeURIComponent(name)}`);
+    const namespace = await api.call("GET /v1/namespace/{id}", { id: name });
     await printFormatted({ json: true, t: flags.t }, namespace);
     return 0;
   },
@@ -115,7 +115,7 @@ export const remove = apiCommand({
   flags: {},
   async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("NAME is needed");
-    await api.delete(`/v1/namespace/${encodeURIComponent(name)}`);
+    await api.call("DELETE /v1/namespace/{id}", { id: name });
     print(`Successfully deleted namespace "${name}"!`);
     return 0;
   },

@@ -14,11 +14,8 @@ export const create = apiCommand({
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
-    const made = await api.put<{ JWT: string }>("/v1/acl/identity/client-introduction-token", {
-      TTL: flags.ttl,
-      NodeName: flags["node-name"],
-      NodePool: flags["node-pool"],
-    });
+    const body = { TTL: flags.ttl, NodeName: flags["node-name"], NodePool: flags["node-pool"] };
+    const made = await api.call("PUT /v1/acl/identity/client-introduction-token", { body });
     if (!(await printFormatted(flags, made))) print(`Successfully generated client introduction token:\n\n${made.JWT}`);
     return 0;
   },

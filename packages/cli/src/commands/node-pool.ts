@@ -1,4 +1,3 @@
-import type { JobListStub, NodeListStub, NodePool } from "@steppe/proto";
 import { apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -20,7 +19,7 @@ export const apply = apiCommand({
     const text = await readInput(file);
     const { parseNodePool } = await import("@steppe/job-files");
     const pool: { Name?: unknown } = flags.json ? JSON.parse(text) : parseNodePool(text, file);
-    await api.put("/v1/node/pools", pool);
+    await api.call("PUT /v1/node/pools", { body: pool });
     print(`Successfully applied node pool "${pool.Name}"!`);
     return 0;
   },
@@ -31,7 +30,7 @@ export const list = apiCommand({
   description: "Lists node pools.",
   flags: { ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags }) {
-    const pools = await api.get<NodePool[]>("/v1/node/pools", pageQuery(flags));
+    const pools = await api.call("GET /v1/node/pools", { query: pageQuery(flags) });
     if (await printFormatted(flags, pools)) return 0;
     const listed = tableOf(pools, [
       ["Name", (it) => it.Name],
@@ -48,7 +47,7 @@ export const info = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
-    const pool = await api.get<NodePool>(`/v1/node/pool/${encodeURIComponent(name)}`);
+    const pool = await api.call("GET /v1/node/pool/{id}", { id: name });
     if (await printFormatted(flags, pool)) return 0;
     const { NodeIdentityTTL: ttl, SchedulerConfiguration: scheduler } = pool;
     const about = facts([
@@ -77,7 +76,7 @@ export const nodes = apiCommand({
   flags: { verbose: flag.switch("Whole IDs, addresses, versions."), ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
-    const nodes = await api.get<NodeListStub[]>(`/v1/node/pool/${encodeURIComponent(name)}/nodes`, pageQuery(flags));
+    const nodes = await api.call("GET /v1/node/pool/{id}/nodes", { id: name, query: pageQuery(flags) });
     if (await printFormatted(flags, nodes)) return 0;
     print(nodes.length === 0 ? "No nodes registered" : nodeTable(nodes, api.connection, flags));
     return 0;
@@ -90,7 +89,7 @@ export const jobs = apiCommand({
   flags: { ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
-    const jobs = await api.get<JobListStub[]>(`/v1/node/pool/${encodeURIComponent(name)}/jobs`, pageQuery(flags));
+    const jobs = await api.call("GET /v1/node/pool/{id}/jobs", { id: name, query: pageQuery(flags) });
     if (await printFormatted(flags, jobs)) return 0;
     print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection));
     return 0;
@@ -103,7 +102,7 @@ export const remove = apiCommand({
   flags: {},
   async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
-    await api.delete(`/v1/node/pool/${encodeURIComponent(name)}`);
+    await api.call("DELETE /v1/node/pool/{id}", { id: name });
     print(`Successfully deleted node pool "${name}"!`);
     return 0;
   },

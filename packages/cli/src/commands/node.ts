@@ -1,11 +1,10 @@
-import type { Allocation, AllocListStub, Node, NodeListStub } from "@steppe/proto";
-import type { Api } from "../api/api.ts";
-import { apiCommand } from "../api/connection.ts";
+import type { HostStats, Node } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { secondsOf } from "../duration.ts";
 import { flag } from "../flag.ts";
-import { allocationTable } from "../output/allocations.ts";
+import { type AllocationRow, allocationTable } from "../output/allocations.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { nodeTable } from "../output/nodes.ts";
 import { facts, print, printSection, shortId, table, tableOf } from "../output/print.ts";
@@ -26,12 +25,6 @@ const STATUS_FLAGS = {
 
 type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
-interface HostStats {
-  readonly Uptime: number;
-  readonly Memory: { readonly Total: number; readonly Used: number };
-  readonly CPUTicksConsumed: number;
-}
-
 export const status = apiCommand({
   usage: "node status [options] [NODE]",
   description: "Lists nodes, or tells all of one. With -region '*': nodes of all regions.",
@@ -43,7 +36,9 @@ export const status = apiCommand({
     const [allocations, stats] = await Promise.all([
       allocationsOf(api, node),
       // A node that is down tells nothing.
-      flags.stats ? api.get<HostStats>("/v1/client/stats", { node_id: node.ID }).catch(() => undefined) : undefined,
+      flags.stats
+        ? api.call("GET /v1/client/stats", { query: { node_id: node.ID } }).catch(() => undefined)
+        : undefined,
     ]);
     describe(node, allocations, stats, flags);
     return 0;
@@ -51,14 +46,14 @@ export const status = apiCommand({
 });
 
 /** The list has them whole, with their jobs. */
-async function allocationsOf(api: Api, { ID }: Node): Promise<AllocListStub[]> {
-  const whole = await api.get<(AllocListStub & Pick<Allocation, "Job">)[]>(`/v1/node/${ID}/allocations`);
+async function allocationsOf(api: Api, { ID }: Node): Promise<AllocationRow[]> {
+  const whole = await api.call("GET /v1/node/{id}/allocations", { id: ID });
   return whole.map((it) => ({ ...it, JobVersion: it.Job?.Version ?? 0 }));
 }
 
 async function list(api: Api, flags: StatusFlags): Promise<number> {
   const query = { ...pageQuery(flags), resources: flags.verbose, os: flags.os };
-  const nodes = await api.list<NodeListStub>("/v1/nodes", query);
+  const nodes = await api.call("GET /v1/nodes", { query });
   if (await printFormatted(flags, nodes)) return 0;
   if (flags.quiet) {
     for (const { ID } of nodes) print(ID);
@@ -72,14 +67,14 @@ async function list(api: Api, flags: StatusFlags): Promise<number> {
 async function runningByNode(api: Api): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   const query = { filter: 'ClientStatus == "running"' };
-  const allocations = await api.with({ namespace: "*" }).list<AllocListStub>("/v1/allocations", query);
+  const allocations = await api.with({ namespace: "*" }).call("GET /v1/allocations", { query });
   for (const { NodeID } of allocations) counts.set(NodeID, (counts.get(NodeID) ?? 0) + 1);
   return counts;
 }
 
 function describe(
   node: Node,
-  allocations: readonly AllocListStub[],
+  allocations: readonly AllocationRow[],
   stats: HostStats | undefined,
   flags: StatusFlags,
 ): void {
@@ -112,7 +107,7 @@ function describe(
     printSection("Attributes", facts(Object.entries(node.Attributes ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-function printResources(node: Node, allocations: readonly AllocListStub[], stats: HostStats | undefined): void {
+function printResources(node: Node, allocations: readonly AllocationRow[], stats: HostStats | undefined): void {
   const [cpu, memory, disk] = [
     node.NodeResources?.Cpu?.CpuShares ?? 0,
     node.NodeResources?.Memory?.MemoryMB ?? 0,
@@ -175,12 +170,13 @@ export const drain = apiCommand({
     const node = await findNode(api, names[0], flags.self);
     const { ID } = node;
     if (!flags.monitor) {
-      await api.put(`/v1/node/${ID}/drain`, {
+      const body = {
         NodeID: ID,
         DrainSpec: flags.enable ? { Deadline: deadlineOf(flags), IgnoreSystemJobs: flags["ignore-system"] } : null,
         MarkEligible: flags.disable && !flags["keep-ineligible"],
         Meta: metaOf(node, flags),
-      });
+      };
+      await api.call("PUT /v1/node/{id}/drain", { id: ID, body });
       print(`Node "${ID}" drain strategy ${flags.enable ? "set" : "unset"}`);
     }
     if (!flags.disable && !flags.detach) await monitor(api, ID);
@@ -207,8 +203,8 @@ async function monitor(api: Api, id: string): Promise<void> {
   const say = (text: string) => print(`${formatTime(Date.now() * 1e6)}: ${text}`);
   const states = new Map<string, string>();
   const everywhere = api.with({ namespace: "*" });
-  for await (const node of api.watch<Node>(`/v1/node/${id}`)) {
-    for (const it of await everywhere.get<AllocListStub[]>(`/v1/node/${id}/allocations`)) {
+  for await (const node of api.watch("GET /v1/node/{id}", { id })) {
+    for (const it of await everywhere.call("GET /v1/node/{id}/allocations", { id })) {
       const state = it.DesiredStatus === "run" ? it.ClientStatus : `draining, ${it.ClientStatus}`;
       const before = states.get(it.ID);
       if (before !== undefined && before !== state) say(`Alloc "${shortId(it.ID)}" ${state}`);
@@ -231,7 +227,7 @@ export const eligibility = apiCommand({
     if (flags.enable === flags.disable) throw new UsageError("say -enable or -disable");
     const { ID } = await findNode(api, names[0], flags.self);
     const Eligibility = flags.enable ? "eligible" : "ineligible";
-    await api.put(`/v1/node/${ID}/eligibility`, { NodeID: ID, Eligibility });
+    await api.call("PUT /v1/node/{id}/eligibility", { id: ID, body: { NodeID: ID, Eligibility } });
     print(`Node "${ID}" scheduling eligibility set: ${Eligibility} for scheduling`);
     return 0;
   },

@@ -2,14 +2,11 @@ import { randomUUID } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
-import type { KeyringStatus, RootKeyMeta } from "@steppe/proto";
 import { askForRebuild, inspectLog, inspectSnapshot } from "@steppe/server";
 import { apiCommand } from "../api/connection.ts";
 import { command, commandGroup } from "../command.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
-
-const SNAPSHOT = "/v1/operator/snapshot";
 
 const save = apiCommand({
   usage: "operator snapshot save [-stale] [options] [FILE]",
@@ -26,7 +23,7 @@ const save = apiCommand({
     const temporary = `${file}.${randomUUID().slice(0, 8)}.new`;
     try {
       await pipeline(
-        await api.stream(SNAPSHOT, { stale: flags.stale || undefined }),
+        await api.stream("GET /v1/operator/snapshot", { query: { stale: flags.stale || undefined } }),
         createWriteStream(temporary, { flags: "wx", mode: 0o600, flush: true }),
       );
       const { about, bytes } = await inspectSnapshot(temporary);
@@ -47,10 +44,7 @@ const restore = apiCommand({
   async run({ api, names: [file] }) {
     if (file === undefined) throw new UsageError("FILE is needed");
     await inspectSnapshot(file);
-    const { Index, Warnings } = await api.upload<{ Index: number; Warnings?: string }>(
-      SNAPSHOT,
-      createReadStream(file),
-    );
+    const { Index, Warnings } = await api.call("PUT /v1/operator/snapshot", { upload: createReadStream(file) });
     process.stdout.write(`restored ${file}; the region goes on at index ${Index}\n`);
     if (Warnings !== undefined) process.stderr.write(`Warning: ${Warnings}\n`);
     return 0;
@@ -80,17 +74,15 @@ const inspect = command({
   },
 });
 
-const KEYRING = "/v1/operator/keyring";
-
 const keyringStatus = apiCommand({
   usage: "operator keyring status [options]",
   description: `Tells whether variables can be written, and lists those that cannot be read.
     Exits with 1 when something is wrong.`,
   flags: {},
   async run({ api }) {
-    const { Problem, UnreadableVariables } = await api.get<KeyringStatus>(`${KEYRING}/status`);
+    const { Problem, UnreadableVariables } = await api.call("GET /v1/operator/keyring/status");
     process.stdout.write(`${Problem || "all variables can be read and written"}\n`);
-    const rows = UnreadableVariables.map(({ Namespace, Path }) => [Namespace, Path] as const);
+    const rows = (UnreadableVariables ?? []).map(({ Namespace, Path }) => [Namespace, Path] as const);
     if (rows.length > 0) print([["Namespace", "Path"], ...rows]);
     return Problem === "" ? 0 : 1;
   },
@@ -102,7 +94,7 @@ const resetKeyring = apiCommand({
     variables can be read again if that key is found.`,
   flags: {},
   async run({ api }) {
-    const { Key } = await api.put<{ Key: RootKeyMeta }>(`${KEYRING}/reset`);
+    const { Key } = await api.call("PUT /v1/operator/keyring/reset");
     process.stdout.write(`began a new keyring with root key ${Key.KeyID}; back up its wrapping key\n`);
     process.stdout.write("`steppe operator keyring status` lists the variables to overwrite or delete\n");
     return 0;

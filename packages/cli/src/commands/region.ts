@@ -8,7 +8,7 @@ export const list = apiCommand({
   description: "Lists all known regions, including those that are stopped or cannot be reached.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const regions = await api.get<{ Name: string; Reachable: boolean }[]>("/v1/operator/regions");
+    const regions = await api.call("GET /v1/operator/regions");
     if (await printFormatted(flags, regions)) return 0;
     const rows = regions.map(({ Name, Reachable }) => [Name, Reachable ? "reachable" : "missing"]);
     print(table(["Name", "Status"], rows));
@@ -24,7 +24,7 @@ export const remove = apiCommand({
   async run({ api, names }) {
     const [name] = names;
     if (name === undefined || names.length > 1) throw new UsageError("exactly one REGION is needed");
-    await api.delete(`/v1/operator/region/${encodeURIComponent(name)}`);
+    await api.call("DELETE /v1/operator/region/{id}", { id: name });
     print(`Removed region "${name}"`);
     return 0;
   },

@@ -1,16 +1,8 @@
-import type { Api } from "../api/api.ts";
-import { apiCommand } from "../api/connection.ts";
+import type { Member } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print, tableOf } from "../output/print.ts";
-
-interface Member {
-  readonly Name: string;
-  readonly Addr: string;
-  readonly Port: number;
-  readonly Status: string;
-  readonly Tags: Readonly<Record<string, string>>;
-}
 
 export const members = apiCommand({
   usage: "server members [options]",
@@ -21,7 +13,7 @@ export const members = apiCommand({
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
-    const { Members } = await api.get<{ Members: Member[] }>("/v1/agent/members");
+    const { Members } = await api.call("GET /v1/agent/members");
     const leaders = await leadersOf(api, [...new Set(Members.map(({ Tags }) => Tags.region ?? ""))]);
     const leads = ({ Addr, Tags }: Member) => leaders.has(`${Addr}:${Tags.port}`);
     const tagged = Members.map((it) => ({ ...it, Tags: { ...it.Tags, Leader: String(leads(it)) } }));
@@ -55,7 +47,7 @@ async function leadersOf(api: Api, regions: readonly string[]): Promise<Readonly
   const ask = (region: string) =>
     api
       .with({ region })
-      .get<string>("/v1/status/leader")
+      .call("GET /v1/status/leader")
       .catch(() => "");
   return new Set(await Promise.all(regions.map(ask)));
 }

@@ -1,4 +1,3 @@
-import type { ServiceRegistration, ServiceStub } from "@steppe/proto";
 import { apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -6,17 +5,12 @@ import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print, shortId, tableOf } from "../output/print.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
-interface ServicesOfNamespace {
-  readonly Namespace: string;
-  readonly Services: readonly ServiceStub[];
-}
-
 export const list = apiCommand({
   usage: "service list [options]",
   description: "Lists services that jobs offer. With -region '*': of all regions.",
   flags: { name: flag.text("NAME", "Only that one."), ...FORMAT_FLAGS },
   async run({ api, flags }) {
-    const namespaces = await api.list<ServicesOfNamespace>("/v1/services");
+    const namespaces = await api.call("GET /v1/services");
     if (await printFormatted(flags, namespaces)) return 0;
     const services = namespaces.flatMap(({ Services, ...where }) => Services.map((it) => ({ ...it, ...where })));
     const named = services.filter(({ ServiceName }) => flags.name === undefined || ServiceName === flags.name);
@@ -37,8 +31,7 @@ export const info = apiCommand({
   flags: { verbose: flag.switch("Whole IDs."), ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("SERVICE is needed");
-    const path = `/v1/service/${encodeURIComponent(name)}`;
-    const places = await api.list<ServiceRegistration>(path, pageQuery(flags));
+    const places = await api.call("GET /v1/service/{id}", { id: name, query: pageQuery(flags) });
     if (await printFormatted(flags, places)) return 0;
     if (places.length === 0) throw new Error(`nobody offers a service "${name}"`);
     const listed = tableOf(places, [

@@ -1,5 +1,4 @@
-import type { Api } from "../api/api.ts";
-import { apiCommand } from "../api/connection.ts";
+import { type Api, apiCommand } from "../api/connection.ts";
 import type { Command } from "../command.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS } from "../output/formatted.ts";
@@ -35,6 +34,6 @@ export const status = apiCommand({
 });
 
 async function kindOf(api: Api, Prefix: string): Promise<Loader | undefined> {
-  const { Matches } = await api.put<{ Matches: Record<string, string[]> }>("/v1/search", { Prefix, Context: "all" });
+  const { Matches } = await api.call("PUT /v1/search", { body: { Prefix, Context: "all" } });
   return KINDS.find(([context]) => (Matches[context] ?? []).length > 0)?.[1];
 }

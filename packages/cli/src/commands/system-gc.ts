@@ -5,7 +5,7 @@ export const gc = apiCommand({
   description: "Takes away jobs, allocations, evaluations and nodes that have ended, without waiting for their time.",
   flags: {},
   async run({ api }) {
-    await api.put("/v1/system/gc");
+    await api.call("PUT /v1/system/gc");
     return 0;
   },
 });

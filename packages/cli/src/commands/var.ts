@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
-import type { Variable, VariableMetadata } from "@steppe/proto";
-import { ApiError } from "../api/api.ts";
+import { ApiError, type Variable } from "@steppe/api-client";
 import { apiCommand } from "../api/connection.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -37,7 +36,7 @@ export const put = apiCommand({
     const Items = /^(-|@.*)$/.test(items[0] as string) ? await itemsOfFile(items[0] as string) : itemsOf(items);
     try {
       const cas = flags.force ? undefined : (flags["check-index"] ?? 0);
-      const written = await api.put<Variable>(`/v1/var/${encodeURI(Path)}`, { Path, Items }, { cas });
+      const written = await api.call("PUT /v1/var/{id}", { id: Path, body: { Path, Items }, query: { cas } });
       const done = `Successfully wrote variable "${Path}" with modify index ${written.ModifyIndex}`;
       const form = formOf(flags, "none");
       if (form === "none") print(done);
@@ -124,7 +123,7 @@ export const get = apiCommand({
   },
   async run({ api, flags, names: [path] }) {
     if (path === undefined) throw new UsageError("PATH is needed");
-    const variable = await api.get<Variable>(`/v1/var/${encodeURI(path)}`);
+    const variable = await api.call("GET /v1/var/{id}", { id: path });
     if (flags.item !== undefined) {
       const value = variable.Items[flags.item];
       if (value === undefined) throw new Error(`variable "${path}" has no item "${flags.item}"`);
@@ -150,7 +149,7 @@ export const list = apiCommand({
     ...PAGE_FLAGS,
   },
   async run({ api, flags, names }) {
-    const variables = await api.get<VariableMetadata[]>("/v1/vars", { prefix: names[0], ...pageQuery(flags) });
+    const variables = await api.call("GET /v1/vars", { query: { prefix: names[0], ...pageQuery(flags) } });
     const form = flags.q ? "terse" : formOf(flags, "table");
     if (await printFormatted({ json: form === "json", t: flags.template ?? flags.t }, variables)) return 0;
     const listed = tableOf(variables, [
@@ -170,7 +169,7 @@ export const purge = apiCommand({
   flags: { "check-index": flag.number("N", "Only if its modify index is N.") },
   async run({ api, flags, names: [path] }) {
     if (path === undefined) throw new UsageError("PATH is needed");
-    await api.delete(`/v1/var/${encodeURI(path)}`, { cas: flags["check-index"] });
+    await api.call("DELETE /v1/var/{id}", { id: path, query: { cas: flags["check-index"] } });
     print(`Successfully purged variable "${path}"!`);
     return 0;
   },

@@ -1,8 +1,11 @@
-import type { AllocListStub } from "@steppe/proto";
+import type { Allocation, AllocListStub } from "@steppe/api-client";
 import { shortId, tableOf } from "./print.ts";
 import { formatWhen } from "./time.ts";
 
-export function allocationTable(allocations: readonly AllocListStub[], verbose = false): string {
+/** What a list stub shares with a whole allocation, and the version of its job. */
+export type AllocationRow = Pick<AllocListStub, (keyof AllocListStub & keyof Allocation) | "JobVersion">;
+
+export function allocationTable(allocations: readonly AllocationRow[], verbose = false): string {
   if (allocations.length === 0) return "No allocations placed";
   return tableOf(allocations, [
     ["ID", (it) => shortId(it.ID, verbose)],

@@ -1,4 +1,4 @@
-import type { Deployment } from "@steppe/proto";
+import type { Deployment } from "@steppe/api-client";
 import { shortId, tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";
 

@@ -1,5 +1,5 @@
 // What a job file changes, line by line: `+` new, `-` gone, `+/-` changed.
-import type { FieldDiff, JobDiff, ObjectDiff, TaskDiff, TaskGroupDiff } from "@steppe/proto";
+import type { FieldDiff, JobDiff, ObjectDiff, TaskDiff, TaskGroupDiff } from "@steppe/api-client";
 import { styled } from "./print.ts";
 
 const MARKS: Readonly<Record<string, string>> = {

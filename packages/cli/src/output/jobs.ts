@@ -1,5 +1,4 @@
-import type { Job, JobListStub, JobSummary } from "@steppe/proto";
-import type { Connection } from "../api/connection.ts";
+import type { Connection, Job, JobListStub, JobSummary } from "@steppe/api-client";
 import { tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";
 
@@ -16,7 +15,7 @@ export function jobTable(
     ["Priority", (it) => it.Priority],
     ["Status", jobStatus],
     ["Submit Date", (it) => formatTime(it.SubmitTime)],
-    ["Health", (it) => healthOf(it.JobSummary)],
+    ["Health", (it) => healthOf(it.JobSummary ?? undefined)],
   ]);
 }
 

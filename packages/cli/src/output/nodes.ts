@@ -1,5 +1,4 @@
-import type { NodeListStub } from "@steppe/proto";
-import type { Connection } from "../api/connection.ts";
+import type { Connection, NodeListStub } from "@steppe/api-client";
 import { shortId, tableOf } from "./print.ts";
 
 /** `running`: how many allocations run on each node, where that was asked for. */

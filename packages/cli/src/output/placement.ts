@@ -1,4 +1,4 @@
-import type { AllocMetric, Evaluation, NodeScoreMeta } from "@steppe/proto";
+import type { AllocMetric, Evaluation, NodeScoreMeta } from "@steppe/api-client";
 import { type Column, tableOf } from "./print.ts";
 
 /** Why a group's instances found no node, a line for each reason. */

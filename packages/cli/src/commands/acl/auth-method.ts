@@ -1,4 +1,4 @@
-import type { AclAuthMethod, AclAuthMethodConfig, AclAuthMethodListStub } from "@steppe/proto";
+import type { AclAuthMethod, AclAuthMethodConfig } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -89,10 +89,8 @@ export const create = apiCommand({
   flags: { name: flag.text("NAME", "Needed."), ...FLAGS },
   async run({ api, flags }) {
     if (flags.name === undefined) throw new UsageError("-name is needed");
-    const method = await api.put<AclAuthMethod>("/v1/acl/auth-method", {
-      Name: flags.name,
-      ...(await fieldsOf(flags)),
-    });
+    const body = { Name: flags.name, ...(await fieldsOf(flags)) };
+    const method = await api.call("PUT /v1/acl/auth-method", { body });
     if (!(await printFormatted(flags, method))) printMethod(method);
     return 0;
   },
@@ -104,10 +102,9 @@ export const update = apiCommand({
   flags: FLAGS,
   async run({ api, flags, names: [Name] }) {
     if (Name === undefined) throw new UsageError("METHOD is needed");
-    const path = `/v1/acl/auth-method/${encodeURIComponent(Name)}`;
-    const before = await api.get<AclAuthMethod>(path);
+    const before = await api.call("GET /v1/acl/auth-method/{id}", { id: Name });
     const fields = await fieldsOf({ ...flags, default: flags.default ?? before.Default });
-    const method = await api.put<AclAuthMethod>(path, { Name, ...fields });
+    const method = await api.call("PUT /v1/acl/auth-method/{id}", { id: Name, body: { Name, ...fields } });
     if (!(await printFormatted(flags, method))) printMethod(method);
     return 0;
   },
@@ -118,7 +115,7 @@ export const list = apiCommand({
   description: "Lists the ways to log in. Needs no token.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const methods = await api.get<AclAuthMethodListStub[]>("/v1/acl/auth-methods");
+    const methods = await api.call("GET /v1/acl/auth-methods");
     if (await printFormatted(flags, methods)) return 0;
     const listed = tableOf(methods, [
       ["Name", (it) => it.Name],
@@ -136,7 +133,7 @@ export const info = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("METHOD is needed");
-    const method = await api.get<AclAuthMethod>(`/v1/acl/auth-method/${encodeURIComponent(name)}`);
+    const method = await api.call("GET /v1/acl/auth-method/{id}", { id: name });
     if (!(await printFormatted(flags, method))) printMethod(method);
     return 0;
   },
@@ -148,7 +145,7 @@ export const remove = apiCommand({
   flags: {},
   async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("METHOD is needed");
-    await api.delete(`/v1/acl/auth-method/${encodeURIComponent(name)}`);
+    await api.call("DELETE /v1/acl/auth-method/{id}", { id: name });
     print(`ACL auth method ${name} successfully deleted`);
     return 0;
   },

@@ -1,4 +1,4 @@
-import type { AclBindingRule, AclBindingRuleListStub } from "@steppe/proto";
+import type { AclBindingRule } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -45,7 +45,7 @@ export const create = apiCommand({
   async run({ api, flags }) {
     const AuthMethod = flags["auth-method"];
     if (AuthMethod === undefined) throw new UsageError("-auth-method is needed");
-    const rule = await api.put<AclBindingRule>("/v1/acl/binding-rule", { AuthMethod, ...fieldsOf(flags) });
+    const rule = await api.call("PUT /v1/acl/binding-rule", { body: { AuthMethod, ...fieldsOf(flags) } });
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
   },
@@ -57,10 +57,10 @@ export const update = apiCommand({
   flags: FLAGS,
   async run({ api, flags, names: [ID] }) {
     if (ID === undefined) throw new UsageError("RULE is needed");
-    const path = `/v1/acl/binding-rule/${encodeURIComponent(ID)}`;
-    const { Description, Selector } = await api.get<AclBindingRule>(path);
+    const { Description, Selector } = await api.call("GET /v1/acl/binding-rule/{id}", { id: ID });
     const given = Object.entries(fieldsOf(flags)).filter(([, value]) => value !== undefined);
-    const rule = await api.put<AclBindingRule>(path, { ID, Description, Selector, ...Object.fromEntries(given) });
+    const body = { ID, Description, Selector, ...Object.fromEntries(given) };
+    const rule = await api.call("PUT /v1/acl/binding-rule/{id}", { id: ID, body });
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
   },
@@ -71,7 +71,7 @@ export const list = apiCommand({
   description: "Lists binding rules.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const rules = await api.get<AclBindingRuleListStub[]>("/v1/acl/binding-rules");
+    const rules = await api.call("GET /v1/acl/binding-rules");
     if (await printFormatted(flags, rules)) return 0;
     const listed = tableOf(rules, [
       ["ID", (it) => it.ID],
@@ -89,7 +89,7 @@ export const info = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [id] }) {
     if (id === undefined) throw new UsageError("RULE is needed");
-    const rule = await api.get<AclBindingRule>(`/v1/acl/binding-rule/${encodeURIComponent(id)}`);
+    const rule = await api.call("GET /v1/acl/binding-rule/{id}", { id });
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
   },
@@ -101,7 +101,7 @@ export const remove = apiCommand({
   flags: {},
   async run({ api, names: [id] }) {
     if (id === undefined) throw new UsageError("RULE is needed");
-    await api.delete(`/v1/acl/binding-rule/${encodeURIComponent(id)}`);
+    await api.call("DELETE /v1/acl/binding-rule/{id}", { id });
     print(`ACL binding rule ${id} successfully deleted`);
     return 0;
   },

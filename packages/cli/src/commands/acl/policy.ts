@@ -1,11 +1,10 @@
-import type { AclPolicy, AclPolicyListStub } from "@steppe/proto";
+import type { AclPolicyListStub } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { readInput } from "../../read-input.ts";
-import type { Token } from "./token.ts";
 
 export const apply = apiCommand({
   usage: "acl policy apply [options] NAME FILE|-",
@@ -18,12 +17,12 @@ export const apply = apiCommand({
   },
   async run({ api, flags, names: [Name, file] }) {
     if (Name === undefined || file === undefined) throw new UsageError("NAME and FILE are needed");
-    const path = `/v1/acl/policy/${encodeURIComponent(Name)}`;
     const { job: JobID, group: Group = "", task: Task = "" } = flags;
     if ((Group !== "" && JobID === undefined) || (Task !== "" && Group === ""))
       throw new UsageError("-task needs -group, and -group needs -job");
     const JobACL = JobID && { Namespace: api.connection.namespace || "default", JobID, Group, Task };
-    await api.put(path, { Name, Description: flags.description ?? "", JobACL, Rules: await readInput(file) });
+    const body = { Name, Description: flags.description ?? "", JobACL, Rules: await readInput(file) };
+    await api.call("PUT /v1/acl/policy/{id}", { id: Name, body });
     print(`Successfully wrote "${Name}" ACL policy!`);
     return 0;
   },
@@ -34,7 +33,7 @@ export const list = apiCommand({
   description: "Lists policies: all to a management token, to others their own.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const policies = await api.get<AclPolicyListStub[]>("/v1/acl/policies");
+    const policies = await api.call("GET /v1/acl/policies");
     if (await printFormatted(flags, policies)) return 0;
     const listed = tableOf(policies, [
       ["Name", (it) => it.Name],
@@ -51,7 +50,7 @@ export const info = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POLICY is needed");
-    const policy = await api.get<AclPolicy>(`/v1/acl/policy/${encodeURIComponent(name)}`);
+    const policy = await api.call("GET /v1/acl/policy/{id}", { id: name });
     if (await printFormatted(flags, policy)) return 0;
     const about = facts([
       ["Name", policy.Name],
@@ -80,12 +79,12 @@ export const self = apiCommand({
   description: "Lists the policies of the token that is used, or of the task that asks by its identity.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const { Type } = await api.get<Token>("/v1/acl/token/self");
+    const { Type } = await api.call("GET /v1/acl/token/self");
     if (Type === "management") {
       print("This is a management token. No individual policies are assigned.");
       return 0;
     }
-    const policies = await api.get<AclPolicyListStub[]>("/v1/acl/policy/self");
+    const policies = await api.call("GET /v1/acl/policy/self");
     if (await printFormatted(flags, policies)) return 0;
     const workload = (of: "JobID" | "Group" | "Task") => (it: AclPolicyListStub) =>
       it.JobACL ? it.JobACL[of] || "<not specified>" : "<unavailable>";
@@ -106,7 +105,7 @@ export const remove = apiCommand({
   flags: {},
   async run({ api, names: [name] }) {
     if (name === undefined) throw new UsageError("POLICY is needed");
-    await api.delete(`/v1/acl/policy/${encodeURIComponent(name)}`);
+    await api.call("DELETE /v1/acl/policy/{id}", { id: name });
     print(`Successfully deleted ${name} policy!`);
     return 0;
   },

@@ -1,17 +1,9 @@
+import type { AclReplicationStatus } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection } from "../../output/print.ts";
-
-interface Replication {
-  readonly Region: string;
-  readonly AuthoritativeRegion: string;
-  readonly Status: string;
-  readonly Revision: number;
-  readonly Changes: readonly string[] | null;
-  readonly Error: string;
-}
 
 export const status = apiCommand({
   usage: "acl replication status [options]",
@@ -19,7 +11,7 @@ export const status = apiCommand({
   Exits with 2 if replication is paused or failing.`,
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const replication = await api.get<Replication>("/v1/acl/replication");
+    const replication = await api.call("GET /v1/acl/replication");
     if (!(await printFormatted(flags, replication))) printReplication(replication, "Pending Changes");
     return ["paused", "failing"].includes(replication.Status) ? 2 : 0;
   },
@@ -34,12 +26,12 @@ export const resume = apiCommand({
   async run({ api, flags }) {
     if (!flags.discard)
       throw new UsageError("-discard is needed: resuming deletes what the authoritative region lacks");
-    printReplication(await api.put<Replication>("/v1/acl/replication/resume", {}), "Changes");
+    printReplication(await api.call("PUT /v1/acl/replication/resume"), "Changes");
     return 0;
   },
 });
 
-function printReplication(it: Replication, heading: string): void {
+function printReplication(it: AclReplicationStatus, heading: string): void {
   print(
     facts([
       ["Region", it.Region],

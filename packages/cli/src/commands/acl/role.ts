@@ -1,4 +1,4 @@
-import type { AclRole } from "@steppe/proto";
+import type { AclRole } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -35,7 +35,7 @@ export const create = apiCommand({
     if (flags.name === undefined || flags.policy.length === 0) throw new UsageError("-name and -policy are needed");
     const Policies = flags.policy.map((Name) => ({ Name }));
     const fields = { Name: flags.name, Description: flags.description ?? "", Policies };
-    const role = await api.put<AclRole>("/v1/acl/role", fields);
+    const role = await api.call("PUT /v1/acl/role", { body: fields });
     if (!(await printFormatted(flags, role))) print(roleFacts(role));
     return 0;
   },
@@ -46,7 +46,7 @@ export const list = apiCommand({
   description: "Lists roles.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const roles = await api.get<AclRole[]>("/v1/acl/roles");
+    const roles = await api.call("GET /v1/acl/roles");
     if (await printFormatted(flags, roles)) return 0;
     const listed = tableOf(roles, [
       ["ID", (it) => it.ID],
@@ -65,7 +65,8 @@ export const info = apiCommand({
   flags: { "by-name": flag.switch("ROLE is its name."), ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("ROLE is needed");
-    const role = await api.get<AclRole>(`/v1/acl/role/${flags["by-name"] ? "name/" : ""}${encodeURIComponent(name)}`);
+    const route = flags["by-name"] ? "GET /v1/acl/role/name/{id}" : "GET /v1/acl/role/{id}";
+    const role = await api.call(route, { id: name });
     if (!(await printFormatted(flags, role))) print(roleFacts(role));
     return 0;
   },
@@ -89,15 +90,15 @@ export const update = apiCommand({
       throw new UsageError("-no-merge needs -name and -policy, too");
     if (name === undefined && description === undefined && policy.length === 0)
       throw new UsageError("-name, -description or -policy is needed");
-    const path = `/v1/acl/role/${encodeURIComponent(ID)}`;
-    const before = await api.get<AclRole>(path);
+    const before = await api.call("GET /v1/acl/role/{id}", { id: ID });
     const policies = new Set([...(alone ? [] : (before.Policies ?? []).map(({ Name }) => Name)), ...policy]);
-    const role = await api.put<AclRole>(path, {
+    const body = {
       ID,
       Name: name ?? before.Name,
       Description: description ?? (alone ? "" : before.Description),
       Policies: [...policies].map((Name) => ({ Name })),
-    });
+    };
+    const role = await api.call("PUT /v1/acl/role/{id}", { id: ID, body });
     if (!(await printFormatted(flags, role))) print(roleFacts(role));
     return 0;
   },
@@ -109,7 +110,7 @@ export const remove = apiCommand({
   flags: {},
   async run({ api, names: [id] }) {
     if (id === undefined) throw new UsageError("ROLE is needed");
-    await api.delete(`/v1/acl/role/${encodeURIComponent(id)}`);
+    await api.call("DELETE /v1/acl/role/{id}", { id });
     print(`ACL role ${id} successfully deleted`);
     return 0;
   },

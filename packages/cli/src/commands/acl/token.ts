@@ -1,3 +1,4 @@
+import type { AclToken } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -6,22 +7,8 @@ import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 import { readInput } from "../../read-input.ts";
 
-export interface Token {
-  readonly AccessorID: string;
-  readonly SecretID: string;
-  readonly Name: string;
-  readonly Type: string;
-  readonly Global: boolean;
-  readonly CreateTime: string;
-  readonly ExpirationTime: string | null;
-  readonly CreateIndex: number;
-  readonly ModifyIndex: number;
-  readonly Policies: readonly string[] | null;
-  readonly Roles: readonly { readonly ID: string; readonly Name: string }[] | null;
-}
-
 /** With its secret. */
-export function printToken(token: Token): void {
+export function printToken(token: AclToken): void {
   const isManagement = token.Type === "management";
   const about = facts([
     ["Accessor ID", token.AccessorID],
@@ -57,7 +44,7 @@ export const bootstrap = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [file] }) {
     const secret = file === undefined ? "" : await readInput(file);
-    const token = await api.put<Token>("/v1/acl/bootstrap", { BootstrapSecret: secret.trim() });
+    const token = await api.call("PUT /v1/acl/bootstrap", { body: { BootstrapSecret: secret.trim() } });
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
@@ -77,14 +64,15 @@ export const create = apiCommand({
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
-    const token = await api.put<Token>("/v1/acl/token", {
+    const body = {
       Name: flags.name ?? "",
       Type: flags.type ?? "client",
       Policies: flags.policy,
       Roles: roleLinks(flags),
       ExpirationTTL: flags.ttl,
       Global: flags.global,
-    });
+    };
+    const token = await api.call("PUT /v1/acl/token", { body });
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
@@ -95,7 +83,7 @@ export const list = apiCommand({
   description: "Lists tokens, without their secrets.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const tokens = await api.get<Token[]>("/v1/acl/tokens");
+    const tokens = await api.call("GET /v1/acl/tokens");
     if (await printFormatted(flags, tokens)) return 0;
     const listed = tableOf(tokens, [
       ["Name", (it) => it.Name],
@@ -115,7 +103,7 @@ export const info = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [accessor] }) {
     if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
-    const token = await api.get<Token>(`/v1/acl/token/${encodeURIComponent(accessor)}`);
+    const token = await api.call("GET /v1/acl/token/{id}", { id: accessor });
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
@@ -127,7 +115,7 @@ export const self = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     if (api.connection.token === "") throw new Error("no token is given: by -token or NOMAD_TOKEN");
-    const token = await api.get<Token>("/v1/acl/token/self");
+    const token = await api.call("GET /v1/acl/token/self");
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
@@ -146,16 +134,16 @@ export const update = apiCommand({
   },
   async run({ api, flags, names: [accessor] }) {
     if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
-    const path = `/v1/acl/token/${encodeURIComponent(accessor)}`;
-    const before = await api.get<Token>(path);
+    const before = await api.call("GET /v1/acl/token/{id}", { id: accessor });
     const roles = roleLinks(flags);
-    const token = await api.put<Token>(path, {
+    const body = {
       ...before,
       Name: flags.name ?? before.Name,
       Type: flags.type ?? before.Type,
       Policies: flags.policy.length > 0 ? flags.policy : before.Policies,
       Roles: roles.length > 0 ? roles : before.Roles,
-    });
+    };
+    const token = await api.call("PUT /v1/acl/token/{id}", { id: accessor, body });
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
   },
@@ -167,7 +155,7 @@ export const remove = apiCommand({
   flags: {},
   async run({ api, names: [accessor] }) {
     if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
-    await api.delete(`/v1/acl/token/${encodeURIComponent(accessor)}`);
+    await api.call("DELETE /v1/acl/token/{id}", { id: accessor });
     print(`Token ${accessor} successfully deleted`);
     return 0;
   },

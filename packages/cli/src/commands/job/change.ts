@@ -1,8 +1,7 @@
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
-import type { AllocListStub, Job } from "@steppe/proto";
-import type { Api } from "../../api/api.ts";
-import { apiCommand } from "../../api/connection.ts";
+import type { AllocListStub, Job } from "@steppe/api-client";
+import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob, monitorEvaluation } from "../../api/monitor.ts";
 import { CapacityLost, reschedule, restartInPlace } from "../../api/restart-allocation.ts";
@@ -31,12 +30,13 @@ export const stop = apiCommand({
     for (const name of names) {
       const job = await findJob(api, name);
       const target = api.with({ namespace: job.Namespace });
-      const { EvalID } = await target.delete<{ EvalID: string }>(`/v1/job/${encodeURIComponent(job.ID)}`, {
+      const query = {
         purge: flags.purge,
         global: flags.global,
         no_shutdown_delay: flags["no-shutdown-delay"],
         eval_priority: flags["eval-priority"],
-      });
+      };
+      const { EvalID } = await target.call("DELETE /v1/job/{id}", { id: job.ID, query });
       if (EvalID === "") print(`Job "${job.ID}" stopped`);
       else if (flags.detach) print(EvalID);
       else code = Math.max(code, await monitorEvaluation(target, EvalID, flags.verbose));
@@ -54,16 +54,17 @@ export const scale = apiCommand({
     if (name === undefined || !/^\d+$/.test(count ?? "")) throw new UsageError("JOB and COUNT are needed");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
-    const Group = group ?? (await onlyGroup(await target.get<Job>(`/v1/job/${encodeURIComponent(ID)}`)));
+    const Group = group ?? (await onlyGroup(await target.call("GET /v1/job/{id}", { id: ID })));
     const body = { Count: Number(count), Target: { Job: ID, Group }, Message: "submitted using the Steppe CLI" };
     return await changeJob(target, ID, "scale", body, flags);
   },
 });
 
 function onlyGroup({ TaskGroups }: Job): string {
-  const [only, another] = TaskGroups.map(({ Name }) => Name);
+  const names = (TaskGroups ?? []).map(({ Name }) => Name);
+  const [only, another] = names;
   if (only !== undefined && another === undefined) return only;
-  throw new UsageError(`name one of the groups ${TaskGroups.map(({ Name }) => Name).join(", ")}`);
+  throw new UsageError(`name one of the groups ${names.join(", ")}`);
 }
 
 export const evaluate = apiCommand({
@@ -106,7 +107,7 @@ export const restart = apiCommand({
     checkRestartFlags(flags);
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
-    const all = await target.get<AllocListStub[]>(`/v1/job/${encodeURIComponent(ID)}/allocations`);
+    const all = await target.call("GET /v1/job/{id}/allocations", { id: ID });
     const running = all.filter((it) => isToRestart(it, flags));
     if (flags.reschedule && running.some(({ JobType }) => JobType === "sysbatch")) {
       throw new UsageError("a sysbatch job cannot be rescheduled; leave out -reschedule to restart its tasks in place");
@@ -218,11 +219,11 @@ export const dispatch = apiCommand({
       IdPrefixTemplate: flags["id-prefix-template"],
       Priority: flags.priority,
     };
-    const { DispatchedJobID, EvalID } = await target.put<{ DispatchedJobID: string; EvalID: string }>(
-      `/v1/job/${encodeURIComponent(ID)}/dispatch`,
+    const { DispatchedJobID, EvalID } = await target.call("PUT /v1/job/{id}/dispatch", {
+      id: ID,
       body,
-      { idempotency_token: flags["idempotency-token"] },
-    );
+      query: { idempotency_token: flags["idempotency-token"] },
+    });
     print(
       facts([
         ["Dispatched Job ID", DispatchedJobID],
@@ -238,8 +239,7 @@ export const dispatch = apiCommand({
 
 /** Resolves with the exit code once no allocation of the job runs any more. */
 async function untilEnded(api: Api, id: string): Promise<number> {
-  const path = `/v1/job/${encodeURIComponent(id)}/allocations`;
-  for await (const allocations of api.watch<AllocListStub[]>(path)) {
+  for await (const allocations of api.watch("GET /v1/job/{id}/allocations", { id })) {
     if (allocations.some(({ ClientStatus }) => ClientStatus === "pending" || ClientStatus === "running")) continue;
     print(allocationTable(allocations));
     return allocations.every(({ ClientStatus }) => ClientStatus === "complete") ? 0 : 2;

@@ -1,10 +1,9 @@
-import type { AllocListStub } from "@steppe/proto";
-import type { Api } from "../../api/api.ts";
-import { apiCommand } from "../../api/connection.ts";
+import type { AllocListStub } from "@steppe/api-client";
+import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
+import { readOutput, writeLines } from "../../api/follow.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
-import { readOutput, writeLines } from "../../output/follow.ts";
 import { shortId, styled } from "../../output/print.ts";
 
 const FLAGS = {
@@ -28,7 +27,6 @@ export const logs = apiCommand({
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
-    const path = `/v1/job/${encodeURIComponent(ID)}/allocations`;
     const shown = new Set<string>();
     const begun: Promise<void>[] = [];
     const show = (allocations: readonly AllocListStub[], lines: number | undefined) => {
@@ -47,12 +45,12 @@ export const logs = apiCommand({
       }
     };
     if (!flags.f) {
-      show(await target.get<AllocListStub[]>(path), flags.n);
+      show(await target.call("GET /v1/job/{id}/allocations", { id: ID }), flags.n);
       await Promise.all(begun);
       return 0;
     }
     let isFirst = true;
-    for await (const allocations of target.watch<AllocListStub[]>(path)) {
+    for await (const allocations of target.watch("GET /v1/job/{id}/allocations", { id: ID })) {
       // Of those that come later, all of it.
       show(allocations, isFirst ? (flags.n ?? 10) : undefined);
       isFirst = false;

@@ -1,6 +1,5 @@
-import type { AllocListStub, Deployment, Evaluation, Job, JobListStub, JobSummary } from "@steppe/proto";
-import type { Api } from "../../api/api.ts";
-import { apiCommand } from "../../api/connection.ts";
+import type { AllocListStub, Deployment, Evaluation, Job, JobListStub, JobSummary } from "@steppe/api-client";
+import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -43,7 +42,7 @@ export const status = apiCommand({
 });
 
 async function list(api: Api, flags: StatusFlags): Promise<number> {
-  const jobs = await api.list<JobListStub>("/v1/jobs", { meta: flags.t !== undefined });
+  const jobs = await api.call("GET /v1/jobs", { query: { meta: flags.t !== undefined } });
   if (await printFormatted(flags, () => withDetails(api, jobs))) return 0;
   print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection));
   return 0;
@@ -54,9 +53,9 @@ type OfRegion<T> = T & { readonly Region?: string };
 /** Jobs with what programs know from the JSON of a single one. All are asked for at once, however many jobs there are. */
 async function withDetails(api: Api, jobs: readonly OfRegion<JobListStub>[]): Promise<object[]> {
   const [allocations, deployments, evaluations] = await Promise.all([
-    api.list<AllocListStub>("/v1/allocations"),
-    api.list<Deployment>("/v1/deployments"),
-    api.list<Evaluation>("/v1/evaluations"),
+    api.call("GET /v1/allocations"),
+    api.call("GET /v1/deployments"),
+    api.call("GET /v1/evaluations"),
   ]);
   const keyOf = (it: OfRegion<{ readonly Namespace: string }>, job: string) =>
     JSON.stringify([it.Region, it.Namespace, job]);
@@ -85,13 +84,12 @@ interface Told {
 }
 
 async function all(api: Api, id: string, allAllocations: boolean): Promise<Told> {
-  const path = `/v1/job/${encodeURIComponent(id)}`;
   const [job, Summary, Allocations, LatestDeployment, Evaluations] = await Promise.all([
-    api.get<Job>(path),
-    api.get<JobSummary>(`${path}/summary`),
-    api.get<AllocListStub[]>(`${path}/allocations`, { all: allAllocations }),
-    api.get<Deployment | null>(`${path}/deployment`),
-    api.get<Evaluation[]>(`${path}/evaluations`),
+    api.call("GET /v1/job/{id}", { id }),
+    api.call("GET /v1/job/{id}/summary", { id }),
+    api.call("GET /v1/job/{id}/allocations", { id, query: { all: allAllocations } }),
+    api.call("GET /v1/job/{id}/deployment", { id }),
+    api.call("GET /v1/job/{id}/evaluations", { id }),
   ]);
   return { job, Summary, Allocations, LatestDeployment, Evaluations };
 }
@@ -151,7 +149,7 @@ function describe({ job, Summary, Allocations, LatestDeployment, Evaluations }: 
 /** What a periodic or parameterized job has launched. */
 async function printChildren(api: Api, job: Job): Promise<void> {
   const kind = job.Periodic == null ? "dispatch" : "periodic";
-  const jobs = await api.get<JobListStub[]>("/v1/jobs", { prefix: `${job.ID}/${kind}-` });
+  const jobs = await api.call("GET /v1/jobs", { query: { prefix: `${job.ID}/${kind}-` } });
   const launched = tableOf(jobs, [
     ["ID", (it) => it.ID],
     ["Status", (it) => jobStatus(it)],
@@ -195,8 +193,11 @@ export const allocs = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
-    const path = `/v1/job/${encodeURIComponent(ID)}/allocations`;
-    const allocations = await api.with({ namespace: Namespace }).get<AllocListStub[]>(path, { all: flags.all });
+    const allocations = await api.call("GET /v1/job/{id}/allocations", {
+      id: ID,
+      namespace: Namespace,
+      query: { all: flags.all },
+    });
     if (!(await printFormatted(flags, allocations))) print(allocationTable(allocations, flags.verbose));
     return 0;
   },
@@ -214,16 +215,16 @@ export const deployments = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
-    const [target, path] = [api.with({ namespace: Namespace }), `/v1/job/${encodeURIComponent(ID)}`];
+    const target = api.with({ namespace: Namespace });
     if (!flags.latest) {
-      const found = await target.get<Deployment[]>(`${path}/deployments`, { all: flags.all });
+      const found = await target.call("GET /v1/job/{id}/deployments", { id: ID, query: { all: flags.all } });
       return await printDeployments(
         target,
         found.toSorted((a, b) => b.CreateIndex - a.CreateIndex),
         flags,
       );
     }
-    const latest = await target.get<Deployment | null>(`${path}/deployment`);
+    const latest = await target.call("GET /v1/job/{id}/deployment", { id: ID });
     if (await printFormatted(flags, latest)) return 0;
     if (latest === null) throw new Error(`job "${ID}" has no deployment`);
     print(facts(deploymentFacts(latest, flags.verbose)));

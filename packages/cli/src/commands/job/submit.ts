@@ -1,7 +1,6 @@
 import { existsSync, writeFileSync } from "node:fs";
-import type { Job, JobPlanResponse, Variable, VariableMetadata } from "@steppe/proto";
-import type { Api } from "../../api/api.ts";
-import { apiCommand } from "../../api/connection.ts";
+import type { Job, JobPlan } from "@steppe/api-client";
+import { type Api, apiCommand } from "../../api/connection.ts";
 import { monitorEvaluation } from "../../api/monitor.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
@@ -14,11 +13,6 @@ import { print, styled } from "../../output/print.ts";
 import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
 const ABOUT_FILE = "FILE: a job file, a URL, or - for standard input. It is read here, not by the agent.";
-
-interface Registered {
-  readonly EvalID: string;
-  readonly Warnings: string;
-}
 
 export const run = apiCommand({
   usage: "job run [options] FILE",
@@ -42,7 +36,7 @@ export const run = apiCommand({
       return 0;
     }
     const target = ofJob(api, Job);
-    const { EvalID, Warnings } = await target.put<Registered>("/v1/jobs", {
+    const body = {
       Job,
       Submission,
       EnforceIndex: flags["check-index"] !== undefined,
@@ -51,7 +45,8 @@ export const run = apiCommand({
       PreserveResources: flags["preserve-resources"],
       PolicyOverride: flags["policy-override"],
       EvalPriority: flags["eval-priority"] ?? 0,
-    });
+    };
+    const { EvalID, Warnings } = await target.call("PUT /v1/jobs", { body });
     if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
     // Periodic jobs and those that wait for a dispatch start nothing now.
     if (EvalID === "" || flags.detach) {
@@ -79,11 +74,8 @@ const planJob = apiCommand({
   async run({ api, flags, names: [path] }) {
     const { Job } = await readJobFile(path, flags);
     const target = ofJob(api, Job);
-    const answer = await target.put<JobPlanResponse>(`/v1/job/${encodeURIComponent(Job.ID)}/plan`, {
-      Job,
-      Diff: flags.diff,
-      PolicyOverride: flags["policy-override"],
-    });
+    const body = { Job, Diff: flags.diff, PolicyOverride: flags["policy-override"] };
+    const answer = await target.call("PUT /v1/job/{id}/plan", { id: Job.ID, body });
     const groups = Object.values(answer.Annotations?.DesiredTGUpdates ?? {});
     const isChange = groups.some((it) => it.Place + it.Stop + it.Migrate + it.DestructiveUpdate + it.Canary > 0);
     if (!(await printFormatted({ json: flags["json-output"], t: flags.t }, answer)))
@@ -102,7 +94,7 @@ export const plan: Command = {
     }),
 };
 
-function describe(answer: JobPlanResponse, path: string, verbose: boolean): void {
+function describe(answer: JobPlan, path: string, verbose: boolean): void {
   if (answer.Diff != null) print(`${jobDiff(answer.Diff, verbose)}\n`);
   print(styled("bold", "Scheduler dry-run:"));
   const failures = failuresByGroup(answer);
@@ -115,11 +107,6 @@ function describe(answer: JobPlanResponse, path: string, verbose: boolean): void
   print(`To run just this plan, and nothing if somebody changes the job before:\n\n    ${again}`);
 }
 
-interface Validated {
-  readonly ValidationErrors: readonly string[] | null;
-  readonly Warnings: string;
-}
-
 export const validate = apiCommand({
   usage: "job validate [options] FILE",
   description: `Tells whether a job file would be taken. Exit code 1 when it would not.
@@ -127,7 +114,7 @@ export const validate = apiCommand({
   flags: JOB_FILE_FLAGS,
   async run({ api, flags, names }) {
     const { Job } = await readJobFile(names[0], flags);
-    const { ValidationErrors, Warnings } = await ofJob(api, Job).put<Validated>("/v1/validate/job", { Job });
+    const { ValidationErrors, Warnings } = await ofJob(api, Job).call("PUT /v1/validate/job", { body: { Job } });
     if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
     const errors = ValidationErrors ?? [];
     if (errors.length === 0) {
@@ -191,7 +178,7 @@ export const init = apiCommand({
   },
   async run({ api, flags, names }) {
     if (flags["list-templates"]) {
-      const templates = await api.get<VariableMetadata[]>("/v1/vars", { prefix: TEMPLATES });
+      const templates = await api.call("GET /v1/vars", { query: { prefix: TEMPLATES } });
       for (const { Path } of templates) print(Path.slice(TEMPLATES.length));
       return 0;
     }
@@ -207,7 +194,7 @@ export const init = apiCommand({
 });
 
 async function templateOf(api: Api, name: string): Promise<string> {
-  const { Items } = await api.get<Variable>(`/v1/var/${encodeURI(TEMPLATES + name)}`);
+  const { Items } = await api.call("GET /v1/var/{id}", { id: TEMPLATES + name });
   if (Items.template === undefined) throw new Error(`variable "${TEMPLATES}${name}" has no item "template"`);
   return Items.template;
 }

@@ -1,4 +1,4 @@
-import type { Deployment, Job, JobDiff, JobListStub, JobSubmission } from "@steppe/proto";
+import type { JobSubmission } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob } from "../../api/monitor.ts";
@@ -10,12 +10,6 @@ import { facts, print } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 import { MONITOR_FLAGS } from "../../shared-flags.ts";
 import { changeDeployment } from "../deployment.ts";
-
-interface Versions {
-  readonly Versions: readonly Job[];
-  /** Of each version to the one before. */
-  readonly Diffs: readonly JobDiff[] | null;
-}
 
 export const history = apiCommand({
   usage: "job history [options] JOB",
@@ -31,12 +25,8 @@ export const history = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
-    const path = `/v1/job/${encodeURIComponent(ID)}/versions`;
-    const { Versions, Diffs } = await api.with({ namespace: Namespace }).get<Versions>(path, {
-      diffs: flags.p,
-      diff_version: flags["diff-version"],
-      diff_tag: flags["diff-tag"],
-    });
+    const query = { diffs: flags.p, diff_version: flags["diff-version"], diff_tag: flags["diff-tag"] };
+    const { Versions, Diffs } = await api.call("GET /v1/job/{id}/versions", { id: ID, namespace: Namespace, query });
     const told = Versions.map((job, i) => ({ job, diff: Diffs?.[i] })).filter(
       ({ job }) => flags.version === undefined || job.Version === flags.version,
     );
@@ -69,22 +59,23 @@ export const inspect = apiCommand({
   },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) {
-      if (await printFormatted(flags, () => api.get<JobListStub[]>("/v1/jobs"))) return 0;
+      if (await printFormatted(flags, () => api.call("GET /v1/jobs"))) return 0;
       throw new UsageError("JOB is needed");
     }
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
-    const path = `/v1/job/${encodeURIComponent(ID)}`;
-    const current = await target.get<Job>(path);
+    const current = await target.call("GET /v1/job/{id}", { id: ID });
     const version = flags.version ?? current.Version;
     if (flags.hcl) {
-      const submission = await target.get<JobSubmission>(`${path}/submission`, { version });
+      const submission = await target.call("GET /v1/job/{id}/submission", { id: ID, query: { version } });
       print(submission.Source);
       if (flags["with-vars"]) printVariables(submission);
       return 0;
     }
     const { Versions } =
-      flags.version === undefined ? { Versions: [current] } : await target.get<{ Versions: Job[] }>(`${path}/versions`);
+      flags.version === undefined
+        ? { Versions: [current] }
+        : await target.call("GET /v1/job/{id}/versions", { id: ID });
     const Job = Versions.find((it) => it.Version === version);
     if (Job === undefined) throw new Error(`job "${ID}" has no version ${version} any more`);
     if (!(await printFormatted(flags, Job))) print(JSON.stringify({ Job }, null, 4));
@@ -106,9 +97,10 @@ export const revert = apiCommand({
     if (name === undefined || version === undefined) throw new UsageError("JOB and VERSION are needed");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
-    const path = `/v1/job/${encodeURIComponent(ID)}/versions`;
     const tagged = async () =>
-      (await target.get<{ Versions: Job[] }>(path)).Versions.find(({ VersionTag }) => VersionTag?.Name === version);
+      (await target.call("GET /v1/job/{id}/versions", { id: ID })).Versions.find(
+        ({ VersionTag }) => VersionTag?.Name === version,
+      );
     const JobVersion = /^\d+$/.test(version) ? Number(version) : (await tagged())?.Version;
     if (JobVersion === undefined) throw new Error(`job "${ID}" has no version with the tag "${version}"`);
     return await changeJob(target, ID, "revert", { JobID: ID, JobVersion }, flags);
@@ -122,8 +114,7 @@ export const promote = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is needed");
     const { ID, Namespace } = await findJob(api, name);
-    const path = `/v1/job/${encodeURIComponent(ID)}/deployment`;
-    const deployment = await api.with({ namespace: Namespace }).get<Deployment | null>(path);
+    const deployment = await api.call("GET /v1/job/{id}/deployment", { id: ID, namespace: Namespace });
     if (deployment === null) throw new Error(`job "${ID}" has no deployment to promote`);
     const { group: Groups } = flags;
     return await changeDeployment(api, deployment, "promote", { All: Groups.length === 0, Groups }, flags);

@@ -1,5 +1,6 @@
 import type { Writable } from "node:stream";
-import type { Api, Query } from "../api/api.ts";
+import type { Query, StreamRoute } from "@steppe/api-client";
+import type { Api } from "./connection.ts";
 
 export interface TaskOutput {
   readonly allocation: string;
@@ -23,29 +24,40 @@ const QUIET_MS = 200;
 const BYTES = "latin1";
 
 /** A task's output, piece by piece. With `follow` it ends with the task. */
-export function readOutput(api: Api, output: TaskOutput, options: FollowOptions): AsyncGenerator<Buffer> {
+export function readOutput(api: Api, output: TaskOutput, options: FollowOptions): AsyncGenerator<Uint8Array> {
   const { allocation, task, type } = output;
-  return read(api, `/v1/client/fs/logs/${allocation}`, { task, type }, options);
+  return read(api, "GET /v1/client/fs/logs/{id}", allocation, { task, type }, options);
 }
 
 /** A file of an allocation, likewise. */
-export function readFile(api: Api, allocation: string, path: string, options: FollowOptions): AsyncGenerator<Buffer> {
-  return read(api, `/v1/client/fs/stream/${allocation}`, { path }, options);
+export function readFile(
+  api: Api,
+  allocation: string,
+  path: string,
+  options: FollowOptions,
+): AsyncGenerator<Uint8Array> {
+  return read(api, "GET /v1/client/fs/stream/{id}", allocation, { path }, options);
 }
 
-async function* read(api: Api, path: string, what: Query, options: FollowOptions): AsyncGenerator<Buffer> {
+async function* read(
+  api: Api,
+  route: StreamRoute,
+  id: string,
+  what: Query,
+  options: FollowOptions,
+): AsyncGenerator<Uint8Array> {
   const { follow, lines, bytes } = options;
   const offset = bytes ?? (lines === undefined ? undefined : lines * LINE_BYTES);
   const from = offset === undefined ? {} : { origin: "end", offset };
-  const stream = await api.stream(path, { ...what, ...from, follow, plain: true });
-  const pieces: AsyncIterator<Buffer> = stream[Symbol.asyncIterator]();
+  const stream = await api.stream(route, { id, query: { ...what, ...from, follow, plain: true } });
+  const pieces = stream[Symbol.asyncIterator]();
   let next = pieces.next();
   if (lines !== undefined) {
     let there = "";
     while (there.length < lines * LINE_BYTES) {
       const piece = await (follow ? Promise.race([next, quiet()]) : next);
       if (piece === undefined || piece.done === true) break;
-      there += piece.value.toString(BYTES);
+      there += Buffer.from(piece.value).toString(BYTES);
       next = pieces.next();
     }
     yield Buffer.from(lastLines(there, lines), BYTES);
@@ -67,11 +79,11 @@ function lastLines(text: string, count: number): string {
 }
 
 /** Writes whole lines, each behind its origin, so that those of several tasks can stand between each other. */
-export async function writeLines(pieces: AsyncIterable<Buffer>, prefix: string, out: Writable): Promise<void> {
+export async function writeLines(pieces: AsyncIterable<Uint8Array>, prefix: string, out: Writable): Promise<void> {
   const write = (line: string) => out.write(Buffer.concat([Buffer.from(prefix), Buffer.from(`${line}\n`, BYTES)]));
   let rest = "";
   for await (const piece of pieces) {
-    const lines = (rest + piece.toString(BYTES)).split("\n");
+    const lines = (rest + Buffer.from(piece).toString(BYTES)).split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) write(line);
   }
