@@ -15,10 +15,8 @@ export async function submissionOf(
 /** As it was, with the source and the variables that were given. */
 export async function startAgain(name: JobName, job: Job): Promise<void> {
   const Submission = await submissionOf(name, job.Version);
-  await api.call("PUT /v1/jobs", {
-    ...name,
-    body: { Job: { ...job, Stop: false }, ...(Submission && { Submission }) },
-  });
+  const body = { Job: { ...job, Stop: false }, ...(Submission && { Submission }) };
+  await api.call("PUT /v1/jobs", { ...name, body });
 }
 
 export function stop(name: JobName, purge: boolean): Promise<unknown> {

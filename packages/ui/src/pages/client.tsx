@@ -26,10 +26,7 @@ export function Client() {
   const loaded = useLoaded(
     `client ${region} ${id}`,
     (signal) => api.call("GET /v1/node/{id}", { id, region, signal }),
-    {
-      region,
-      topics: [eventTopic("Node", id)],
-    },
+    { region, topics: [eventTopic("Node", id)] },
   );
   const { value: node } = loaded;
   return (

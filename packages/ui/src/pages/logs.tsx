@@ -111,12 +111,8 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
     }, 100);
     const read = async (source: Source, n: number) => {
       const query = { task: source.task, type, follow: true, plain: true, origin: "end", offset: FIRST_BYTES };
-      const response = await api.stream("GET /v1/client/fs/logs/{id}", {
-        id: source.allocation,
-        region,
-        query,
-        signal: over.signal,
-      });
+      const options = { id: source.allocation, region, query, signal: over.signal };
+      const response = await api.stream("GET /v1/client/fs/logs/{id}", options);
       for await (const text of readLines(response)) waiting.push({ key: count++, source: n, text });
     };
     for (const [n, source] of sources.entries()) {

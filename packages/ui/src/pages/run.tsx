@@ -173,10 +173,8 @@ async function jobOf(region: string, source: string, variables: string): Promise
     const value = JSON.parse(source) as Job | { readonly Job: Job };
     return "Job" in value ? value.Job : value;
   }
-  return await api.call("PUT /v1/jobs/parse", {
-    region,
-    body: { JobHCL: source, Variables: variables, Canonicalize: false },
-  });
+  const body = { JobHCL: source, Variables: variables, Canonicalize: false };
+  return await api.call("PUT /v1/jobs/parse", { region, body });
 }
 
 function isApiJson(source: string): boolean {

@@ -116,11 +116,8 @@ function Form({
   const save = async () => {
     const Items = Object.fromEntries(items.value.filter(([key]) => key !== ""));
     try {
-      await api.call("PUT /v1/var/{id}", {
-        ...target,
-        id: name.value,
-        body: { Path: name.value, Namespace: namespace, Items },
-      });
+      const body = { Path: name.value, Namespace: namespace, Items };
+      await api.call("PUT /v1/var/{id}", { ...target, id: name.value, body });
     } catch (error) {
       if (error instanceof ApiError && error.status === 409) throw new Error("Somebody else has changed it since.");
       throw error;

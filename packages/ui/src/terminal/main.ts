@@ -31,10 +31,8 @@ fit.fit();
 terminal.focus();
 
 const query = { task, tty: true, command: JSON.stringify(SHELL), ws_handshake: true };
-const address = new URL(
-  api.url("GET /v1/client/allocation/{id}/exec", { id: allocation, region, query }),
-  location.href,
-);
+const path = api.url("GET /v1/client/allocation/{id}/exec", { id: allocation, region, query });
+const address = new URL(path, location.href);
 address.protocol = address.protocol.replace("http", "ws");
 address.hash = "";
 const socket = new WebSocket(address);

@@ -26,17 +26,12 @@ export function Files({ region, allocation, path }: FilesProps) {
   const loaded = useLoaded(
     `file ${allocation} ${name}`,
     async (signal) => {
-      const options = { region, query, signal };
-      const stat = await api.call("GET /v1/client/fs/stat/{id}", { ...options, id: allocation });
-      if (stat.IsDir)
-        return { stat, files: await api.call("GET /v1/client/fs/ls/{id}", { ...options, id: allocation }) };
+      const options = { id: allocation, region, query, signal };
+      const stat = await api.call("GET /v1/client/fs/stat/{id}", options);
+      if (stat.IsDir) return { stat, files: await api.call("GET /v1/client/fs/ls/{id}", options) };
       const offset = Math.max(stat.Size - SHOWN_BYTES, 0);
       const part = { ...options, query: { ...query, offset, limit: SHOWN_BYTES } };
-      return {
-        stat,
-        offset,
-        text: await readText(await api.stream("GET /v1/client/fs/readat/{id}", { ...part, id: allocation })),
-      };
+      return { stat, offset, text: await readText(await api.stream("GET /v1/client/fs/readat/{id}", part)) };
     },
     { everyMs: 5000 },
   );
