@@ -6,8 +6,8 @@ import { expect, test } from "vitest";
 const ROOT = join(import.meta.dirname, "../..");
 const FOR_TESTS = /\.test\.ts$|\/testing\/|\/internal\.ts$/;
 const MAY_HAVE_CYCLES = ["state", "scheduler", "log", "sim"];
-/** Static, bare and dynamic imports, and the module that pino loads by name. */
-const IMPORT = /(?:^(?:import|export) [^;"]*?from |^import |\bimport\(|transport\(\{ target: )"([^"]+)"/gm;
+/** Static, bare and dynamic imports. */
+const IMPORT = /(?:^(?:import|export) [^;"]*?from |^import |\bimport\()"([^"]+)"/gm;
 
 interface Import {
   readonly from: string;

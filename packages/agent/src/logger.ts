@@ -2,7 +2,7 @@ import pino, { type Logger } from "pino";
 import type { LogLevel } from "./config/index.ts";
 
 /** Pretty on a terminal, JSON lines otherwise. Errors are printed with their chain of causes. */
-export function createLogger(level: LogLevel, json: boolean): Logger {
+export async function createLogger(level: LogLevel, json: boolean): Promise<Logger> {
   const options = {
     level,
     base: null,
@@ -11,5 +11,7 @@ export function createLogger(level: LogLevel, json: boolean): Logger {
     serializers: { err: pino.stdSerializers.errWithCause, error: pino.stdSerializers.errWithCause },
   };
   if (json || !process.stdout.isTTY) return pino(options);
-  return pino(options, pino.transport({ target: "pino-pretty", options: { translateTime: "SYS:HH:MM:ss.l" } }));
+  // Not `pino.transport`: it looks for its modules in node_modules, which the bundled command does not have.
+  const { default: pretty } = await import("pino-pretty");
+  return pino(options, pretty({ translateTime: "SYS:HH:MM:ss.l", sync: true }));
 }

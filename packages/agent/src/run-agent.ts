@@ -17,7 +17,7 @@ export async function runAgent(
   read: () => Promise<LoadedConfig>,
 ): Promise<number> {
   holdHeap();
-  const logger = createLogger(config.logLevel, config.logJson);
+  const logger = await createLogger(config.logLevel, config.logJson);
   for (const warning of warnings) logger.warn(warning);
   logger.info(
     { version: STEPPE_VERSION, api: API_VERSION, files, region: config.region, name: config.name },

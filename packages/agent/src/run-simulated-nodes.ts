@@ -26,7 +26,7 @@ const REPORT_MS = 5000;
 
 /** Runs simulated nodes until SIGINT or SIGTERM. Resolves with the exit code. */
 export async function runSimulatedNodes(options: SimulatedNodesOptions): Promise<number> {
-  const logger = createLogger(options.logLevel as LogLevel, options.logJson);
+  const logger = await createLogger(options.logLevel as LogLevel, options.logJson);
   const clock = createClock();
   const channels = createChannels({ clock, logger });
   const nodes = simulateNodes({

@@ -16,7 +16,7 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
     );
   }
   letHeapGrow();
-  const logger = createLogger(config.logLevel, config.logJson);
+  const logger = await createLogger(config.logLevel, config.logJson);
   for (const warning of warnings) logger.warn(warning);
   const [clock, random] = [createClock(), createRandom()];
   const signalled = untilSignalled(logger);

@@ -3,8 +3,8 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createLogger } from "@steppe/agent";
 import { encodeRecord, SnapshotFolder } from "@steppe/log";
+import { silentLogger as logger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { RegisterJob } from "@steppe/proto";
 import { createFiles } from "@steppe/runtime";
@@ -16,7 +16,6 @@ import type { EntrySource } from "./entry-source.ts";
 import { decodeSnapshotPieces } from "./snapshot-state.ts";
 
 const LOG = { epoch: 0, id: "", base: 0 };
-const logger = createLogger("silent", true);
 
 function world() {
   const folder = mkdtempSync(join(tmpdir(), "steppe-snapshots-"));
