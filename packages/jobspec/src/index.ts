@@ -12,6 +12,7 @@ export type {
 } from "./hcl/ast.ts";
 export type { Dialect } from "./hcl/cursor.ts";
 export { EMPTY_SCOPE, evaluate, type Scope } from "./hcl/evaluate.ts";
+export { formatHcl } from "./hcl/format.ts";
 export { type HclFunction, PURE_FUNCTIONS } from "./hcl/functions.ts";
 export { bodyOfObject, type ParseOptions, parseHcl, parseHclExpression } from "./hcl/parse.ts";
 export { BodyReader, type NamedPlace, type ReadBlock } from "./hcl/reader.ts";

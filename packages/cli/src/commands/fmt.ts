@@ -1,9 +1,8 @@
 import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { decodeUtf8, syntaxOf } from "@steppe/job-files";
+import { decodeUtf8, formatHcl, syntaxOf } from "@steppe/job-files";
 import { command } from "../command.ts";
 import { flag } from "../flag.ts";
-import { formatHcl } from "../job-file/format.ts";
 import { rewriteFile } from "../job-file/rewrite-file.ts";
 import { print } from "../output/print.ts";
 
