@@ -1,6 +1,6 @@
 // Requests as nobody sane would send them, and some as somebody would: made from the table of routes.
 
-import type { Resource } from "@steppe/http/internal";
+import type { Path } from "@steppe/http/internal";
 import { jsonOf } from "@steppe/model/internal";
 import fc from "fast-check";
 
@@ -196,10 +196,12 @@ const headers = fc.record(
 const NO_BODY = new Set(["GET", "HEAD", "OPTIONS"]);
 
 /** A request to any route of the table, or beside it. */
-export function requests(resources: readonly Resource[]): fc.Arbitrary<FuzzRequest> {
-  const path = fc.constantFrom(...resources).chain(({ path, suffixes }) => {
-    if (!path.endsWith("/") || path === "/") return fc.constant(path);
-    return fc.tuple(id, fc.constantFrom(...suffixes)).map(([name, { suffix }]) => `${path}${encoded(name)}${suffix}`);
+export function requests(paths: readonly Path[]): fc.Arbitrary<FuzzRequest> {
+  const path = fc.constantFrom(...paths).chain(({ prefix, hasId, endpoints }) => {
+    if (!hasId) return fc.constant(prefix);
+    return fc
+      .tuple(id, fc.constantFrom(...endpoints))
+      .map(([name, { suffix }]) => `${prefix}${encoded(name)}${suffix}`);
   });
   const anyPath = fc.oneof(
     { weight: 30, arbitrary: path },

@@ -1,7 +1,7 @@
 // Every route, asked at random: no answer is a failure that nobody foresaw, and what is refused changes nothing.
 
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
-import { ROUTES } from "@steppe/http/internal";
+import { pathsOf, ROUTES } from "@steppe/http/internal";
 import { mockNode } from "@steppe/model/internal";
 import { decodeSnapshot, encodeSnapshot, tableDigests } from "@steppe/state";
 import fc from "fast-check";
@@ -60,7 +60,7 @@ describe(`every route at random, seed ${SEED}`, () => {
   test.each(Array.from({ length: SLICES }, (_, slice) => slice))(
     "slice %i",
     async (slice) => {
-      const made = fc.sample(requests(ROUTES), { seed: SEED + slice, numRuns: REQUESTS_PER_SLICE });
+      const made = fc.sample(requests(pathsOf(ROUTES)), { seed: SEED + slice, numRuns: REQUESTS_PER_SLICE });
       for (const request of made) await check(request);
     },
     120_000,

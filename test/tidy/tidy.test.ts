@@ -27,7 +27,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   server: [...CORE, "runtime", "access"],
   federation: [...CORE, "access", "server"],
   api: [...CORE, "access", "client", "server", "federation"],
-  http: ["proto", "model", "job-files", "server", "api"],
+  http: ["proto", "model", "job-files", "server", "federation", "api"],
   agent: [
     ...CORE,
     "runtime",

@@ -4,7 +4,7 @@ import { chmod, mkdir, mkdtemp } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type AgentAnswerer, accessOf } from "@steppe/api";
+import { type AgentAnswerer, type Api, accessOf, apiOver, servicesOf } from "@steppe/api";
 import type { NodeAgent } from "@steppe/client";
 import { type Copies, keepCopies } from "@steppe/federation";
 import {
@@ -24,7 +24,6 @@ import {
   type GrpcListener,
   type Implementations,
   listenForGrpc,
-  type RegionServices,
   serveGrpc,
   type TlsIdentity,
 } from "@steppe/regions";
@@ -113,6 +112,8 @@ export async function startAgent(
   const config = temporary === undefined ? given : { ...given, dataDir: temporary };
   const identity = await openTls(config);
   const regions = new RegionOpener(config, logger);
+  // The log's thread then starts while fastify registers its routes.
+  await regions.launched;
   const rpcTls = config.tls?.rpc ? identity : undefined;
   const channels = createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
   const random = createRandom();
@@ -254,21 +255,25 @@ function httpNeeds(running: Running): HttpNeeds {
   const remote = config.server.enabled
     ? undefined
     : createServerClient(() => running.client?.servers() ?? config.client.servers, config.region, channels);
+  const own = () => started(server()).api;
+  const api: Api = remote
+    ? apiOver(() => remote)
+    : { call: (...args) => own().call(...args), stream: (...args) => own().stream(...args) };
+  const services = remote ?? servicesOf(api);
   const told = remote && new KnownMembers(remote, clock, logger);
   return {
     region: config.region,
     name: `${config.name}.${config.region}`,
     datacenter: config.datacenter,
-    route: (region): RegionServices => remote ?? started(server()).router.route(region),
+    api,
+    services,
     regions: () => told?.regions() ?? serving(running).directory.regions(clock.monotonicMs()),
     nodeId: () => running.client?.nodeId ?? "",
     members: (): readonly Member[] => told?.all() ?? serving(running).directory.members(clock.monotonicMs()),
     served: requestTimes(running.meter),
     waiting: running.waiting,
     learnMembers: async (call) => await told?.learn(call),
-    ...(config.acl.enabled && {
-      access: (token, call) => accessOf((remote ?? started(server()).router.route("")).acl, token, call),
-    }),
+    ...(config.acl.enabled && { access: (token, call) => accessOf(services.acl, token, call) }),
     agent: agentInformation({
       config,
       clock,

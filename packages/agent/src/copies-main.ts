@@ -1,14 +1,9 @@
-/**
- * The process that keeps copies of other regions for its server. Their states, and the garbage of following them, are no
- * matter of the process that serves.
- */
-import { Access } from "@steppe/access";
-import { copiedServices, methodOf, NEEDS, type Need } from "@steppe/api";
+import { answerFromCopy } from "@steppe/api";
 import { type CopyRead, type FromCopies, type LogLevel, RegionCopy, type ToCopies } from "@steppe/federation";
 import { type Logger, SteppeError } from "@steppe/model";
-import type { QueryMeta } from "@steppe/proto";
-import { type AnyMethod, type Channels, createChannels, createServerClient, REGION_DEFINITIONS } from "@steppe/regions";
+import { type Channels, createChannels, createServerClient } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
+import { createReader } from "@steppe/server";
 import type { AgentConfig } from "./config/index.ts";
 import { openTls, reloadTls } from "./tls.ts";
 
@@ -84,22 +79,11 @@ async function read(id: number, asked: CopyRead): Promise<void> {
 }
 
 /** Undefined: there is no copy, or an older one than the caller takes. */
-async function answer(
-  { region, service, method, request, rights, ageMaxMs, timeoutMs }: CopyRead,
-  signal: AbortSignal,
-): Promise<Uint8Array | undefined> {
-  const copy = copies.get(region);
-  const done =
-    copy?.serving &&
-    methodOf<AnyMethod | undefined>(copiedServices(copy.serving.replica, region, clock, random), service, method);
-  if (copy?.serving === undefined || done === undefined || copy.ageMs > ageMaxMs) return undefined;
-  const access = rights && new Access(rights.isManagement, rights.rules);
-  if (access !== undefined) methodOf<Need<object>>(NEEDS, service, method)(access, request, copy.serving.replica.view);
-  const found = await done(request, { signal, timeoutMs, ...(access && { access }) });
-  const { Meta } = found as { readonly Meta?: QueryMeta };
-  const told = { ...found, Meta: Meta && { ...Meta, Regions: { OfRows: [], Missing: [], Copied: [region] } } };
-  const definition = Object.entries(REGION_DEFINITIONS[service].methods).find(([name]) => name === method)?.[1];
-  return definition?.responseType.encode(told as never).finish();
+async function answer(asked: CopyRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
+  const copy = copies.get(asked.region);
+  if (copy?.serving === undefined || copy.ageMs > asked.ageMaxMs) return undefined;
+  const reader = createReader(copy.serving.replica, clock, () => random.fraction());
+  return await answerFromCopy(reader, asked, signal);
 }
 
 function send(message: FromCopies): void {

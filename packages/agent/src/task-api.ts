@@ -43,13 +43,6 @@ export class TaskApi {
       const status = await this.#refusal(authToken(headers));
       if (status !== undefined) return reply.code(status).type("text/plain").send(STATUS_CODES[status]);
     });
-    const upgrades = app.server.listeners("upgrade");
-    app.server.removeAllListeners("upgrade");
-    app.server.on("upgrade", async (request, socket, head) => {
-      const status = await this.#refusal(authToken(request.headers));
-      if (status !== undefined) socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
-      else for (const upgrade of upgrades) upgrade.call(app.server, request, socket, head);
-    });
     await app.ready();
     return app;
   }
@@ -76,7 +69,7 @@ export class TaskApi {
     }
     // Without access control there are no tokens but identities.
     const Query = QueryOptions.create({ AllowStale: true });
-    const { Keys } = await this.#needs.route("").keyring.listPublic({ Query }, call);
+    const { Keys } = await this.#needs.services.keyring.listPublic({ Query }, call);
     await jwtVerify(token, createLocalJWKSet({ keys: Keys } as unknown as JSONWebKeySet));
   }
 }

@@ -1,40 +1,20 @@
-export { accessOf, Callers } from "./access/callers.ts";
-export { methodOf } from "./access/guard.ts";
-export { NEEDS, type Need } from "./access/needs.ts";
+export { accessOf } from "./access/callers.ts";
+export { answerFromCopy } from "./answer-from-copy.ts";
+export { type Api, apiOver, servicesOf } from "./api.ts";
+export type { Binding, Bindings, Param } from "./http/binding.ts";
 export { boolField, type Fields, mapField, objectField, parseObject, stringField } from "./http/body.ts";
-export { diffPieces, isLong } from "./http/diff-pieces.ts";
-export type { HttpAgent, HttpReply, HttpRequest } from "./http/exchange.ts";
-export { allocationJson, jobJson, jobPayload } from "./http/job-payload.ts";
-export { metaFields, metaHeaders, missingHeader } from "./http/meta.ts";
-export { rowsOfRegions, withRegion } from "./http/of-regions.ts";
-export {
-  allValues,
-  boolParam,
-  fingerprintOf,
-  intParam,
-  type Params,
-  parseBool,
-  parseParams,
-  queryOf,
-} from "./http/params.ts";
+export { type HttpAgent, type HttpReply, type HttpRequest, type JsonList, textReply } from "./http/exchange.ts";
+export { metaHeaders, missingHeader } from "./http/meta.ts";
+export { allValues, fingerprintOf, hasParam, type Params, parseBool, parseParams, queryOf } from "./http/params.ts";
 export { chooseEncoding, type Encoding, Payload } from "./http/payload.ts";
-export {
-  authToken,
-  readOptions,
-  readWrite,
-  requiredBody,
-  resolveRegion,
-  type Target,
-  targetOf,
-  writeOptions,
-} from "./http/target.ts";
+export { indexHeader } from "./http/replies.ts";
+export { authToken, readOptions, readWrite, requiredBody, targetOf, writeOptions } from "./http/target.ts";
+export { type ApiRequest, type ApiResponse, destinationOf } from "./messages.ts";
+export type { Method } from "./method.ts";
+export { METHODS } from "./methods.ts";
+export { createClientCalls } from "./node-agents/client-calls.ts";
 export { createNodeAgents } from "./node-agents/node-agents.ts";
 export { NodeCalls, noPathToNode } from "./node-agents/node-calls.ts";
 export { NodeStreams } from "./node-agents/node-streams.ts";
-export { createClientCalls } from "./resources/client-calls.ts";
-export { localServices } from "./resources/region.ts";
-export { type AgentAnswerer, createServerCalls } from "./resources/server-calls.ts";
-export { copiedServices } from "./wrappers/copied-services.ts";
-export { withAllRegions } from "./wrappers/services.ts";
-export { withCopies } from "./wrappers/with-copies.ts";
-export { withQueue } from "./wrappers/with-queue.ts";
+export { createPipeline } from "./pipeline.ts";
+export { type AgentAnswerer, createServerCalls } from "./server-calls.ts";

@@ -1,17 +1,16 @@
-import { handOut, isBehindQueuedWrite, isRefusal, type RouteTo, rolloutStatus } from "@steppe/control";
-import { type Call, copyFor, namesRegions, regionsOf, type Service, SteppeError } from "@steppe/model";
+import { handOut, isBehindQueuedWrite, isRefusal, type RouteTo } from "@steppe/control";
+import { type Call, copyFor, namesRegions, regionsOf, SteppeError } from "@steppe/model";
 import {
   type DeregisterJob,
   type Job,
   type JobRegisterResponse,
-  type JobsDefinition,
   type Outcome,
   OwedCopies,
   type RegisterJob,
   type WriteOptions,
 } from "@steppe/proto";
-import { namespaceOf, type Reader, registerReply, type Writer } from "@steppe/server";
-import { jobKey } from "@steppe/state";
+import type { Writer } from "@steppe/server";
+import type { StateView } from "@steppe/state";
 
 /** How far another region may let the answer to a registration wait. */
 const HAND_OUT_MS = 2_500;
@@ -22,10 +21,8 @@ interface Written {
   readonly late: readonly string[];
 }
 
-type Methods = Pick<Service<JobsDefinition>, "rollout">;
-
 /** Jobs that name their regions, seen from one of them. */
-export interface JobRollouts extends Methods {
+export interface JobRollouts {
   /** The job as it is here. Throws `refused` where it names regions and this one is none of them. */
   here(job: Job): Job;
   /**
@@ -39,7 +36,7 @@ export interface JobRollouts extends Methods {
   takeStop(write: WriteOptions | undefined, call: Call, owed: OwedCopies | undefined): Promise<JobRegisterResponse>;
 }
 
-export function createJobRollouts(reader: Reader, writer: Writer, region: string, route: RouteTo): JobRollouts {
+export function createJobRollouts(view: StateView, writer: Writer, region: string, route: RouteTo): JobRollouts {
   /** Resolves with a warning for each region that did not take it. */
   async function handOutAll(given: OwedCopies, Rollout: number, call: Call): Promise<string[]> {
     const owed = { ...given, Rollout };
@@ -47,7 +44,7 @@ export function createJobRollouts(reader: Reader, writer: Writer, region: string
     const [verb, later] = owed.Job === undefined ? ["stop", "it does"] : ["take", "it gets it"];
     const give = async (name: string): Promise<string | undefined> => {
       const notYet = `region "${name}" did not ${verb} the job yet; ${later}`;
-      if (isBehindQueuedWrite(reader.view, owed, name)) return `${notYet} after the writes that are queued for it`;
+      if (isBehindQueuedWrite(view, owed, name)) return `${notYet} after the writes that are queued for it`;
       try {
         return void (await handOut(owed, name, route, timeoutMs));
       } catch (error) {
@@ -98,16 +95,7 @@ export function createJobRollouts(reader: Reader, writer: Writer, region: string
       const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay, Rollout } = owed;
       const Deregister = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
       const value = { Deregister, Rollout, First: false, Owed: undefined };
-      return registerReply(await writer.write(write, call, { $case: "StopCopy", value }));
-    },
-
-    async rollout(request, call) {
-      const key = { kind: "job", id: jobKey(namespaceOf(request.Query), request.JobID) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const index = view.index;
-        return { changedAt: index, index, value: rolloutStatus(view, key.id) };
-      });
-      return { ...value, Meta: meta };
+      return await writer.write(write, call, { $case: "StopCopy", value });
     },
   };
 }

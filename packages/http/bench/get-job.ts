@@ -7,6 +7,7 @@
 import { fork } from "node:child_process";
 import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
+import { apiOver } from "@steppe/api";
 import { fromJson } from "@steppe/model";
 import { type Job, type JobGetResponse, QueryMeta } from "@steppe/proto";
 import { buildApp, type HttpNeeds, type RegionServices } from "../src/index.ts";
@@ -33,7 +34,7 @@ const services = { jobs: { get: async () => answer } } as unknown as RegionServi
 async function serve(): Promise<void> {
   const needs = {
     region: "us",
-    route: () => services,
+    api: apiOver(() => services),
     clock: { after: async () => {}, monotonicMs: () => performance.now() },
   } as unknown as HttpNeeds;
   const app = buildApp(needs);

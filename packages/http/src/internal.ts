@@ -1,9 +1,9 @@
 import type { AgentInformation } from "./needs.ts";
 
 // For tests, here and in test/. Nothing that ships imports this.
-export { routesOf } from "./openapi/document.ts";
+export { type Path, pathsOf } from "./paths.ts";
 export { prometheusText } from "./reply/metrics.ts";
-export type { Resource } from "./resource.ts";
+export { operationsOf } from "./route.ts";
 export { ROUTES } from "./routes.ts";
 
 /** An agent that has nothing to tell, for tests. */

@@ -1,4 +1,4 @@
-import type { HttpAgent } from "@steppe/api";
+import type { Api, HttpAgent } from "@steppe/api";
 import type { JobFile } from "@steppe/job-files";
 import type { Call, RegionServices } from "@steppe/model";
 import type { Sampled } from "@steppe/server";
@@ -10,8 +10,9 @@ export interface HttpNeeds extends HttpAgent {
   /** The name of this agent in the list of members: `<server>.<region>`. */
   readonly name: string;
   readonly datacenter: string;
-  /** Empty = own region. Throws `no-path-to-region`. */
-  route(region: string): RegionServices;
+  readonly api: Api;
+  /** The methods of `api` by name. Each request goes to the region that it names. */
+  readonly services: RegionServices;
   /** Asks a server, where this agent is none, so that what `members` and `regions` tell is of now. */
   learnMembers(call: Call): Promise<void>;
   readonly agent: AgentInformation;

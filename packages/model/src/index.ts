@@ -46,6 +46,7 @@ export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions
 export { multiError } from "./multi-error.ts";
 export { copyFor, namesRegions, regionsOf } from "./multiregion.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
+export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./order.ts";
 export {
   cronSpecs,
   isParameterized,

@@ -20,7 +20,7 @@ export interface Call {
   /** Milliseconds that the caller will wait at most, beyond any time a blocking query asks for. */
   readonly timeoutMs: number;
   /** What the caller may do: lists show no more. Absent where access control is off: everything. */
-  readonly access?: CallerAccess;
+  readonly access?: CallerAccess | undefined;
 }
 
 /** The part of `Access` that services look at. */

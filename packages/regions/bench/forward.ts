@@ -1,11 +1,11 @@
 // What a forwarded read costs: GET of a realistic job from a server in another process, over this
-// package's router and, for comparison, as a gRPC call of its own.
+// package's forwarder and, for comparison, as a gRPC call of its own.
 //   node packages/regions/bench/forward.ts [seconds]
 import { fork } from "node:child_process";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { silentLogger } from "@steppe/model";
 import { Job, JobGetRequest, JobGetResponse, JobsDefinition, Member } from "@steppe/proto";
-import { createChannels, createDirectory, createGrpcServer, createRouter } from "@steppe/regions";
+import { createChannels, createDirectory, createForward, createGrpcServer } from "@steppe/regions";
 import { grpcMethods, mapRegionServices } from "@steppe/regions/internal";
 import { createClock, createRandom } from "@steppe/runtime";
 
@@ -69,16 +69,7 @@ async function compare(port: number, seconds: number, serverCpuMs: () => Promise
   const directory = createDirectory({ self: member("us-1.us", "us", 1), failAfterMs: Number.POSITIVE_INFINITY });
   directory.merge([member("eu-1.eu", "eu", port)], clock.monotonicMs());
   const channels = createChannels({ clock, logger: silentLogger });
-  const local = services;
-  const router = createRouter({
-    self: { region: "us" },
-    directory,
-    local,
-    channels,
-    clock,
-    random,
-    logger: silentLogger,
-  });
+  const forward = createForward({ self: { region: "us" }, directory, channels, clock, random, logger: silentLogger });
 
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), { "grpc.enable_retries": 0 });
   const { get } = grpcMethods(JobsDefinition);
@@ -93,7 +84,7 @@ async function compare(port: number, seconds: number, serverCpuMs: () => Promise
     });
 
   for (const concurrency of [1, 32]) {
-    await measure("forwarded", concurrency, seconds, () => router.route("eu").jobs.get(request, call), serverCpuMs);
+    await measure("forwarded", concurrency, seconds, () => forward("eu").jobs.get(request, call), serverCpuMs);
     await measure("call of its own", concurrency, seconds, grpcJs, serverCpuMs);
   }
   client.close();

@@ -12,7 +12,6 @@ import {
 } from "@steppe/proto";
 import { createStepClock } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { routedServices } from "./routed-services.ts";
 import {
   Cleanup,
   call,
@@ -37,13 +36,6 @@ const blocking = JobGetRequest.create({ JobID: "web", Query: { MinQueryIndex: 7,
 const answering = (Index: number) => serve(cleanup, { region: services({ "jobs.get": () => answer(Index) }) });
 
 describe("region forward, request", () => {
-  it("own region, is the local services themselves", () => {
-    const local = services({});
-    const { router } = caller(cleanup, [], { local });
-
-    for (const region of ["", "us", "global"]) expect(router.route(region)).toBe(local);
-  });
-
   it("read for another region, arrives there with region, hop mark and what the client asked", async () => {
     const seen = deferred<JobGetRequest>();
     const get = (request: JobGetRequest) => {
@@ -52,7 +44,7 @@ describe("region forward, request", () => {
     };
     const server = await serve(cleanup, { region: services({ "jobs.get": get }) });
     const request = JobGetRequest.create({ JobID: "web", Query: { Namespace: "prod", AllowStale: true } });
-    const response = await caller(cleanup, [server.port]).router.route("eu").jobs.get(request, call());
+    const response = await caller(cleanup, [server.port]).forward("eu").jobs.get(request, call());
 
     expect(response).toMatchObject({ Job: { ID: "web", Name: "größer" }, Meta: { Index: 12 } });
     const query = { Namespace: "prod", AllowStale: true, Region: "eu", Forwarded: true };
@@ -64,9 +56,9 @@ describe("region forward, request", () => {
     const leader = ({ Region, Forwarded }: StatusRequest) =>
       Promise.resolve(StatusLeaderResponse.create({ Address: `${Region} ${Forwarded}` }));
     const server = await serve(cleanup, { region: services({ "status.leader": leader }) });
-    const { router } = caller(cleanup, [server.port]);
+    const { forward } = caller(cleanup, [server.port]);
 
-    expect(await router.route("eu").status.leader(StatusRequest.create({}), call())).toEqual({ Address: "eu true" });
+    expect(await forward("eu").status.leader(StatusRequest.create({}), call())).toEqual({ Address: "eu true" });
   });
 
   it.each([
@@ -76,29 +68,18 @@ describe("region forward, request", () => {
     const evaluate = ({ Write }: JobEvaluateRequest) =>
       Promise.resolve(JobRegisterResponse.create({ EvalID: Write?.RequestID ?? "" }));
     const server = await serve(cleanup, { region: services({ "jobs.evaluate": evaluate }) });
-    const { router } = caller(cleanup, [server.port]);
+    const { forward } = caller(cleanup, [server.port]);
     const request = JobEvaluateRequest.create({ JobID: "web", Write: { RequestID } });
 
-    expect((await router.route("eu").jobs.evaluate(request, call())).EvalID).toMatch(expected);
-  });
-
-  it("forwarded request that reaches a server of a third region, goes no further", async () => {
-    const third = caller(cleanup, [(await answering(1)).port]).router;
-    const server = await serve(cleanup, { region: routedServices(third) });
-    const { router } = caller(cleanup, [server.port]);
-    const direct = JobGetRequest.create({ JobID: "web", Query: { Region: "eu" } });
-
-    // The same server forwards what comes to it first hand.
-    expect(await routedServices(third).jobs.get(direct, call())).toMatchObject({ Meta: { Index: 1 } });
-    await expect(router.route("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-path-to-region" });
+    expect((await forward("eu").jobs.evaluate(request, call())).EvalID).toMatch(expected);
   });
 
   it("message of megabytes, crosses whole", async () => {
     const Jobs = Array.from({ length: 10_000 }, (_, index) => ({ ID: `job-${index}`, Name: "x".repeat(300) }));
     const list = () => Promise.resolve(JobListResponse.create({ Jobs }));
     const server = await serve(cleanup, { region: services({ "jobs.list": list }) });
-    const { router } = caller(cleanup, [server.port]);
-    const response = await router.route("eu").jobs.list(JobListRequest.create({}), call());
+    const { forward } = caller(cleanup, [server.port]);
+    const response = await forward("eu").jobs.list(JobListRequest.create({}), call());
 
     expect(response.Jobs).toHaveLength(10_000);
     expect(response.Jobs.at(-1)?.ID).toBe("job-9999");
@@ -116,8 +97,8 @@ describe("region forward, time", () => {
       return answer(8);
     };
     const server = await serve(cleanup, { region: services({ "jobs.get": get }) });
-    const { router } = caller(cleanup, [server.port], { time: clock });
-    const response = router.route("eu").jobs.get(blocking, call({ timeoutMs: 50 }));
+    const { forward } = caller(cleanup, [server.port], { time: clock });
+    const response = forward("eu").jobs.get(blocking, call({ timeoutMs: 50 }));
 
     // Time for the work itself is what the caller gave; the wait comes on top.
     expect(await entered.promise).toBeLessThanOrEqual(51);
@@ -138,9 +119,9 @@ describe("region forward, time", () => {
         });
       });
     const server = await serve(cleanup, { region: services({ "jobs.get": get }) });
-    const { router } = caller(cleanup, [server.port]);
+    const { forward } = caller(cleanup, [server.port]);
     const client = new AbortController();
-    const response = router.route("eu").jobs.get(blocking, call({ signal: client.signal }));
+    const response = forward("eu").jobs.get(blocking, call({ signal: client.signal }));
     await entered.promise;
     client.abort(new Error("client gone"));
 
@@ -152,30 +133,30 @@ describe("region forward, time", () => {
     const get = (_: JobGetRequest, { signal }: Call) =>
       new Promise<JobGetResponse>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
     const server = await serve(cleanup, { region: services({ "jobs.get": get }) });
-    const { router, directory } = caller(cleanup, [server.port]);
+    const { forward, directory } = caller(cleanup, [server.port]);
 
-    const failure = router.route("eu").jobs.get(getWeb, call({ timeoutMs: 100 }));
+    const failure = forward("eu").jobs.get(getWeb, call({ timeoutMs: 100 }));
     await expect(failure).rejects.toMatchObject({ code: "timeout" });
     expect(directory.members(0).map((it) => it.Status)).toEqual(["alive", "alive"]);
   });
 
   it("server that takes connections but never answers, fails within 5 s and then at once", async () => {
     const clock = createStepClock();
-    const { router, directory } = caller(cleanup, [await listenTcp(cleanup, () => {})], { time: clock });
-    const first = router.route("eu").jobs.get(getWeb, call());
+    const { forward, directory } = caller(cleanup, [await listenTcp(cleanup, () => {})], { time: clock });
+    const first = forward("eu").jobs.get(getWeb, call());
     const failed = expect(first).rejects.toMatchObject({ code: "no-path-to-region", message: "No path to region" });
     await pass(clock, 4_900);
     await failed;
 
-    await expect(router.route("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-path-to-region" });
+    await expect(forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-path-to-region" });
     expect(directory.regions(clock.monotonicMs())).toEqual(["us"]);
   });
 
   it("all three servers of a region gone without a word, fails within 2 s: they are tried together", async () => {
     const clock = createStepClock();
     const silent = () => listenTcp(cleanup, () => {});
-    const { router } = caller(cleanup, [await silent(), await silent(), await silent()], { time: clock });
-    const failed = expect(router.route("eu").jobs.get(getWeb, call())).rejects.toMatchObject({
+    const { forward } = caller(cleanup, [await silent(), await silent(), await silent()], { time: clock });
+    const failed = expect(forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({
       code: "no-path-to-region",
     });
     await pass(clock, 2_000);
@@ -197,10 +178,10 @@ describe("region forward, time", () => {
     const alone = caller(cleanup, [proxy.port, await silent(), await silent()]);
     const withOther = caller(cleanup, [proxy.port, (await answering(9)).port]);
     // Whichever is first: all have been tried, or its own 5 s are over.
-    const failed = expect(alone.router.route("eu").jobs.get(getWeb, call())).rejects.toMatchObject({
+    const failed = expect(alone.forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({
       code: expect.stringMatching(/^(no-path-to-region|timeout)$/),
     });
-    const held = withOther.router.route("eu").jobs.get(blocking, call());
+    const held = withOther.forward("eu").jobs.get(blocking, call());
     await entered.promise;
     proxy.freeze();
 
@@ -220,8 +201,8 @@ describe("region forward, time", () => {
     };
     const hanging = await serve(cleanup, { region: services({ "jobs.get": get }) });
     const proxy = await freezableProxy(cleanup, hanging.port);
-    const { router } = caller(cleanup, [proxy.port, (await answering(9)).port], { time: createStepClock() });
-    const held = router.route("eu").jobs.get(blocking, call());
+    const { forward } = caller(cleanup, [proxy.port, (await answering(9)).port], { time: createStepClock() });
+    const held = forward("eu").jobs.get(blocking, call());
     await entered.promise;
     proxy.freeze();
 
@@ -242,9 +223,9 @@ describe("region forward, time", () => {
     const hanging = await serve(cleanup, { region: services({ "jobs.evaluate": evaluate }) });
     const proxy = await freezableProxy(cleanup, hanging.port);
     const ports = [proxy.port, await listenTcp(cleanup, () => {})];
-    const { router } = caller(cleanup, ports, { time: clock });
+    const { forward } = caller(cleanup, ports, { time: clock });
     const failed = expect(
-      router.route("eu").jobs.evaluate(JobEvaluateRequest.create({ JobID: "web" }), call()),
+      forward("eu").jobs.evaluate(JobEvaluateRequest.create({ JobID: "web" }), call()),
     ).rejects.toMatchObject({ code: "outcome-unknown" });
     await entered.promise;
     proxy.freeze();
@@ -256,17 +237,17 @@ describe("region forward, time", () => {
 
 describe("region forward, failing servers", () => {
   it("unknown region, no path", async () => {
-    const { router } = caller(cleanup, []);
+    const { forward } = caller(cleanup, []);
 
-    const failure = router.route("mars").jobs.get(getWeb, call());
+    const failure = forward("mars").jobs.get(getWeb, call());
     await expect(failure).rejects.toMatchObject({ code: "no-path-to-region", message: "No path to region" });
   });
 
   it("first server refuses connections, the second answers and is asked first from then on", async () => {
     const server = await answering(3);
-    const { router, directory } = caller(cleanup, [REFUSING_PORT, server.port]);
+    const { forward, directory } = caller(cleanup, [REFUSING_PORT, server.port]);
     for (let round = 0; round < 3; round++) {
-      expect(await router.route("eu").jobs.get(getWeb, call())).toMatchObject({ Meta: { Index: 3 } });
+      expect(await forward("eu").jobs.get(getWeb, call())).toMatchObject({ Meta: { Index: 3 } });
     }
 
     expect(directory.servers("eu", 0).map(({ name, alive }) => [name, alive])).toEqual([
@@ -276,9 +257,9 @@ describe("region forward, failing servers", () => {
   });
 
   it("only server refuses connections, no path before any time passes", async () => {
-    const { router } = caller(cleanup, [REFUSING_PORT], { time: createStepClock() });
+    const { forward } = caller(cleanup, [REFUSING_PORT], { time: createStepClock() });
 
-    await expect(router.route("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-path-to-region" });
+    await expect(forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-path-to-region" });
   });
 
   it("server that dies with a write in hand, the next one gets the same request ID", async () => {
@@ -301,8 +282,8 @@ describe("region forward, failing servers", () => {
         },
       }),
     });
-    const { router } = caller(cleanup, [first.port, second.port]);
-    const response = router.route("eu").jobs.register(JobRegisterRequest.create({ Job: { ID: "web" } }), call());
+    const { forward } = caller(cleanup, [first.port, second.port]);
+    const response = forward("eu").jobs.register(JobRegisterRequest.create({ Job: { ID: "web" } }), call());
     await arrived.promise;
     await first.close(0);
 
@@ -327,7 +308,7 @@ describe("region forward, failing servers", () => {
     };
     const { port, close } = await serve(cleanup, { region: services({ "jobs.evaluate": die, "jobs.get": die }) });
     server.close = () => close(0);
-    const { jobs } = caller(cleanup, [port]).router.route("eu");
+    const { jobs } = caller(cleanup, [port]).forward("eu");
     const failure =
       method === "get" ? jobs.get(getWeb, call()) : jobs.evaluate(JobEvaluateRequest.create({ JobID: "web" }), call());
 
@@ -347,9 +328,9 @@ describe("region forward, failing servers", () => {
     dying.close = () => first.close(0);
     const refuse = () => Promise.reject(new SteppeError("no-quorum", "log takes no writes"));
     const second = await serve(cleanup, { region: services({ "jobs.evaluate": refuse }) });
-    const { router } = caller(cleanup, [first.port, second.port]);
+    const { forward } = caller(cleanup, [first.port, second.port]);
 
-    const failure = router.route("eu").jobs.evaluate(JobEvaluateRequest.create({ JobID: "web" }), call());
+    const failure = forward("eu").jobs.evaluate(JobEvaluateRequest.create({ JobID: "web" }), call());
     await expect(failure).rejects.toMatchObject({ code: "outcome-unknown" });
   });
 
@@ -365,9 +346,9 @@ describe("region forward, failing servers", () => {
     };
     const first = await serve(cleanup, { region: services({ "jobs.register": refuse }) });
     const second = await serve(cleanup, { region: services({ "jobs.register": take }) });
-    const { router } = caller(cleanup, [first.port, second.port]);
+    const { forward } = caller(cleanup, [first.port, second.port]);
     const register = (RequestID: string) =>
-      router.route("eu").jobs.register(JobRegisterRequest.create({ Write: { RequestID }, Job: { ID: "web" } }), call());
+      forward("eu").jobs.register(JobRegisterRequest.create({ Write: { RequestID }, Job: { ID: "web" } }), call());
 
     expect(await register("a")).toMatchObject({ EvalID: "e1" });
     await register("b");
@@ -379,9 +360,9 @@ describe("region forward, failing servers", () => {
     const ports = await Promise.all(
       [1, 2].map(async () => (await serve(cleanup, { region: services({ "jobs.get": refuse }) })).port),
     );
-    const { router } = caller(cleanup, ports, { time: createStepClock() });
+    const { forward } = caller(cleanup, ports, { time: createStepClock() });
 
-    await expect(router.route("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-leader" });
+    await expect(forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({ code: "no-leader" });
   });
 
   it("server that closes, sends its blocking reads to the next one at once", async () => {
@@ -392,8 +373,8 @@ describe("region forward, failing servers", () => {
         signal.addEventListener("abort", () => reject(signal.reason));
       });
     const first = await serve(cleanup, { region: services({ "jobs.get": get }) });
-    const { router } = caller(cleanup, [first.port, (await answering(4)).port]);
-    const response = router.route("eu").jobs.get(blocking, call());
+    const { forward } = caller(cleanup, [first.port, (await answering(4)).port]);
+    const response = forward("eu").jobs.get(blocking, call());
     await entered.promise;
     await first.close(60_000);
 
@@ -409,10 +390,10 @@ describe("region forward, failing servers", () => {
       near.pipe(far).pipe(near);
       cut.resolve(() => void near.destroy());
     });
-    const { router } = caller(cleanup, [port]);
-    await router.route("eu").jobs.get(getWeb, call());
+    const { forward } = caller(cleanup, [port]);
+    await forward("eu").jobs.get(getWeb, call());
     (await cut.promise)();
 
-    expect(await router.route("eu").jobs.get(getWeb, call())).toMatchObject({ Meta: { Index: 5 } });
+    expect(await forward("eu").jobs.get(getWeb, call())).toMatchObject({ Meta: { Index: 5 } });
   });
 });

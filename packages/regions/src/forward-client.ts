@@ -1,4 +1,4 @@
-// Hands out a region's services: the local ones, or a stub that calls a server of that region.
+// Hands out another region's services: a stub that calls a server of that region.
 //
 // 1. A forwarded request carries the hop mark and, for a write, a request ID, which stays the same
 //    over all tries, so that the region can tell a repeat.
@@ -20,11 +20,6 @@ import { firstThatStreams, isCutOff } from "./stream-call.ts";
 import { TransportFailure } from "./transport-failure.ts";
 
 const FORWARD_TIMEOUT_MS = 5_000;
-
-export interface Router {
-  /** Services of `region` (empty: the own). Those of an unknown region refuse every call. */
-  route(region: string, forwarded?: boolean): RegionServices;
-}
 
 export interface ForwardOptions {
   readonly self: { readonly region: string };
@@ -48,28 +43,6 @@ export function createForward(options: ForwardOptions): Forward {
     const forwarder = forwarders.get(region) ?? new Forwarder(region, options, view);
     forwarders.set(region, forwarder);
     return forwarder.services(token);
-  };
-}
-
-export interface RouterOptions extends ForwardOptions {
-  readonly local: RegionServices;
-  /** Made of the other options where it is not given. */
-  readonly forward?: Forward;
-}
-
-export function createRouter(options: RouterOptions): Router {
-  const { self, local, forward = createForward(options) } = options;
-  const view = viewOf(options);
-  const refusing = mapRegionServices(
-    () => () => Promise.reject(noPathToRegion()),
-    () => () => firstThatStreams<never>([], (none) => none, noPathToRegion),
-  );
-  return {
-    route(region, forwarded = false) {
-      const { kind } = routeRequest({ region, forwarded }, self, view);
-      if (kind === "local") return local;
-      return kind === "refuse" ? refusing : forward(region);
-    },
   };
 }
 

@@ -2,7 +2,6 @@
 import { SteppeError } from "@steppe/model";
 import { EventBatch, EventStreamRequest } from "@steppe/proto";
 import { afterEach, describe, expect, it } from "vitest";
-import { routedServices } from "./routed-services.ts";
 import { Cleanup, call, caller, deferred, REFUSING_PORT, serve, services } from "./testing/world.ts";
 
 const cleanup = new Cleanup();
@@ -28,9 +27,9 @@ describe("region forward, stream", () => {
       seen.resolve(asked);
       for (const index of [1, 2, 3]) yield batch(index);
     });
-    const { router } = caller(cleanup, [server.port]);
+    const { forward } = caller(cleanup, [server.port]);
 
-    expect(await indexes(router.route("eu").events.stream(request, call()))).toEqual([1, 2, 3]);
+    expect(await indexes(forward("eu").events.stream(request, call()))).toEqual([1, 2, 3]);
     expect(await seen.promise).toMatchObject({ Index: 7, Query: { Namespace: "prod", Region: "eu", Forwarded: true } });
   });
 
@@ -41,8 +40,8 @@ describe("region forward, stream", () => {
       yield batch(1);
       await ended.promise;
     });
-    const { router } = caller(cleanup, [server.port]);
-    for await (const { Index } of router.route("eu").events.stream(request, call())) if (Index === 1) break;
+    const { forward } = caller(cleanup, [server.port]);
+    for await (const { Index } of forward("eu").events.stream(request, call())) if (Index === 1) break;
 
     await ended.promise;
   });
@@ -51,9 +50,9 @@ describe("region forward, stream", () => {
     const server = await streaming(async function* () {
       yield batch(5);
     });
-    const { router } = caller(cleanup, [REFUSING_PORT, server.port]);
+    const { forward } = caller(cleanup, [REFUSING_PORT, server.port]);
 
-    expect(await indexes(router.route("eu").events.stream(request, call()))).toEqual([5]);
+    expect(await indexes(forward("eu").events.stream(request, call()))).toEqual([5]);
   });
 
   it("a refusal there, comes back with its code and text", async () => {
@@ -61,19 +60,11 @@ describe("region forward, stream", () => {
     const server = await streaming(async function* () {
       throw new SteppeError("invalid", "the oldest index it still has is 9");
     });
-    const { router } = caller(cleanup, [server.port]);
+    const { forward } = caller(cleanup, [server.port]);
 
-    await expect(indexes(router.route("eu").events.stream(request, call()))).rejects.toMatchObject({
+    await expect(indexes(forward("eu").events.stream(request, call()))).rejects.toMatchObject({
       code: "invalid",
       message: "the oldest index it still has is 9",
     });
-  });
-
-  it("unknown region, or a forwarded request for another, No path to region", async () => {
-    const { router } = caller(cleanup, []);
-    const refused = { code: "no-path-to-region", message: "No path to region" };
-    await expect(indexes(router.route("nowhere").events.stream(request, call()))).rejects.toMatchObject(refused);
-    const hopped = EventStreamRequest.create({ Query: { Region: "nowhere", Forwarded: true } });
-    await expect(indexes(routedServices(router).events.stream(hopped, call()))).rejects.toMatchObject(refused);
   });
 });

@@ -17,9 +17,8 @@ function failureOver(error: unknown, logger = silentLogger): Promise<unknown> {
 
 async function failureOf(get: () => Promise<object>, logger = silentLogger): Promise<unknown> {
   const server = await serve(cleanup, { region: services({ "jobs.get": get }) }, logger);
-  const { router } = caller(cleanup, [server.port]);
-  return router
-    .route("eu")
+  const { forward } = caller(cleanup, [server.port]);
+  return forward("eu")
     .jobs.get(JobGetRequest.create({ JobID: "web" }), call())
     .then(
       () => undefined,
@@ -68,9 +67,9 @@ describe("errors over gRPC", () => {
     const message = "ü".repeat(50_000);
     const get = () => Promise.reject(new SteppeError("invalid", message));
     const { port } = await serve(cleanup, { region: services({ "jobs.get": get }) });
-    const { router } = caller(cleanup, [port]);
+    const { forward } = caller(cleanup, [port]);
     const request = JobGetRequest.create({ JobID: "web" });
-    await expect(router.route("eu").jobs.get(request, call())).rejects.toMatchObject({ code: "invalid", message });
+    await expect(forward("eu").jobs.get(request, call())).rejects.toMatchObject({ code: "invalid", message });
 
     const trailers = await trailersOf(port, grpcMethods(JobsDefinition).get.path);
     const sizes = Object.entries(trailers).map(([name, value]) => name.length + String(value).length + 32);

@@ -11,7 +11,7 @@ export {
   LEFT,
   type RegionServer,
 } from "./directory.ts";
-export { createForward, createRouter, type Forward, type Router, type RouterOptions } from "./forward-client.ts";
+export { createForward, type Forward } from "./forward-client.ts";
 export {
   createGrpcServer,
   type GrpcServer,
@@ -40,7 +40,6 @@ export {
   type RegionServices,
 } from "./region-services.ts";
 export { type RegionView, type Route, routeRequest } from "./route.ts";
-export { routedServices } from "./routed-services.ts";
 export { createServerClient } from "./server-client.ts";
 export {
   askHeld,

@@ -56,9 +56,9 @@ describe("write to two servers, the connection to the first is cut after any num
     let twice = 0;
     for (const [requestBytes, answerBytes] of PLACES) {
       const before = [first.taken.length, second.taken.length] as const;
-      const { router } = caller(cleanup, [await cutting(first.port, requestBytes, answerBytes), second.port]);
+      const { forward } = caller(cleanup, [await cutting(first.port, requestBytes, answerBytes), second.port]);
       const request = JobRegisterRequest.create({ Job: { ID: "web" } });
-      expect(await router.route("eu").jobs.register(request, call())).toMatchObject({ EvalID: "e1" });
+      expect(await forward("eu").jobs.register(request, call())).toMatchObject({ EvalID: "e1" });
 
       const ids = [...first.taken.slice(before[0]), ...second.taken.slice(before[1])];
       expect(ids[0]).toMatch(/^[0-9a-f-]{36}$/);

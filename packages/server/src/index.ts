@@ -5,7 +5,7 @@ export { compact, compactHere } from "./compaction/compactor.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
 export { type KeyFolder, keyFolder } from "./keyring/key-folder.ts";
-export { IN_CLEAR, Keyring, newRootKey, type RegionKeys, type VariableCipher } from "./keyring/keyring.ts";
+export { IN_CLEAR, newRootKey, type RegionKeys, type VariableCipher } from "./keyring/keyring.ts";
 export { keyringPeers, NO_PEERS, openKeyring } from "./keyring/open-keyring.ts";
 export { createLeader, type FederationDuties, type Leader, proposeTo, type ServerDuties } from "./leader.ts";
 export { Membership, ownMember } from "./membership/membership.ts";
@@ -24,11 +24,11 @@ export {
 } from "./replica/open-region.ts";
 export { type OpenedReplica, openReplica, type ReplicaNeeds } from "./replica/open-replica.ts";
 export { readResetIndex, serverFolder } from "./replica/operator-files.ts";
-export { type Answer, catchUp, createReader, foundAt, inNamespace, namespaceOf, type Reader } from "./replica/read.ts";
+export { catchUp, createReader, foundAt, foundIn, inNamespace, namespaceOf, type Reader } from "./replica/read.ts";
 export type { Replica } from "./replica/replica.ts";
 export { settleAndFollow } from "./replica/settle-and-follow.ts";
 export { inSlices } from "./replica/slices.ts";
-export { createWriter, refuseIfRejecting, registerReply, settled, type Writer } from "./replica/write.ts";
+export { createWriter, refuseIfRejecting, settled, type Writer } from "./replica/write.ts";
 export type {
   AclConfig,
   Endpoint,

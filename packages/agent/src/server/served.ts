@@ -1,25 +1,24 @@
 // What a server answers: to its own HTTP API, to other servers, to node agents.
-
 import {
   type AgentAnswerer,
-  Callers,
+  type Api,
+  type ApiRequest,
   createClientCalls,
   createNodeAgents,
+  createPipeline,
   createServerCalls,
-  localServices,
+  destinationOf,
   NodeCalls,
   NodeStreams,
-  withAllRegions,
-  withCopies,
-  withQueue,
+  servicesOf,
 } from "@steppe/api";
+
 import { HeartbeatCollector, ttlFor } from "@steppe/control";
 import { type Copies, createFeed, type Packing } from "@steppe/federation";
 import { NOTHING_HELD, reportMessage } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
-import { type Channels, createRouter, type Implementations, type Router, routedServices } from "@steppe/regions";
+import type { Channels, Implementations } from "@steppe/regions";
 import {
-  catchUp,
   createWriter,
   type Leader,
   type Membership,
@@ -48,8 +47,7 @@ export interface ServedParts {
 }
 
 export interface Served {
-  /** The services of every region. */
-  readonly router: Router;
+  readonly api: Api;
   /** By gRPC. */
   readonly implementations: Implementations;
 }
@@ -61,7 +59,7 @@ export function createServed(
   leader: Leader,
   stopping: AbortSignal,
 ): Served {
-  const { config, channels, clock, random, copies, answer = refuseAll } = parts;
+  const { config, channels, clock, random, answer = refuseAll } = parts;
   const { replica, bus } = opened;
   const { directory, forward, gossip } = membership;
   const { region } = config;
@@ -69,7 +67,7 @@ export function createServed(
   const keepsWrites = () => membership.logVersion() >= 4;
   const writer = createWriter(replica, clock, keepsWrites);
   const calls = new NodeCalls();
-  const local = localServices({
+  const api = createPipeline({
     ...parts,
     replica,
     writer,
@@ -89,31 +87,15 @@ export function createServed(
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
     feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
-    route: forward,
+    forward,
     peers,
-    regions: () => directory.regions(clock.monotonicMs()),
+    regions: {
+      knows: directory.knows,
+      servers: (name) => directory.servers(name, clock.monotonicMs()),
+      known: () => membership.regions(),
+      reachable: () => directory.regions(clock.monotonicMs()),
+    },
   });
-  const routed = createRouter({ ...parts, self: config, directory, local, forward });
-  const callers = new Callers(replica.view, clock, parts.keys?.identities);
-  const callerOf = async (token: string) => (config.acl.enabled ? await callers.identify(token) : undefined);
-  const accessOf = async (token: string) => (await callerOf(token))?.access;
-  const regions = () => membership.regions();
-  const readable =
-    copies === undefined ? routed : withCopies(routed, { region, knows: directory.knows, copies, accessOf });
-  const reachable = () => directory.regions(clock.monotonicMs());
-  const queueing = withQueue(readable, {
-    region,
-    view: replica.view,
-    writer,
-    callerOf,
-    clock,
-    random,
-    keepsFor: (name) => keepsWrites() && directory.knows(name),
-    isReachable: (name) => reachable().includes(name),
-    catchUp: (timeoutMs) => catchUp(replica, false, timeoutMs, clock),
-    asServer: (name) => forward(name, config.acl.replicationToken),
-  });
-  const router = withAllRegions(queueing, { known: regions, reachable, clock });
 
   const streams = new NodeStreams();
   replica.applier.onDurable(({ changes }) => streams.publish(changes));
@@ -134,20 +116,17 @@ export function createServed(
   const nothing = { name: membership.self.Name, position: NOTHING_HELD };
   const held = async () => reportMessage((await opened.logPosition?.()) ?? nothing);
   const membershipService = { exchange: gossip.service.exchange, held };
-  const all = routedServices(countedRouter(router, parts.meter));
-  return { router, implementations: { region: all, membership: membershipService, nodeAgents } };
+  const all = servicesOf(api, requestCounter(parts.meter));
+  return { api, implementations: { region: all, membership: membershipService, nodeAgents } };
 }
 
 /** Counts what others ask for. */
-function countedRouter(router: Router, meter: Meter = NO_METER): Router {
+function requestCounter(meter: Meter = NO_METER): (request: ApiRequest) => void {
   const rpcs = meter.counter("nomad.nomad.rpc.request");
   const crossRegion = meter.counter("steppe.rpc.cross_region");
-  return {
-    route(region, forwarded) {
-      rpcs.add(1);
-      if (forwarded === true) crossRegion.add(1);
-      return router.route(region, forwarded);
-    },
+  return (request) => {
+    rpcs.add(1);
+    if (destinationOf(request).forwarded) crossRegion.add(1);
   };
 }
 

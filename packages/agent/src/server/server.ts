@@ -1,11 +1,11 @@
 // One server process of a region. Owns the order of things: what is started when, and stopped in which order. Decides nothing.
+import type { AgentAnswerer, Api } from "@steppe/api";
 
-import type { AgentAnswerer } from "@steppe/api";
 import type { Leadership } from "@steppe/control";
 import { type Copies, federationDuties, type Packing } from "@steppe/federation";
 import type { LogGapError } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
-import type { Channels, Directory, GrpcServer, Implementations, MemberGossip, Router } from "@steppe/regions";
+import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
   createLeader,
   type KeyFolder,
@@ -65,7 +65,7 @@ export interface Server {
   readonly opened: OpenedReplica;
   readonly directory: Directory;
   readonly exchange: MemberGossip;
-  readonly router: Router;
+  readonly api: Api;
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
   readonly workers: Workers;
@@ -108,7 +108,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   const { leadership, duties, snapshots } = leader;
 
   // 4. What is answered to clients, other servers and node agents.
-  const { router, implementations } = createServed({ ...parts, keys }, membership, opened, leader, stopping.signal);
+  const { api, implementations } = createServed({ ...parts, keys }, membership, opened, leader, stopping.signal);
 
   // 5. It serves, shows itself, stands for election, and schedules.
   const grpc = await parts.listen(implementations);
@@ -125,7 +125,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
     opened,
     directory,
     exchange: gossip,
-    router,
+    api,
     leadership,
     duties,
     workers,

@@ -1,4 +1,4 @@
-import { localServices, noPathToNode } from "@steppe/api";
+import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
 import { createFeed } from "@steppe/federation";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
@@ -26,6 +26,7 @@ export interface LocalRegion {
   readonly log: MemoryLog;
   readonly replica: Replica;
   readonly writer: Writer;
+  readonly api: Api;
   readonly services: RegionServices;
   close(): Promise<void>;
 }
@@ -35,12 +36,18 @@ export interface RegionOptions {
   readonly acl?: boolean;
   /** It has keys, from a moment after its start on. */
   readonly keyring?: boolean;
+  /** Default "global". */
+  readonly name?: string;
+  /** The other regions by name; undefined for one that cannot be reached. */
+  readonly others?: ReadonlyMap<string, RegionServices | undefined>;
 }
 
 /** The services of a region on a log in memory, without anybody who leads, schedules or runs: nothing moves by itself. */
 export async function openLocalRegion(logger: Logger, options: RegionOptions = {}): Promise<LocalRegion> {
   const { config: dev } = devConfig();
-  const config = { ...dev, enableDebug: !options.acl, acl: { ...dev.acl, enabled: options.acl ?? false } };
+  const { name: region = dev.region, others = new Map<string, RegionServices>() } = options;
+  const acl = { ...dev.acl, enabled: options.acl ?? false, authoritativeRegion: region };
+  const config = { ...dev, region, enableDebug: !options.acl, acl };
   const clock = createClock();
   const random = createRandom();
   const log = new MemoryLog();
@@ -58,7 +65,8 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   const keys = options.keyring
     ? await keysOf({ config, replica, bus, clock, random, logger }, closing.signal)
     : undefined;
-  const services: RegionServices = localServices({
+  const known = () => [region, ...others.keys()].sort();
+  const api = createPipeline({
     config,
     replica,
     writer,
@@ -71,15 +79,21 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
     keepsWrites: () => true,
-    route: () => services,
+    forward: (name) => others.get(name) ?? services,
     peers: () => ["127.0.0.1:4647"],
-    regions: () => [config.region],
+    regions: {
+      known,
+      knows: (name) => known().includes(name),
+      reachable: () => known().filter((name) => name === region || others.get(name)),
+      servers: (name) => [{ name, address: "", alive: others.get(name) !== undefined }],
+    },
   });
+  const services: RegionServices = servicesOf(api);
   const close = async () => {
     closing.abort();
     await replica.close();
   };
-  return { keys, config, log, replica, writer, services, close };
+  return { keys, config, log, replica, writer, api, services, close };
 }
 
 /** A folder for keys that is gone with its test. */

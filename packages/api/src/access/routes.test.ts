@@ -2,7 +2,7 @@
 // in `needs.test.ts`.
 
 import { openGuardedRegion } from "@steppe/agent/internal";
-import { ROUTES, routesOf } from "@steppe/http/internal";
+import { operationsOf, ROUTES } from "@steppe/http/internal";
 import { afterAll, expect, test } from "vitest";
 
 /** They tell what anybody may know, or only what is the caller's own: here, nothing. */
@@ -86,7 +86,7 @@ afterAll(() => region.close());
 async function routesWhere(token: string, holds: (status: number) => boolean): Promise<string[]> {
   const found: string[] = [];
   // What answers PUT answers POST alike.
-  for (const { method, path } of ROUTES.flatMap(routesOf).filter((it) => it.method !== "POST")) {
+  for (const { method, path } of ROUTES.flatMap(operationsOf).filter((it) => it.method !== "POST")) {
     const reply = await region.app.inject({
       method: method as "GET",
       url: path.replaceAll("{id}", "x"),

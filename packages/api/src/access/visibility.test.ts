@@ -1,7 +1,7 @@
 // Whatever its rules are, a token learns nothing of a namespace in which it has no right: by no list, search, event or error.
 
 import { openGuardedRegion } from "@steppe/agent/internal";
-import { ROUTES, routesOf } from "@steppe/http/internal";
+import { operationsOf, ROUTES } from "@steppe/http/internal";
 import { toJson } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, EventStreamRequest, ScalingPolicy, Service } from "@steppe/proto";
@@ -42,7 +42,7 @@ async function fillDefaultNamespace(): Promise<string[]> {
 }
 
 function* allReads(ids: readonly string[]): Generator<Parameters<typeof region.call>> {
-  const paths = ROUTES.flatMap(routesOf)
+  const paths = ROUTES.flatMap(operationsOf)
     .filter(({ method, path }) => method === "GET" && !/^\/v1\/(agent|event)\//.test(path))
     .flatMap(({ path }) => ids.map((id) => path.replace("{id}", id)));
   for (const Namespace of ["default", "mine", "*"]) {

@@ -61,6 +61,20 @@ export function parseBool(text: string): boolean | undefined {
   return /^(0|f|F|FALSE|false|False)$/.test(text) ? false : undefined;
 }
 
+/** Empty when absent. */
+export function textParam(params: Params, name: string): string {
+  return own(params, name) ?? "";
+}
+
+export function hasParam(params: Params, name: string): boolean {
+  return own(params, name) !== undefined;
+}
+
+/** For the parameters of which Nomad takes nothing but `true`. */
+export function isTrueParam(params: Params, name: string): boolean {
+  return own(params, name) === "true";
+}
+
 /** A bool parameter of a write. Absent or empty is false; the API answers 500 to a bad one. */
 export function boolParam(params: Params, name: string): boolean {
   const text = own(params, name) ?? "";

@@ -103,13 +103,20 @@ export async function requiredBody(http: HttpRequest): Promise<Fields> {
   return fields;
 }
 
+/** The body as JSON; without one, no fields. */
+export async function optionalBody(http: HttpRequest): Promise<Fields> {
+  const body = await http.body();
+  return body.length === 0 ? {} : parseObject(body);
+}
+
 /** A write that is a message of the contract, beside whose fields the body may name the target. */
 export async function readWrite<T extends { readonly Write: WriteOptions | undefined }>(
   http: HttpRequest,
   message: string,
+  nameInErrors: string = message,
 ): Promise<T & { readonly Write: WriteOptions }> {
   const fields = await requiredBody(http);
-  const request = fromJson<T>(message, fields, message);
+  const request = fromJson<T>(message, fields, nameInErrors);
   return { ...request, Write: writeOptions(http, { message, fields }) };
 }
 

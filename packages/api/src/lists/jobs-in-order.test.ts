@@ -1,11 +1,10 @@
+import { compareItems } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { RegisterJob } from "@steppe/proto";
 import { Ledger } from "@steppe/state/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { JobsInOrder } from "./jobs-in-order.ts";
-import { JOBS } from "./listings.ts";
-import { createPager } from "./paging.ts";
+import { JOB_ORDER, JobsInOrder } from "./jobs-in-order.ts";
 
 const step = fc.record({
   what: fc.constantFrom("register", "stop", "purge", "list", "restore"),
@@ -30,7 +29,7 @@ test("jobs that come, change and go in any order, in any state: as if sorted aga
           ledger.run({ $case: "DeregisterJob", value: { ...value, NoShutdownDelay: false } });
         }
         if (what !== "list" && version > 0) continue;
-        const sorted = createPager(undefined, JOBS)(ledger.state.jobs.byKey.values()).items;
+        const sorted = [...ledger.state.jobs.byKey.values()].sort((a, b) => compareItems(a.job, b.job, JOB_ORDER));
         expect(order.of(ledger.state).map(({ key }) => key)).toEqual(sorted.map(({ key }) => key));
         expect(order.of(ledger.state)).toEqual(sorted);
       }

@@ -1,6 +1,7 @@
+import { compareItems, orderBy } from "@steppe/model";
 import type { JobView, StateView } from "@steppe/state";
-import { JOBS } from "./listings.ts";
-import { compareItems } from "./paging.ts";
+
+export const JOB_ORDER = orderBy("Namespace", "ID");
 
 /**
  * All jobs of a region in the order that they are listed in. To sort ten thousand takes tens of milliseconds, the more
@@ -23,7 +24,7 @@ export class JobsInOrder {
 }
 
 function compare(a: JobView, b: JobView): number {
-  return compareItems(a, b, JOBS.order);
+  return compareItems(a.job, b.job, JOB_ORDER);
 }
 
 function othersOf(byKey: ReadonlyMap<string, JobView>, known: readonly JobView[]): JobView[] {

@@ -1,7 +1,8 @@
 import { QueryOptions } from "@steppe/proto";
+import { State } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { createPager, type Listing } from "./paging.ts";
+import { createPager, type Paging } from "./paging.ts";
 
 interface Item {
   readonly ID: string;
@@ -18,16 +19,16 @@ const item = fc.record({
 
 const items = fc.uniqueArray(item, { selector: (it) => `${it.Namespace} ${it.ID}`, maxLength: 300 });
 
-const byName: Listing<Item> = {
-  subject: { message: "Evaluation" },
+const byName: Paging<Item> = {
+  filter: "Evaluation",
   order: [
     { kind: "text", of: (it) => it.Namespace },
     { kind: "text", of: (it) => it.ID },
   ],
 };
 
-const byAge: Listing<Item> = {
-  subject: { message: "Evaluation" },
+const byAge: Paging<Item> = {
+  filter: "Evaluation",
   order: [
     { kind: "number", of: (it) => it.CreateIndex },
     { kind: "text", of: (it) => `${it.ID}/${it.Namespace}` },
@@ -36,16 +37,19 @@ const byAge: Listing<Item> = {
 
 const listing = fc.constantFrom(byName, byAge);
 
+const state = new State();
+const pager = (query: QueryOptions, paging: Paging<Item>) => createPager(query, paging, state);
+
 function options(fields: Partial<QueryOptions>): QueryOptions {
   return QueryOptions.create(fields);
 }
 
 /** All pages, with what happens to the items between two of them. */
-function walk(items: Item[], listing: Listing<Item>, query: QueryOptions, between: () => void = () => {}): Item[] {
+function walk(items: Item[], listing: Paging<Item>, query: QueryOptions, between: () => void = () => {}): Item[] {
   const seen: Item[] = [];
   let NextToken = "";
   for (let pages = 0; pages <= 1_000; pages++) {
-    const page = createPager(options({ ...query, NextToken }), listing)(items);
+    const page = pager(options({ ...query, NextToken }), listing)(items);
     expect(page.items.length).toBeLessThanOrEqual(query.PerPage);
     seen.push(...page.items);
     if (page.next === "") return seen;
@@ -61,10 +65,10 @@ describe("pager", () => {
     fc.assert(
       fc.property(items, listing, fc.integer({ min: 1, max: 40 }), fc.boolean(), filter, (...args) => {
         const [all, listing, PerPage, Reverse, Filter] = args;
-        const whole = createPager(options({ Reverse, Filter }), listing)(all);
+        const whole = pager(options({ Reverse, Filter }), listing)(all);
         expect(whole.next).toBe("");
         expect(walk(all, listing, options({ PerPage, Reverse, Filter }))).toEqual(whole.items);
-        const forward = createPager(options({ Filter }), listing)(all).items;
+        const forward = pager(options({ Filter }), listing)(all).items;
         expect(whole.items).toEqual(Reverse ? [...forward].reverse() : forward);
       }),
     );
@@ -75,13 +79,13 @@ describe("pager", () => {
     fc.assert(
       fc.property(items, listing, fc.integer({ min: 1, max: 40 }), fc.boolean(), filter, (...args) => {
         const [all, listing, PerPage, Reverse, Filter] = args;
-        const sorted = createPager(undefined, listing)(all).items;
-        const isWanted = (it: Item) => it.CreateIndex % 5 !== 0;
+        const sorted = pager(options({}), listing)(all).items;
+        const where = (it: Item) => it.CreateIndex % 5 !== 0;
         let NextToken = "";
         do {
-          const page = createPager(options({ PerPage, Reverse, Filter, NextToken }), listing);
-          const expected = page(all, isWanted);
-          expect(page(sorted, isWanted, "sorted")).toEqual(expected);
+          const page = pager(options({ PerPage, Reverse, Filter, NextToken }), listing);
+          const expected = page(all, { where });
+          expect(page(sorted, { where, isSorted: true })).toEqual(expected);
           NextToken = expected.next;
         } while (NextToken !== "");
       }),
@@ -113,26 +117,26 @@ describe("pager", () => {
 
   test("order of namespaces that begin alike: is of their names, not of the joined token", () => {
     const all = ["team-a", "team"].map((Namespace) => ({ ID: "x", Namespace, CreateIndex: 1 }));
-    expect(createPager(options({ PerPage: 1 }), byName)(all).next).toBe("team-a.x");
+    expect(pager(options({ PerPage: 1 }), byName)(all).next).toBe("team-a.x");
   });
 
   test("token of a number alone: starts at that number", () => {
     const all = [9, 10, 102].map((CreateIndex) => ({ ID: "x", Namespace: "t", CreateIndex }));
-    const page = createPager(options({ NextToken: "10" }), byAge)(all);
+    const page = pager(options({ NextToken: "10" }), byAge)(all);
     expect(page.items.map((it) => it.CreateIndex)).toEqual([10, 102]);
   });
 
   test("token of another list: is refused", () => {
-    expect(() => createPager(options({ NextToken: "team.x" }), byAge)).toThrow(/^Invalid next_token "team.x"/);
+    expect(() => pager(options({ NextToken: "team.x" }), byAge)).toThrow(/^Invalid next_token "team.x"/);
   });
 
   test("filter that cannot be read: is refused before anything is listed", () => {
-    expect(() => createPager(options({ Filter: "ID" }), byName)).toThrow(/failed to read filter expression/);
+    expect(() => pager(options({ Filter: "ID" }), byName)).toThrow(/failed to read filter expression/);
   });
 
   test("wanted: items that are not are left out, before the page is counted", () => {
     const all = [1, 2, 3].map((CreateIndex) => ({ ID: "x", Namespace: "t", CreateIndex }));
-    const page = createPager(options({ PerPage: 1 }), byAge)(all, (it) => it.CreateIndex !== 1);
+    const page = pager(options({ PerPage: 1 }), byAge)(all, { where: (it) => it.CreateIndex !== 1 });
     expect(page).toEqual({ items: [all[1]], next: "3.x/t" });
   });
 });

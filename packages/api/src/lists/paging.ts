@@ -1,23 +1,17 @@
-import { compareText, compileFilter, type FilterSubject, quote, SteppeError } from "@steppe/model";
+import {
+  compareFields,
+  compareItems,
+  compileFilter,
+  type FilterSubject,
+  type Order,
+  type OrderField,
+  orderBy,
+  pageToken,
+  quote,
+  SteppeError,
+} from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
-
-/**
- * The order of a list, and with it the tokens that continue it: `<field>.<field>`, compared field by
- * field. A number orders by value. Only the last field may contain a dot.
- */
-export type Order<T> = readonly OrderField<T>[];
-
-type OrderField<T> =
-  | { readonly kind: "text"; readonly of: (item: T) => string }
-  | { readonly kind: "number"; readonly of: (item: T) => number };
-
-/** What a list is made of. `S` is what a filter sees of each item. */
-export interface Listing<T, S = T> {
-  readonly subject: FilterSubject<S>;
-  /** Absent: the item itself. */
-  readonly seen?: (item: T) => S;
-  readonly order: Order<T>;
-}
+import type { StateView } from "@steppe/state";
 
 export interface Page<T> {
   readonly items: T[];
@@ -25,8 +19,39 @@ export interface Page<T> {
   readonly next: string;
 }
 
-/** `isSorted`: the items come in the listing's order, also for a query that wants the reverse. */
-export type Pager<T> = (items: Iterable<T>, isWanted?: (item: T) => boolean, isSorted?: "sorted") => Page<T>;
+/** How a list is filtered and ordered. The order's fields must be the same in a row and in the item that it is made of. */
+export interface Paging<Row> {
+  /** What `?filter=` sees of each item: a message, by its name. */
+  readonly filter: string | ((view: StateView) => FilterSubject<never>);
+  readonly order: Order<Row> | ((query: QueryOptions) => Order<Row>);
+  /** Descending, unless the query asks for the reverse. */
+  readonly newestFirst?: true;
+}
+
+export type Pager = <Item, Row = Item>(items: Iterable<Item>, options?: PageOptions<Item, Row>) => Page<Row>;
+
+export interface PageOptions<Item, Row> {
+  readonly where?: (item: Item) => boolean;
+  /** What the filter and the order look at, if that is not the item itself. */
+  readonly seen?: (item: Item) => object;
+  /** Made only for the items of the page. Default: the item itself. */
+  readonly row?: (item: Item) => Row;
+  /** The items come in ascending order already. */
+  readonly isSorted?: true;
+}
+
+/** Oldest first, and by ID among those of a prefix, as in Nomad. */
+export function chronological({ Prefix }: QueryOptions): Order<{ Namespace: string; ID: string; CreateIndex: number }> {
+  return Prefix === "" ? orderBy("CreateIndex", "ID") : orderBy("Namespace", "ID");
+}
+
+export function orderOf<Row>(
+  paging: Paging<Row> | false,
+  query: QueryOptions,
+): { order: Order<Row>; isDescending: boolean } {
+  const { order = [], newestFirst = false } = paging || {};
+  return { order: typeof order === "function" ? order(query) : order, isDescending: query.Reverse !== newestFirst };
+}
 
 /**
  * Takes from the items those that the query's filter, token and page size ask for, in order. Compiled
@@ -34,28 +59,34 @@ export type Pager<T> = (items: Iterable<T>, isWanted?: (item: T) => boolean, isS
  * that comes or goes between two pages moves no other one: what stays is listed exactly once.
  * Throws `invalid` for a filter or a token that cannot be read.
  */
-export function createPager<T, S = T>(
-  query: QueryOptions | undefined,
-  { subject, seen, order }: Listing<T, S>,
-): Pager<T> {
-  const filter = query?.Filter ? compileFilter(query.Filter, subject) : undefined;
-  const passes = filter && ((item: T) => filter(seen === undefined ? (item as unknown as S) : seen(item)));
-  const direction = query?.Reverse ? -1 : 1;
-  const from = query?.NextToken ? parseToken(query.NextToken, order) : undefined;
-  const size = query !== undefined && query.PerPage > 0 ? query.PerPage : Number.POSITIVE_INFINITY;
-  const compare = (a: T, b: T) => direction * compareItems(a, b, order);
+export function createPager(query: QueryOptions, paging: Paging<never> | false, view: StateView): Pager {
+  if (!paging)
+    return (items, { where = () => true, row = itself } = {}) => ({
+      items: [...items].filter(where).map(row),
+      next: "",
+    });
+  const subject = typeof paging.filter === "string" ? { message: paging.filter } : paging.filter(view);
+  const filter = query.Filter === "" ? undefined : compileFilter<never>(query.Filter, subject);
+  const { order, isDescending } = orderOf(paging, query);
+  const direction = isDescending ? -1 : 1;
+  const from = query.NextToken === "" ? undefined : parseToken(query.NextToken, order);
+  const size = query.PerPage > 0 ? query.PerPage : Number.POSITIVE_INFINITY;
 
-  return (items, isWanted, isSorted) => {
-    const belongs = (item: T) =>
-      (from === undefined || direction * compareToToken(item, from, order) >= 0) && isWanted?.(item) !== false;
-    const found =
-      isSorted === undefined
-        ? smallest(items, size + 1, compare, belongs, passes)
-        : first(direction < 0 ? [...items].reverse() : items, size + 1, belongs, passes);
+  return <Item, Row>(items: Iterable<Item>, options: PageOptions<Item, Row> = {}) => {
+    const { where, row = itself, isSorted } = options;
+    const seen = (options.seen ?? itself) as (item: Item) => never;
+    const passes = filter && ((item: Item) => filter(seen(item)));
+    const belongs = (item: Item) =>
+      (from === undefined || direction * compareToToken(seen(item), from, order) >= 0) && where?.(item) !== false;
+    const found = isSorted
+      ? first(isDescending ? [...items].reverse() : items, size + 1, belongs, passes)
+      : smallest(items, size + 1, (a, b) => direction * compareItems(seen(a), seen(b), order), belongs, passes);
     const next = found.length > size ? found.pop() : undefined;
-    return { items: found, next: next === undefined ? "" : order.map((field) => field.of(next)).join(".") };
+    return { items: found.map((item) => row(item)), next: next === undefined ? "" : pageToken(seen(next), order) };
   };
 }
+
+const itself = (item: unknown): never => item as never;
 
 type Test<T> = (item: T) => boolean;
 
@@ -119,14 +150,6 @@ class SmallestItems<T> {
   }
 }
 
-export function compareItems<T>(a: T, b: T, order: Order<T>): number {
-  for (const field of order) {
-    const difference = compareFields(field.of(a), field.of(b));
-    if (difference !== 0) return difference;
-  }
-  return 0;
-}
-
 type Token = readonly (string | number)[];
 
 function parseToken<T>(text: string, order: Order<T>): Token {
@@ -152,8 +175,4 @@ function compareToToken<T>(item: T, token: Token, order: Order<T>): number {
     if (difference !== 0) return difference;
   }
   return 0;
-}
-
-function compareFields(a: string | number, b: string | number): number {
-  return typeof a === "number" && typeof b === "number" ? a - b : compareText(String(a), String(b));
 }

@@ -1,54 +1,91 @@
 import { describeCommand, newestFirst, planReplication, type ReplicationParts, replicate } from "@steppe/federation";
-import { type Call, type Service, SteppeError } from "@steppe/model";
-import type { AclDefinition, AclReplicationStatus } from "@steppe/proto";
-import type { Writer } from "@steppe/server";
+import { SteppeError, toJson } from "@steppe/model";
+import type { AclReplicationStatus, AclSharedResponse } from "@steppe/proto";
+import type { StateView } from "@steppe/state";
+import { management } from "../access/rules.ts";
+import { returning } from "../http/replies.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
 
 /** Below the time that a forwarded request has, so that the status of a region arrives when its source is down. */
 const STATUS_TIMEOUT_MS = 3_000;
 
-/** How this region's copy stands against the authoritative region, and the operator's decision where they diverge. */
-export function createAclReplication(
-  parts: ReplicationParts,
-  writer: Writer,
-  catchUp: (call: Call) => Promise<unknown>,
-): Pick<Service<AclDefinition>, "replication" | "resumeReplication"> {
-  const { region, config, view } = parts;
-  const isAuthoritative = region === config.authoritativeRegion;
-  const status = (Status: string, Changes: string[] = [], reason = ""): AclReplicationStatus => ({
-    Region: region,
-    AuthoritativeRegion: config.authoritativeRegion,
-    Revision: newestFirst(view.acl)[0]?.Number ?? 0,
-    Status,
-    Changes,
-    Error: reason,
-  });
+const reply = returning<AclReplicationStatus>("AclReplicationStatus", (it) => toJson("AclReplicationStatus", it));
 
-  return {
-    async replication(_request, call) {
-      await catchUp(call);
-      if (isAuthoritative) return status("authoritative");
+export const aclReplication = {
+  shared: {
+    kind: "read",
+    summary: "Send another region what all regions share",
+    access: management,
+    merged: false,
+    fromCopy: false,
+    http: false,
+    handle: (_, call) => call.readTables(["acl", "namespaces", "node-pools"], sharedOf),
+  },
+
+  replication: {
+    kind: "read",
+    summary: "Compare this region's ACL objects with those of the authoritative region",
+    access: management,
+    merged: false,
+    fromCopy: false,
+    http: { route: "GET /v1/acl/replication", reply },
+    async handle(_, call, region) {
+      await call.catchUp();
+      if (region.config.region === region.config.acl.authoritativeRegion) return statusOf(region, "authoritative");
       try {
-        const plan = await planReplication(parts, { signal: call.signal, timeoutMs: STATUS_TIMEOUT_MS });
-        return status(plan.losesWrites ? "paused" : "replicating", plan.commands.flatMap(describeCommand));
+        const plan = await planReplication(partsOf(region), { signal: call.signal, timeoutMs: STATUS_TIMEOUT_MS });
+        return statusOf(region, plan.losesWrites ? "paused" : "replicating", plan.commands.flatMap(describeCommand));
       } catch (error) {
         if (!(error instanceof SteppeError)) throw error;
-        return status("failing", [], error.message);
+        return { ...statusOf(region, "failing"), Error: error.message };
       }
     },
+  },
 
-    async resumeReplication(_request, call) {
-      if (isAuthoritative) {
+  resumeReplication: {
+    kind: "write",
+    summary: "Resume a paused replication, dropping what the authoritative region lacks",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/acl/replication/resume", reply },
+    async handle(_, call, region) {
+      const { region: name, acl } = region.config;
+      if (name === acl.authoritativeRegion) {
         throw new SteppeError(
           "invalid",
-          `region ${region} is authoritative; name the region whose replication is paused`,
+          `region ${name} is authoritative; name the region whose replication is paused`,
         );
       }
-      await catchUp(call);
-      const plan = await planReplication(parts, call);
+      await call.catchUp();
+      const plan = await planReplication(partsOf(region), call);
       // The leader is replicating then, and may have something newer than this plan.
-      if (!plan.losesWrites) return status("replicating");
-      await replicate(plan, (kind) => writer.write(undefined, call, kind));
-      return status("replicating", plan.commands.flatMap(describeCommand));
+      if (!plan.losesWrites) return statusOf(region, "replicating");
+      await replicate(plan, (kind) => region.writer.write(undefined, call, kind));
+      return statusOf(region, "replicating", plan.commands.flatMap(describeCommand));
     },
+  },
+} satisfies Partial<Methods<"acl">>;
+
+function partsOf({ config, view, forward }: Region): ReplicationParts {
+  return { config: config.acl, region: config.region, view, route: forward };
+}
+
+function statusOf({ config, view }: Region, Status: string, Changes: string[] = []): AclReplicationStatus {
+  const regions = { Region: config.region, AuthoritativeRegion: config.acl.authoritativeRegion };
+  return { ...regions, Revision: newestFirst(view.acl)[0]?.Number ?? 0, Status, Changes, Error: "" };
+}
+
+function sharedOf({ acl, namespaces, nodePools }: StateView): Omit<AclSharedResponse, "Meta"> {
+  const Objects = {
+    Policies: [...acl.policies.values()],
+    Tokens: [...acl.tokens.values()].filter(({ Global }) => Global),
+    Roles: [...acl.roles.values()],
+    AuthMethods: [...acl.authMethods.values()],
+    BindingRules: [...acl.bindingRules.values()],
+    OneTimeTokens: [],
+    Revisions: [...acl.revisions.values()],
   };
+  return { Objects, Namespaces: [...namespaces.byName.values()], NodePools: [...nodePools.byName.values()] };
 }

@@ -1,46 +1,111 @@
-import type { Service } from "@steppe/model";
-import type { AllocationsDefinition } from "@steppe/proto";
-import { foundAt, inNamespace, type Reader, type Writer } from "@steppe/server";
-import { FoundOnce } from "../lists/found-once.ts";
-import { allocationsListing } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import type { FilterSubject } from "@steppe/model";
+import type { AllocationListResponse } from "@steppe/proto";
+import { foundAt } from "@steppe/server";
+import type { AllocationView, StateView } from "@steppe/state";
+import type { Found } from "@steppe/watch";
+import { may, ofAllocation } from "../access/rules.ts";
+import { allocationJson } from "../http/job-payload.ts";
+import { boolParam, type Params, textParam } from "../http/params.ts";
+import { fields, one, rows } from "../http/replies.ts";
+import { chronological, type Page } from "../lists/paging.ts";
 import { AllocationRow, fullAllocation } from "../lists/stubs.ts";
+import type { Methods } from "../method.ts";
 
-/** Allocations of this region. */
-export function createAllocations(reader: Reader, writer: Writer): Service<AllocationsDefinition> {
-  const lists = new FoundOnce();
-  return {
-    async get(request, call) {
-      const key = { kind: "allocation", id: request.AllocID } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const allocation = view.allocations.get(request.AllocID);
-        return foundAt(view, "allocations", allocation?.ModifyIndex, allocation && fullAllocation(view, allocation));
-      });
-      return { Allocation: value, Meta: meta };
+/** Fields that the state keeps in another form, or not on the allocation itself. */
+const DERIVED = [
+  "NodeName",
+  "Resources",
+  "SharedResources",
+  "TaskResources",
+  "AllocatedResources",
+  "Metrics",
+  "DesiredTransition",
+  "AllocStates",
+  "SigningKeyID",
+] as const;
+
+export const ALLOCATION_ROWS = rows<AllocationListResponse>("Allocations", "AllocListStub");
+
+export const allocations: Methods<"allocations"> = {
+  get: {
+    kind: "read",
+    summary: "Read an allocation",
+    access: ofAllocation("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/allocation/{id}",
+      id: "AllocID",
+      reply: one("Allocation", "alloc not found", "Allocation", allocationJson),
     },
+    handle: ({ AllocID }, call) =>
+      call.read({ kind: "allocation", id: AllocID }, (view) => {
+        const stored = view.allocations.get(AllocID);
+        return foundAt(view, "allocations", stored?.ModifyIndex, {
+          Allocation: stored && fullAllocation(view, stored),
+        });
+      }),
+  },
 
-    async list(request, call) {
-      const { Query: query, Resources, OmitTaskStates } = request;
-      const wanted = inNamespace(query, call, "read-job");
-      const page = createPager(query, allocationsListing(reader.view, query));
-      const find = lists.of(request, call, (view) => {
-        const index = view.indexes.changedAt("allocations");
-        const { items, next } = page(
-          view.allocations.byId.values(),
-          (it) => wanted(it.Namespace) && it.ID.startsWith(query?.Prefix ?? ""),
-        );
+  list: {
+    kind: "list",
+    summary: "List allocations",
+    access: may("read-job"),
+    rows: "Allocations",
+    paging: { filter: filterSubject, order: chronological },
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/allocations",
+      params: {
+        OmitTaskStates: ["task_states", isTurnedOff, "`false` leaves out the states of tasks."],
+        Resources: ["resources", boolParam, "Include allocated resources."],
+      },
+      reply: ALLOCATION_ROWS,
+    },
+    handle: ({ Resources, OmitTaskStates }, call) =>
+      call.listTable("allocations", (view, page) => {
         const shown = { resources: Resources, tasks: !OmitTaskStates };
-        const rows = items.map((it) => new AllocationRow(view, it, shown));
-        return { changedAt: index, index, value: { rows, next } };
-      });
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "allocations" }, find);
-      return { Allocations: value.rows, Meta: { ...meta, NextToken: value.next } };
-    },
+        const row = (it: AllocationView) => new AllocationRow(view, it, shown);
+        return page(view.allocations.byId.values(), { where: call.isAsked("read-job"), row });
+      }),
+  },
 
-    async stop({ Write, AllocID, NoShutdownDelay }, call) {
-      const value = { AllocID, NoShutdownDelay };
-      const { EvalID, Index } = await writer.write(Write, call, { $case: "StopAllocation", value });
-      return { EvalID, Index };
+  stop: {
+    kind: "write",
+    summary: "Stop an allocation, which is replaced elsewhere",
+    access: ofAllocation("alloc-lifecycle"),
+    queueable: { subject: ({ AllocID }) => AllocID },
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/allocation/{id}/stop",
+      id: "AllocID",
+      params: { NoShutdownDelay: ["no_shutdown_delay", boolParam, "Do not wait for the shutdown delay."] },
+      reply: fields("EvalID", "Index"),
     },
-  };
+    handle: ({ AllocID, NoShutdownDelay }, call) => call.write("StopAllocation", { AllocID, NoShutdownDelay }),
+  },
+};
+
+/** The allocations of a node, an evaluation or a deployment. Their index is never below `ownerIndex`. */
+export function foundAllocations<Row>(
+  view: StateView,
+  owned: readonly AllocationView[],
+  ownerIndex: number,
+  row: (allocation: AllocationView) => Row,
+): Found<Page<Row>> {
+  const changedAt = owned.reduce(
+    (latest, it) => Math.max(latest, it.ModifyIndex),
+    view.indexes.deletedAt("allocations"),
+  );
+  return { changedAt, index: Math.max(changedAt, ownerIndex), value: { items: owned.map(row), next: "" } };
+}
+
+function filterSubject(view: StateView): FilterSubject<AllocationView> {
+  const derived = DERIVED.map((name) => [name, (it: AllocationView) => fullAllocation(view, it)[name]] as const);
+  return { message: "Allocation", fields: Object.fromEntries(derived) };
+}
+
+function isTurnedOff(params: Params, name: string): boolean {
+  return textParam(params, name) !== "" && !boolParam(params, name);
 }

@@ -1,106 +1,151 @@
-import { type Service, SteppeError } from "@steppe/model";
-import type { DeploymentsDefinition, DeploymentUpdateResponse, Outcome } from "@steppe/proto";
-import { foundAt, inNamespace, type Reader, type Writer } from "@steppe/server";
-import type { JobDeploymentsView, StateView } from "@steppe/state";
-import { FoundOnce } from "../lists/found-once.ts";
-import { deploymentsListing } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import { SteppeError } from "@steppe/model";
+import type { DeploymentUpdateResponse } from "@steppe/proto";
+import { foundAt } from "@steppe/server";
+import { may, ofThing } from "../access/rules.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { fields, one, rows } from "../http/replies.ts";
+import { chronological } from "../lists/paging.ts";
 import { AllocationRow } from "../lists/stubs.ts";
+import type { Methods } from "../method.ts";
+import { ALLOCATION_ROWS, foundAllocations } from "./allocations.ts";
 
-/** Deployments of this region. */
-export function createDeployments(reader: Reader, writer: Writer): Service<DeploymentsDefinition> {
-  const lists = new FoundOnce();
-  return {
-    async get(request, call) {
-      const key = { kind: "deployment", id: idOf(request) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const deployment = view.deployments.get(request.DeploymentID)?.deployment;
-        return foundAt(view, "deployments", deployment?.ModifyIndex, deployment);
-      });
-      return { Deployment: value, Meta: meta };
-    },
+interface OfDeployment {
+  readonly DeploymentID: string;
+}
 
-    async list(request, call) {
-      const { Query: query } = request;
-      const wanted = inNamespace(query, call, "read-job");
-      const page = createPager(query, deploymentsListing(query));
-      const find = lists.of(request, call, (view) => {
-        const index = view.indexes.changedAt("deployments");
+const ofDeployment = ofThing(
+  "deployment",
+  (view, it: OfDeployment) => view.deployments.get(it.DeploymentID)?.deployment,
+);
+const BY_DEPLOYMENT = { subject: ({ DeploymentID }: OfDeployment) => DeploymentID };
+const reply = fields<DeploymentUpdateResponse>(
+  "EvalID",
+  "EvalCreateIndex",
+  "DeploymentModifyIndex",
+  "RevertedJobVersion",
+  "Index",
+);
+
+export const deployments: Methods<"deployments"> = {
+  get: {
+    kind: "read",
+    summary: "Read a deployment",
+    access: ofDeployment("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/deployment/{id}", id: "DeploymentID", reply: one("Deployment", "deployment not found") },
+    handle: ({ DeploymentID }, call) =>
+      call.read({ kind: "deployment", id: required(DeploymentID) }, (view) => {
+        const Deployment = view.deployments.get(DeploymentID)?.deployment;
+        return foundAt(view, "deployments", Deployment?.ModifyIndex, { Deployment });
+      }),
+  },
+
+  list: {
+    kind: "list",
+    summary: "List deployments",
+    access: may("read-job"),
+    rows: "Deployments",
+    paging: { filter: "Deployment", order: chronological },
+    merged: true,
+    fromCopy: true,
+    http: { route: "GET /v1/deployments", reply: rows("Deployments", "Deployment") },
+    handle: (_, call) =>
+      call.listTable("deployments", (view, page) => {
         const all = [...view.deployments.byId.values()].map(({ deployment }) => deployment);
-        const found = page(all, (it) => wanted(it.Namespace) && it.ID.startsWith(query?.Prefix ?? ""));
-        return { changedAt: index, index, value: found };
-      });
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "deployments" }, find);
-      return { Deployments: value.items, Meta: { ...meta, NextToken: value.next } };
-    },
+        return page(all, { where: call.isAsked("read-job") });
+      }),
+  },
 
-    async allocations(request, call) {
-      const key = { kind: "deployment-allocations", id: idOf(request) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const entry = view.deployments.get(request.DeploymentID);
-        const allocations = [...(entry?.allocations ?? [])];
-        const changedAt = allocations.reduce(
-          (latest, it) => Math.max(latest, it.ModifyIndex),
-          view.indexes.deletedAt("allocations"),
-        );
-        return {
-          changedAt,
-          index: Math.max(changedAt, entry?.deployment.CreateIndex ?? view.indexes.changedAt("deployments")),
-          value: allocations.map((allocation) => new AllocationRow(view, allocation)),
-        };
-      });
-      return { Allocations: value, Meta: meta };
-    },
+  allocations: {
+    kind: "list",
+    summary: "List a deployment's allocations",
+    access: ofDeployment("read-job"),
+    rows: "Allocations",
+    paging: false,
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/deployment/allocations/{id}", id: "DeploymentID", reply: ALLOCATION_ROWS },
+    handle: ({ DeploymentID }, call) =>
+      call.list({ kind: "deployment-allocations", id: required(DeploymentID) }, (view) => {
+        const entry = view.deployments.get(DeploymentID);
+        const index = entry?.deployment.CreateIndex ?? view.indexes.changedAt("deployments");
+        return foundAllocations(view, [...(entry?.allocations ?? [])], index, (it) => new AllocationRow(view, it));
+      }),
+  },
 
-    async promote(request, call) {
-      const { All, Groups } = request;
-      const value = { Term: 0, DeploymentID: idOf(request), All, Groups };
-      return reply(await writer.write(request.Write, call, { $case: "PromoteDeployment", value }));
-    },
+  promote: {
+    kind: "write",
+    summary: "Promote canaries",
+    access: ofDeployment("submit-job", "promote-deployment"),
+    queueable: BY_DEPLOYMENT,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/deployment/promote/{id}", body: "DeploymentPromoteRequest", check: sameId, reply },
+    handle: ({ DeploymentID, All, Groups }, call) =>
+      call.write("PromoteDeployment", { Term: 0, DeploymentID: required(DeploymentID), All, Groups }),
+  },
 
-    async pause(request, call) {
-      const value = { DeploymentID: idOf(request), Pause: request.Pause };
-      return reply(await writer.write(request.Write, call, { $case: "PauseDeployment", value }));
-    },
+  pause: {
+    kind: "write",
+    summary: "Pause or resume a deployment",
+    access: ofDeployment("submit-job", "pause-deployment"),
+    queueable: BY_DEPLOYMENT,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/deployment/pause/{id}", body: "DeploymentPauseRequest", check: sameId, reply },
+    handle: ({ DeploymentID, Pause }, call) =>
+      call.write("PauseDeployment", { DeploymentID: required(DeploymentID), Pause }),
+  },
 
-    async fail(request, call) {
-      const value = { Term: 0, DeploymentID: idOf(request), StatusDescription: "", Rollback: false };
-      return reply(await writer.write(request.Write, call, { $case: "FailDeployment", value }));
-    },
+  fail: {
+    kind: "write",
+    summary: "Fail a deployment",
+    access: ofDeployment("submit-job", "fail-deployment"),
+    queueable: BY_DEPLOYMENT,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/deployment/fail/{id}", id: "DeploymentID", reply },
+    handle: ({ DeploymentID: id }, call) =>
+      call.write("FailDeployment", { Term: 0, DeploymentID: required(id), StatusDescription: "", Rollback: false }),
+  },
 
-    async unblock(request, call) {
-      const value = { DeploymentID: idOf(request) };
-      return reply(await writer.write(request.Write, call, { $case: "UnblockDeployment", value }));
-    },
+  unblock: {
+    kind: "write",
+    summary: "Unblock one region's deployment of a multiregion job",
+    access: ofDeployment("submit-job", "unblock-deployment"),
+    queueable: BY_DEPLOYMENT,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/deployment/unblock/{id}", body: "DeploymentWriteRequest", check: sameId, reply },
+    handle: ({ DeploymentID }, call) => call.write("UnblockDeployment", { DeploymentID: required(DeploymentID) }),
+  },
 
-    async setAllocHealth(request, call) {
-      const { HealthyAllocationIDs, UnhealthyAllocationIDs } = request;
-      const value = { DeploymentID: idOf(request), HealthyAllocationIDs, UnhealthyAllocationIDs };
+  setAllocHealth: {
+    kind: "write",
+    summary: "Mark allocations as healthy or unhealthy",
+    access: ofDeployment("submit-job", "set-alloc-health-deployment"),
+    queueable: BY_DEPLOYMENT,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/deployment/allocation-health/{id}",
+      body: "DeploymentAllocHealthRequest",
+      check: sameId,
+      reply,
+    },
+    handle({ DeploymentID, HealthyAllocationIDs, UnhealthyAllocationIDs }, call) {
+      required(DeploymentID);
       if (HealthyAllocationIDs.length + UnhealthyAllocationIDs.length === 0) {
         throw new SteppeError("refused", "must specify at least one healthy/unhealthy allocation ID");
       }
-      return reply(await writer.write(request.Write, call, { $case: "SetAllocationHealth", value }));
+      return call.write("SetAllocationHealth", { DeploymentID, HealthyAllocationIDs, UnhealthyAllocationIDs });
     },
-  };
+  },
+};
+
+function required(id: string): string {
+  if (id === "") throw new SteppeError("refused", "missing deployment ID");
+  return id;
 }
 
-/** What a read of a job's deployments waits for, and tells as its index. */
-export function changeOfDeployments(
-  { indexes }: StateView,
-  deployments: JobDeploymentsView | undefined,
-): { changedAt: number; index: number } {
-  return {
-    changedAt: deployments?.index ?? indexes.deletedAt("deployments"),
-    index: deployments?.index ?? indexes.changedAt("deployments"),
-  };
-}
-
-function idOf({ DeploymentID }: { readonly DeploymentID: string }): string {
-  if (DeploymentID === "") throw new SteppeError("refused", "missing deployment ID");
-  return DeploymentID;
-}
-
-function reply(outcome: Outcome): DeploymentUpdateResponse {
-  const { EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion, Index } = outcome;
-  return { EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion, Index };
+/** The body has to name the same deployment as the path. */
+function sameId({ DeploymentID }: OfDeployment, { id }: HttpRequest): void {
+  if (DeploymentID === "") throw new SteppeError("invalid", "DeploymentID must be specified");
+  if (DeploymentID !== id) throw new SteppeError("invalid", "Deployment ID does not match");
 }

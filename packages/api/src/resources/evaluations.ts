@@ -1,73 +1,111 @@
-import { type Service, SteppeError } from "@steppe/model";
-import { type Evaluation, EvaluationStub, type EvaluationsDefinition, QueryOptions } from "@steppe/proto";
-import { foundAt, inNamespace, type Reader, type Writer } from "@steppe/server";
+import { SteppeError } from "@steppe/model";
+import { type Evaluation, EvaluationStub, QueryOptions } from "@steppe/proto";
+import { foundAt } from "@steppe/server";
 import type { StateView } from "@steppe/state";
-import { FoundOnce } from "../lists/found-once.ts";
-import { evaluationsListing } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import { management, may, ofThing } from "../access/rules.ts";
+import type { ReadCall } from "../calls.ts";
+import { metaFields } from "../http/meta.ts";
+import { isTrueParam, textParam } from "../http/params.ts";
+import { fields, one, rows } from "../http/replies.ts";
+import { readWrite } from "../http/target.ts";
+import { chronological, createPager } from "../lists/paging.ts";
 import { AllocationRow, shownEvaluation } from "../lists/stubs.ts";
+import type { Methods } from "../method.ts";
+import { ALLOCATION_ROWS, foundAllocations } from "./allocations.ts";
 
 /** Identifiers in one write, Nomad's limit. */
 const DELETED_MAX = 7_281;
 
-/** Evaluations of this region. */
-export function createEvaluations(reader: Reader, writer: Writer): Service<EvaluationsDefinition> {
-  const lists = new FoundOnce();
-  return {
-    async get(request, call) {
-      const key = { kind: "evaluation", id: request.EvalID } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const evaluation = view.evaluations.get(request.EvalID);
-        return foundAt(
-          view,
-          "evaluations",
-          evaluation?.ModifyIndex,
-          evaluation && request.Related ? { ...evaluation, RelatedEvals: related(view, evaluation) } : evaluation,
-        );
-      });
-      return { Evaluation: value && shownEvaluation(value), Meta: meta };
-    },
+const ofEvaluation = ofThing("eval", (view, { EvalID }: { readonly EvalID: string }) => view.evaluations.get(EvalID));
 
-    async list(request, call) {
-      const { Query: query, JobID, Status } = request;
-      if (query !== undefined && query.Filter !== "" && (JobID !== "" || Status !== "")) {
+export const evaluations: Methods<"evaluations"> = {
+  get: {
+    kind: "read",
+    summary: "Read an evaluation",
+    access: ofEvaluation("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/evaluation/{id}",
+      id: "EvalID",
+      params: { Related: ["related", isTrueParam, "Include the evaluations before and after it."] },
+      reply: one("Evaluation", "eval not found"),
+    },
+    handle: ({ EvalID, Related }, call) =>
+      call.read({ kind: "evaluation", id: EvalID }, (view) => {
+        const stored = view.evaluations.get(EvalID);
+        const full = stored && Related ? { ...stored, RelatedEvals: related(view, stored) } : stored;
+        return foundAt(view, "evaluations", stored?.ModifyIndex, { Evaluation: full && shownEvaluation(full) });
+      }),
+  },
+
+  list: {
+    kind: "list",
+    summary: "List evaluations",
+    access: may("read-job"),
+    rows: "Evaluations",
+    paging: { filter: "Evaluation", order: chronological },
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/evaluations",
+      params: { JobID: ["job", textParam, "Only of this job."], Status: ["status", textParam, "Only of this status."] },
+      reply: rows("Evaluations", "Evaluation"),
+    },
+    handle({ JobID, Status }, call) {
+      if (call.query.Filter !== "" && (JobID !== "" || Status !== "")) {
         throw new SteppeError("invalid", "Filter expression cannot be used with other filter parameters");
       }
-      const wanted = inNamespace(query, call, "read-job");
-      const page = createPager(query, evaluationsListing(query));
-      const find = lists.of(request, call, (view) => {
-        const index = view.indexes.changedAt("evaluations");
-        const { items, next } = page(
-          view.evaluations.byId.values(),
-          (it) =>
-            wanted(it.Namespace) &&
-            it.ID.startsWith(query?.Prefix ?? "") &&
-            (JobID === "" || it.JobID === JobID) &&
-            (Status === "" || it.Status === Status),
-        );
-        return { changedAt: index, index, value: { items: items.map(shownEvaluation), next } };
-      });
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "evaluations" }, find);
-      return { Evaluations: value.items, Meta: { ...meta, NextToken: value.next } };
+      const isAsked = call.isAsked("read-job");
+      const where = (it: Evaluation) =>
+        isAsked(it) && (JobID === "" || it.JobID === JobID) && (Status === "" || it.Status === Status);
+      return call.listTable("evaluations", (view, page) =>
+        page(view.evaluations.byId.values(), { where, row: shownEvaluation }),
+      );
     },
+  },
 
-    async count(request, call) {
-      const { Query: query } = request;
-      const wanted = inNamespace(query, call, "read-job");
-      // A count is of everything: no page of it.
-      const page = createPager(query && { ...query, PerPage: 0, NextToken: "" }, evaluationsListing(query));
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "evaluations" }, (view) => {
-        const index = view.indexes.changedAt("evaluations");
-        const found = page(
-          view.evaluations.byId.values(),
-          (it) => wanted(it.Namespace) && it.ID.startsWith(query?.Prefix ?? ""),
-        );
-        return { changedAt: index, index, value: found.items.length };
-      });
-      return { Count: value, Meta: meta };
+  count: {
+    kind: "read",
+    summary: "Count evaluations",
+    access: may("read-job"),
+    merged: (answers) => ({ Count: answers.reduce((sum, { answer }) => sum + answer.Count, 0) }),
+    fromCopy: true,
+    http: { route: "GET /v1/evaluations/count", reply: ({ Count, Meta }) => `{"Count":${Count},${metaFields(Meta)}}` },
+    handle: (_, call) => call.readTables(["evaluations"], () => ({ Count: matching(call, call.query.Filter).length })),
+  },
+
+  allocations: {
+    kind: "list",
+    summary: "List the allocations that an evaluation placed",
+    access: ofEvaluation("read-job"),
+    rows: "Allocations",
+    paging: false,
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/evaluation/{id}/allocations", id: "EvalID", reply: ALLOCATION_ROWS },
+    handle: ({ EvalID }, call) =>
+      call.list({ kind: "evaluation-allocations", id: EvalID }, (view) => {
+        const evaluation = view.evaluations.get(EvalID);
+        const job = evaluation && view.jobs.get(evaluation.Namespace, evaluation.JobID);
+        const placed = [...(job?.allocations ?? [])].filter((it) => it.EvalID === EvalID);
+        const index = evaluation?.CreateIndex ?? view.indexes.changedAt("evaluations");
+        return foundAllocations(view, placed, index, (it) => new AllocationRow(view, it));
+      }),
+  },
+
+  delete: {
+    kind: "write",
+    summary: "Delete evaluations, while the broker is paused",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "DELETE /v1/evaluations",
+      request: (http) => readWrite(http, "EvaluationDeleteRequest", "EvalDeleteRequest"),
+      reply: fields("Count", "Index"),
     },
-
-    async delete({ Write, EvalIDs, Filter }, call) {
+    async handle({ Write, EvalIDs, Filter }, call, { view }) {
       if (Filter !== "" && EvalIDs.length > 0) {
         throw new SteppeError("invalid", "evals cannot be deleted by both ID and filter");
       }
@@ -78,15 +116,15 @@ export function createEvaluations(reader: Reader, writer: Writer): Service<Evalu
         const text = `request includes ${EvalIDs.length} evaluation IDs, must be ${DELETED_MAX} or fewer`;
         throw new SteppeError("invalid", text);
       }
-      const ids = Filter === "" ? EvalIDs : matching(reader.view, Filter, Write?.Namespace ?? "");
-      const areUnknown = ids.every((id) => reader.view.evaluations.get(id) === undefined);
+      const ids = Filter === "" ? EvalIDs : matching(call, Filter).map(({ ID }) => ID);
+      const areUnknown = ids.every((id) => view.evaluations.get(id) === undefined);
       let [Count, Index] = [0, 0];
       // Also when nothing matches: the refusal while the broker runs comes from the log.
       for (let at = 0; at === 0 || at < ids.length; at += DELETED_MAX) {
         const value = { EvalIDs: ids.slice(at, at + DELETED_MAX) };
         // Each part is a request of its own; deleting once more deletes nothing more.
         const options = Write && { ...Write, RequestID: Write.RequestID && `${Write.RequestID}/${at}` };
-        const outcome = await writer.write(options, call, { $case: "DeleteEvaluations", value });
+        const outcome = await call.write("DeleteEvaluations", value, options);
         Count += outcome.Removed;
         Index = outcome.Index;
       }
@@ -94,26 +132,13 @@ export function createEvaluations(reader: Reader, writer: Writer): Service<Evalu
       if (Filter === "" && Count === 0 && areUnknown) throw new SteppeError("refused", "eval not found");
       return { Count, Index };
     },
+  },
+};
 
-    async allocations(request, call) {
-      const key = { kind: "evaluation-allocations", id: request.EvalID } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const evaluation = view.evaluations.get(request.EvalID);
-        const job = evaluation && view.jobs.get(evaluation.Namespace, evaluation.JobID);
-        const allocations = [...(job?.allocations ?? [])].filter((it) => it.EvalID === request.EvalID);
-        const changedAt = allocations.reduce(
-          (latest, it) => Math.max(latest, it.ModifyIndex),
-          view.indexes.deletedAt("allocations"),
-        );
-        return {
-          changedAt,
-          index: Math.max(changedAt, evaluation?.CreateIndex ?? view.indexes.changedAt("evaluations")),
-          value: allocations.map((allocation) => new AllocationRow(view, allocation)),
-        };
-      });
-      return { Allocations: value, Meta: meta };
-    },
-  };
+/** All that the call asks for and that pass the filter, without pages. */
+function matching(call: ReadCall, Filter: string): Evaluation[] {
+  const page = createPager(QueryOptions.create({ Filter }), { filter: "Evaluation", order: chronological }, call.view);
+  return page(call.view.evaluations.byId.values(), { where: call.isAsked("read-job") }).items;
 }
 
 /** Those of the chain that it is part of: what it came from, what came of it, and what waits for it. */
@@ -129,32 +154,5 @@ function related(view: StateView, evaluation: Evaluation): EvaluationStub[] {
     }
   }
   found.delete(evaluation.ID);
-  return [...found.values()].map((it) => ({
-    ...EvaluationStub.create(),
-    ID: it.ID,
-    Namespace: it.Namespace,
-    Priority: it.Priority,
-    Type: it.Type,
-    TriggeredBy: it.TriggeredBy,
-    JobID: it.JobID,
-    NodeID: it.NodeID,
-    DeploymentID: it.DeploymentID,
-    Status: it.Status,
-    StatusDescription: it.StatusDescription,
-    WaitUntil: it.WaitUntil,
-    NextEval: it.NextEval,
-    PreviousEval: it.PreviousEval,
-    BlockedEval: it.BlockedEval,
-    CreateIndex: it.CreateIndex,
-    ModifyIndex: it.ModifyIndex,
-    CreateTime: it.CreateTime,
-    ModifyTime: it.ModifyTime,
-  }));
-}
-
-function matching(view: StateView, filter: string, namespace: string): string[] {
-  const query = { ...QueryOptions.create(), Filter: filter };
-  const page = createPager(query, evaluationsListing(query));
-  const wanted = inNamespace({ ...query, Namespace: namespace }, {});
-  return page(view.evaluations.byId.values(), (it) => wanted(it.Namespace)).items.map(({ ID }) => ID);
+  return [...found.values()].map((it) => EvaluationStub.fromPartial(it));
 }

@@ -17,7 +17,7 @@ import { Changes, State } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { deriveEvents } from "../events/derive-events.ts";
-import { createEvents, LARGE_MIN } from "./events.ts";
+import { createEvents, LARGE_MIN } from "../events/event-source.ts";
 
 async function world() {
   const region = await openLocalRegion(silentLogger);

@@ -1,71 +1,124 @@
-import type { Clock, Service } from "@steppe/model";
-import { type Event, EventBatch, type EventsDefinition } from "@steppe/proto";
-import { type LocalStore, namespaceOf, type Replica } from "@steppe/server";
-import { EventRing, eventStream, topicFilter } from "@steppe/watch";
-import { maySeeEvent } from "../access/needs.ts";
-import { deriveEvents } from "../events/derive-events.ts";
-import { ReadLimiter } from "../events/read-limiter.ts";
-import { replayEvents } from "../events/replay-events.ts";
+import { denied, type Scope } from "@steppe/access";
+import { eventsOfAllRegions } from "@steppe/federation";
+import { own, SteppeError, setOwn } from "@steppe/model";
+import { type Event, type EventBatch, type EventStreamRequest, type EventTopic, QueryOptions } from "@steppe/proto";
+import { namespaceOf } from "@steppe/server";
+import { type AccessRule, management } from "../access/rules.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { withRegion } from "../http/of-regions.ts";
+import { parseBool } from "../http/params.ts";
+import { readOptions, targetOf } from "../http/target.ts";
+import type { Methods } from "../method.ts";
 
-/** Changed things that are kept at hand: a few megabytes, and minutes of a busy region. */
-const EVENTS_KEPT = 16_384;
+/** Of each topic of the event stream; of any other only who manages may know. */
+const TOPICS: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
+  Job: ["namespace", "read-job"],
+  Evaluation: ["namespace", "read-job"],
+  Allocation: ["namespace", "read-job"],
+  Deployment: ["namespace", "read-job"],
+  Service: ["namespace", "read-job"],
+  Node: ["node", "read"],
+  Operator: ["operator", "read"],
+};
 
-/** Readers of what is no longer at hand, at a time: each has a second state. The others wait. */
-const REPLAYS_MAX = 2;
-
-/** An entry that changes so many allocations is large: to note them all takes a quarter of what applying them does. */
-export const LARGE_MIN = 256;
-
-/** So long after the last reader has left it may come back, and is to find all at hand. */
-const READER_BACK_MS = 300_000;
-
-/** What changed in this region, straight from the entries as they are applied. */
-export function createEvents(
-  { applier, log, view }: Replica,
-  clock: Clock,
-  store?: LocalStore,
-): Service<EventsDefinition> {
-  const turns = new ReadLimiter(REPLAYS_MAX);
-  const ring = new EventRing(applier.appliedIndex, EVENTS_KEPT, view.time);
-  let [readers, leftMs] = [0, Number.NEGATIVE_INFINITY];
-  const isRead = () => readers > 0 || clock.monotonicMs() - leftMs < READER_BACK_MS;
-  // They tell of the state as the entry left it, and are told when the entry is kept.
-  const derived = new Map<number, ReturnType<typeof deriveEvents>>();
-  applier.onApplied(({ index, entry, changes }) => {
-    // Nobody listens, and the log has it for whoever comes.
-    if (changes.allocations.size >= LARGE_MIN && !isRead()) {
-      derived.clear();
-      ring.pass(index, view.time);
-    } else {
-      const events = deriveEvents(entry, changes, view);
-      derived.set(index, events && { ...events, time: view.time });
+const mayFollow: AccessRule<EventStreamRequest> = (access, { Query, Topics }, view) => {
+  if (Topics.length === 0) return management(access, undefined, view);
+  const asked = namespaceOf(Query);
+  const namespaces = asked === "*" ? [...view.namespaces.byName.keys()] : [asked];
+  for (const { Name } of Topics) {
+    const needed = own(TOPICS, Name);
+    if (Name === "Variable") {
+      if (!access.allowsSomewhere("variables")) throw denied("missing rights on any variable");
+    } else if (needed === undefined) management(access, undefined, view);
+    else {
+      const [scope, ...anyOf] = needed;
+      for (const name of scope === "namespace" ? namespaces : [""]) access.require(scope, name, ...anyOf);
     }
-  });
-  applier.onDurable(({ index }) => {
-    // One that was applied before the ring began, or that was passed, is not at hand.
-    if (derived.has(index)) ring.add(index, derived.get(index));
-    derived.delete(index);
-  });
-  const replay = (index: number, signal: AbortSignal) =>
-    turns.take(signal, async () => {
-      // What was passed may be on its way to the disk, which it is read from.
-      await applier.waitFor(ring.first - 1, signal);
-      return await replayEvents(log, store, { index, atHand: ring.first }, signal);
-    });
-  const source = { ring, clock, replay };
-  return {
-    async *stream({ Query, Topics, Index, FromNow, Since = Number.POSITIVE_INFINITY }, call) {
-      const from = Index === 0 && FromNow ? ring.indexAt(Since) : Index;
-      if (from === undefined) yield EventBatch.create({ Missing: `events before index ${ring.first} may be missing` });
-      const isAsked = topicFilter(Topics, namespaceOf(Query));
-      const wanted = (event: Event) => isAsked(event) && (call.access === undefined || maySeeEvent(call.access, event));
-      readers += 1;
-      try {
-        yield* eventStream(source, { from: from ?? 0, wanted, signal: call.signal });
-      } finally {
-        readers -= 1;
-        leftMs = clock.monotonicMs();
-      }
+  }
+};
+
+export const events: Methods<"events"> = {
+  stream: {
+    kind: "stream",
+    summary: "Stream events, a line of JSON for each entry of the log",
+    access: mayFollow,
+    merged: eventsOfAllRegions,
+    http: {
+      route: "GET /v1/event/stream",
+      otherParams: {
+        topic: "`Job`, `Job:web` or `*`; may be repeated.",
+        index: "The first that is wanted, or `now`.",
+        payload: "`false`: only what changed.",
+      },
+      request(http) {
+        const { index = "", region } = http.params;
+        const FromNow = index === "now";
+        const from = FromNow ? { FromNow } : region === "*" ? { Indexes: indexesOf(index) } : { Index: indexOf(index) };
+        const Topics = http.all("topic").map(topicOf);
+        // The options of a read take no index but a number.
+        const Query = "Index" in from ? readOptions(http) : QueryOptions.create(targetOf(http));
+        http.mayBlock();
+        return { Query, Topics, ...from };
+      },
+      reply: (batches, http) => ({ headers: { "Cache-Control": "no-cache" }, body: linesOf(batches, http) }),
     },
-  };
+    handle: (request, call, region) => region.events.stream(request, call),
+  },
+};
+
+/** `{}` shows that the stream lives. When it ends before the client ends it, the last line has an `Error`. */
+async function* linesOf(batches: AsyncIterable<EventBatch>, { params, needs }: HttpRequest): AsyncGenerator<string> {
+  const withPayload = parseBool(params.payload ?? "") !== false;
+  let hasBegun = false;
+  try {
+    for await (const batch of batches) {
+      hasBegun = true;
+      yield lineOf(batch, withPayload);
+    }
+  } catch (error) {
+    if (!hasBegun) throw error;
+    if (!(error instanceof SteppeError)) needs.logger.warn({ err: error }, "event stream failed");
+    yield `${JSON.stringify({ Error: error instanceof SteppeError ? error.message : "internal error" })}\n`;
+  }
+}
+
+function lineOf({ Index, Events, Region, Missing }: EventBatch, withPayload: boolean): string {
+  if (Missing !== "") return `${JSON.stringify({ Region, Missing })}\n`;
+  // A heartbeat of one of many regions says which one answers.
+  if (Events.length === 0) return `${JSON.stringify(Region === "" ? {} : { Region })}\n`;
+  const line = `{"Index":${Index},"Events":[${Events.map((event) => eventJson(event, withPayload)).join(",")}]}`;
+  return `${Region === "" ? line : withRegion(line, Region)}\n`;
+}
+
+function eventJson({ Topic, Type, Key, Namespace, FilterKeys, Index, Payload }: Event, withPayload: boolean): string {
+  const keys = FilterKeys.length === 0 ? null : FilterKeys;
+  const fields = JSON.stringify({ Topic, Type, Key, Namespace, FilterKeys: keys, Index });
+  return withPayload ? `${fields.slice(0, -1)},"Payload":${Payload}}` : fields;
+}
+
+function indexOf(text: string): number {
+  if (text === "") return 0;
+  const index = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+  if (Number.isSafeInteger(index)) return index;
+  const why = `strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`;
+  throw new SteppeError("invalid", `Unable to parse index: ${why}`);
+}
+
+/** `eu:12,us:7`: of each region the first that is wanted. */
+function indexesOf(text: string): Record<string, number> {
+  const indexes: Record<string, number> = {};
+  for (const part of text === "" ? [] : text.split(",")) {
+    const colon = part.lastIndexOf(":");
+    if (colon < 1) throw new SteppeError("invalid", `With region "*" the index is one of each region, as eu:12,us:7`);
+    setOwn(indexes, part.slice(0, colon), indexOf(part.slice(colon + 1)));
+  }
+  return indexes;
+}
+
+/** `Job` or `Job:web`. */
+function topicOf(text: string): EventTopic {
+  const [Name = "", Key = "*", ...more] = text.split(":");
+  if (more.length === 0) return { Name, Key };
+  const why = `Invalid key value pair for topic, topic: ${text}`;
+  throw new SteppeError("invalid", `Invalid topic query: error parsing topics: ${why}`);
 }

@@ -1,145 +1,235 @@
-import { type Service, SteppeError } from "@steppe/model";
-import { type Job, type JobAction, type JobsDefinition, QueryOptions } from "@steppe/proto";
-import { foundAt, inNamespace, namespaceOf, type Reader } from "@steppe/server";
+import { rolloutStatus } from "@steppe/control";
+import { fromJson, orderBy, SteppeError, toJson } from "@steppe/model";
+import type {
+  Job,
+  JobAction,
+  JobListResponse,
+  JobListStub,
+  JobStatusesAlloc,
+  JobStatusesJob,
+  JobStatusesRequest,
+  JobStatusesResponse,
+} from "@steppe/proto";
+import { foundAt, foundIn, inNamespace } from "@steppe/server";
 import { type JobView, jobKey } from "@steppe/state";
+import { management, may } from "../access/rules.ts";
+import type { ListCall } from "../calls.ts";
+import type { Binding, Param } from "../http/binding.ts";
+import type { Fields } from "../http/body.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { jobPayload } from "../http/job-payload.ts";
+import { boolParam, parseBool } from "../http/params.ts";
+import { ifFound, one, returning, rows } from "../http/replies.ts";
+import { requiredBody } from "../http/target.ts";
 import { statusOf } from "../jobs/job-status.ts";
-import { FoundOnce } from "../lists/found-once.ts";
-import { JobsInOrder } from "../lists/jobs-in-order.ts";
-import { JOB_STATUSES, JOBS } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import { JOB_ORDER, JobsInOrder } from "../lists/jobs-in-order.ts";
+import type { Paging } from "../lists/paging.ts";
+import { perView } from "../lists/per-view.ts";
 import { AllocationRow, JobRow, shownEvaluation, shownSummary } from "../lists/stubs.ts";
-import { changeOfDeployments } from "./deployments.ts";
+import type { Methods } from "../method.ts";
+import { ALLOCATION_ROWS } from "./allocations.ts";
+export const JOB_PAGING: Paging<JobListStub> = { filter: "Job", order: JOB_ORDER };
 
-type Methods =
-  | "get"
-  | "list"
-  | "statuses"
-  | "summary"
-  | "allocations"
-  | "evaluations"
-  | "deployments"
-  | "latestDeployment"
-  | "actions";
+const All: Param<boolean> = ["all", ({ all = "" }) => parseBool(all) ?? false, "Also of earlier jobs of the same ID."];
+const jobsInOrder = perView(() => new JobsInOrder());
 
-/** What there is to know of this region's jobs. */
-export function createJobReads(reader: Reader): Pick<Service<JobsDefinition>, Methods> {
-  const inOrder = new JobsInOrder();
-  const [lists, statuses] = [new FoundOnce(), new FoundOnce()];
-  const [allocations, evaluations] = [new FoundOnce(), new FoundOnce()];
-  const ofJob = (request: { Query: QueryOptions | undefined; JobID: string }) =>
-    jobKey(namespaceOf(request.Query), request.JobID);
+export const jobReads = {
+  get: {
+    kind: "read",
+    summary: "Read a job",
+    access: may("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/job/{id}", id: "JobID", reply: one("Job", "job not found", "Job", jobPayload) },
+    handle: ({ JobID }, call) =>
+      call.read({ kind: "job", id: jobKey(call.namespace, JobID) }, (view) => {
+        const job = view.jobs.get(call.namespace, JobID)?.job;
+        return foundAt(view, "jobs", job?.ModifyIndex, { Job: job });
+      }),
+  },
 
-  return {
-    async list(request, call) {
-      const { Query: query, Meta: wantsMeta } = request;
-      const wanted = inNamespace(query, call, "list-jobs");
-      const prefix = query?.Prefix ?? "";
-      const isWanted = ({ job }: JobView) => wanted(job.Namespace) && job.ID.startsWith(prefix);
-      const page = createPager(query, JOBS);
-      const find = lists.of(request, call, (view) => {
-        const index = Math.max(view.indexes.changedAt("jobs"), view.indexes.changedAt("summaries"));
-        const { items, next } = page(inOrder.of(view), isWanted, "sorted");
-        const rows = items.map((job) => new JobRow(job, wantsMeta));
-        return { changedAt: index, index, value: { rows, next } };
-      });
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "summaries" }, find);
-      return { Jobs: value.rows, Meta: { ...meta, NextToken: value.next } };
+  list: {
+    kind: "list",
+    summary: "List jobs",
+    access: may("list-jobs"),
+    rows: "Jobs",
+    paging: JOB_PAGING,
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/jobs",
+      params: { Meta: ["meta", boolParam, "Show the jobs' meta."] },
+      reply: rows("Jobs", "JobListStub"),
     },
+    handle: ({ Meta }, call) => listJobs(call, ({ ID }) => ID.startsWith(call.query.Prefix), Meta),
+  },
 
-    async statuses(request, call) {
-      const { Query: given, Jobs, IncludeChildren } = request;
-      const query = { ...(given ?? QueryOptions.create()), Reverse: given?.Reverse !== true };
-      const wanted = inNamespace(query, call, "read-job");
-      const mayKnow = inNamespace({ Namespace: "*" }, call, "read-job");
+  statuses: {
+    kind: "list",
+    summary: "List jobs as dashboards show them; with POST, those that the body names",
+    access: may("read-job"),
+    rows: "Jobs",
+    paging: { filter: "Job", order: orderBy("ModifyIndex", "Namespace", "ID"), newestFirst: true },
+    merged: true,
+    fromCopy: true,
+    http: [statusesBinding("GET", async () => ({})), statusesBinding("POST", requiredBody)],
+    handle({ Jobs, IncludeChildren }, call) {
+      const wanted = inNamespace(call.query, call, "read-job");
       const named = new Set(Jobs.map(({ Namespace, ID }) => jobKey(Namespace || "default", ID)));
-      const isWanted = ({ job }: JobView) =>
+      const where = ({ job, key }: JobView) =>
         named.size > 0
-          ? named.has(jobKey(job.Namespace, job.ID)) && mayKnow(job.Namespace)
-          : wanted(job.Namespace) && isShown(job);
-      const isShown = (job: Job) => IncludeChildren || job.ParentID === "";
-      const page = createPager(query, JOB_STATUSES);
-      const find = statuses.of(request, call, (view) => {
-        const { items, next } = page(view.jobs.byKey.values(), isWanted);
-        const found = items.map((job) => statusOf(view, job));
+          ? named.has(key) && call.allows("namespace", job.Namespace, "read-job")
+          : wanted(job.Namespace) && (IncludeChildren || job.ParentID === "");
+      return call.list({ kind: "job-statuses", id: "" }, (view, page) => {
+        const { items, next } = page(view.jobs.byKey.values(), { where, seen: jobOf, row: (it) => statusOf(view, it) });
         // Of what is on the page, so that a change elsewhere wakes nobody; a job that left the page is not on it.
-        const left = query.Filter === "" ? view.indexes.deletedAt("jobs") : view.indexes.changedAt("jobs");
-        const index = found.reduce((latest, { index }) => Math.max(latest, index), left);
-        return { changedAt: index, index, value: { jobs: found.map(({ status }) => status), next } };
+        const left = call.query.Filter === "" ? view.indexes.deletedAt("jobs") : view.indexes.changedAt("jobs");
+        const index = items.reduce((latest, { index }) => Math.max(latest, index), left);
+        return { changedAt: index, index, value: { items: items.map(({ status }) => status), next } };
       });
-      const { value, meta } = await reader.read(query, call, { kind: "job-statuses", id: "" }, find);
-      return { Jobs: value.jobs, Meta: { ...meta, NextToken: value.next } };
     },
+  },
 
-    async get(request, call) {
-      const key = { kind: "job", id: ofJob(request) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const job = view.jobs.byKey.get(key.id)?.job;
-        return foundAt(view, "jobs", job?.ModifyIndex, job);
-      });
-      return { Job: value, Meta: meta };
-    },
+  summary: {
+    kind: "read",
+    summary: "Count a job's allocations by status",
+    access: may("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/job/{id}/summary", id: "JobID", reply: one("Summary", "job not found", "JobSummary") },
+    handle: ({ JobID }, call) =>
+      call.read({ kind: "job-summary", id: jobKey(call.namespace, JobID) }, (view) => {
+        const summary = view.jobs.get(call.namespace, JobID)?.summary;
+        return foundAt(view, "summaries", summary?.ModifyIndex, { Summary: summary && shownSummary(summary) });
+      }),
+  },
 
-    async summary(request, call) {
-      const key = { kind: "job-summary", id: ofJob(request) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const summary = view.jobs.byKey.get(key.id)?.summary;
-        return foundAt(view, "summaries", summary?.ModifyIndex, summary && shownSummary(summary));
+  allocations: {
+    kind: "list",
+    summary: "List a job's allocations",
+    access: may("read-job"),
+    rows: "Allocations",
+    paging: false,
+    merged: true,
+    fromCopy: true,
+    http: { route: "GET /v1/job/{id}/allocations", id: "JobID", params: { All }, reply: ALLOCATION_ROWS },
+    handle({ JobID }, call) {
+      if (JobID === "") throw new SteppeError("refused", "missing job ID");
+      return call.list({ kind: "job-allocations", id: jobKey(call.namespace, JobID) }, (view, page) => {
+        const job = view.jobs.get(call.namespace, JobID);
+        const found = page(job?.allocations ?? [], { row: (it) => new AllocationRow(view, it) });
+        return foundAt(view, "jobs", job?.allocationsIndex, found);
       });
-      return { Summary: value, Meta: meta };
     },
+  },
 
-    async allocations(request, call) {
-      if (request.JobID === "") throw new SteppeError("refused", "missing job ID");
-      const key = { kind: "job-allocations", id: ofJob(request) } as const;
-      const find = allocations.of(request, call, (view) => {
-        const job = view.jobs.byKey.get(key.id);
-        const rows = [...(job?.allocations ?? [])].map((allocation) => new AllocationRow(view, allocation));
-        return foundAt(view, "jobs", job?.allocationsIndex, rows);
-      });
-      const { value, meta } = await reader.read(request.Query, call, key, find);
-      return { Allocations: value, Meta: meta };
-    },
+  evaluations: {
+    kind: "list",
+    summary: "List a job's evaluations",
+    access: may("read-job"),
+    rows: "Evaluations",
+    paging: false,
+    merged: true,
+    fromCopy: true,
+    http: { route: "GET /v1/job/{id}/evaluations", id: "JobID", reply: rows("Evaluations", "Evaluation") },
+    handle: ({ JobID }, call) =>
+      call.list({ kind: "job-evaluations", id: jobKey(call.namespace, JobID) }, (view, page) => {
+        const ofJob = view.evaluations.ofJob(call.namespace, JobID);
+        const all = [...(ofJob?.ids ?? [])].flatMap((id) => view.evaluations.get(id) ?? []);
+        return foundAt(view, "evaluations", ofJob?.index, page(all, { row: shownEvaluation }));
+      }),
+  },
 
-    async evaluations(request, call) {
-      const key = { kind: "job-evaluations", id: ofJob(request) } as const;
-      const find = evaluations.of(request, call, (view) => {
-        const ofThis = view.evaluations.ofJob(namespaceOf(request.Query), request.JobID);
-        const shown = [...(ofThis?.ids ?? [])].flatMap((id) => view.evaluations.get(id) ?? []).map(shownEvaluation);
-        return foundAt(view, "evaluations", ofThis?.index, shown);
-      });
-      const { value, meta } = await reader.read(request.Query, call, key, find);
-      return { Evaluations: value, Meta: meta };
+  deployments: {
+    kind: "list",
+    summary: "List a job's deployments",
+    access: may("read-job"),
+    rows: "Deployments",
+    paging: false,
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/job/{id}/deployments",
+      id: "JobID",
+      params: { All },
+      reply: rows("Deployments", "Deployment"),
     },
+    handle: ({ JobID }, call) =>
+      call.list({ kind: "job-deployments", id: jobKey(call.namespace, JobID) }, (view, page) => {
+        const ofJob = view.deployments.ofJob(call.namespace, JobID);
+        const newestFirst = [...(ofJob?.entries ?? [])].reverse();
+        return foundAt(view, "deployments", ofJob?.index, page(newestFirst, { row: (it) => it.deployment }));
+      }),
+  },
 
-    async deployments(request, call) {
-      const key = { kind: "job-deployments", id: ofJob(request) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const ofThis = view.deployments.ofJob(namespaceOf(request.Query), request.JobID);
-        return { ...changeOfDeployments(view, ofThis), value: [...(ofThis?.entries ?? [])].reverse() };
-      });
-      return { Deployments: value.map(({ deployment }) => deployment), Meta: meta };
+  latestDeployment: {
+    kind: "read",
+    summary: "Read a job's newest deployment; null if it has none",
+    access: may("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/job/{id}/deployment",
+      id: "JobID",
+      reply: returning("Deployment", ({ Deployment }) => (Deployment ? toJson("Deployment", Deployment) : "null")),
     },
+    handle: ({ JobID }, call) =>
+      call.read({ kind: "job-deployments", id: jobKey(call.namespace, JobID) }, (view) => {
+        const Deployment = view.deployments.latest(call.namespace, JobID)?.deployment;
+        return foundAt(view, "deployments", view.deployments.ofJob(call.namespace, JobID)?.index, { Deployment });
+      }),
+  },
 
-    async latestDeployment(request, call) {
-      const key = { kind: "job-deployments", id: ofJob(request) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const namespace = namespaceOf(request.Query);
-        const latest = view.deployments.latest(namespace, request.JobID)?.deployment;
-        return { ...changeOfDeployments(view, view.deployments.ofJob(namespace, request.JobID)), value: latest };
-      });
-      return { Deployment: value, Meta: meta };
+  actions: {
+    kind: "read",
+    summary: "List a job's actions",
+    access: may("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/job/{id}/actions",
+      id: "JobID",
+      reply: ifFound(rows("Actions", "JobAction"), (id) => `Unknown job ${JSON.stringify(id)}`),
     },
+    handle: ({ JobID }, call) =>
+      call.read({ kind: "job", id: jobKey(call.namespace, JobID) }, (view) => {
+        const job = view.jobs.get(call.namespace, JobID)?.job;
+        return foundAt(view, "jobs", job?.ModifyIndex, {
+          Found: job !== undefined,
+          Actions: job ? actionsOf(job) : [],
+        });
+      }),
+  },
 
-    async actions(request, call) {
-      const key = { kind: "job", id: ofJob(request) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const job = view.jobs.byKey.get(key.id)?.job;
-        return foundAt(view, "jobs", job?.ModifyIndex, job && actionsOf(job));
-      });
-      return { Found: value !== undefined, Actions: value ?? [], Meta: meta };
+  rollout: {
+    kind: "read",
+    summary: "Report to another region how far a multiregion job's rollout is here",
+    access: management,
+    merged: false,
+    fromCopy: false,
+    http: false,
+    handle({ JobID }, call) {
+      const id = jobKey(call.namespace, JobID);
+      return call.read({ kind: "job", id }, (view) => foundAt(view, "jobs", view.index, rolloutStatus(view, id)));
     },
-  };
+  },
+} satisfies Partial<Methods<"jobs">>;
+
+/** For methods that declare `JOB_PAGING`. */
+export function listJobs(
+  call: ListCall<JobListResponse>,
+  isWanted: (job: Job) => boolean,
+  withMeta: boolean,
+): Promise<JobListResponse> {
+  const isListed = inNamespace(call.query, call, "list-jobs");
+  const where = ({ job }: JobView) => isListed(job.Namespace) && isWanted(job);
+  const row = (job: JobView) => new JobRow(job, withMeta);
+  return call.list({ kind: "table", id: "summaries" }, (view, page) =>
+    foundIn(view, ["jobs", "summaries"], page(jobsInOrder(view).of(view), { where, seen: jobOf, row, isSorted: true })),
+  );
 }
+
+const jobOf = ({ job }: JobView): Job => job;
 
 function actionsOf(job: Job): JobAction[] {
   return job.TaskGroups.flatMap((group) =>
@@ -147,4 +237,33 @@ function actionsOf(job: Job): JobAction[] {
       task.Actions.map((action) => ({ ...action, TaskName: task.Name, TaskGroupName: group.Name })),
     ),
   );
+}
+
+function statusesBinding(
+  method: string,
+  readBody: (http: HttpRequest) => Promise<Fields>,
+): Binding<JobStatusesRequest, JobStatusesResponse> {
+  return {
+    route: `${method} /v1/jobs/statuses`,
+    otherParams: { include_children: "Children too." },
+    async request(http) {
+      const { Jobs, IncludeChildren } = fromJson<JobStatusesRequest>("JobStatusesRequest", await readBody(http));
+      return { Jobs, IncludeChildren: boolParam(http.params, "include_children") || IncludeChildren };
+    },
+    reply: rows("Jobs", "JobStatusesJob", (job) => JSON.stringify(statusJson(job))),
+  };
+}
+
+/** A job that launches others has a list of their statuses, even when it is empty, and no allocations. */
+function statusJson({ HasChildren, ChildStatuses, Allocs, LatestDeployment, ...job }: JobStatusesJob): object {
+  return {
+    ...job,
+    Allocs: Allocs.length === 0 ? null : Allocs.map(allocJson),
+    ChildStatuses: HasChildren ? ChildStatuses : null,
+    LatestDeployment: LatestDeployment ?? null,
+  };
+}
+
+function allocJson({ Canary, Healthy, ...allocation }: JobStatusesAlloc): object {
+  return { ...allocation, DeploymentStatus: { Canary, Healthy: Healthy ?? null } };
 }

@@ -1,40 +1,52 @@
-import { type Service, SteppeError } from "@steppe/model";
-import type { JobScaleRequest, JobScaleStatus, JobsDefinition, TaskGroupScaleStatus } from "@steppe/proto";
-import { foundAt, namespaceOf, type Reader, refuseIfRejecting, registerReply, type Writer } from "@steppe/server";
+import { SteppeError } from "@steppe/model";
+import type { JobScaleRequest, JobScaleStatus, TaskGroupScaleStatus } from "@steppe/proto";
+import { foundAt, namespaceOf, refuseIfRejecting } from "@steppe/server";
 import { type JobView, jobKey } from "@steppe/state";
+import { may } from "../access/rules.ts";
+import { registerJson } from "../http/job-replies.ts";
+import { one } from "../http/replies.ts";
+import type { Methods } from "../method.ts";
+import { BY_JOB } from "./job-registration.ts";
 
-/** Scaling of this region's jobs. */
-export function createJobScaling(
-  reader: Reader,
-  writer: Writer,
-): Pick<Service<JobsDefinition>, "scale" | "scaleStatus"> {
-  return {
-    async scaleStatus(request, call) {
-      const key = { kind: "job-scale", id: jobKey(namespaceOf(request.Query), request.JobID) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const job = view.jobs.byKey.get(key.id);
+const COUNT_MAX = 2 ** 31 - 1;
+
+export const jobScaling = {
+  scaleStatus: {
+    kind: "read",
+    summary: "Read the counts and scaling events of a job's groups",
+    access: may("read-job", "read-job-scaling"),
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/job/{id}/scale", id: "JobID", reply: one("JobScaleStatus", "job not found") },
+    handle: ({ JobID }, call) =>
+      call.read({ kind: "job-scale", id: jobKey(call.namespace, JobID) }, (view) => {
+        const job = view.jobs.get(call.namespace, JobID);
         const index = job && Math.max(job.job.ModifyIndex, job.summary.ModifyIndex, job.scalingIndex);
-        return foundAt(view, "jobs", index, job && statusOf(job));
-      });
-      return { JobScaleStatus: value, Meta: meta };
-    },
+        return foundAt(view, "jobs", index, { JobScaleStatus: job && statusOf(job) });
+      }),
+  },
 
-    async scale(request, call) {
-      refuseIfRejecting(reader.view, call);
-      const { Write, JobID, Count, Message, Error: isError, Meta } = request;
-      const value = {
-        Namespace: namespaceOf(Write),
-        JobID,
-        Group: checkedGroup(request),
-        Count,
-        Message,
-        Error: isError,
-        Meta,
-      };
-      return registerReply(await writer.write(Write, call, { $case: "ScaleJob", value }));
+  scale: {
+    kind: "write",
+    summary: "Set a group's count, or record a scaling event",
+    access: may("scale-job", "submit-job"),
+    queueable: BY_JOB,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/job/{id}/scale",
+      id: "JobID",
+      missingId: "Job ID must be specified",
+      body: "JobScaleRequest",
+      reply: registerJson,
     },
-  };
-}
+    handle(request, call) {
+      refuseIfRejecting(call.view, call);
+      const { JobID, Count, Message, Error: isError, Meta } = request;
+      const Group = checkedGroup(request);
+      return call.write("ScaleJob", { Namespace: call.namespace, JobID, Group, Count, Message, Error: isError, Meta });
+    },
+  },
+} satisfies Partial<Methods<"jobs">>;
 
 /** The group that is to be scaled. Throws `invalid` where the request contradicts itself. */
 function checkedGroup({ Write, JobID, Target, Count, Error: isError }: JobScaleRequest): string {
@@ -52,8 +64,6 @@ function checkedGroup({ Write, JobID, Target, Count, Error: isError }: JobScaleR
   }
   return Group;
 }
-
-const COUNT_MAX = 2 ** 31 - 1;
 
 function statusOf(view: JobView): JobScaleStatus {
   const { job, scalingEvents } = view;

@@ -1,58 +1,98 @@
-import { type Clock, diffJobs, type Service, SteppeError } from "@steppe/model";
-import type { Job, JobDiff, JobsDefinition, JobVersionsRequest } from "@steppe/proto";
-import {
-  foundAt,
-  inSlices,
-  namespaceOf,
-  type Reader,
-  refuseIfRejecting,
-  registerReply,
-  type Writer,
-} from "@steppe/server";
+import { diffJobs, listToJson, SteppeError, toJson } from "@steppe/model";
+import type { Job, JobDiff, JobTagRequest, JobTagResponse, JobVersionsRequest, QueryMeta } from "@steppe/proto";
+import { foundAt, inSlices, refuseIfRejecting } from "@steppe/server";
 import { jobKey } from "@steppe/state";
-
-type Methods = "versions" | "revert" | "stable" | "tag" | "submission";
+import { may } from "../access/rules.ts";
+import { diffPieces, isLong } from "../http/diff-pieces.ts";
+import { type HttpRequest, textReply } from "../http/exchange.ts";
+import { jobJson } from "../http/job-payload.ts";
+import { registerJson } from "../http/job-replies.ts";
+import { metaFields } from "../http/meta.ts";
+import { boolParam, type Params, textParam } from "../http/params.ts";
+import { fields, one, UNFILLED } from "../http/replies.ts";
+import { readWrite } from "../http/target.ts";
+import type { Methods } from "../method.ts";
+import { BY_JOB } from "./job-registration.ts";
 
 /** Characters of a tag's description; Nomad's limit. */
 const DESCRIPTION_MAX = 1000;
 
-/** Versions of this region's jobs: what they were, their names, and going back to them. */
-export function createJobVersions(
-  reader: Reader,
-  writer: Writer,
-  clock: Clock,
-): Pick<Service<JobsDefinition>, Methods> {
-  return {
-    async versions(request, call) {
-      const key = { kind: "job", id: jobKey(namespaceOf(request.Query), request.JobID) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const versions = view.jobs.byKey.get(key.id)?.versions ?? [];
+export const jobVersions = {
+  versions: {
+    kind: "read",
+    summary: "List a job's versions",
+    access: may("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/job/{id}/versions",
+      id: "JobID",
+      params: {
+        Diffs: ["diffs", boolParam, "With what changed."],
+        DiffTag: ["diff_tag", textParam, "Compare each with the version of this tag."],
+        DiffVersion: ["diff_version", ({ diff_version }) => versionParam(diff_version), "Compare each with this one."],
+      },
+      reply({ Versions, Diffs, Meta }) {
+        if (Versions.length === 0) return textReply(404, "job versions not found");
+        if (Diffs.some(isLong)) return versionsPieces(Versions, Diffs, Meta);
+        const diffs = Diffs.length === 0 ? "null" : listToJson("JobDiff", Diffs);
+        return `{"Versions":[${Versions.map(jobJson).join(",")}],"Diffs":${diffs},${metaFields(Meta)}}`;
+      },
+    },
+    async handle(request, call) {
+      const { Versions, Meta } = await call.read({ kind: "job", id: jobKey(call.namespace, request.JobID) }, (view) => {
+        const versions = view.jobs.get(call.namespace, request.JobID)?.versions ?? [];
         // An older version that is tagged changes without the newest one.
         const newest = versions.reduce((index, { ModifyIndex }) => Math.max(index, ModifyIndex), 0);
-        return foundAt(view, "jobs", newest || undefined, [...versions].reverse());
+        return foundAt(view, "jobs", newest || undefined, { Versions: versions.toReversed() });
       });
       const Diffs: JobDiff[] = [];
-      for (const [older, newer] of request.Diffs ? comparedOf(value, request) : []) {
-        Diffs.push(await inSlices(diffJobs(older, newer), clock));
+      for (const [older, newer] of request.Diffs ? comparedOf(Versions, request) : []) {
+        Diffs.push(await inSlices(diffJobs(older, newer), call.clock));
       }
-      return { Versions: value, Diffs, Meta: meta };
+      return { Versions, Diffs, Meta };
     },
+  },
 
-    async submission(request, call) {
-      const key = { kind: "job", id: jobKey(namespaceOf(request.Query), request.JobID) } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const job = view.jobs.byKey.get(key.id);
-        return foundAt(
-          view,
-          "jobs",
-          job?.job.JobModifyIndex,
-          job?.submissions.find(({ Version }) => Version === request.Version),
-        );
-      });
-      return { Submission: value, Meta: meta };
+  submission: {
+    kind: "read",
+    summary: "Read the source that a version was made from",
+    access: may("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/job/{id}/submission",
+      id: "JobID",
+      params: { Version: ["version", submittedVersion, "Of the job; required."] },
+      reply: one("Submission", "job source not found", "JobSubmission"),
     },
+    handle: ({ JobID, Version }, call) =>
+      call.read({ kind: "job", id: jobKey(call.namespace, JobID) }, (view) => {
+        const job = view.jobs.get(call.namespace, JobID);
+        const Submission = job?.submissions.find((it) => it.Version === Version);
+        return foundAt(view, "jobs", job?.job.JobModifyIndex, { Submission });
+      }),
+  },
 
-    async tag({ Write, JobID, Name, Version, Description, Remove }, call) {
+  tag: {
+    kind: "write",
+    summary: "Tag a version, or remove its tag: /v1/job/<id>/versions/<name>/tag",
+    access: may("submit-job", "tag-job-version"),
+    queueable: BY_JOB,
+    authoritative: false,
+    http: [
+      {
+        route: "PUT|POST /v1/job/{id}/tag",
+        body: "JobTagRequest",
+        async request(http) {
+          const names = namesOf(http.id);
+          return { ...(await readWrite<JobTagRequest>(http, "JobTagRequest")), ...names, Remove: false };
+        },
+        reply: tagJson,
+      },
+      { route: "DELETE /v1/job/{id}/tag", request: ({ id }) => ({ ...namesOf(id), Remove: true }), reply: tagJson },
+    ],
+    async handle({ JobID, Name, Version, Description, Remove }, call) {
       if (JobID === "") throw new SteppeError("invalid", "missing job ID for tagging a version");
       if (Name === "") throw new SteppeError("invalid", "missing tag name");
       const length = Array.from(Description).length;
@@ -60,29 +100,39 @@ export function createJobVersions(
         const limit = `under ${DESCRIPTION_MAX} characters, currently ${length}`;
         throw new SteppeError("invalid", `Tagged version description must be ${limit}`);
       }
-      const value = { Namespace: namespaceOf(Write), JobID, Name, Version, Description, Remove };
-      const { VersionTag, Index } = await writer.write(Write, call, { $case: "TagJobVersion", value });
-      const { Name: name = "", Description: description = "", TaggedTime = 0 } = VersionTag ?? {};
-      return { Name: name, Description: description, TaggedTime, Index };
+      const value = { Namespace: call.namespace, JobID, Name, Version, Description, Remove };
+      const { VersionTag, Index } = await call.write("TagJobVersion", value);
+      return { Name: "", Description: "", TaggedTime: 0, ...VersionTag, Index };
     },
+  },
 
-    async revert(request, call) {
-      refuseIfRejecting(reader.view, call);
-      if (request.JobID === "") throw new SteppeError("refused", "missing job ID for revert");
-      const { JobID, JobVersion, EnforcePriorVersion } = request;
-      const value = { Namespace: namespaceOf(request.Write), JobID, JobVersion, EnforcePriorVersion };
-      return registerReply(await writer.write(request.Write, call, { $case: "RevertJob", value }));
+  revert: {
+    kind: "write",
+    summary: "Revert a job to an older version",
+    access: may("submit-job", "revert-job"),
+    queueable: BY_JOB,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/job/{id}/revert", body: "JobRevertRequest", check: sameId, reply: registerJson },
+    handle({ JobID, JobVersion, EnforcePriorVersion }, call) {
+      refuseIfRejecting(call.view, call);
+      if (JobID === "") throw new SteppeError("refused", "missing job ID for revert");
+      return call.write("RevertJob", { Namespace: call.namespace, JobID, JobVersion, EnforcePriorVersion });
     },
+  },
 
-    async stable(request, call) {
-      if (request.JobID === "") throw new SteppeError("refused", "missing job ID for marking job as stable");
-      const { JobID, JobVersion, Stable } = request;
-      const value = { Namespace: namespaceOf(request.Write), JobID, JobVersion, Stable };
-      const { Index } = await writer.write(request.Write, call, { $case: "SetJobStability", value });
-      return { Index };
+  stable: {
+    kind: "write",
+    summary: "Mark a version as stable or unstable",
+    access: may("submit-job", "stable-job"),
+    queueable: BY_JOB,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/job/{id}/stable", body: "JobStabilityRequest", check: sameId, reply: fields("Index") },
+    handle({ JobID, JobVersion, Stable }, call) {
+      if (JobID === "") throw new SteppeError("refused", "missing job ID for marking job as stable");
+      return call.write("SetJobStability", { Namespace: call.namespace, JobID, JobVersion, Stable });
     },
-  };
-}
+  },
+} satisfies Partial<Methods<"jobs">>;
 
 type Compared = readonly [older: Job | undefined, newer: Job];
 
@@ -100,4 +150,43 @@ function comparedOf(versions: readonly Job[], { DiffTag, DiffVersion }: JobVersi
     throw new SteppeError("not-found", `${what} not found`);
   }
   return versions.filter((job) => job !== base).map((job) => [base, job]);
+}
+
+function* versionsPieces(versions: readonly Job[], diffs: readonly JobDiff[], meta: QueryMeta | undefined) {
+  for (const [i, job] of versions.entries()) yield `${i === 0 ? '{"Versions":[' : ","}${jobJson(job)}`;
+  for (const [i, diff] of diffs.entries()) {
+    yield i === 0 ? '],"Diffs":[' : ",";
+    yield* diffPieces(diff, (some) => toJson("JobDiff", some));
+  }
+  yield `],${metaFields(meta)}}`;
+}
+
+function versionParam(text: string | undefined): number | undefined {
+  if (text === undefined || text === "") return undefined;
+  const version = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+  if (Number.isSafeInteger(version)) return version;
+  const cause = `strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`;
+  throw new SteppeError("invalid", `Failed to parse value of "diff_version" (${text}) as a uint64: ${cause}`);
+}
+
+function submittedVersion({ version = "" }: Params): number {
+  if (/^\d+$/.test(version) && Number.isSafeInteger(Number(version))) return Number(version);
+  throw new SteppeError("invalid", "Unable to parse job submission version parameter");
+}
+
+/** `<job>/versions/<name>`. */
+function namesOf(rest: string): { JobID: string; Name: string } {
+  const match = /^(.+)\/versions\/([^/]+)$/s.exec(rest);
+  if (match === null) throw new SteppeError("not-found", "invalid job tag endpoint");
+  return { JobID: match[1] as string, Name: match[2] as string };
+}
+
+function tagJson({ Name, Description, TaggedTime, Index }: JobTagResponse): string {
+  return JSON.stringify({ Name, Description, TaggedTime, Index, ...UNFILLED });
+}
+
+/** The body has to name the same job as the path. */
+function sameId({ JobID }: { readonly JobID: string }, { id }: HttpRequest): void {
+  if (JobID === "") throw new SteppeError("invalid", "JobID must be specified");
+  if (JobID !== id) throw new SteppeError("invalid", "Job ID does not match");
 }

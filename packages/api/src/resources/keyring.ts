@@ -1,103 +1,177 @@
 import { createPublicKey } from "node:crypto";
 import { variableName } from "@steppe/access";
-import { type Clock, type Random, type Service, SteppeError } from "@steppe/model";
-import { ChangeKeys, type KeyringDefinition, type QueryOptions, type RootKey, type RootKeyMeta } from "@steppe/proto";
+import { fromJson, parseDuration, SteppeError, toJson } from "@steppe/model";
 import {
-  encryptsVariables,
-  type IntroductionConfig,
-  isInUse,
-  type KeyringConfig,
-  newRootKey,
-  type Reader,
-  type RegionKeys,
-  type Writer,
-} from "@steppe/server";
-
-export interface KeyringServiceParts extends RegionKeys {
-  readonly config: KeyringConfig;
-  readonly reader: Reader;
-  readonly writer: Writer;
-  readonly introduction: IntroductionConfig;
-  readonly clock: Clock;
-  readonly random: Random;
-}
+  ChangeKeys,
+  type KeyringListResponse,
+  type KeyringPublicResponse,
+  type KeyringRotateResponse,
+  type NodeIntroductionRequest,
+  type QueryMeta,
+  type RootKey,
+  type RootKeyMeta,
+} from "@steppe/proto";
+import { encryptsVariables, isInUse, newRootKey, type RegionKeys } from "@steppe/server";
+import { anybody, on } from "../access/rules.ts";
+import type { ReadCall } from "../calls.ts";
+import { type HttpReply, textReply } from "../http/exchange.ts";
+import { metaHeaders } from "../http/meta.ts";
+import { boolParam, hasParam, type Params } from "../http/params.ts";
+import { fields, rows } from "../http/replies.ts";
+import { optionalBody } from "../http/target.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
 
 /** Lists of keys are kept for at least so long; then they are asked for again. */
 const MAX_AGE_MIN_S = 15 * 60;
 
-/** The keys of this region. */
-export function createKeyring(parts: KeyringServiceParts): Service<KeyringDefinition> {
-  const { config, reader, writer, keyring, identities, monitor, introduction, clock, random } = parts;
-  const { rootKeys } = reader.view;
-  const read = (query: QueryOptions | undefined, call: Parameters<Reader["read"]>[1]) =>
-    reader.read(query, call, { kind: "table", id: "root-keys" }, (view) => {
-      const index = view.indexes.changedAt("root-keys");
-      return { changedAt: index, index, value: [...view.rootKeys.byId.values()] };
-    });
-
-  return {
-    async list({ Query }, call) {
-      const { value, meta } = await read(Query, call);
+export const keyring: Methods<"keyring"> = {
+  list: {
+    kind: "read",
+    summary: "List root keys",
+    access: on("operator", "keyring-read"),
+    merged: false,
+    fromCopy: false,
+    http: [
+      { route: "GET /v1/operator/keyring/keys", reply: rows("Keys", "RootKeyMeta") },
+      { route: "GET /v1/operator/keyring/status", summary: "Check whether all keys can be used", reply: statusJson },
+    ],
+    async handle(_, call, region) {
+      const { monitor } = keysOf(region);
+      const { keys, Meta } = await readKeys(call);
       const status = monitor.status();
-      const UnreadableVariables = status.UnreadableVariables.filter(
-        ({ Namespace, Path }) => call.access?.allows("variables", variableName(Namespace, Path), "list") ?? true,
+      const UnreadableVariables = status.UnreadableVariables.filter(({ Namespace, Path }) =>
+        call.allows("variables", variableName(Namespace, Path), "list"),
       );
-      return { Keys: value.map(metaOf), Meta: meta, Status: { ...status, UnreadableVariables } };
+      return { Keys: keys.map(metaOf), Meta, Status: { ...status, UnreadableVariables } };
     },
+  },
 
-    async rotate({ Write, Full, PublishTime, Reset }, call) {
+  rotate: {
+    kind: "write",
+    summary: "Rotate the root key",
+    access: on("operator", "keyring-rotate"),
+    queueable: false,
+    authoritative: false,
+    http: [
+      {
+        route: "PUT|POST /v1/operator/keyring/rotate",
+        params: {
+          Full: ["full", hasParam, "Encrypt all variables again."],
+          PublishTime: ["publish_time", publishTime, "When the key becomes active, in Unix nanoseconds."],
+        },
+        reply: keyJson,
+      },
+      {
+        route: "PUT|POST /v1/operator/keyring/reset",
+        summary: "Replace a root key whose wrapping key is lost",
+        request: () => ({ Reset: true }),
+        reply: keyJson,
+      },
+    ],
+    async handle({ Full, PublishTime, Reset }, call, region) {
+      const { view, clock, random } = region;
+      const { keyring: ring } = keysOf(region);
       if (Full && PublishTime > 0) {
         throw new SteppeError("refused", "keyring cannot be prepublished and full rotated at the same time");
       }
-      await read(undefined, call);
-      const { active } = rootKeys;
+      await call.catchUp();
+      const { active } = view.rootKeys;
       if (active === undefined) {
         throw new SteppeError("refused", "the region has no keys yet: it gets them once all its servers are upgraded");
       }
-      const by = await (Reset ? keyring.replacementFor(active) : keyring.wrappingKeyOf(active));
+      const by = await (Reset ? ring.replacementFor(active) : ring.wrappingKeyOf(active));
       const key = await newRootKey(by, clock, random, PublishTime);
       // `Rekey` retires the active key alone, and variables may still be under earlier ones.
-      const earlier = [...rootKeys.byId.values()]
-        .filter((it) => Full && it.State === "inactive" && encryptsVariables(reader.view, it))
+      const earlier = [...view.rootKeys.byId.values()]
+        .filter((it) => Full && it.State === "inactive" && encryptsVariables(view, it))
         .map((it) => ({ ...it, State: "rekeying" }));
       const Keys = ChangeKeys.create({ Put: [...earlier, key], Rekey: Full });
-      const { Index } = await writer.write(Write, call, { $case: "Barrier", value: { Keys } });
-      return { Key: metaOf(rootKeys.get(key.KeyID) ?? key), Index };
+      const { Index } = await call.write("Barrier", { Keys });
+      return { Key: metaOf(view.rootKeys.get(key.KeyID) ?? key), Index };
     },
+  },
 
-    async delete({ Write, KeyID, Force }, call) {
+  delete: {
+    kind: "write",
+    summary: "Delete a root key",
+    access: on("operator", "keyring-delete"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "DELETE /v1/operator/keyring/key/{id}",
+      id: "KeyID",
+      params: { Force: ["force", boolParam, "Even if it is in use."] },
+      reply: fields("Index"),
+    },
+    async handle({ KeyID, Force }, call, region) {
+      keysOf(region);
       // What uses the key may have been written through another server a moment ago.
-      await read(undefined, call);
-      const key = rootKeys.get(KeyID);
+      await call.catchUp();
+      const key = call.view.rootKeys.get(KeyID);
       if (KeyID === "") throw new SteppeError("refused", "root key ID is required");
       if (key === undefined) throw new SteppeError("refused", "root key not found");
       if (key.State === "active") {
         throw new SteppeError("refused", "active root key cannot be deleted - call rotate first");
       }
-      if (!Force && isInUse(reader.view, key)) throw new SteppeError("refused", "root key in use, cannot delete");
-      const Keys = ChangeKeys.create({ Remove: [KeyID] });
-      const { Index } = await writer.write(Write, call, { $case: "Barrier", value: { Keys } });
-      return { Index };
+      if (!Force && isInUse(call.view, key)) throw new SteppeError("refused", "root key in use, cannot delete");
+      return await call.write("Barrier", { Keys: ChangeKeys.create({ Remove: [KeyID] }) });
     },
+  },
 
-    async introduceNode({ NodeName: name, NodePool: pool, TTL }) {
-      const ttl = Math.min(TTL || introduction.defaultTtlMs * 1e6, introduction.maxTtlMs * 1e6);
+  introduceNode: {
+    kind: "write",
+    summary: "Create an introduction token for a node",
+    access: on("node", "write"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/acl/identity/client-introduction-token",
+      async request(http) {
+        const { TTL: given = 0, ...rest } = await optionalBody(http);
+        const TTL = typeof given === "string" ? parseDuration(given || "0s") : given;
+        if (TTL === undefined) throw new SteppeError("invalid", `invalid TTL: ${JSON.stringify(given)}`);
+        return { ...fromJson<NodeIntroductionRequest>("NodeIntroductionRequest", { ...rest, TTL }), Write: undefined };
+      },
+      reply: fields("JWT"),
+    },
+    async handle({ NodeName: name, NodePool: pool, TTL }, _, region) {
+      const { defaultTtlMs, maxTtlMs } = region.config.server.introduction;
+      const ttl = Math.min(TTL || defaultTtlMs * 1e6, maxTtlMs * 1e6);
       if (ttl < 0) throw new SteppeError("invalid", "TTL must not be negative");
-      return { JWT: await identities.introduce({ name, pool: pool || "default" }, ttl) };
+      return { JWT: await keysOf(region).identities.introduce({ name, pool: pool || "default" }, ttl) };
     },
+  },
 
-    async listPublic({ Query }, call) {
-      const { value, meta } = await read(Query, call);
-      const newest = Math.max(0, ...value.map(({ CreateTime }) => CreateTime));
-      const left = (newest + config.rotationMs * 1e6 - clock.wallNs()) / 2e9;
-      return {
-        Keys: value.map(publicKeyOf),
-        Issuer: config.issuer,
-        MaxAge: Math.round(Math.max(left, MAX_AGE_MIN_S)),
-        Meta: meta,
-      };
+  listPublic: {
+    kind: "read",
+    summary: "List the public keys that verify workload identities",
+    access: anybody,
+    merged: false,
+    fromCopy: false,
+    http: [
+      { route: "GET /.well-known/jwks.json", reply: keySet },
+      { route: "GET /.well-known/openid-configuration", summary: "Read the OIDC discovery document", reply: discovery },
+    ],
+    async handle(_, call, region) {
+      keysOf(region);
+      const { rotationMs, issuer: Issuer } = region.config.keyring;
+      const { keys, Meta } = await readKeys(call);
+      const newest = Math.max(0, ...keys.map(({ CreateTime }) => CreateTime));
+      const left = (newest + rotationMs * 1e6 - call.clock.wallNs()) / 2e9;
+      return { Keys: keys.map(publicKeyOf), Issuer, MaxAge: Math.round(Math.max(left, MAX_AGE_MIN_S)), Meta };
     },
-  };
+  },
+};
+
+/** Throws `refused` in a region without a keyring. */
+export function keysOf({ keys }: Region): RegionKeys {
+  if (keys === undefined) throw new SteppeError("refused", "this region has no keyring");
+  return keys;
+}
+
+function readKeys(call: ReadCall): Promise<{ keys: RootKey[]; Meta: QueryMeta }> {
+  return call.readTables(["root-keys"], ({ rootKeys }) => ({ keys: [...rootKeys.byId.values()] }));
 }
 
 function metaOf({ PublicKey: _public, Wrapped: _wrapped, WrappedBy: _by, ...meta }: RootKey): RootKeyMeta {
@@ -108,4 +182,35 @@ function publicKeyOf({ KeyID: kid, PublicKey }: RootKey) {
   const key = createPublicKey({ key: Buffer.from(PublicKey), format: "der", type: "spki" });
   const { kty = "", n = "", e = "" } = key.export({ format: "jwk" });
   return { kty, kid, use: "sig", alg: "RS256", n, e };
+}
+
+function publishTime({ publish_time: text = "" }: Params): number {
+  if (/^\d*$/.test(text)) return Number(text);
+  throw new SteppeError("refused", `invalid publish_time: ${JSON.stringify(text)}`);
+}
+
+function statusJson({ Status }: KeyringListResponse): string {
+  if (Status === undefined) throw new SteppeError("unserved", "the server reports no keyring status: upgrade it");
+  return JSON.stringify(Status);
+}
+
+function keyJson({ Key, Index }: KeyringRotateResponse): string {
+  return `{"Key":${toJson("RootKeyMeta", Key ?? {})},"Index":${Index}}`;
+}
+
+function keySet({ Keys, MaxAge, Meta }: KeyringPublicResponse): HttpReply {
+  const headers = { ...(Meta && metaHeaders(Meta)), "Cache-Control": `max-age=${MaxAge}` };
+  return { headers, body: JSON.stringify({ keys: Keys }) };
+}
+
+function discovery({ Issuer }: KeyringPublicResponse): HttpReply {
+  if (Issuer === "") return { headers: {}, ...textReply(404, "OIDC Discovery endpoint disabled") };
+  const document = {
+    issuer: Issuer,
+    jwks_uri: `${Issuer.replace(/\/$/, "")}/.well-known/jwks.json`,
+    id_token_signing_alg_values_supported: ["RS256"],
+    response_types_supported: ["code"],
+    subject_types_supported: ["public"],
+  };
+  return { headers: {}, body: JSON.stringify(document) };
 }

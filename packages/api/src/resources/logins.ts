@@ -1,21 +1,19 @@
-import { type Call, type Clock, quote, type Service, SteppeError } from "@steppe/model";
-import type { AclAuthMethod, AclDefinition, AclToken, AclTokenResponse, WriteOptions } from "@steppe/proto";
-import type { Keyring } from "@steppe/server";
-import type { StateView } from "@steppe/state";
+// Tokens for those whom an identity provider vouches for. Whoever asks here has no token yet.
+
+import { type Clock, quote, SteppeError } from "@steppe/model";
+import type { AclAuthMethod, AclTokenResponse } from "@steppe/proto";
 import * as openid from "openid-client";
 import { boundToken, mapClaims, type RawClaims } from "../access/login/claims.ts";
 import { authorizationUrl, openidProvider, reasonOf, verifyToken } from "../access/login/providers.ts";
 import { checkIdTokenTimes } from "../access/login/token-times.ts";
-
-export interface LoginParts {
-  readonly acl: StateView["acl"];
-  readonly keyring: Keyring | undefined;
-  readonly clock: Clock;
-  /** Makes the token; its secret is in the answer. */
-  give(token: AclToken, write: WriteOptions | undefined, call: Call): Promise<AclTokenResponse>;
-  /** The region where global tokens are made, unless that is this one. */
-  elsewhere(): Service<AclDefinition> | undefined;
-}
+import { anybody } from "../access/rules.ts";
+import type { WriteCall } from "../calls.ts";
+import { fields } from "../http/replies.ts";
+import type { Authoritative, Methods } from "../method.ts";
+import type { Region } from "../region.ts";
+import { TOKEN_REPLY } from "./acl-reads.ts";
+import { issueToken } from "./acl-writes.ts";
+import { keysOf } from "./keyring.ts";
 
 /** What the provider gives back to who logs in. Encrypted by the region's key, so that any server can go on with it. */
 interface LoginState {
@@ -30,44 +28,40 @@ interface LoginState {
 const STATE = "login";
 const LOGIN_MS = 10 * 60_000;
 
-type Logins = Pick<Service<AclDefinition>, "login" | "oidcAuthUrl" | "oidcCompleteAuth">;
+const IF_GLOBAL: Authoritative<{ readonly AuthMethodName: string }> = {
+  when: ({ AuthMethodName }, { view }) => view.acl.authMethods.get(AuthMethodName)?.TokenLocality === "global",
+};
 
-/** Tokens for those whom somebody else vouches for. */
-export function createLogins({ acl, keyring, clock, give, elsewhere }: LoginParts): Logins {
-  const methodOf = (name: string): AclAuthMethod => {
-    const method = acl.authMethods.get(name);
-    if (method === undefined) throw new SteppeError("invalid", `auth-method ${quote(name)} not found`);
-    return method;
-  };
-  /** Of a method whose tokens hold in all regions. */
-  const otherRegion = ({ TokenLocality }: AclAuthMethod) => (TokenLocality === "global" ? elsewhere() : undefined);
-  const logIn = (method: AclAuthMethod, raw: RawClaims, write: WriteOptions | undefined, call: Call) => {
-    const token = boundToken(acl, method, mapClaims(method, raw));
-    if (token === undefined) throw new SteppeError("invalid", "no role or policy bindings matched");
-    return give(token, write, call);
-  };
-
-  return {
-    async login(request, call) {
-      const { AuthMethodName, LoginToken, Write } = request;
+export const logins = {
+  login: {
+    kind: "write",
+    summary: "Log in with a JWT",
+    access: anybody,
+    queueable: false,
+    authoritative: IF_GLOBAL,
+    http: { route: "PUT|POST /v1/acl/login", body: "AclLoginRequest", reply: TOKEN_REPLY },
+    async handle({ AuthMethodName, LoginToken }, call, region) {
       required("login", { "auth method name": AuthMethodName, "login token": LoginToken });
-      const method = methodOf(AuthMethodName);
-      const other = otherRegion(method);
-      if (other !== undefined) return await other.login(request, call);
+      const method = methodOf(AuthMethodName, region);
       if (method.Type !== "JWT" || method.Config === undefined) {
         throw new SteppeError("invalid", `unsupported auth-method type: ${method.Type}`);
       }
-      return await logIn(method, await verifyToken(method.Config, LoginToken, clock), Write, call);
+      return await logIn(method, await verifyToken(method.Config, LoginToken, call.clock), call, region);
     },
+  },
 
-    async oidcAuthUrl(request, call) {
-      const { AuthMethodName, RedirectURI, ClientNonce } = request;
+  oidcAuthUrl: {
+    kind: "write",
+    summary: "Begin an OIDC login",
+    access: anybody,
+    queueable: false,
+    authoritative: IF_GLOBAL,
+    http: { route: "PUT|POST /v1/acl/oidc/auth-url", body: "AclOidcAuthUrlRequest", reply: fields("AuthURL") },
+    async handle({ AuthMethodName, RedirectURI, ClientNonce }, { clock }, region) {
       const given = { "auth method name": AuthMethodName, "client nonce": ClientNonce, "redirect URI": RedirectURI };
       required("OIDC auth-url", given);
-      const method = methodOf(AuthMethodName);
-      const other = otherRegion(method);
-      if (other !== undefined) return await other.oidcAuthUrl(request, call);
-      const { config, keys } = oidcParts(method, keyring);
+      const method = methodOf(AuthMethodName, region);
+      const { config, keys } = oidcParts(method, region);
       if (!config.AllowedRedirectURIs.some((it) => isSameRedirect(it, RedirectURI))) {
         throw new SteppeError("invalid", `the redirect URI ${quote(RedirectURI)} is not one of the auth method's`);
       }
@@ -87,33 +81,45 @@ export function createLogins({ acl, keyring, clock, give, elsewhere }: LoginPart
       });
       return { AuthURL: url.href };
     },
+  },
 
-    async oidcCompleteAuth(request, call) {
-      const { AuthMethodName, ClientNonce, State, Code, RedirectURI, Iss, Write } = request;
+  oidcCompleteAuth: {
+    kind: "write",
+    summary: "Complete an OIDC login",
+    access: anybody,
+    queueable: false,
+    authoritative: IF_GLOBAL,
+    http: { route: "PUT|POST /v1/acl/oidc/complete-auth", body: "AclOidcCompleteAuthRequest", reply: TOKEN_REPLY },
+    async handle({ AuthMethodName, ClientNonce, State, Code, RedirectURI, Iss }, call, region) {
       const given = { "auth method name": AuthMethodName, "client nonce": ClientNonce, state: State, code: Code };
       required("OIDC complete-auth", { ...given, "redirect URI": RedirectURI });
-      const method = methodOf(AuthMethodName);
-      const other = otherRegion(method);
-      if (other !== undefined) return await other.oidcCompleteAuth(request, call);
-      const { config, keys } = oidcParts(method, keyring);
+      const method = methodOf(AuthMethodName, region);
+      const { config, keys } = oidcParts(method, region);
       const begun = JSON.parse(await keys.openText(State, STATE)) as LoginState;
       const isSame = begun.nonce === ClientNonce && begun.method === method.Name && begun.redirect === RedirectURI;
-      if (!isSame || begun.until < clock.wallNs() / 1e6) {
+      if (!isSame || begun.until < call.clock.wallNs() / 1e6) {
         throw new SteppeError("refused", "no OIDC request found for client nonce");
       }
       const provider = await openidProvider(config);
       const back = new URL(RedirectURI);
-      for (const [name, value] of [
-        ["code", Code],
-        ["state", State],
-        ["iss", Iss],
-      ]) {
-        if (name !== undefined && value) back.searchParams.set(name, value);
+      for (const [name, value] of Object.entries({ code: Code, state: State, iss: Iss })) {
+        if (value !== "") back.searchParams.set(name, value);
       }
-      const claims = await oidcClaims(provider, back, begun, method, clock);
-      return await logIn(method, claims, Write, call);
+      return await logIn(method, await oidcClaims(provider, back, begun, method, call.clock), call, region);
     },
-  };
+  },
+} satisfies Partial<Methods<"acl">>;
+
+function methodOf(name: string, { view }: Region): AclAuthMethod {
+  const method = view.acl.authMethods.get(name);
+  if (method === undefined) throw new SteppeError("invalid", `auth-method ${quote(name)} not found`);
+  return method;
+}
+
+function logIn(method: AclAuthMethod, claims: RawClaims, call: WriteCall, region: Region): Promise<AclTokenResponse> {
+  const token = boundToken(call.view.acl, method, mapClaims(method, claims));
+  if (token === undefined) throw new SteppeError("invalid", "no role or policy bindings matched");
+  return issueToken(token, call, region);
 }
 
 async function oidcClaims(
@@ -143,11 +149,9 @@ async function oidcClaims(
   }
 }
 
-function oidcParts({ Type, Config: config }: AclAuthMethod, keys: Keyring | undefined) {
-  if (Type !== "OIDC" || config === undefined)
-    throw new SteppeError("invalid", `unsupported auth-method type: ${Type}`);
-  if (keys === undefined) throw new SteppeError("refused", "this region has no keyring");
-  return { config, keys };
+function oidcParts({ Type, Config: config }: AclAuthMethod, region: Region) {
+  if (Type === "OIDC" && config !== undefined) return { config, keys: keysOf(region).keyring };
+  throw new SteppeError("invalid", `unsupported auth-method type: ${Type}`);
 }
 
 /** Programs that listen on loopback take whatever port is free. */

@@ -1,51 +1,96 @@
-import { multiError, quote, type Service, SteppeError } from "@steppe/model";
-import type { Namespace, NamespacesDefinition } from "@steppe/proto";
-import { foundAt, type Reader, type Writer } from "@steppe/server";
-import { NAMESPACES } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import { denied } from "@steppe/access";
+import { sharedPlaces } from "@steppe/federation";
+import { fromJson, multiError, orderBy, quote, SteppeError } from "@steppe/model";
+import type { Namespace, NamespaceGetResponse } from "@steppe/proto";
+import { foundAt } from "@steppe/server";
+import { anybody, management } from "../access/rules.ts";
+import type { ReadCall } from "../calls.ts";
+import { noBody, one, rows } from "../http/replies.ts";
+import { requiredBody } from "../http/target.ts";
+import type { Methods } from "../method.ts";
 
 const VALID_NAME = /^[a-zA-Z0-9-]{1,128}$/;
 const DESCRIPTION_MAX = 256;
+const missingId = "Missing Namespace Name";
 
-/** Namespaces of this region. */
-export function createNamespaces(reader: Reader, writer: Writer, region: string): Service<NamespacesDefinition> {
-  return {
-    async get({ Query, Name }, call) {
-      const { value, meta } = await reader.read(Query, call, { kind: "namespace", id: Name }, (view) => {
-        const namespace = view.namespaces.get(Name);
-        return foundAt(view, "namespaces", namespace?.ModifyIndex, namespace);
-      });
-      return { Namespace: value, Meta: meta };
+export const namespaces: Methods<"namespaces"> = {
+  get: {
+    kind: "read",
+    summary: "Read a namespace",
+    access(access, { Name }) {
+      if (!access.knows("namespace", Name)) throw denied(`no rights in namespace "${Name}"`);
     },
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/namespace/{id}", id: "Name", missingId, reply: one("Namespace", "Namespace not found") },
+    handle: ({ Name }, call) => readNamespace(call, Name),
+  },
 
-    async list({ Query: query }, call) {
-      const page = createPager(query, NAMESPACES);
-      const mayKnow = (name: string) => call.access?.knows("namespace", name) ?? true;
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "namespaces" }, (view) => {
-        const index = view.indexes.changedAt("namespaces");
-        const found = page(
-          view.namespaces.byName.values(),
-          ({ Name }) => Name.startsWith(query?.Prefix ?? "") && mayKnow(Name),
-        );
-        return { changedAt: index, index, value: found };
-      });
-      return { Namespaces: value.items, Meta: { ...meta, NextToken: value.next } };
+  list: {
+    kind: "list",
+    summary: "List namespaces",
+    access: anybody,
+    rows: "Namespaces",
+    paging: { filter: "Namespace", order: orderBy("Name") },
+    merged: true,
+    fromCopy: true,
+    http: { route: "GET /v1/namespaces", reply: rows("Namespaces", "Namespace") },
+    handle(_, call) {
+      const where = ({ Name }: Namespace) =>
+        Name.startsWith(call.query.Prefix) && (call.access?.knows("namespace", Name) ?? true);
+      return call.listTable("namespaces", (view, page) => page(view.namespaces.byName.values(), { where }));
     },
+  },
 
-    async upsert({ Write, Namespaces }, call) {
-      if (Namespaces.length === 0) throw new SteppeError("refused", "must specify at least one namespace");
-      for (const namespace of Namespaces) validate(namespace);
-      const { Index } = await writer.write(Write, call, { $case: "UpsertNamespaces", value: { Namespaces } });
-      return { Index };
+  upsert: {
+    kind: "write",
+    summary: "Create or update a namespace",
+    access: management,
+    queueable: { subject: ({ Namespaces }) => Namespaces.map(({ Name }) => Name).join(", ") },
+    authoritative: { when: () => true, readBack: ({ Namespaces }, call) => readNamespace(call, Namespaces[0]?.Name) },
+    http: {
+      route: ["PUT|POST /v1/namespace", "PUT|POST /v1/namespace/{id}"],
+      missingId,
+      body: "Namespace",
+      async request(http) {
+        const namespace = fromJson<Namespace>("Namespace", await requiredBody(http));
+        if (http.id === "" || namespace.Name === http.id) return { Namespaces: [namespace] };
+        throw new SteppeError("invalid", "Namespace name does not match request path");
+      },
+      reply: noBody,
     },
+    handle({ Namespaces: given }, call, region) {
+      if (given.length === 0) throw new SteppeError("refused", "must specify at least one namespace");
+      for (const namespace of given) validate(namespace);
+      const Namespaces = region.config.acl.enabled
+        ? given.map((it) => sharedPlaces(region).namespaces.asShared(it))
+        : given;
+      return call.write("UpsertNamespaces", { Namespaces });
+    },
+  },
 
-    async delete({ Write, Names }, call) {
+  delete: {
+    kind: "write",
+    summary: "Delete a namespace that nothing in its region uses",
+    access: management,
+    queueable: { subject: ({ Names }) => Names.join(", ") },
+    authoritative: {
+      when: ({ Names }, _, region) => !Names.every((name) => sharedPlaces(region).namespaces.isOwn(name)),
+      readBack: ({ Names }, call) => readNamespace(call, Names[0]),
+    },
+    http: { route: "DELETE /v1/namespace/{id}", missingId, request: ({ id }) => ({ Names: [id] }), reply: noBody },
+    handle({ Names }, call, { config }) {
       if (Names.length === 0) throw new SteppeError("refused", "must specify at least one namespace to delete");
-      const value = { Names, Region: region };
-      const { Index } = await writer.write(Write, call, { $case: "DeleteNamespaces", value });
-      return { Index };
+      return call.write("DeleteNamespaces", { Names, Region: config.region });
     },
-  };
+  },
+};
+
+function readNamespace(call: ReadCall, name = ""): Promise<NamespaceGetResponse> {
+  return call.read({ kind: "namespace", id: name }, (view) => {
+    const namespace = view.namespaces.get(name);
+    return foundAt(view, "namespaces", namespace?.ModifyIndex, { Namespace: namespace });
+  });
 }
 
 function validate({ Name, Description }: Namespace): void {

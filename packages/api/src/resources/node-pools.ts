@@ -1,84 +1,146 @@
-import { multiError, quote, type Service, SteppeError } from "@steppe/model";
-import type { NodePool, NodePoolsDefinition } from "@steppe/proto";
-import { foundAt, inNamespace, type Reader, type Writer } from "@steppe/server";
-import type { JobView } from "@steppe/state";
-import { JobsInOrder } from "../lists/jobs-in-order.ts";
-import { JOBS, NODE_POOLS, NODES } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
-import { JobRow, nodeStub } from "../lists/stubs.ts";
+import { sharedPlaces } from "@steppe/federation";
+import { fromJson, multiError, orderBy, parseDuration, quote, SteppeError } from "@steppe/model";
+import type { NodePool, NodePoolGetRequest, NodePoolGetResponse } from "@steppe/proto";
+import { foundAt } from "@steppe/server";
+import { type AccessRule, allOf, anybody, may, on } from "../access/rules.ts";
+import type { ReadCall } from "../calls.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { noBody, one, rows } from "../http/replies.ts";
+import { requiredBody } from "../http/target.ts";
+import { nodeStub } from "../lists/stubs.ts";
+import type { ApiRequest } from "../messages.ts";
+import type { Methods } from "../method.ts";
+import { JOB_PAGING, listJobs } from "./job-reads.ts";
 
 const VALID_NAME = /^[a-zA-Z0-9-_]{1,128}$/;
 const DESCRIPTION_MAX = 256;
 const ALGORITHMS: readonly string[] = ["", "binpack", "spread"];
 const BUILT_IN: readonly string[] = ["all", "default"];
 
-/** Node pools of this region. */
-export function createNodePools(reader: Reader, writer: Writer, region: string): Service<NodePoolsDefinition> {
-  const inOrder = new JobsInOrder();
-  return {
-    async get({ Query, Name }, call) {
-      const { value, meta } = await reader.read(Query, call, { kind: "node-pool", id: Name }, (view) => {
-        const pool = view.nodePools.get(Name);
-        return foundAt(view, "node-pools", pool?.ModifyIndex, pool);
-      });
-      return { NodePool: value, Meta: meta };
-    },
+const mayRead: AccessRule<{ readonly Name: string }> = (access, { Name }) => access.require("node_pool", Name, "read");
 
-    async list({ Query: query }, call) {
-      const page = createPager(query, NODE_POOLS);
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "node-pools" }, (view) => {
-        const index = view.indexes.changedAt("node-pools");
-        const found = page(
-          view.nodePools.byName.values(),
-          ({ Name }) =>
-            Name.startsWith(query?.Prefix ?? "") && (call.access?.allows("node_pool", Name, "read") ?? true),
-        );
-        return { changedAt: index, index, value: found };
-      });
-      return { NodePools: value.items, Meta: { ...meta, NextToken: value.next } };
-    },
+export const nodePools: Methods<"nodePools"> = {
+  get: {
+    kind: "read",
+    summary: "Read a node pool",
+    access: mayRead,
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/node/pool/{id}", id: "Name", reply: one("NodePool", "node pool not found") },
+    handle: ({ Name }, call) => readPool(call, Name),
+  },
 
-    async nodes({ Query: query, Name }, call) {
-      const page = createPager(query, NODES);
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "nodes" }, (view) => {
-        const index = view.indexes.changedAt("nodes");
-        const known = view.nodes.nodes.filter((node) => node !== undefined);
-        const found = page(known, (node) => Name === "all" || (node.NodePool || "default") === Name);
-        return { changedAt: index, index, value: found };
-      });
-      return { Nodes: value.items.map(nodeStub), Meta: { ...meta, NextToken: value.next } };
+  list: {
+    kind: "list",
+    summary: "List node pools",
+    access: anybody,
+    rows: "NodePools",
+    paging: { filter: "NodePool", order: orderBy("Name") },
+    merged: true,
+    fromCopy: true,
+    http: { route: "GET /v1/node/pools", reply: rows("NodePools", "NodePool") },
+    handle(_, call) {
+      const where = ({ Name }: NodePool) =>
+        Name.startsWith(call.query.Prefix) && call.allows("node_pool", Name, "read");
+      return call.listTable("node-pools", (view, page) => page(view.nodePools.byName.values(), { where }));
     },
+  },
 
-    async jobs({ Query: query, Name }, call) {
-      const wanted = inNamespace(query, call, "list-jobs");
-      const page = createPager(query, JOBS);
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "summaries" }, (view) => {
-        const index = Math.max(view.indexes.changedAt("jobs"), view.indexes.changedAt("summaries"));
-        const isWanted = ({ job }: JobView) => job.NodePool === Name && wanted(job.Namespace);
-        const { items, next } = page(inOrder.of(view), isWanted, "sorted");
-        return { changedAt: index, index, value: { rows: items.map((job) => new JobRow(job, false)), next } };
-      });
-      return { Jobs: value.rows, Meta: { ...meta, NextToken: value.next } };
+  nodes: {
+    kind: "list",
+    summary: "List a pool's nodes",
+    access: allOf(on("node", "read"), mayRead),
+    rows: "Nodes",
+    paging: { filter: "Node", order: orderBy("ID") },
+    merged: true,
+    fromCopy: true,
+    http: { route: "GET /v1/node/pool/{id}/nodes", id: "Name", check: noPrefix, reply: rows("Nodes", "NodeListStub") },
+    handle: ({ Name }, call) =>
+      call.listTable("nodes", (view, page) => {
+        const all = view.nodes.nodes.filter((node) => node !== undefined);
+        return page(all, { where: (node) => Name === "all" || (node.NodePool || "default") === Name, row: nodeStub });
+      }),
+  },
+
+  jobs: {
+    kind: "list",
+    summary: "List a pool's jobs",
+    access: allOf<NodePoolGetRequest>(mayRead, may("list-jobs")),
+    rows: "Jobs",
+    paging: JOB_PAGING,
+    merged: true,
+    fromCopy: true,
+    http: { route: "GET /v1/node/pool/{id}/jobs", id: "Name", check: noPrefix, reply: rows("Jobs", "JobListStub") },
+    handle: ({ Name }, call) => listJobs(call, (job) => job.NodePool === Name, false),
+  },
+
+  upsert: {
+    kind: "write",
+    summary: "Create or update a node pool",
+    access(access, { NodePools }) {
+      for (const { Name } of NodePools) access.require("node_pool", Name, "write");
     },
-
-    async upsert({ Write, NodePools }, call) {
-      if (NodePools.length === 0) throw new SteppeError("invalid", "must specify at least one node pool");
-      for (const pool of NodePools) validate(pool);
-      const { Index } = await writer.write(Write, call, {
-        $case: "UpsertNodePools",
-        value: { NodePools, OnlyNew: false },
-      });
-      return { Index };
+    queueable: { subject: ({ NodePools }) => NodePools.map(({ Name }) => Name).join(", ") },
+    authoritative: { when: () => true, readBack: ({ NodePools }, call) => readPool(call, NodePools[0]?.Name) },
+    http: {
+      route: ["PUT|POST /v1/node/pools", "PUT|POST /v1/node/pool/{id}"],
+      body: "NodePool",
+      request: async (http) => ({ NodePools: [await poolInBody(http)] }),
+      reply: noBody,
     },
+    handle({ NodePools: given }, call, region) {
+      if (given.length === 0) throw new SteppeError("invalid", "must specify at least one node pool");
+      for (const pool of given) validate(pool);
+      const NodePools = region.config.acl.enabled ? given.map((it) => sharedPlaces(region).pools.asShared(it)) : given;
+      return call.write("UpsertNodePools", { NodePools, OnlyNew: false });
+    },
+  },
 
-    async delete({ Write, Names }, call) {
+  delete: {
+    kind: "write",
+    summary: "Delete a node pool that nothing in its region uses",
+    access(access, { Names }) {
+      for (const name of Names) access.require("node_pool", name, "delete");
+    },
+    queueable: { subject: ({ Names }) => Names.join(", ") },
+    authoritative: {
+      when: ({ Names }, _, region) => !Names.every((name) => sharedPlaces(region).pools.isOwn(name)),
+      readBack: ({ Names }, call) => readPool(call, Names[0]),
+    },
+    http: { route: "DELETE /v1/node/pool/{id}", request: ({ id }) => ({ Names: [id] }), reply: noBody },
+    handle({ Names }, call, { config }) {
       if (Names.length === 0) throw new SteppeError("invalid", "must specify at least one node pool to delete");
       if (Names.includes("")) throw new SteppeError("invalid", "node pool name is empty");
-      const value = { Names, Region: region };
-      const { Index } = await writer.write(Write, call, { $case: "DeleteNodePools", value });
-      return { Index };
+      return call.write("DeleteNodePools", { Names, Region: config.region });
     },
-  };
+  },
+};
+
+function readPool(call: ReadCall, name = ""): Promise<NodePoolGetResponse> {
+  return call.read({ kind: "node-pool", id: name }, (view) => {
+    const pool = view.nodePools.get(name);
+    return foundAt(view, "node-pools", pool?.ModifyIndex, { NodePool: pool });
+  });
+}
+
+/** It could mean the pool or what is in it. */
+function noPrefix({ Query }: ApiRequest): void {
+  if (Query?.Prefix) throw new SteppeError("invalid", "prefix argument not allowed");
+}
+
+async function poolInBody(http: HttpRequest): Promise<NodePool> {
+  const pool = fromJson<NodePool>("NodePool", withTtlInNanoseconds(await requiredBody(http)));
+  if (http.id === "" || pool.Name === http.id) return pool;
+  throw new SteppeError("invalid", "Node pool name does not match request path");
+}
+
+/** Here the API also takes a text such as "24h". */
+function withTtlInNanoseconds(fields: Readonly<Record<string, unknown>>): object {
+  const { NodeIdentityTTL: text } = fields;
+  if (typeof text !== "string") return fields;
+  const NodeIdentityTTL = parseDuration(text || "0s");
+  if (NodeIdentityTTL === undefined) throw new SteppeError("invalid", `time: invalid duration ${JSON.stringify(text)}`);
+  return { ...fields, NodeIdentityTTL };
 }
 
 function validate({ Name, Description, SchedulerConfiguration }: NodePool): void {

@@ -1,83 +1,141 @@
-import { NODE_ELIGIBILITIES, type NodeEligibility, quote, type Service, SteppeError } from "@steppe/model";
-import type { Node, NodeListStub, NodesDefinition, NodeWriteResponse, Outcome } from "@steppe/proto";
-import { foundAt, inNamespace, type Reader, type Writer } from "@steppe/server";
-import { FoundOnce } from "../lists/found-once.ts";
-import { NODES } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import { fromJson, NODE_ELIGIBILITIES, type NodeEligibility, orderBy, own, quote, SteppeError } from "@steppe/model";
+import type { DrainSpec, Node, NodeDrainRequest, NodeListStub, NodeWriteResponse, Outcome } from "@steppe/proto";
+import { foundAt } from "@steppe/server";
+import { on } from "../access/rules.ts";
+import { boolField, type Fields, mapField, objectField, stringField } from "../http/body.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { allocationJson } from "../http/job-payload.ts";
+import { boolParam, parseBool } from "../http/params.ts";
+import { one, rows, UNFILLED } from "../http/replies.ts";
+import { requiredBody, writeOptions } from "../http/target.ts";
 import { fullAllocation, nodeStub, shownNode } from "../lists/stubs.ts";
+import type { Methods } from "../method.ts";
+import { foundAllocations } from "./allocations.ts";
 
-/** Nodes of this region. */
-export function createNodes(reader: Reader, writer: Writer): Service<NodesDefinition> {
-  const lists = new FoundOnce();
-  return {
-    async get(request, call) {
-      const key = { kind: "node", id: request.NodeID } as const;
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const node = view.nodes.get(request.NodeID);
-        return foundAt(view, "nodes", node?.ModifyIndex, node);
-      });
-      return { Node: value && shownNode(value), Meta: meta };
+const BY_NODE = { subject: ({ NodeID }: { readonly NodeID: string }) => NodeID };
+
+export const nodes: Methods<"nodes"> = {
+  get: {
+    kind: "read",
+    summary: "Read a node",
+    access: on("node", "read"),
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/node/{id}", id: "NodeID", reply: one("Node", "node not found") },
+    handle: ({ NodeID }, call) =>
+      call.read({ kind: "node", id: NodeID }, (view) => {
+        const node = view.nodes.get(NodeID);
+        return foundAt(view, "nodes", node?.ModifyIndex, { Node: node && shownNode(node) });
+      }),
+  },
+
+  list: {
+    kind: "list",
+    summary: "List nodes",
+    access: on("node", "read"),
+    rows: "Nodes",
+    paging: { filter: "Node", order: orderBy("ID") },
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/nodes",
+      params: { Resources: ["resources", boolParam, "Include resources."], OS: ["os", boolParam, "Include os.name."] },
+      reply: rows("Nodes", "NodeListStub"),
     },
+    handle: ({ Resources, OS }, call) =>
+      call.listTable("nodes", (view, page) => {
+        const all = view.nodes.nodes.filter((node) => node !== undefined);
+        const row = (node: Node) => ({ ...nodeStub(node), ...asked(node, Resources, OS) });
+        return page(all, { where: ({ ID }) => ID.startsWith(call.query.Prefix), row });
+      }),
+  },
 
-    async list(request, call) {
-      const { Query: query, Resources, OS } = request;
-      const page = createPager(query, NODES);
-      const find = lists.of(request, call, (view) => {
-        const index = view.indexes.changedAt("nodes");
-        const known = view.nodes.nodes.filter((node) => node !== undefined);
-        const { items, next } = page(known, (node) => node.ID.startsWith(query?.Prefix ?? ""));
-        const stubs = items.map((node) => ({ ...nodeStub(node), ...asked(node, Resources, OS) }));
-        return { changedAt: index, index, value: { stubs, next } };
-      });
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "nodes" }, find);
-      return { Nodes: value.stubs, Meta: { ...meta, NextToken: value.next } };
+  allocations: {
+    kind: "list",
+    summary: "List a node's allocations",
+    access: on("node", "read"),
+    rows: "Allocations",
+    paging: false,
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/node/{id}/allocations",
+      id: "NodeID",
+      reply: rows("Allocations", "Allocation", allocationJson),
     },
+    handle: ({ NodeID }, call) =>
+      call.list({ kind: "node-allocations", id: NodeID }, (view) => {
+        const all = [...view.nodes.allocationsOf(NodeID)];
+        const readable = all.filter(({ Namespace }) => call.allows("namespace", Namespace, "read-job"));
+        const index = view.nodes.get(NodeID)?.CreateIndex ?? view.indexes.changedAt("nodes");
+        return foundAllocations(view, readable, index, (it) => fullAllocation(view, it));
+      }),
+  },
 
-    async allocations(request, call) {
-      const key = { kind: "node-allocations", id: request.NodeID } as const;
-      const mayRead = inNamespace({ Namespace: "*" }, call, "read-job");
-      const { value, meta } = await reader.read(request.Query, call, key, (view) => {
-        const allocations = [...view.nodes.allocationsOf(request.NodeID)].filter((it) => mayRead(it.Namespace));
-        const changedAt = allocations.reduce(
-          (latest, it) => Math.max(latest, it.ModifyIndex),
-          view.indexes.deletedAt("allocations"),
-        );
-        const node = view.nodes.get(request.NodeID);
-        return {
-          changedAt,
-          index: Math.max(changedAt, node?.CreateIndex ?? view.indexes.changedAt("nodes")),
-          value: allocations.map((allocation) => fullAllocation(view, allocation)),
-        };
-      });
-      return { Allocations: value, Meta: meta };
-    },
-
-    async drain({ Write, NodeID, DrainSpec, MarkEligible, Meta }, call) {
+  drain: {
+    kind: "write",
+    summary: "Begin a drain, or end it when no DrainSpec is given",
+    access: on("node", "write"),
+    queueable: BY_NODE,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/node/{id}/drain", id: "NodeID", body: "NodeDrainRequest", request: readDrain, reply },
+    async handle({ NodeID, DrainSpec, MarkEligible, Meta }, call) {
       if (NodeID === "") throw new SteppeError("refused", "missing node ID for drain update");
-      const value = { NodeID, DrainSpec, MarkEligible, Meta };
-      return written(await writer.write(Write, call, { $case: "UpdateNodeDrain", value }));
+      return written(await call.write("UpdateNodeDrain", { NodeID, DrainSpec, MarkEligible, Meta }));
     },
+  },
 
-    async eligibility({ Write, NodeID, Eligibility }, call) {
+  eligibility: {
+    kind: "write",
+    summary: "Set a node's scheduling eligibility",
+    access: on("node", "write"),
+    queueable: BY_NODE,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/node/{id}/eligibility",
+      id: "NodeID",
+      body: "NodeEligibilityRequest",
+      async request(http) {
+        const body = { message: "NodeUpdateEligibilityRequest", fields: await requiredBody(http) };
+        return { Write: writeOptions(http, body), Eligibility: stringField(body.message, body.fields, "Eligibility") };
+      },
+      reply,
+    },
+    async handle({ NodeID, Eligibility }, call) {
       if (NodeID === "") throw new SteppeError("refused", "missing node ID for setting scheduling eligibility");
       if (!NODE_ELIGIBILITIES.includes(Eligibility as NodeEligibility)) {
         throw new SteppeError("refused", `invalid scheduling eligibility ${quote(Eligibility)}`);
       }
-      const value = { NodeID, Eligibility };
-      return written(await writer.write(Write, call, { $case: "UpdateNodeEligibility", value }));
+      return written(await call.write("UpdateNodeEligibility", { NodeID, Eligibility }));
     },
+  },
 
-    async evaluate({ Write, NodeID }, call) {
+  evaluate: {
+    kind: "write",
+    summary: "Create evaluations for the jobs that a node concerns",
+    access: on("node", "write"),
+    queueable: BY_NODE,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/node/{id}/evaluate", id: "NodeID", reply },
+    async handle({ NodeID }, call) {
       if (NodeID === "") throw new SteppeError("refused", "missing node ID for evaluation");
-      return written(await writer.write(Write, call, { $case: "EvaluateNode", value: { NodeID } }));
+      return written(await call.write("EvaluateNode", { NodeID }));
     },
+  },
 
-    async purge({ Write, NodeID }, call) {
+  purge: {
+    kind: "write",
+    summary: "Purge a node; its allocations are lost",
+    access: on("node", "write"),
+    queueable: BY_NODE,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/node/{id}/purge", id: "NodeID", reply },
+    async handle({ NodeID }, call) {
       if (NodeID === "") throw new SteppeError("refused", "missing node IDs for client deregistration");
-      return written(await writer.write(Write, call, { $case: "DeregisterNodes", value: { NodeIDs: [NodeID] } }));
+      return written(await call.write("DeregisterNodes", { NodeIDs: [NodeID] }));
     },
-  };
-}
+  },
+};
 
 /** What lists leave out unless it is asked for. */
 function asked(node: Node, resources: boolean, os: boolean): Partial<NodeListStub> {
@@ -90,4 +148,37 @@ function asked(node: Node, resources: boolean, os: boolean): Partial<NodeListStu
 
 function written({ EvalIDs, EvalCreateIndex, Index }: Outcome): NodeWriteResponse {
   return { EvalIDs, EvalCreateIndex, NodeModifyIndex: Index, Index };
+}
+
+function reply({ EvalIDs: ids, EvalCreateIndex, NodeModifyIndex, Index }: NodeWriteResponse): string {
+  const EvalIDs = ids.length === 0 ? null : ids;
+  return JSON.stringify({ EvalIDs, EvalCreateIndex, NodeModifyIndex, Index, ...UNFILLED });
+}
+
+/** Clients before 0.8 say `?enable=` and send no body. */
+async function readDrain(http: HttpRequest): Promise<Partial<NodeDrainRequest>> {
+  const message = "NodeUpdateDrainRequest";
+  const { enable = "" } = http.params;
+  const fields = enable === "" ? await requiredBody(http) : { DrainSpec: olderSpec(enable) };
+  const given = objectOrUndefined(message, fields, "DrainSpec");
+  return {
+    Write: writeOptions(http, { message, fields }),
+    DrainSpec: given && fromJson<DrainSpec>("DrainSpec", given, `${message}.DrainSpec`),
+    MarkEligible: boolField(message, fields, "MarkEligible"),
+    Meta: mapField(message, fields, "Meta"),
+  };
+}
+
+/** The older drain stopped everything at once. */
+function olderSpec(enable: string): Fields | null {
+  const enabled = parseBool(enable);
+  if (enabled === undefined) throw new SteppeError("invalid", "invalid enable value");
+  return enabled ? { Deadline: -1e9 } : null;
+}
+
+function objectOrUndefined(message: string, fields: Fields, name: string): Fields | undefined {
+  const isGiven = Object.keys(fields).some(
+    (key) => key.toLowerCase() === name.toLowerCase() && own(fields, key) !== null,
+  );
+  return isGiven ? objectField(message, fields, name) : undefined;
 }

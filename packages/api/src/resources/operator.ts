@@ -1,51 +1,121 @@
 import { noQuorum } from "@steppe/log";
-import { MILLISECOND, type Service, SteppeError } from "@steppe/model";
-import type { LogReplica, OperatorDefinition } from "@steppe/proto";
-import type { Reader, Replica, Writer } from "@steppe/server";
+import { formatDuration, fromJson, MILLISECOND, own, parseDuration, SteppeError, toJson } from "@steppe/model";
+import {
+  AutopilotConfiguration,
+  type LogReplica,
+  type Member,
+  PreemptionConfig,
+  type SchedulerConfiguration,
+} from "@steppe/proto";
+import { foundAt } from "@steppe/server";
+import { management, on } from "../access/rules.ts";
+import { boolField, type Fields } from "../http/body.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { metaFields } from "../http/meta.ts";
+import { hasParam, type Params } from "../http/params.ts";
+import { fields, noBody } from "../http/replies.ts";
+import { requiredBody, targetOf } from "../http/target.ts";
+import type { Methods } from "../method.ts";
 
-/** What operators see of this region and set for it. `name`: this server's, as a member. */
-export function createOperator(
-  reader: Reader,
-  writer: Writer,
-  { log, view }: Pick<Replica, "log" | "view">,
-  name: string,
-): Service<OperatorDefinition> {
-  return {
-    async getSchedulerConfiguration(request, call) {
-      const { value, meta } = await reader.read(request.Query, call, { kind: "table", id: "operator" }, (view) => {
-        const config = view.schedulerConfiguration;
-        return { changedAt: config.ModifyIndex, index: config.ModifyIndex, value: config };
-      });
-      return { SchedulerConfig: value, Meta: meta };
+/** The newest that clients know: there is nothing here to be older. */
+const RAFT_PROTOCOL = "3";
+const IF_UNCHANGED = "Only where this is the ModifyIndex.";
+const CAS = { CheckIndex: ["cas", hasParam, IF_UNCHANGED], ModifyIndex: ["cas", casParam, IF_UNCHANGED] } as const;
+
+export const operator: Methods<"operator"> = {
+  getSchedulerConfiguration: {
+    kind: "read",
+    summary: "Read the scheduler configuration",
+    access: on("operator", "read"),
+    merged: false,
+    fromCopy: false,
+    http: {
+      route: "GET /v1/operator/scheduler/configuration",
+      reply({ SchedulerConfig = {}, Meta }) {
+        const meta = metaFields(Meta && { ...Meta, LastContact: Math.floor(Meta.LastContact / MILLISECOND) });
+        return `{"SchedulerConfig":${toJson("SchedulerConfiguration", SchedulerConfig)},${meta}}`;
+      },
     },
+    handle: (_, call) =>
+      call.read({ kind: "table", id: "operator" }, ({ schedulerConfiguration: SchedulerConfig }) =>
+        foundAt(call.view, "operator", SchedulerConfig.ModifyIndex, { SchedulerConfig }),
+      ),
+  },
 
-    async setSchedulerConfiguration({ Write, Config, CheckIndex, ModifyIndex }, call) {
+  setSchedulerConfiguration: {
+    kind: "write",
+    summary: "Update the scheduler configuration",
+    access: on("operator", "write"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/operator/scheduler/configuration",
+      params: CAS,
+      body: "SchedulerConfiguration",
+      async request(http) {
+        const message = "SchedulerConfiguration";
+        const Config = fromJson<SchedulerConfiguration>(message, await requiredBody(http), message);
+        Config.PreemptionConfig ??= PreemptionConfig.create();
+        return { Config };
+      },
+      reply: fields("Updated", "Index"),
+    },
+    handle({ Config, CheckIndex, ModifyIndex }, call) {
       if (Config === undefined) throw new SteppeError("invalid", "scheduler configuration must be specified");
-      const { Updated, Index } = await writer.write(Write, call, {
-        $case: "SetSchedulerConfiguration",
-        value: { Config, CheckIndex, ModifyIndex },
-      });
-      return { Updated, Index };
+      return call.write("SetSchedulerConfiguration", { Config, CheckIndex, ModifyIndex });
     },
+  },
 
-    async getAutopilotConfiguration(request, call) {
-      const { value, meta } = await reader.read(request.Query, call, { kind: "table", id: "operator" }, (view) => {
-        const config = view.autopilotConfiguration;
-        return { changedAt: config.ModifyIndex, index: config.ModifyIndex, value: config };
-      });
-      return { Config: value, Meta: meta };
+  getAutopilotConfiguration: {
+    kind: "read",
+    summary: "Read the autopilot configuration",
+    access: on("operator", "read"),
+    merged: false,
+    fromCopy: false,
+    http: {
+      route: "GET /v1/operator/autopilot/configuration",
+      reply({ Config = AutopilotConfiguration.create() }) {
+        const LastContactThreshold = formatDuration(Config.LastContactThreshold);
+        const ServerStabilizationTime = formatDuration(Config.ServerStabilizationTime);
+        return JSON.stringify({ ...Config, LastContactThreshold, ServerStabilizationTime });
+      },
     },
+    handle: (_, call) =>
+      call.read({ kind: "table", id: "operator" }, ({ autopilotConfiguration: Config }) =>
+        foundAt(call.view, "operator", Config.ModifyIndex, { Config }),
+      ),
+  },
 
-    async setAutopilotConfiguration({ Write, Config, CheckIndex, ModifyIndex }, call) {
+  setAutopilotConfiguration: {
+    kind: "write",
+    summary: "Update the autopilot configuration",
+    access: on("operator", "write"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT /v1/operator/autopilot/configuration",
+      params: CAS,
+      request: async (http) => ({ Config: autopilotOf(await requiredBody(http)) }),
+      reply: ({ Updated }) => JSON.stringify(Updated),
+    },
+    handle({ Config, CheckIndex, ModifyIndex }, call) {
       if (Config === undefined) throw new SteppeError("invalid", "autopilot configuration must be specified");
-      const { Updated, Index } = await writer.write(Write, call, {
-        $case: "SetAutopilotConfiguration",
-        value: { Config, CheckIndex, ModifyIndex },
-      });
-      return { Updated, Index };
+      return call.write("SetAutopilotConfiguration", { Config, CheckIndex, ModifyIndex });
     },
+  },
 
-    async log(_request, call) {
+  log: {
+    kind: "read",
+    summary: "List the replicas of the region's log, which clients know as Raft peers",
+    access: on("operator", "read"),
+    merged: false,
+    fromCopy: false,
+    http: {
+      route: "GET /v1/operator/raft/configuration",
+      reply: ({ Index, Replicas }) => JSON.stringify({ Index, Servers: Replicas.map(raftServer) }),
+    },
+    async handle(_, call, { replica: { log, view }, config }) {
+      const name = `${config.name}.${config.region}`;
       const found = await log.replicas?.(call.signal);
       const Replicas: LogReplica[] = found?.map((it) => ({
         Name: it.name,
@@ -57,14 +127,78 @@ export function createOperator(
       })) ?? [{ Name: name, Leader: true, Current: true, Offline: false, Lag: 0, Active: 0 }];
       return { Index: Math.max(view.index, 1), Replicas: Replicas.sort((a, b) => (a.Name < b.Name ? -1 : 1)) };
     },
+  },
 
-    async transferLeadership({ Write, Successor }, call) {
-      const { lease } = view;
+  transferLeadership: {
+    kind: "write",
+    summary: "Hand the lease to the server named, or to the first that takes it",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/operator/raft/transfer-leadership",
+      otherParams: { id: "Of the server that takes it.", address: "Its gRPC address." },
+      request(http) {
+        const { id = "", address = "" } = http.params;
+        if (id !== "" && address !== "") throw new SteppeError("invalid", "must specify either id or address");
+        return { Successor: successorOf(http, targetOf(http).Region || http.needs.region, id || address) };
+      },
+      reply: noBody,
+    },
+    handle({ Successor }, call) {
+      const { lease } = call.view;
       if (lease === undefined) throw noQuorum();
       if (Successor === lease.Holder) throw new SteppeError("invalid", `${Successor} is the leader already`);
-      const value = { Term: lease.Term, Successor };
-      const { Index } = await writer.write(Write, call, { $case: "ReleaseLease", value });
-      return { Index };
+      return call.write("ReleaseLease", { Term: lease.Term, Successor });
     },
+  },
+};
+
+function casParam({ cas = "0" }: Params): number {
+  if (/^\d+$/.test(cas) && Number(cas) < 2 ** 64) return Number(cas);
+  throw new SteppeError("invalid", `Error parsing cas value: ${JSON.stringify(cas)} is not an index`);
+}
+
+function autopilotOf(body: Fields): AutopilotConfiguration {
+  return {
+    ...AutopilotConfiguration.create(),
+    CleanupDeadServers: boolField("AutopilotConfiguration", body, "CleanupDeadServers"),
+    LastContactThreshold: durationField(body, "LastContactThreshold"),
+    MaxTrailingLogs: countField(body, "MaxTrailingLogs"),
+    MinQuorum: countField(body, "MinQuorum"),
+    ServerStabilizationTime: durationField(body, "ServerStabilizationTime"),
+    EnableRedundancyZones: boolField("AutopilotConfiguration", body, "EnableRedundancyZones"),
+    DisableUpgradeMigration: boolField("AutopilotConfiguration", body, "DisableUpgradeMigration"),
+    EnableCustomUpgrades: boolField("AutopilotConfiguration", body, "EnableCustomUpgrades"),
   };
+}
+
+/** Nanoseconds, or a Go string. */
+function durationField(body: Fields, name: string): number {
+  const value = own(body, name) ?? 0;
+  const duration = typeof value === "string" ? parseDuration(value || "0s") : value;
+  if (typeof duration === "number" && Number.isSafeInteger(duration) && duration >= 0) return duration;
+  throw new SteppeError("invalid", `Error parsing autopilot config: ${name} must be a duration such as "10s"`);
+}
+
+function countField(body: Fields, name: string): number {
+  const value = own(body, name) ?? 0;
+  if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value < 2 ** 31) return value;
+  throw new SteppeError("invalid", `Error parsing autopilot config: ${name} must be a whole number`);
+}
+
+function raftServer({ Name, Leader, ...progress }: LogReplica): object {
+  return { ID: Name, Node: Name, Address: Name, Leader, Voter: true, RaftProtocol: RAFT_PROTOCOL, ...progress };
+}
+
+/** Member name of a live server that is called so; empty where none is asked for. */
+function successorOf({ needs }: HttpRequest, region: string, wanted: string): string {
+  if (wanted === "") return "";
+  const found = needs.members().find((it) => it.Region === region && it.Status === "alive" && isNamed(it, wanted));
+  if (found !== undefined) return found.Name;
+  throw new SteppeError("refused", `no live server of region ${region} has ID or address ${wanted}`);
+}
+
+function isNamed({ Name, ID, Address, GrpcPort }: Member, wanted: string): boolean {
+  return [Name, ID, `${Address}:${GrpcPort}`].includes(wanted);
 }

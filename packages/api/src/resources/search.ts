@@ -1,83 +1,92 @@
-// Finding things by how their IDs begin, and by what their names contain.
-import { variableName } from "@steppe/access";
-import { type Call, compareText, own, quote, type Service, SteppeError, setOwn } from "@steppe/model";
-import type { FuzzyMatch, QueryMeta, QueryOptions, SearchDefinition } from "@steppe/proto";
-import { inNamespace, type Reader } from "@steppe/server";
-import type { StateView, TableName } from "@steppe/state";
-import { policiesOf } from "./scaling.ts";
+import { denied, type Scope } from "@steppe/access";
+import type { RegionAnswer } from "@steppe/federation";
+import { compareText, fromJson, own, quote, SteppeError, setOwn, toJson } from "@steppe/model";
+import type { SearchRequest } from "@steppe/proto";
+import { namespaceOf } from "@steppe/server";
+import type { TableName } from "@steppe/state";
+import { type AccessRule, requireIn } from "../access/rules.ts";
+import type { Binding } from "../http/binding.ts";
+import { stringField } from "../http/body.ts";
+import { metaFields } from "../http/meta.ts";
+import { readOptions, requiredBody } from "../http/target.ts";
+import {
+  byCloseness,
+  CONTEXTS,
+  FUZZY_CONTEXTS,
+  fuzzySearch,
+  MATCHES_MAX,
+  prefixSearch,
+  TABLE_OF,
+  visibleTo,
+} from "../lists/matches.ts";
+import type { ApiResponse } from "../messages.ts";
+import type { Methods } from "../method.ts";
 
-/** Matches told of one context; more are cut off, and told to be. */
-export const MATCHES_MAX = 20;
 /** A fuzzy search for less finds nearly everything. */
 const FUZZY_LENGTH_MIN = 2;
 
-/** Contexts that a prefix is looked for in; volumes and plugins never have anything. */
-const CONTEXTS = [
-  "allocs",
-  "deployment",
-  "evals",
-  "jobs",
-  "namespaces",
-  "node_pools",
-  "nodes",
-  "plugins",
-  "scaling_policy",
-  "vars",
-  "volumes",
-  "host_volumes",
-] as const;
-type Context = (typeof CONTEXTS)[number];
+/** What it takes to search in one context only; where all are searched, those without the right are left out. */
+const SEARCHED: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
+  jobs: ["namespace", "read-job"],
+  allocs: ["namespace", "read-job"],
+  evals: ["namespace", "read-job"],
+  deployment: ["namespace", "read-job"],
+  scaling_policy: ["namespace", "read-job"],
+  volumes: ["namespace", "csi-list-volume", "csi-read-volume", "list-jobs", "read-job"],
+  host_volumes: ["namespace", "host-volume-read"],
+  nodes: ["node", "read"],
+  node_pools: ["node_pool"],
+  vars: ["variables"],
+  plugins: ["plugin", "list"],
+};
 
-/** Contexts that a fuzzy search adds below jobs. */
-const FUZZY_CONTEXTS: readonly string[] = [
-  "jobs",
-  "groups",
-  "services",
-  "tasks",
-  "images",
-  "commands",
-  "classes",
-  "evals",
-  "deployment",
-  "scaling_policy",
-  "allocs",
-  "nodes",
-  "node_pools",
-  "plugins",
-  "namespaces",
-  "vars",
-  "volumes",
-  "host_volumes",
-];
+const maySearch: AccessRule<SearchRequest> = (access, request) => {
+  const { Query, Context: context } = request;
+  const namespace = namespaceOf(Query);
+  const wanted = own(SEARCHED, context);
+  if (wanted !== undefined) {
+    const [scope, ...anyOf] = wanted;
+    if (scope === "namespace") return requireIn(access, namespace, anyOf);
+    if (!access.allowsSomewhere(scope, ...anyOf)) throw denied(`missing rights to search ${context}`);
+  }
+  if (namespace === "*") return;
+  const isHidden =
+    (context === "vars" && !access.knowsVariablesIn(namespace)) ||
+    (context === "namespaces" && !access.knows("namespace", namespace));
+  if (isHidden) throw denied(`missing rights to search ${context} in namespace "${namespace}"`);
+};
 
-/** Things that have no name but an ID: a fuzzy search looks how that begins. */
-const BY_PREFIX = ["evals", "deployment", "scaling_policy"] as const;
-
-export function createSearch(reader: Reader): Service<SearchDefinition> {
-  return {
-    async prefix({ Query, Text, Context }, call) {
+export const search: Methods<"search"> = {
+  prefix: {
+    kind: "read",
+    summary: "Search for IDs by prefix",
+    access: maySearch,
+    merged: (answers) => bestOf(answers, compareText),
+    fromCopy: true,
+    http: binding("PUT|POST /v1/search", "Prefix", "SearchResponse"),
+    handle({ Query, Text, Context }, call) {
       const contexts = contextsOf(Context, CONTEXTS);
-      const { value, meta } = await read(reader, Query, call, contexts, (view) =>
-        prefixSearch(view, visibleTo(Query, call), Text, contexts),
-      );
-      return { Matches: value.matches, Truncations: value.truncations, Regions: {}, Meta: meta };
+      return call.readTables(tablesOf(contexts), (view) => prefixSearch(view, visibleTo(Query, call), Text, contexts));
     },
+  },
 
-    async fuzzy({ Query, Text, Context }, call) {
+  fuzzy: {
+    kind: "read",
+    summary: "Search for names that contain a text",
+    access: maySearch,
+    merged: (answers, { Text }) => bestOf(answers, byCloseness(Text)),
+    fromCopy: true,
+    http: binding("PUT|POST /v1/search/fuzzy", "Text", "FuzzySearchResponse"),
+    handle({ Query, Text, Context }, call) {
       if (Text.length < FUZZY_LENGTH_MIN) {
-        throw new SteppeError(
-          "refused",
-          `fuzzy search query must be at least ${FUZZY_LENGTH_MIN} characters, got ${Text.length}`,
-        );
+        const problem = `must be at least ${FUZZY_LENGTH_MIN} characters, got ${Text.length}`;
+        throw new SteppeError("refused", `fuzzy search query ${problem}`);
       }
       const contexts = contextsOf(Context, FUZZY_CONTEXTS);
-      const { value, meta } = await read(reader, Query, call, contexts, (view) =>
-        fuzzySearch(view, visibleTo(Query, call), Text, contexts),
-      );
-      return { Matches: value.matches, Truncations: value.truncations, Regions: {}, Meta: meta };
+      return call.readTables(tablesOf(contexts), (view) => fuzzySearch(view, visibleTo(Query, call), Text, contexts));
     },
-  };
-}
+  },
+};
 
 function contextsOf<C extends string>(asked: string, known: readonly C[]): readonly C[] {
   if (asked === "" || asked === "all") return known;
@@ -87,222 +96,53 @@ function contextsOf<C extends string>(asked: string, known: readonly C[]): reado
   return [found];
 }
 
-/** A search blocks, like any read; it waits for the tables that it looks at. */
-async function read<T>(
-  reader: Reader,
-  query: QueryOptions | undefined,
-  call: Parameters<Reader["read"]>[1],
-  contexts: readonly string[],
-  find: (view: StateView) => T,
-): Promise<{ value: T; meta: QueryMeta }> {
-  const tables = new Set(contexts.flatMap((context) => own(TABLE_OF, context) ?? []));
-  const keys = [...tables].map((id) => ({ kind: "table", id }) as const);
-  return await reader.read(query, call, keys, (view) => {
-    const index = Math.max(0, ...[...tables].map((table) => view.indexes.changedAt(table)));
-    return { changedAt: index, index, value: find(view) };
-  });
+function tablesOf(contexts: readonly string[]): TableName[] {
+  return [...new Set(contexts.flatMap((context) => own(TABLE_OF, context) ?? []))];
 }
 
-/** Where the things of a context are; those that are never there are in none. */
-const TABLE_OF: Readonly<Record<string, TableName>> = {
-  allocs: "allocations",
-  deployment: "deployments",
-  evals: "evaluations",
-  namespaces: "namespaces",
-  node_pools: "node-pools",
-  nodes: "nodes",
-  classes: "nodes",
-  vars: "variables",
-  jobs: "jobs",
-  groups: "jobs",
-  services: "jobs",
-  tasks: "jobs",
-  images: "jobs",
-  commands: "jobs",
-  scaling_policy: "jobs",
-};
-
-/** What a search may find: things of the namespaces that were asked for, as far as the caller may know of them. */
-interface Visible {
-  in(namespace: string): boolean;
-  namespace(name: string): boolean;
-  readonly nodes: boolean;
-  pool(name: string): boolean;
-  variable(namespace: string, path: string): boolean;
-}
-
-function visibleTo(query: QueryOptions | undefined, call: Pick<Call, "access">): Visible {
-  const { access } = call;
-  const isAsked = inNamespace(query, {});
-  const mayRead = inNamespace({ Namespace: "*" }, call, "read-job");
+/** `textField`: what the body calls the text to look for. The body may carry what other reads have as parameters. */
+function binding(route: string, textField: string, response: string): Binding<SearchRequest, ApiResponse> {
   return {
-    in: (namespace) => isAsked(namespace) && mayRead(namespace),
-    namespace: (name) => isAsked(name) && (access?.knows("namespace", name) ?? true),
-    nodes: access?.allows("node", "", "read") ?? true,
-    pool: (name) => access?.allows("node_pool", name, "read") ?? true,
-    variable: (namespace, path) =>
-      isAsked(namespace) && (access?.allows("variables", variableName(namespace, path), "list") ?? true),
+    route,
+    async request(http) {
+      const [message, fields] = ["SearchRequest", await requiredBody(http)];
+      const { Context } = fromJson<SearchRequest>(message, fields);
+      return { Query: readOptions(http, { message, fields }), Text: stringField(message, fields, textField), Context };
+    },
+    reply({ Meta, ...found }) {
+      // Nomad shows maps that hold nothing as empty ones here.
+      const { Matches, Truncations, Regions } = JSON.parse(toJson(response, found));
+      const ofAll = Meta?.Regions && { Regions: Regions ?? {} };
+      const body = JSON.stringify({ Matches: Matches ?? {}, Truncations: Truncations ?? {}, ...ofAll });
+      return `${body.slice(0, -1)},${metaFields(Meta)}}`;
+    },
   };
 }
 
-function prefixSearch(view: StateView, visible: Visible, prefix: string, contexts: readonly Context[]) {
-  const matches: Record<string, { Values: string[] }> = {};
-  const truncations: Record<string, boolean> = {};
+type Listed<T> = Record<string, { Values: T[] }>;
+
+interface Found<T> {
+  readonly Matches: Listed<T>;
+  readonly Truncations: Record<string, boolean>;
+}
+
+/** As many matches of each context as a search of one region gives, the best of all regions. */
+function bestOf<T>(answers: readonly RegionAnswer<Found<T>>[], compare: (a: T, b: T) => number) {
+  const Matches: Listed<T> = {};
+  const Regions: Listed<string> = {};
+  const Truncations: Record<string, boolean> = {};
+  const contexts = new Set(answers.flatMap(({ answer }) => Object.keys(answer.Truncations)));
   for (const context of contexts) {
-    const found = new FirstMatches<string>(compareText);
-    for (const id of idsOf(view, visible, context)) if (id.startsWith(prefix)) found.add(id);
-    const { items, cut } = found.take();
-    truncations[context] = cut;
-    if (items.length > 0) matches[context] = { Values: items };
+    const found = answers.flatMap(({ region, answer }) =>
+      (own(answer.Matches, context)?.Values ?? []).map((match) => ({ region, match })),
+    );
+    found.sort((a, b) => compare(a.match, b.match));
+    const isCut = answers.some(({ answer }) => own(answer.Truncations, context) === true);
+    setOwn(Truncations, context, isCut || found.length > MATCHES_MAX);
+    if (found.length === 0) continue;
+    const shown = found.slice(0, MATCHES_MAX);
+    setOwn(Matches, context, { Values: shown.map(({ match }) => match) });
+    setOwn(Regions, context, { Values: shown.map(({ region }) => region) });
   }
-  return { matches, truncations };
-}
-
-function* idsOf(view: StateView, visible: Visible, context: Context): Generator<string> {
-  switch (context) {
-    case "jobs":
-      for (const { job } of view.jobs.byKey.values()) if (visible.in(job.Namespace)) yield job.ID;
-      return;
-    case "evals":
-      for (const it of view.evaluations.byId.values()) if (visible.in(it.Namespace)) yield it.ID;
-      return;
-    case "allocs":
-      for (const it of view.allocations.byId.values()) if (visible.in(it.Namespace)) yield it.ID;
-      return;
-    case "deployment":
-      for (const { deployment } of view.deployments.byId.values())
-        if (visible.in(deployment.Namespace)) yield deployment.ID;
-      return;
-    case "nodes":
-      if (visible.nodes) yield* view.nodes.slotOf.keys();
-      return;
-    case "node_pools":
-      for (const name of view.nodePools.byName.keys()) if (visible.pool(name)) yield name;
-      return;
-    case "namespaces":
-      for (const name of view.namespaces.byName.keys()) if (visible.namespace(name)) yield name;
-      return;
-    case "scaling_policy":
-      for (const { ID, Namespace } of policiesOf(view)) if (visible.in(Namespace)) yield ID;
-      return;
-    case "vars":
-      for (const it of view.variables.byKey.values()) if (visible.variable(it.Namespace, it.Path)) yield it.Path;
-      return;
-    default:
-  }
-}
-
-/** Keeps the first so many matches in order: a short prefix may match a million of things. */
-class FirstMatches<T> {
-  readonly #compare: (a: T, b: T) => number;
-  #items: T[] = [];
-  /** Nothing behind it is among the first; undefined while all are. */
-  #last: T | undefined;
-  #cut = false;
-
-  constructor(compare: (a: T, b: T) => number) {
-    this.#compare = compare;
-  }
-
-  add(item: T): void {
-    if (this.#last !== undefined && this.#compare(item, this.#last) > 0) return;
-    if (this.#items.push(item) >= KEPT_MAX) this.#trim();
-  }
-
-  take(): { items: T[]; cut: boolean } {
-    this.#trim();
-    return { items: this.#items, cut: this.#cut };
-  }
-
-  #trim(): void {
-    this.#items.sort(this.#compare);
-    if (this.#items.length <= MATCHES_MAX) return;
-    this.#items.length = MATCHES_MAX;
-    this.#last = this.#items.at(-1);
-    this.#cut = true;
-  }
-}
-
-/** Sorted seldom, so that a match costs little. */
-const KEPT_MAX = 1_000;
-
-interface Found {
-  readonly match: FuzzyMatch;
-  /** Where in the name the text was found: earlier is better. */
-  readonly at: number;
-}
-
-/** The text anywhere in a name, in any case; what begins with it comes first, shorter names before longer ones. */
-function fuzzySearch(view: StateView, visible: Visible, text: string, contexts: readonly string[]) {
-  const found = new Map<string, FirstMatches<Found>>();
-  const lower = text.toLowerCase();
-  const look = (context: string, ID: string, Scope: readonly string[]) => {
-    const at = contexts.includes(context) ? ID.toLowerCase().indexOf(lower) : -1;
-    if (at < 0) return;
-    const list = found.get(context) ?? new FirstMatches<Found>(better);
-    found.set(context, list);
-    list.add({ match: { ID, Scope: [...Scope] }, at });
-  };
-  lookAtObjects(view, visible, look);
-  for (const context of ["vars", "node_pools"] as const) {
-    if (contexts.includes(context)) for (const id of idsOf(view, visible, context)) look(context, id, []);
-  }
-  for (const context of BY_PREFIX) {
-    if (!contexts.includes(context)) continue;
-    for (const id of idsOf(view, visible, context)) if (id.startsWith(lower)) look(context, id, []);
-  }
-  const matches: Record<string, { Values: FuzzyMatch[] }> = {};
-  const truncations: Record<string, boolean> = {};
-  for (const context of contexts) {
-    const { items, cut } = found.get(context)?.take() ?? { items: [], cut: false };
-    setOwn(truncations, context, cut);
-    if (items.length > 0) setOwn(matches, context, { Values: items.map(({ match }) => match) });
-  }
-  return { matches, truncations };
-}
-
-type Look = (context: string, name: string, scope: readonly string[]) => void;
-
-function lookAtObjects(view: StateView, visible: Visible, look: Look): void {
-  for (const name of view.namespaces.byName.keys()) if (visible.namespace(name)) look("namespaces", name, []);
-  for (const node of visible.nodes ? view.nodes.nodes : []) {
-    if (node === undefined) continue;
-    look("nodes", node.Name, [node.ID]);
-    if (node.NodeClass !== "") look("classes", node.NodeClass, [node.ID]);
-  }
-  for (const it of view.allocations.byId.values())
-    if (visible.in(it.Namespace)) look("allocs", it.Name, [it.Namespace, it.ID]);
-  for (const { job } of view.jobs.byKey.values()) {
-    if (!visible.in(job.Namespace)) continue;
-    const scope = [job.Namespace, job.ID];
-    look("jobs", job.Name, scope);
-    for (const group of job.TaskGroups) {
-      look("groups", group.Name, scope);
-      for (const service of group.Services) look("services", service.Name, [...scope, group.Name]);
-      for (const task of group.Tasks) {
-        look("tasks", task.Name, [...scope, group.Name]);
-        const inTask = [...scope, group.Name, task.Name];
-        for (const service of task.Services) look("services", service.Name, inTask);
-        for (const [context, key] of TASK_CONFIG) {
-          const value = (task.Config as Record<string, unknown> | undefined)?.[key];
-          if (typeof value === "string") look(context, value, inTask);
-        }
-      }
-    }
-  }
-}
-
-const TASK_CONFIG = [
-  ["images", "image"],
-  ["commands", "command"],
-] as const;
-
-/** The order of a fuzzy search's matches. */
-export function byCloseness(text: string): (a: FuzzyMatch, b: FuzzyMatch) => number {
-  const found = (match: FuzzyMatch): Found => ({ match, at: match.ID.toLowerCase().indexOf(text.toLowerCase()) });
-  return (a, b) => better(found(a), found(b));
-}
-
-function better(a: Found, b: Found): number {
-  return a.at - b.at || a.match.ID.length - b.match.ID.length || compareText(a.match.ID, b.match.ID);
+  return { Matches, Regions, Truncations };
 }

@@ -1,85 +1,128 @@
-import { type Service, SteppeError } from "@steppe/model";
-import type { ServiceRegistration, ServiceRegistrationsDefinition, ServiceStub } from "@steppe/proto";
-import { foundAt, inNamespace, namespaceOf, type Reader, type Writer } from "@steppe/server";
+// Services of the provider `nomad`.
+
+import { orderBy, SteppeError } from "@steppe/model";
+import type { ServiceRegistration, ServiceRegistrationsResponse, ServiceStub } from "@steppe/proto";
+import { foundAt, inNamespace } from "@steppe/server";
 import { jobKey, type StateView, serviceKey } from "@steppe/state";
-import { FoundOnce } from "../lists/found-once.ts";
-import { REGISTRATIONS, SERVICES } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
+import { textParam } from "../http/params.ts";
+import { ifFound, noBody, rows } from "../http/replies.ts";
+import type { ApiRequest } from "../messages.ts";
+import type { Methods } from "../method.ts";
 import { withPublishedAddress } from "../node-agents/published-address.ts";
 
-/** Services of the provider `nomad` in this region. */
-export function createServiceRegistrations(reader: Reader, writer: Writer): Service<ServiceRegistrationsDefinition> {
-  const lists = new FoundOnce();
-  return {
-    async list(request, call) {
-      const { Query: query } = request;
-      const wanted = inNamespace(query, call, "read-job");
-      const page = createPager(query, SERVICES);
-      const find = lists.of(request, call, (view) => {
-        const index = view.indexes.changedAt("services");
-        const stubs = [...view.services.byService.values()].map((of) => stubOf([...of.values()]));
-        const { items, next } = page(
-          stubs,
-          (it) => wanted(it.Namespace) && it.ServiceName.startsWith(query?.Prefix ?? ""),
-        );
-        return { changedAt: index, index, value: { items, next } };
-      });
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "services" }, find);
-      return { Services: value.items, Meta: { ...meta, NextToken: value.next } };
-    },
+/** Tasks find the services of others without any policy. */
+const readServices: AccessRule<ApiRequest> = (access, request, view) =>
+  access.workload === undefined ? may("read-job")(access, request, view) : undefined;
 
-    async get({ Query: query, ServiceName, Choose }, call) {
+const REGISTRATIONS = rows<ServiceRegistrationsResponse>("Registrations", "ServiceRegistration");
+
+export const services: Methods<"services"> = {
+  list: {
+    kind: "list",
+    summary: "List services by namespace",
+    access: readServices,
+    rows: "Services",
+    paging: { filter: "ServiceStub", order: orderBy("Namespace", "ServiceName") },
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/services",
+      reply: ({ Services, Meta }) => JSON.stringify(byNamespace(Services, Meta?.Regions?.OfRows)),
+    },
+    handle: (_, call) =>
+      call.listTable("services", (view, page) => {
+        const wanted = inNamespace(call.query, call, "read-job");
+        const stubs = [...view.services.byService.values()].map((of) => stubOf([...of.values()]));
+        return page(stubs, { where: (it) => wanted(it.Namespace) && it.ServiceName.startsWith(call.query.Prefix) });
+      }),
+  },
+
+  get: {
+    kind: "list",
+    summary: "List the registrations of a service",
+    access: readServices,
+    rows: "Registrations",
+    paging: { filter: "ServiceRegistration", order: orderBy("ID") },
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/service/{id}",
+      id: "ServiceName",
+      params: { Choose: ["choose", textParam, "`<number>|<key>`: so many of them, the same for the same key."] },
+      reply: REGISTRATIONS,
+    },
+    async handle({ ServiceName, Choose }, call) {
       if (ServiceName === "") throw new SteppeError("invalid", "missing service name");
       const choice = Choose === "" ? undefined : choiceOf(Choose);
-      const page = createPager(query, REGISTRATIONS);
-      const namespace = namespaceOf(query);
       // Tasks are on the nodes' network, where the host's loopback address would be their own.
-      const isOfTemplate = query?.AuthToken.startsWith("alloc:") === true;
-      const key = { kind: "service", id: serviceKey(namespace, ServiceName) } as const;
-      const { value, meta } = await reader.read(query, call, key, (view) => {
-        const index = view.services.changedAt.get(key.id);
-        const stored = [...(view.services.byService.get(key.id)?.values() ?? [])];
-        return {
-          changedAt: index ?? 0,
-          index: index ?? view.indexes.changedAt("services"),
-          value: page(isOfTemplate ? stored : stored.map((it) => withPublishedAddress(view, it))),
-        };
+      const isOfTemplate = call.query.AuthToken.startsWith("alloc:");
+      const id = serviceKey(call.namespace, ServiceName);
+      const { Registrations, Meta } = await call.list({ kind: "service", id }, (view, page) => {
+        const index = view.services.changedAt.get(id);
+        const stored = [...(view.services.byService.get(id)?.values() ?? [])];
+        const value = page(isOfTemplate ? stored : stored.map((it) => withPublishedAddress(view, it)));
+        return { changedAt: index ?? 0, index: index ?? view.indexes.changedAt("services"), value };
       });
-      const Registrations = choice === undefined ? value.items : chosen(value.items, choice);
-      return { Registrations, Meta: { ...meta, NextToken: value.next }, Found: true };
+      return { Registrations: choice === undefined ? Registrations : chosen(Registrations, choice), Meta, Found: true };
     },
+  },
 
-    async ofJob({ Query: query, JobID }, call) {
-      const key = { kind: "job-allocations", id: jobKey(namespaceOf(query), JobID) } as const;
-      const { value, meta } = await reader.read(query, call, key, (view) => {
-        const job = view.jobs.byKey.get(key.id);
-        return foundAt(
-          view,
-          "jobs",
-          job?.allocationsIndex,
-          job && [...job.allocations].flatMap(({ ID }) => registrationsOf(view, ID)),
-        );
-      });
-      return { Registrations: value ?? [], Meta: meta, Found: value !== undefined };
+  ofJob: {
+    kind: "read",
+    summary: "List a job's services",
+    access: may("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/job/{id}/services", id: "JobID", reply: ifFound(REGISTRATIONS, () => "job not found") },
+    handle: ({ JobID }, call) =>
+      call.read({ kind: "job-allocations", id: jobKey(call.namespace, JobID) }, (view) => {
+        const job = view.jobs.get(call.namespace, JobID);
+        const Registrations = [...(job?.allocations ?? [])].flatMap(({ ID }) => registrationsOf(view, ID));
+        return foundAt(view, "jobs", job?.allocationsIndex, { Registrations, Found: job !== undefined });
+      }),
+  },
+
+  ofAllocation: {
+    kind: "read",
+    summary: "List an allocation's services",
+    access: ofAllocation("read-job"),
+    merged: false,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/allocation/{id}/services",
+      id: "AllocID",
+      reply: ifFound(REGISTRATIONS, () => "alloc not found"),
     },
+    handle: ({ AllocID }, call) =>
+      call.read({ kind: "allocation", id: AllocID }, (view) => {
+        const stored = view.allocations.get(AllocID);
+        const Registrations = stored ? registrationsOf(view, AllocID) : [];
+        return foundAt(view, "allocations", stored?.ModifyIndex, { Registrations, Found: stored !== undefined });
+      }),
+  },
 
-    async ofAllocation({ Query: query, AllocID }, call) {
-      const key = { kind: "allocation", id: AllocID } as const;
-      const { value, meta } = await reader.read(query, call, key, (view) => {
-        const allocation = view.allocations.get(AllocID);
-        return foundAt(view, "allocations", allocation?.ModifyIndex, allocation && registrationsOf(view, AllocID));
-      });
-      return { Registrations: value ?? [], Meta: meta, Found: value !== undefined };
+  deregister: {
+    kind: "write",
+    summary: "Delete a registration: /v1/service/<name>/<id>",
+    access: may("submit-job", "delete-service-registration"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "DELETE /v1/service/{id}",
+      request({ id }) {
+        const ID = id.split("/").slice(1).join("/");
+        if (ID === "") throw new SteppeError("invalid", "missing service name or ID: /v1/service/<name>/<id>");
+        return { ID };
+      },
+      reply: noBody,
     },
-
-    async deregister({ Write, ID }, call) {
+    handle({ ID }, call) {
       if (ID === "") throw new SteppeError("invalid", "missing service ID");
-      const value = { Namespace: namespaceOf(Write), ID };
-      const { Index } = await writer.write(Write, call, { $case: "DeregisterService", value });
-      return { Index };
+      return call.write("DeregisterService", { Namespace: call.namespace, ID });
     },
-  };
-}
+  },
+};
 
 function registrationsOf(view: StateView, allocationId: string): ServiceRegistration[] {
   return [...(view.services.byAllocation.get(allocationId)?.values() ?? [])].map((it) =>
@@ -90,6 +133,24 @@ function registrationsOf(view: StateView, allocationId: string): ServiceRegistra
 function stubOf(registrations: readonly ServiceRegistration[]): ServiceStub {
   const { Namespace = "", ServiceName = "" } = registrations[0] ?? {};
   return { Namespace, ServiceName, Tags: [...new Set(registrations.flatMap(({ Tags }) => Tags))].sort() };
+}
+
+interface ServicesOfNamespace {
+  readonly Region?: string | undefined;
+  readonly Namespace: string;
+  readonly Services: object[];
+}
+
+/** The API lists namespaces, and in each its services; of all regions, those of each region. */
+function byNamespace(stubs: readonly ServiceStub[], regions: readonly string[] = []): ServicesOfNamespace[] {
+  const namespaces = new Map<string, ServicesOfNamespace>();
+  for (const [i, { Namespace, ServiceName, Tags }] of stubs.entries()) {
+    const key = `${regions[i]}/${Namespace}`;
+    const known = namespaces.get(key) ?? { Region: regions[i], Namespace, Services: [] };
+    known.Services.push({ ServiceName, Tags });
+    namespaces.set(key, known);
+  }
+  return [...namespaces.values()];
 }
 
 /** `<number>|<key>` */

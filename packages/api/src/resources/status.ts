@@ -1,28 +1,56 @@
-import { type Clock, own, type Service, setOwn } from "@steppe/model";
-import type { StatusDefinition, StatusSummaryResponse } from "@steppe/proto";
+import { own, setOwn } from "@steppe/model";
+import type { StatusSummaryResponse } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
-import type { RegionParts } from "./region.ts";
+import { anybody } from "../access/rules.ts";
+import type { ReadCall } from "../calls.ts";
+import { returning } from "../http/replies.ts";
+import { perView } from "../lists/per-view.ts";
+import type { Methods } from "../method.ts";
 
 /** Pages ask all the time, and counting looks at every job: one count is given to all who ask in that time. */
 const SUMMARY_KEPT_MS = 1000;
+const lastCount = perView<{ counts?: ReturnType<typeof countsOf>; atMs: number }>(() => ({ atMs: 0 }));
 
-/** Who leads this region, and what it has. */
-export function createStatus(
-  view: StateView,
-  clock: Clock,
-  { peers, regions }: Pick<RegionParts, "peers" | "regions">,
-): Service<StatusDefinition> {
-  const lease = () => (view.lease !== undefined && view.lease.Expires > clock.wallNs() ? view.lease : undefined);
-  let [counts, countedMs] = [countsOf(view), Number.NEGATIVE_INFINITY];
-  return {
-    leader: async () => ({ Address: lease()?.Address ?? "" }),
-    peers: async () => ({ Addresses: peers().sort() }),
-    summary: async () => {
-      const nowMs = clock.monotonicMs();
-      if (nowMs - countedMs >= SUMMARY_KEPT_MS) [counts, countedMs] = [countsOf(view), nowMs];
-      return { Index: view.index, Leader: lease()?.Holder ?? "", Regions: regions().toSorted(), ...counts };
+export const status: Methods<"status"> = {
+  leader: {
+    kind: "read",
+    summary: "Read the gRPC address of the leader",
+    access: anybody,
+    merged: false,
+    fromCopy: false,
+    http: { route: "GET /v1/status/leader", reply: ({ Address }) => JSON.stringify(Address) },
+    handle: async (_, call) => ({ Address: leaseOf(call)?.Address ?? "" }),
+  },
+
+  peers: {
+    kind: "read",
+    summary: "List the gRPC addresses of the region's servers",
+    access: anybody,
+    merged: false,
+    fromCopy: false,
+    http: { route: "GET /v1/status/peers", reply: ({ Addresses }) => JSON.stringify(Addresses) },
+    handle: async (_request, _call, { peers }) => ({ Addresses: peers().sort() }),
+  },
+
+  summary: {
+    kind: "read",
+    summary: "Count a region's jobs, nodes and allocations by status",
+    // The numbers are those that /v1/metrics shows to anybody.
+    access: anybody,
+    merged: false,
+    fromCopy: false,
+    http: { route: "GET /v1/status/summary", reply: returning("StatusSummaryResponse", (it) => JSON.stringify(it)) },
+    async handle(_, call, { view, clock, regions }) {
+      const [last, nowMs] = [lastCount(view), clock.monotonicMs()];
+      if (!last.counts || nowMs - last.atMs >= SUMMARY_KEPT_MS) [last.counts, last.atMs] = [countsOf(view), nowMs];
+      const Leader = leaseOf(call)?.Holder ?? "";
+      return { Index: view.index, Leader, Regions: regions.reachable().toSorted(), ...last.counts };
     },
-  };
+  },
+};
+
+function leaseOf({ view: { lease }, clock }: ReadCall): StateView["lease"] {
+  return lease !== undefined && lease.Expires > clock.wallNs() ? lease : undefined;
 }
 
 const ALLOCATION_STATUSES = ["Running", "Starting", "Queued", "Failed", "Lost", "Unknown", "Complete"] as const;

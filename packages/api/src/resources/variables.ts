@@ -1,128 +1,227 @@
-import { variableName } from "@steppe/access";
-import { type Call, quote, type Service, SteppeError } from "@steppe/model";
-import type { Variable, VariableLock, VariablesDefinition } from "@steppe/proto";
-import { foundAt, inNamespace, namespaceOf, type Reader, type VariableCipher, type Writer } from "@steppe/server";
+import { type Access, variableName } from "@steppe/access";
+import { type Call, orderBy, SteppeError } from "@steppe/model";
+import {
+  Variable,
+  type VariableLock,
+  type VariableLockRequest,
+  type VariableWriteRequest,
+  type VariableWriteResponse,
+} from "@steppe/proto";
+import { foundAt, IN_CLEAR, inNamespace, namespaceOf, type VariableCipher } from "@steppe/server";
 import { variableKey } from "@steppe/state";
-import { VARIABLES } from "../lists/listings.ts";
-import { createPager } from "../lists/paging.ts";
+import { anybody } from "../access/rules.ts";
+import type { ReadCall } from "../calls.ts";
+import type { HttpReply } from "../http/exchange.ts";
+import { hasParam, type Params } from "../http/params.ts";
+import { indexHeader, one, rows } from "../http/replies.ts";
 import { variableStub } from "../lists/stubs.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
+import { checkLock, checkPath, checkSize, checkVariable } from "../variables/checks.ts";
+import { variableJson, variableOf } from "../variables/json.ts";
 
-const VALID_PATH = /^[a-zA-Z0-9-_~/]{1,128}$/;
 /** Where a lock does not say, as documented by Nomad; nanoseconds. */
 const LOCK_TTL = 15e9;
 const LOCK_DELAY = 15e9;
-const LOCK_TTL_MIN = 10e9;
-const LOCK_TTL_MAX = 86_400e9;
-/** Of keys and values together. */
-const BYTES_MAX = 65_536;
 
-/** Variables of this region. */
-export function createVariables(reader: Reader, writer: Writer, cipher: VariableCipher): Service<VariablesDefinition> {
-  return {
-    async get({ Query, Path }, call) {
-      const key = { kind: "variable", id: variableKey(namespaceOf(Query), Path) } as const;
-      const { value, meta } = await reader.read(Query, call, key, (view) => {
-        const variable = view.variables.get(namespaceOf(Query), Path);
-        return foundAt(view, "variables", variable?.ModifyIndex, variable);
-      });
-      return { Variable: value && { ...(await cipher.opened(value)), Lock: shownLock(value, call) }, Meta: meta };
+const missingId = "missing variable path";
+const IF_UNCHANGED = "Only where this is the ModifyIndex; otherwise 409 with the stored variable.";
+const CAS = {
+  CheckIndex: ["cas", ({ cas = "" }: Params) => cas !== "", IF_UNCHANGED],
+  ModifyIndex: ["cas", ({ cas = "" }: Params) => casOf(cas), IF_UNCHANGED],
+} as const;
+
+export const variables: Methods<"variables"> = {
+  get: {
+    kind: "read",
+    summary: "Read a variable",
+    access: (access, { Query, Path }) => access.require("variables", variableName(namespaceOf(Query), Path), "read"),
+    merged: false,
+    // Its items are sealed by keys that only the region itself has.
+    fromCopy: false,
+    http: {
+      route: "GET /v1/var/{id}",
+      id: "Path",
+      missingId,
+      reply: one("Variable", "variable not found", "Variable", (it) => variableJson("Variable", it)),
     },
-
-    async list({ Query: query }, call) {
-      const wanted = inNamespace({ Namespace: namespaceOf(query) }, {});
-      const { access } = call;
-      const mayKnow = ({ Namespace, Path }: Variable) =>
-        access?.allows("variables", variableName(Namespace, Path), "list") ?? true;
-      const page = createPager(query, VARIABLES);
-      const { value, meta } = await reader.read(query, call, { kind: "table", id: "variables" }, (view) => {
-        const index = view.indexes.changedAt("variables");
-        const found = page(
-          view.variables.byKey.values(),
-          (it) => wanted(it.Namespace) && it.Path.startsWith(query?.Prefix ?? "") && mayKnow(it),
-        );
-        return { changedAt: index, index, value: found };
+    async handle({ Path }, call, region) {
+      const { stored, Meta } = await call.read({ kind: "variable", id: variableKey(call.namespace, Path) }, (view) => {
+        const stored = view.variables.get(call.namespace, Path);
+        return foundAt(view, "variables", stored?.ModifyIndex, { stored });
       });
-      return { Variables: value.items.map(variableStub), Meta: { ...meta, NextToken: value.next } };
+      const Lock = stored && shownLock(stored, call);
+      return { Variable: stored && { ...(await cipherOf(region).opened(stored)), Lock }, Meta };
     },
+  },
 
-    async write({ Write, Variable: given, Delete, CheckIndex, ModifyIndex }, call) {
+  list: {
+    kind: "list",
+    summary: "List variables",
+    access: anybody,
+    rows: "Variables",
+    // A filter does not see the items: the right to list is no right to read.
+    paging: { filter: () => ({ message: "VariableMetadata", isEmbedded: true }), order: orderBy("Namespace", "Path") },
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/vars",
+      reply: rows("Variables", "VariableMetadata", (it) => variableJson("VariableMetadata", it)),
+    },
+    handle: (_, call) =>
+      call.listTable("variables", (view, page) => {
+        const wanted = inNamespace(call.query, {});
+        const where = (it: Variable) =>
+          wanted(it.Namespace) && it.Path.startsWith(call.query.Prefix) && isAllowed(call, it, "list");
+        return page(view.variables.byKey.values(), { where, row: variableStub });
+      }),
+  },
+
+  write: {
+    kind: "write",
+    summary: "Write a variable, or its lock",
+    access: (access, request) => mayChange(access, request, request.Delete ? "destroy" : "write"),
+    queueable: false,
+    authoritative: false,
+    http: [
+      {
+        route: "PUT|POST /v1/var/{id}",
+        missingId,
+        params: CAS,
+        body: "Variable",
+        async request(http) {
+          const given = await variableOf(http);
+          if (Object.keys(given.Items).length > 0) return { Variable: { ...given, Path: http.id } };
+          throw new SteppeError("invalid", "variable missing required Items object");
+        },
+        reply: writeReply,
+      },
+      {
+        route: "DELETE /v1/var/{id}",
+        summary: "Delete a variable",
+        missingId,
+        params: CAS,
+        request: ({ id }) => ({ Variable: Variable.create({ Path: id }), Delete: true }),
+        reply: (response) => (response.Conflict ? writeReply(response) : { status: 204, body: "" }),
+      },
+    ],
+    async handle({ Variable: given, Delete, CheckIndex, ModifyIndex }, call, region) {
+      const cipher = cipherOf(region);
       if (given === undefined) throw new SteppeError("invalid", "variable must be specified");
-      const variable = { ...given, Sealed: undefined, Namespace: given.Namespace || namespaceOf(Write) };
-      if (!Delete) validate(variable);
+      const variable = { ...given, Sealed: undefined, Namespace: given.Namespace || call.namespace };
+      if (!Delete) checkVariable(variable);
       else checkPath(variable.Path);
-      const value = { Variable: await logged(variable, !Delete, call), Delete, CheckIndex, ModifyIndex };
-      const { Index, Conflict } = await writer.write(Write, call, { $case: "WriteVariable", value });
-      const stored = reader.view.variables.get(variable.Namespace, variable.Path);
-      if (Conflict) return { Variable: (await found(stored, call)) ?? { ...variable, Items: {} }, Conflict, Index };
+      const value = { Variable: await logged(cipher, variable, !Delete, call), Delete, CheckIndex, ModifyIndex };
+      const { Index, Conflict } = await call.write("WriteVariable", value);
+      const stored = call.view.variables.get(variable.Namespace, variable.Path);
+      if (Conflict)
+        return { Variable: (await found(cipher, stored, call)) ?? { ...variable, Items: {} }, Conflict, Index };
       // Another write may have followed already: this one's answer is about this one.
       const { CreateIndex, CreateTime, ModifyTime } = stored ?? variable;
       const now = { CreateIndex, CreateTime, ModifyTime, ModifyIndex: Index, Lock: stored?.Lock };
       return { Variable: { ...variable, ...now }, Conflict, Index };
     },
+  },
 
-    async lock({ Write, Variable: given, Operation, CheckIndex, ModifyIndex }, call) {
+  lock: {
+    kind: "write",
+    summary: "Acquire, renew or release a variable's lock",
+    access: (access, request) => mayChange(access, request, "write"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/var/{id}",
+      overrides: true,
+      otherParams: { "lock-acquire": "Acquire the lock.", "lock-renew": "Renew it.", "lock-release": "Release it." },
+      missingId,
+      params: CAS,
+      async request(http) {
+        const asked = ["acquire", "renew", "release"].filter((it) => hasParam(http.params, `lock-${it}`));
+        if (asked.length > 1) throw new SteppeError("invalid", "multiple lock operations");
+        return { Variable: { ...(await variableOf(http)), Path: http.id }, Operation: asked[0] ?? "" };
+      },
+      reply: writeReply,
+    },
+    async handle({ Variable: given, Operation, CheckIndex, ModifyIndex }, call, region) {
+      const cipher = cipherOf(region);
       if (given?.Lock === undefined) throw new SteppeError("invalid", "missing lock information");
       const Lock = { ...given.Lock, TTL: given.Lock.TTL || LOCK_TTL, LockDelay: given.Lock.LockDelay || LOCK_DELAY };
-      const variable = { ...given, Sealed: undefined, Lock, Namespace: given.Namespace || namespaceOf(Write) };
+      const variable = { ...given, Sealed: undefined, Lock, Namespace: given.Namespace || call.namespace };
       checkPath(variable.Path);
       checkSize(variable);
       if (Operation === "acquire") checkLock(Lock);
       else if (Lock.ID === "") throw new SteppeError("invalid", "missing lock ID");
       const value = {
-        Variable: await logged(variable, Operation === "acquire", call),
+        Variable: await logged(cipher, variable, Operation === "acquire", call),
         Operation,
         CheckIndex,
         ModifyIndex,
       };
-      const { Index, Conflict } = await writer.write(Write, call, { $case: "LockVariable", value });
-      const stored = reader.view.variables.get(variable.Namespace, variable.Path);
-      if (Conflict || stored === undefined) return { Variable: await found(stored, call), Conflict, Index };
-      const shown = mayRead(call, stored)
-        ? await openedOrEmpty(stored)
+      const { Index, Conflict } = await call.write("LockVariable", value);
+      const stored = call.view.variables.get(variable.Namespace, variable.Path);
+      if (Conflict || stored === undefined) return { Variable: await found(cipher, stored, call), Conflict, Index };
+      const shown = isAllowed(call, stored, "read")
+        ? await openedOrEmpty(cipher, stored)
         : { ...stored, Items: given.Items, Sealed: undefined };
       return { Variable: shown, Conflict, Index };
     },
-  };
+  },
+};
 
-  /** As it goes into the log. A command that stores no items carries none, and so works without a key. */
-  async function logged(variable: Variable, storesItems: boolean, call: Call): Promise<Variable> {
-    if (!storesItems) return { ...variable, Items: {} };
-    try {
-      return await cipher.sealed(variable, call.signal);
-    } catch (error) {
-      if (!isKeyMissing(error)) throw error;
-      // The keyring may just have been reset through another server.
-      await reader.read(undefined, call, { kind: "table", id: "root-keys" }, (view) =>
-        foundAt(view, "root-keys", undefined, undefined),
-      );
-      return await cipher.sealed(variable, call.signal);
-    }
-  }
+function mayChange(access: Access, request: VariableWriteRequest | VariableLockRequest, capability: string): undefined {
+  const { Namespace, Path = "" } = request.Variable ?? {};
+  access.require("variables", variableName(Namespace || namespaceOf(request.Write), Path), capability);
+}
 
-  /** A lost key must not hide the outcome of a write: the caller needs its lock ID, or the index that it ran into. */
-  async function openedOrEmpty(stored: Variable): Promise<Variable> {
-    try {
-      return await cipher.opened(stored);
-    } catch (error) {
-      if (!isKeyMissing(error)) throw error;
-      return { ...stored, Items: {}, Sealed: undefined };
-    }
-  }
+function isAllowed(call: ReadCall, { Namespace, Path }: Variable, capability: string): boolean {
+  return call.allows("variables", variableName(Namespace, Path), capability);
+}
 
-  /** What a write ran into. Its items are for those who may read them, and for nobody while it is locked. */
-  async function found(stored: Variable | undefined, call: Call): Promise<Variable | undefined> {
-    if (stored === undefined) return undefined;
-    if (stored.Lock === undefined && mayRead(call, stored)) return await openedOrEmpty(stored);
-    return { ...stored, Items: {}, Sealed: undefined, Lock: shownLock(stored, call) };
+function cipherOf({ keys }: Region): VariableCipher {
+  return keys?.keyring ?? IN_CLEAR;
+}
+
+/** As it goes into the log. A command that stores no items carries none, and so works without a key. */
+async function logged(
+  cipher: VariableCipher,
+  variable: Variable,
+  storesItems: boolean,
+  call: ReadCall,
+): Promise<Variable> {
+  if (!storesItems) return { ...variable, Items: {} };
+  try {
+    return await cipher.sealed(variable, call.signal);
+  } catch (error) {
+    if (!isKeyMissing(error)) throw error;
+    // The keyring may just have been reset through another server.
+    await call.catchUp();
+    return await cipher.sealed(variable, call.signal);
   }
+}
+
+/** A lost key must not hide the outcome of a write: the caller needs its lock ID, or the index that it ran into. */
+async function openedOrEmpty(cipher: VariableCipher, stored: Variable): Promise<Variable> {
+  try {
+    return await cipher.opened(stored);
+  } catch (error) {
+    if (!isKeyMissing(error)) throw error;
+    return { ...stored, Items: {}, Sealed: undefined };
+  }
+}
+
+/** What a write ran into. Its items are for those who may read them, and for nobody while it is locked. */
+async function found(
+  cipher: VariableCipher,
+  stored: Variable | undefined,
+  call: ReadCall,
+): Promise<Variable | undefined> {
+  if (stored === undefined) return undefined;
+  if (stored.Lock === undefined && isAllowed(call, stored, "read")) return await openedOrEmpty(cipher, stored);
+  return { ...stored, Items: {}, Sealed: undefined, Lock: shownLock(stored, call) };
 }
 
 function isKeyMissing(error: unknown): boolean {
   return error instanceof SteppeError && error.code === "refused";
-}
-
-function mayRead({ access }: Call, { Namespace, Path }: Variable): boolean {
-  return access?.allows("variables", variableName(Namespace, Path), "read") ?? true;
 }
 
 /** Whoever knows the ID of a lock can release it: besides its holder, only a management token is told. */
@@ -130,40 +229,14 @@ function shownLock({ Lock }: Variable, { access }: Call): VariableLock | undefin
   return Lock === undefined || access?.isManagement ? Lock : { ...Lock, ID: "" };
 }
 
-function validate(variable: Variable): void {
-  const { Path, Items } = variable;
-  checkPath(Path);
-  if (Object.entries(Items).every(([key, value]) => key + value === "")) {
-    throw new SteppeError("refused", "empty variables are invalid");
-  }
-  checkSize(variable);
+function writeReply({ Variable: now, Conflict }: VariableWriteResponse): HttpReply {
+  const body = now === undefined ? "null" : variableJson("Variable", now);
+  return Conflict ? { status: 409, headers: indexHeader(now?.ModifyIndex ?? 0), body } : { body };
 }
 
-function checkSize({ Items }: Variable): void {
-  const bytes = Object.entries(Items).reduce((sum, [key, value]) => sum + Buffer.byteLength(key + value), 0);
-  if (bytes > BYTES_MAX) throw new SteppeError("refused", "variables are limited to 64KiB in total size");
-}
-
-function checkLock({ TTL, LockDelay }: VariableLock): void {
-  if (LockDelay < 0) throw new SteppeError("invalid", "lock delay must be positive");
-  if (TTL >= LOCK_TTL_MIN && TTL <= LOCK_TTL_MAX) return;
-  throw new SteppeError("invalid", "lock TTL must be between 10s and 24h0m0s");
-}
-
-function checkPath(path: string): void {
-  if (path === "") throw new SteppeError("refused", "variable requires path");
-  if (!VALID_PATH.test(path)) throw new SteppeError("refused", `invalid path ${quote(path)}`);
-  const [root, section] = path.split("/");
-  if (root !== "nomad") return;
-  if (section === undefined || section === "") {
-    throw new SteppeError(
-      "refused",
-      `${quote(path)} is a reserved top-level directory path, but you may write variables at "nomad/jobs", "nomad/job-templates", or below`,
-    );
-  }
-  if (section === "jobs" || section === "job-templates") return;
-  throw new SteppeError(
-    "refused",
-    `only paths at "nomad/jobs" or "nomad/job-templates" and below are valid paths under the top-level directory "nomad"`,
-  );
+function casOf(text: string): number {
+  if (text === "") return 0;
+  if (/^\d+$/.test(text) && Number(text) < 2 ** 64) return Number(text);
+  const cause = `strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`;
+  throw new SteppeError("invalid", `can not parse cas: ${cause}`);
 }

@@ -5,25 +5,14 @@
 //    authoritative when it was written or copied.
 // 2. What a region had before stays its own: no copy replaces it until that name is written again, and none removes it.
 // 3. A copy that is in use outlives its original until it is empty.
+
 import { createHash } from "node:crypto";
-import { type Call, type RegionServices, SECOND } from "@steppe/model";
-import {
-  type AclRevision,
-  type AclSharedResponse,
-  type Command,
-  Namespace,
-  NodePool,
-  QueryOptions,
-  type WriteOptions,
-} from "@steppe/proto";
+import { type AclRevision, type AclSharedResponse, type Command, Namespace, NodePool } from "@steppe/proto";
 import type { ServerSettings } from "@steppe/server";
 import type { StateView } from "@steppe/state";
+import type { Codec } from "../remote-call.ts";
 
 type Place = Namespace | NodePool;
-
-interface Codec<T> {
-  encode(place: T): { finish(): Uint8Array };
-}
 
 /** The namespaces or the node pools of this region, seen against those of the authoritative one. */
 class Places<T extends Place> {
@@ -76,16 +65,21 @@ export function haveSameHash<T extends { readonly Hash: Uint8Array }>(one: T, ot
   return other !== undefined && Buffer.compare(one.Hash, other.Hash) === 0;
 }
 
-function placesOf(
-  view: StateView,
-  authoritative: string,
-  incoming: readonly AclRevision[] = [],
-): [Places<Namespace>, Places<NodePool>] {
+interface SharedPlaces {
+  readonly namespaces: Places<Namespace>;
+  readonly pools: Places<NodePool>;
+}
+
+export function sharedPlaces({ view, config }: { view: StateView; config: ServerSettings }): SharedPlaces {
+  return placesOf(view, config.acl.authoritativeRegion);
+}
+
+function placesOf(view: StateView, authoritative: string, incoming: readonly AclRevision[] = []): SharedPlaces {
   const former = () => new Set([...view.acl.revisions.values(), ...incoming].map(({ Region }) => Region));
-  return [
-    new Places<Namespace>(Namespace, view.namespaces.byName, authoritative, former),
-    new Places<NodePool>(NodePool, view.nodePools.byName, authoritative, former),
-  ];
+  return {
+    namespaces: new Places<Namespace>(Namespace, view.namespaces.byName, authoritative, former),
+    pools: new Places<NodePool>(NodePool, view.nodePools.byName, authoritative, former),
+  };
 }
 
 /** Commands that make the copies here what they are there. Each removal is one of its own, as it may be refused. */
@@ -94,7 +88,7 @@ export function* placeCommands(
   there: AclSharedResponse,
   regions: { readonly own: string; readonly authoritative: string },
 ): Generator<NonNullable<Command["Kind"]>> {
-  const [namespaces, pools] = placesOf(view, regions.authoritative, there.Objects?.Revisions);
+  const { namespaces, pools } = placesOf(view, regions.authoritative, there.Objects?.Revisions);
   const NodePools = pools.toPut(there.NodePools);
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
   const Namespaces = namespaces.toPut(there.Namespaces);
@@ -105,57 +99,4 @@ export function* placeCommands(
   for (const name of pools.toRemove(there.NodePools)) {
     yield { $case: "DeleteNodePools", value: { Names: [name], Region: regions.own } };
   }
-}
-
-export interface SharingParts {
-  readonly config: ServerSettings;
-  readonly view: StateView;
-  route(region: string): RegionServices;
-}
-
-/** The same services, with writes of namespaces and node pools done in the authoritative region. */
-export function withSharedPlaces(local: RegionServices, { config, view, route }: SharingParts): RegionServices {
-  const { authoritativeRegion } = config.acl;
-  const [namespaces, pools] = placesOf(view, authoritativeRegion);
-
-  /** Waits a moment for the copy, so that the caller's next request here finds what it wrote. */
-  async function writeThere<T>(
-    kind: "namespaces" | "nodePools",
-    name: string | undefined,
-    call: Call,
-    write: (services: RegionServices) => Promise<T>,
-  ): Promise<T> {
-    if (authoritativeRegion === config.region) return await write(local);
-    const Query = QueryOptions.create({ MinQueryIndex: view.index, MaxQueryTime: SECOND, AllowStale: true });
-    const answer = await write(route(authoritativeRegion));
-    await local[kind].get({ Query, Name: name ?? "" }, call);
-    return answer;
-  }
-
-  const remove =
-    (kind: "namespaces" | "nodePools", places: Pick<Places<Place>, "isOwn">) =>
-    (request: { readonly Write: WriteOptions | undefined; readonly Names: string[] }, call: Call) =>
-      request.Names.every((name) => places.isOwn(name))
-        ? local[kind].delete(request, call)
-        : writeThere(kind, request.Names[0], call, (there) => there[kind].delete(request, call));
-
-  return {
-    ...local,
-    namespaces: {
-      ...local.namespaces,
-      upsert: ({ Write, Namespaces }, call) =>
-        writeThere("namespaces", Namespaces[0]?.Name, call, (there) =>
-          there.namespaces.upsert({ Write, Namespaces: Namespaces.map((it) => namespaces.asShared(it)) }, call),
-        ),
-      delete: remove("namespaces", namespaces),
-    },
-    nodePools: {
-      ...local.nodePools,
-      upsert: ({ Write, NodePools }, call) =>
-        writeThere("nodePools", NodePools[0]?.Name, call, (there) =>
-          there.nodePools.upsert({ Write, NodePools: NodePools.map((it) => pools.asShared(it)) }, call),
-        ),
-      delete: remove("nodePools", pools),
-    },
-  };
 }

@@ -1,6 +1,5 @@
 // What a server and its process of copies say to each other.
 import type { Rule } from "@steppe/access";
-import type { RegionServices } from "@steppe/regions";
 import type { ServerSettings } from "@steppe/server";
 
 export type ToCopies<Config = ServerSettings> =
@@ -15,7 +14,7 @@ export type ToCopies<Config = ServerSettings> =
 /** A request for the copy of a region. */
 export interface CopyRead {
   readonly region: string;
-  readonly service: keyof RegionServices;
+  /** Such as `jobs.list`. */
   readonly method: string;
   readonly request: object;
   /** What the caller may do; undefined where access control is off. */

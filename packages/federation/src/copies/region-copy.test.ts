@@ -4,12 +4,12 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { devConfig } from "@steppe/agent";
-import { copiedServices } from "@steppe/api";
+import { answerFromCopy } from "@steppe/api";
 import { type Call, SteppeError, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
-import { JobListRequest, RegisterJob } from "@steppe/proto";
+import { JobListRequest, JobListResponse, RegisterJob } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
-import { createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
+import { createReader, createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
@@ -95,9 +95,10 @@ test("its age: grows while the link is cut, and reads tell it; a young one is as
   await vi.waitFor(() => expect(link.asked).toBeGreaterThan(before + 2), WAIT);
   expect(copy.ageMs).toBeGreaterThan(100);
   const request = JobListRequest.create({ Query: { AllowStale: true } });
-  const answer =
-    copy.serving &&
-    (await copiedServices(copy.serving.replica, "eu", createClock(), createRandom()).jobs?.list?.(request, call));
+  const reader = copy.serving && createReader(copy.serving.replica, createClock(), () => 0);
+  const asked = { region: "eu", method: "jobs.list", request, rights: undefined, ageMaxMs: 0, timeoutMs: 5_000 };
+  const bytes = reader && (await answerFromCopy(reader, asked, call.signal));
+  const answer = bytes && JobListResponse.decode(bytes);
   expect(answer?.Jobs.map(({ ID }) => ID)).toEqual(["web"]);
   expect(answer?.Meta?.LastContact).toBeGreaterThan(100e6);
 });

@@ -12,7 +12,8 @@ export interface RegionsAsked {
   known(): readonly string[];
   /** Those with a live server. */
   reachable(): readonly string[];
-  route(region: string): RegionServices;
+  /** Each request goes to the region that it names. */
+  readonly services: RegionServices;
   readonly clock: Clock;
 }
 
@@ -27,8 +28,8 @@ export interface Answers<Answer> {
   readonly missing: readonly MissingRegion[];
 }
 
-interface Answered {
-  readonly Meta: QueryMeta | undefined;
+export interface Answered {
+  readonly Meta?: QueryMeta | undefined;
 }
 
 /** `query` is for that region alone. */

@@ -1,5 +1,5 @@
-import { type Call, own, type Service, SteppeError } from "@steppe/model";
-import { EventBatch, type EventStreamRequest, type EventsDefinition, StatusRequest } from "@steppe/proto";
+import { type Call, own, SteppeError } from "@steppe/model";
+import { EventBatch, type EventStreamRequest, QueryOptions, StatusRequest } from "@steppe/proto";
 import type { RegionsAsked } from "./ask-regions.ts";
 
 /** How soon a region whose stream ended is asked again, and new regions are noticed. */
@@ -9,48 +9,48 @@ const RETRY_MS = 1_000;
  * The streams of all regions as one. Each region's batches come in the order of its log; between regions there is none.
  * One that cannot be reached is told once, and goes on where it stopped when it is back.
  */
-export function createEventsOfAll(regions: RegionsAsked): Service<EventsDefinition> {
-  return {
-    async *stream(asked, call) {
-      const request = { ...asked, Since: regions.clock.wallNs() };
-      const done = new AbortController();
-      const held: Call = { signal: AbortSignal.any([call.signal, done.signal]), timeoutMs: call.timeoutMs };
-      const waiting = new Map<string, Promise<Next>>();
-      const streams = new Map<string, AsyncGenerator<EventBatch, void>>();
-      const ask = (region: string, stream: AsyncGenerator<EventBatch, void>) => {
-        const next = stream.next().then((result): Next => ({ region, result }));
-        // Looked at when its turn comes, if ever.
-        next.catch(() => undefined);
-        waiting.set(region, next);
-      };
-      const pause = () => regions.clock.after(RETRY_MS, held.signal).then(() => undefined);
-      let look = pause();
-      try {
-        while (!call.signal.aborted) {
-          for (const region of regions.known()) {
-            if (streams.has(region)) continue;
-            const stream = ofRegion(regions, region, request, held);
-            streams.set(region, stream);
-            ask(region, stream);
-          }
-          const next = await Promise.race([...waiting.values(), look]);
-          if (next === undefined) look = pause();
-          else if (next.result.done === true) {
-            waiting.delete(next.region);
-            streams.delete(next.region);
-          } else {
-            yield next.result.value;
-            // To the end of the line, so that a busy region does not hold up the others.
-            waiting.delete(next.region);
-            ask(next.region, streams.get(next.region) as AsyncGenerator<EventBatch, void>);
-          }
-        }
-      } finally {
-        done.abort();
-        look.catch(() => undefined);
-      }
-    },
+export async function* eventsOfAllRegions(
+  regions: RegionsAsked,
+  asked: EventStreamRequest,
+  call: Call,
+): AsyncGenerator<EventBatch, void> {
+  const request = { ...asked, Since: regions.clock.wallNs() };
+  const done = new AbortController();
+  const held: Call = { signal: AbortSignal.any([call.signal, done.signal]), timeoutMs: call.timeoutMs };
+  const waiting = new Map<string, Promise<Next>>();
+  const streams = new Map<string, AsyncGenerator<EventBatch, void>>();
+  const ask = (region: string, stream: AsyncGenerator<EventBatch, void>) => {
+    const next = stream.next().then((result): Next => ({ region, result }));
+    // Looked at when its turn comes, if ever.
+    next.catch(() => undefined);
+    waiting.set(region, next);
   };
+  const pause = () => regions.clock.after(RETRY_MS, held.signal).then(() => undefined);
+  let look = pause();
+  try {
+    while (!call.signal.aborted) {
+      for (const region of regions.known()) {
+        if (streams.has(region)) continue;
+        const stream = ofRegion(regions, region, request, held);
+        streams.set(region, stream);
+        ask(region, stream);
+      }
+      const next = await Promise.race([...waiting.values(), look]);
+      if (next === undefined) look = pause();
+      else if (next.result.done === true) {
+        waiting.delete(next.region);
+        streams.delete(next.region);
+      } else {
+        yield next.result.value;
+        // To the end of the line, so that a busy region does not hold up the others.
+        waiting.delete(next.region);
+        ask(next.region, streams.get(next.region) as AsyncGenerator<EventBatch, void>);
+      }
+    }
+  } finally {
+    done.abort();
+    look.catch(() => undefined);
+  }
 }
 
 interface Next {
@@ -59,21 +59,22 @@ interface Next {
 }
 
 async function* ofRegion(
-  { route, clock, known }: RegionsAsked,
+  { services, clock, known }: RegionsAsked,
   region: string,
   request: EventStreamRequest,
   call: Call,
 ): AsyncGenerator<EventBatch, void> {
   const missing = (Missing: string) => ({ ...EventBatch.create(), Region: region, Missing });
+  const Query = QueryOptions.create({ ...request.Query, Region: region });
   let index = own(request.Indexes, region) ?? 0;
   let reported = "";
   while (known().includes(region)) {
     try {
-      for await (const batch of route(region).events.stream({ ...request, Index: index, Indexes: {} }, call)) {
+      for await (const batch of services.events.stream({ ...request, Query, Index: index, Indexes: {} }, call)) {
         index = batch.Index > 0 ? batch.Index + 1 : (batch.ResumeIndex ?? index);
         // Older versions neither say where "now" is nor look back to it.
         if (index === 0 && request.FromNow && batch.Missing === "") {
-          const summary = route(region).status.summary(StatusRequest.create(), call);
+          const summary = services.status.summary(StatusRequest.create({ Region: region }), call);
           index = await summary.then(
             ({ Index }) => Index + 1,
             () => 0,

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { describe, expect, test } from "vitest";
+import { operationsOf } from "../route.ts";
 import { ROUTES } from "../routes.ts";
 import { createWorld } from "../testing/world.ts";
-import { openApiDocument, routesOf } from "./document.ts";
-import { OPERATIONS } from "./operations.ts";
+import { openApiDocument } from "./document.ts";
 
 interface Document {
   readonly paths: Readonly<
@@ -27,23 +27,12 @@ describe("OpenAPI document", () => {
   });
 
   test("every route that is served, is in it, and no other", () => {
-    const served = ROUTES.flatMap(routesOf).map(({ method, path }) => `${method} ${path}`);
+    const served = ROUTES.flatMap(operationsOf).map(({ method, path }) => `${method} ${path}`);
     expect(described.toSorted()).toEqual([...new Set(served)].sort());
   });
 
-  test("no text is about a route that is not served", () => {
-    expect(Object.keys(OPERATIONS).filter((it) => !described.includes(it))).toEqual([]);
-  });
-
-  test("routes of jobs and what comes of them, of services and node agents, have a title", () => {
-    const mine =
-      /^\/v1\/(jobs?|validate|evaluations?|allocations?|deployments?|scaling|services?|client|namespaces?|system)\b/;
-    const untitled = Object.entries(document.paths).flatMap(([path, methods]) =>
-      Object.entries(methods).filter(
-        ([method, { summary }]) => mine.test(path) && summary === `${method.toUpperCase()} ${path}`,
-      ),
-    );
-    expect(untitled.map(([, { summary }]) => summary)).toEqual([]);
+  test("every route has a summary", () => {
+    expect(ROUTES.filter(({ summary }) => summary === "")).toEqual([]);
   });
 
   test("operation IDs, are not given twice", () => {

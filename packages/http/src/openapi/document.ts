@@ -1,22 +1,14 @@
 // The OpenAPI document, made of the table of routes itself: what is not served is not in it, and what is served is.
 import { own, setOwn } from "@steppe/model";
 import { type FieldSchema, schema } from "@steppe/proto/schema";
-import { isPrefix, type Methods, type Resource } from "../resource.ts";
-import { OPERATIONS, type Operation } from "./operations.ts";
+import { type Operation, operationsOf, type Route } from "../route.ts";
 
 const DESCRIPTION = `The HTTP API of Steppe, which is that of Nomad. Every route answers OPTIONS, and HEAD where it answers GET.
 IDs may hold slashes; they are found by how a path ends. Errors are plain text. Durations in bodies are integers of
 nanoseconds unless a field says otherwise.`;
 
-interface Route {
-  readonly path: string;
-  readonly method: string;
-  readonly operation: Operation;
-}
-
-export function openApiDocument(resources: readonly Resource[], version: string): object {
-  const routes = resources.flatMap(routesOf);
-  const messages = routes.flatMap(({ operation: { body, answer } }) => [body, answer]).filter((it) => it !== undefined);
+export function openApiDocument(routes: readonly Route[], version: string): object {
+  const messages = routes.flatMap(({ body, returns }) => [body, returns?.message]).filter((it) => it !== undefined);
   return {
     openapi: "3.1.0",
     info: {
@@ -26,7 +18,7 @@ export function openApiDocument(resources: readonly Resource[], version: string)
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
     servers: [{ url: "/" }],
-    paths: pathsOf(routes),
+    paths: pathsOf(routes.flatMap(operationsOf)),
     components: {
       schemas: schemasOf(new Set(messages)),
       parameters: components(),
@@ -37,38 +29,17 @@ export function openApiDocument(resources: readonly Resource[], version: string)
   };
 }
 
-/** Path and method of each route, as the document writes them. */
-export function routesOf(resource: Resource): Route[] {
-  const { path, suffixes } = resource;
-  return suffixes.flatMap(({ suffix, methods }) => {
-    const template = isPrefix(resource) ? `${path}{id}${suffix}` : path;
-    return Object.keys(methods).map((method) => ({
-      path: template,
-      method,
-      operation: operationOf(template, method, methods),
-    }));
-  });
-}
-
-function operationOf(path: string, method: string, methods: Methods): Operation {
-  const own = OPERATIONS[`${method} ${path}`];
-  if (own !== undefined) return own;
-  // What answers PUT answers POST alike.
-  const twin = method === "POST" && methods.POST === methods.PUT ? OPERATIONS[`PUT ${path}`] : undefined;
-  return twin ?? { summary: `${method} ${path}` };
-}
-
-function pathsOf(routes: readonly Route[]): Record<string, Record<string, object>> {
+function pathsOf(operations: readonly Operation[]): Record<string, Record<string, object>> {
   const paths: Record<string, Record<string, object>> = {};
-  for (const route of routes) {
-    setOwn(paths, route.path, { ...own(paths, route.path), [route.method.toLowerCase()]: described(route) });
+  for (const it of operations) {
+    setOwn(paths, it.path, { ...own(paths, it.path), [it.method.toLowerCase()]: described(it) });
   }
   return paths;
 }
 
-function described({ path, method, operation }: Route): object {
-  const { summary, body, params = {} } = operation;
-  const shared = method === "GET" ? (operation.list ? LIST : READ) : WRITE;
+function described({ path, method, route }: Operation): object {
+  const { summary, body, returns, params = {} } = route;
+  const shared = method === "GET" ? (returns?.isList ? LIST : READ) : WRITE;
   // One of its own means what it says there, and not what it says elsewhere.
   const common = shared.filter((name) => own(params, name) === undefined);
   return {
@@ -82,15 +53,16 @@ function described({ path, method, operation }: Route): object {
     ],
     ...(body !== undefined && { requestBody: { content: { "application/json": { schema: reference(body) } } } }),
     responses: {
-      "200": { description: "Done.", ...contentOf(operation) },
+      "200": { description: "Done.", ...contentOf(route) },
       default: { $ref: "#/components/responses/Error" },
     },
   };
 }
 
-function contentOf({ answer, list }: Operation): object {
-  if (answer === undefined) return {};
-  const schema: JsonSchema = list ? { type: "array", items: reference(answer) } : reference(answer);
+function contentOf({ returns }: Route): object {
+  if (returns === undefined) return {};
+  const item = reference(returns.message);
+  const schema: JsonSchema = returns.isList ? { type: "array", items: item } : item;
   return { content: { "application/json": { schema } } };
 }
 

@@ -1,9 +1,10 @@
 // Long lists as text. A change wakes every client that waits for a list, and hundreds may want the same megabytes at
 // once. Each piece is written and compressed once for all of them, and other requests are served in between.
 import { once } from "node:events";
-import { constants, createDeflate, createGzip } from "node:zlib";
+import type { Transform } from "node:stream";
 import type { Encoding } from "@steppe/api";
 import { type Clock, Fifo } from "@steppe/model";
+import { createCompressor } from "./stream.ts";
 
 /** Rows in one piece: some hundred kB, a few milliseconds. */
 const PIECE_ROWS = 256;
@@ -141,13 +142,12 @@ class ListText {
 
 /** Packs pieces so that each can be read once it is there. */
 class Packer {
-  readonly #stream: ReturnType<typeof createGzip>;
+  readonly #stream: Transform;
   #packed: Buffer[] = [];
   #isEnded = false;
 
   constructor(encoding: Encoding) {
-    const options = { flush: constants.Z_SYNC_FLUSH, level: 3 };
-    this.#stream = encoding === "gzip" ? createGzip(options) : createDeflate(options);
+    this.#stream = createCompressor(encoding);
     this.#stream.on("data", (packed: Buffer) => this.#packed.push(packed));
   }
 

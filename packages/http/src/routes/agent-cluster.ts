@@ -1,77 +1,89 @@
 // Who this agent knows: joining, ejecting and the servers that a client talks to.
 
-import { parseBool } from "@steppe/api";
+import { type HttpReply, parseBool } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
-import type { HttpExchange } from "../http-exchange.ts";
 import type { ClientControls, ServerControls } from "../needs.ts";
-import { fixed, needing, put, type Resource } from "../resource.ts";
+import { EMPTY, json, type RouteRequest } from "../route.ts";
+import { type AgentRoute, requires } from "./access.ts";
+import { refusing } from "./without-backing.ts";
 
-export const agentClusterResources: readonly Resource[] = [
-  fixed("/v1/agent/join", put(needing("agent", ["write"], join))),
-  fixed("/v1/agent/force-leave", put(needing("agent", ["write"], forceLeave))),
-  fixed("/v1/agent/servers", {
-    GET: needing("agent", ["read"], servers),
-    ...put(needing("agent", ["write"], setServers)),
-  }),
-  fixed("/v1/agent/keyring/list", {
-    GET: needing("agent", ["write"], keys),
-    ...put(needing("agent", ["write"], keys)),
-  }),
+const NO_KEYRING = "keyring is empty: servers do not gossip, they talk over NATS and gRPC; see the nats and tls blocks";
+
+export const agentClusterRoutes: readonly AgentRoute[] = [
+  {
+    route: "PUT|POST /v1/agent/join",
+    summary: "Join servers of other regions",
+    params: { address: "`host:port`, repeated." },
+    access: requires("agent", "write"),
+    async handle(request) {
+      const server = serverOf(request);
+      const addresses = request.all("address");
+      if (addresses.length === 0) throw new SteppeError("invalid", "missing address to join");
+      const { joined, error } = await server.join(addresses);
+      return json({ num_joined: joined, error });
+    },
+  },
+  {
+    route: "PUT|POST /v1/agent/force-leave",
+    summary: "Say that a failed server has left",
+    params: { node: "Its member name.", prune: "Do not even show it." },
+    access: requires("agent", "write"),
+    handle(request) {
+      const server = serverOf(request);
+      const { node = "", prune = "" } = request.params;
+      if (node === "") throw new SteppeError("invalid", "missing node to force leave");
+      const isPrune = prune === "" ? false : parseBool(prune);
+      if (isPrune === undefined) throw new SteppeError("invalid", "invalid prune value");
+      server.forceLeave(node, isPrune);
+      return EMPTY;
+    },
+  },
+  {
+    route: "GET /v1/agent/servers",
+    summary: "List the servers that this client knows",
+    access: requires("agent", "read"),
+    handle: (request) => json(clientOf(request).servers().toSorted()),
+  },
+  {
+    route: "PUT|POST /v1/agent/servers",
+    summary: "Replace the servers that this client knows",
+    params: { address: "`host:port`, repeated." },
+    access: requires("agent", "write"),
+    handle(request) {
+      const client = clientOf(request);
+      const addresses = request.all("address");
+      if (addresses.length === 0) throw new SteppeError("invalid", "missing server address");
+      client.setServers(addresses);
+      return EMPTY;
+    },
+  },
+  // Two routes: admission counts a GET that shares its route with PUT as a write.
+  ...["GET", "PUT|POST"].map((methods) => ({
+    route: `${methods} /v1/agent/keyring/list`,
+    summary: "List gossip keys: always empty",
+    access: requires("agent", "write"),
+    handle: keys,
+  })),
   ...["install", "use", "remove"].map((action) =>
-    fixed(`/v1/agent/keyring/${action}`, { ...put(noKeyring), DELETE: noKeyring }),
+    refusing(`PUT|POST|DELETE /v1/agent/keyring/${action}`, "refused", NO_KEYRING),
   ),
 ];
 
-async function join(exchange: HttpExchange): Promise<void> {
-  const server = serverOf(exchange);
-  const addresses = exchange.all("address");
-  if (addresses.length === 0) throw new SteppeError("invalid", "missing address to join");
-  const { joined, error } = await server.join(addresses);
-  return exchange.json(JSON.stringify({ num_joined: joined, error }));
-}
-
-function forceLeave(exchange: HttpExchange): void | Promise<void> {
-  const server = serverOf(exchange);
-  const { node = "", prune = "" } = exchange.params;
-  if (node === "") throw new SteppeError("invalid", "missing node to force leave");
-  const isPrune = prune === "" ? false : parseBool(prune);
-  if (isPrune === undefined) throw new SteppeError("invalid", "invalid prune value");
-  server.forceLeave(node, isPrune);
-  return exchange.empty();
-}
-
-function servers(exchange: HttpExchange): void | Promise<void> {
-  return exchange.json(JSON.stringify(clientOf(exchange).servers().toSorted()));
-}
-
-function setServers(exchange: HttpExchange): void | Promise<void> {
-  const client = clientOf(exchange);
-  const addresses = exchange.all("address");
-  if (addresses.length === 0) throw new SteppeError("invalid", "missing server address");
-  client.setServers(addresses);
-  return exchange.empty();
-}
-
 /** Gossip has keys in Nomad. There is none here, and so no key. */
-async function keys(exchange: HttpExchange): Promise<void> {
-  await exchange.needs.learnMembers(exchange);
-  return exchange.json(JSON.stringify({ Messages: {}, Keys: {}, NumNodes: exchange.needs.members().length }));
-}
-
-function noKeyring(): never {
-  const text = "keyring is empty: servers do not gossip, they talk over NATS and gRPC; see the nats and tls blocks";
-  throw new SteppeError("refused", text);
+async function keys(request: RouteRequest): Promise<HttpReply> {
+  await request.needs.learnMembers(request);
+  return json({ Messages: {}, Keys: {}, NumNodes: request.needs.members().length });
 }
 
 /** An agent that is not what is asked for says so as Nomad does. */
-function serverOf(exchange: HttpExchange): ServerControls {
-  const server = exchange.needs.controls.server();
+function serverOf(request: RouteRequest): ServerControls {
+  const server = request.needs.controls.server();
   if (server === undefined) throw new SteppeError("unserved", "Invalid method");
   return server;
 }
 
-function clientOf(exchange: HttpExchange): ClientControls {
-  const client = exchange.needs.controls.client();
+function clientOf(request: RouteRequest): ClientControls {
+  const client = request.needs.controls.client();
   if (client === undefined) throw new SteppeError("unserved", "Invalid method");
   return client;
 }

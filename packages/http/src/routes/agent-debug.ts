@@ -1,19 +1,52 @@
 // A look into the running process: its log, its profiles, its host.
 
 import { randomUUID } from "node:crypto";
-import { Payload, parseBool, readOptions } from "@steppe/api";
+import { type HttpReply, parseBool, readOptions, textReply } from "@steppe/api";
 import { own, SteppeError } from "@steppe/model";
 import { type AgentArguments, answerOfAgent } from "../agent-answers.ts";
-import type { HttpExchange } from "../http-exchange.ts";
 import type { LogLevel } from "../needs.ts";
 import { dataOf, whole } from "../reply/pieces.ts";
-import { fixed, needing, put, type Resource } from "../resource.ts";
+import { EMPTY, type RouteRequest } from "../route.ts";
+import { type AgentRoute, requires } from "./access.ts";
 
-export const agentDebugResources: readonly Resource[] = [
-  fixed("/v1/agent/monitor", { GET: needing("agent", ["read"], monitor) }),
-  fixed("/v1/agent/host", { GET: needing("agent", ["read"], host) }),
-  fixed("/v1/agent/reload", put(needing("agent", ["write"], reload))),
-  { path: "/v1/agent/pprof/", suffixes: [{ suffix: "", methods: { GET: needing("agent", ["write"], profile) } }] },
+const AGENT = { node_id: "Of the agent of this node.", server_id: "Of this server: its name, ID or `leader`." };
+
+export const agentDebugRoutes: readonly AgentRoute[] = [
+  {
+    route: "GET /v1/agent/monitor",
+    summary: "Follow this agent's log",
+    params: {
+      log_level: "TRACE to ERROR; INFO unless given.",
+      log_json: "Lines of JSON.",
+      plain: "Plain text instead of frames.",
+      ...AGENT,
+    },
+    access: requires("agent", "read"),
+    handle: monitor,
+  },
+  {
+    route: "GET /v1/agent/host",
+    summary: "The machine of an agent, where debugging is enabled",
+    params: AGENT,
+    access: requires("agent", "read"),
+    handle: async (request) => ({ body: await textOf(askAgent(request, { method: "agent.host", args: {} })) }),
+  },
+  {
+    route: "PUT|POST /v1/agent/reload",
+    summary: "Reload this agent's configuration",
+    access: requires("agent", "write"),
+    async handle(request) {
+      await request.needs.controls.reload();
+      return EMPTY;
+    },
+  },
+  {
+    route: "GET /v1/agent/pprof/{id}",
+    summary: "A profile of this process, where debugging is enabled: profile, heap, cmdline",
+    params: { seconds: "How long to measure." },
+    access: requires("agent", "write"),
+    handle: profile,
+  },
 ];
 
 const LEVELS: Readonly<Record<string, LogLevel>> = {
@@ -28,17 +61,17 @@ const LEVELS: Readonly<Record<string, LogLevel>> = {
 const PROFILE_SECONDS_MAX = 300;
 
 /** The log as it is written, in frames of base64 that clients of Nomad unpack, or with `plain` as text. */
-async function monitor(exchange: HttpExchange): Promise<void> {
-  const { params } = exchange;
+function monitor(request: RouteRequest): HttpReply {
+  const { params } = request;
   const asked = params.log_level || "INFO";
   const level = own(LEVELS, asked.toUpperCase());
   if (level === undefined) throw new SteppeError("invalid", `Unknown log level: ${asked}`);
-  const isJson = flag(exchange, "log_json", "Unknown option for log json");
-  const isPlain = flag(exchange, "plain", "Unknown option for plain");
-  flag(exchange, "log_include_location", "Unknown option for log_include_location");
-  exchange.mayBlock();
-  const pieces = askAgent(exchange, { method: "agent.monitor", args: { level, json: isJson } });
-  return exchange.pipe(isPlain ? pieces : inFrames(pieces), () => (isPlain ? "text/plain" : "application/json"));
+  const isJson = flag(request, "log_json", "Unknown option for log json");
+  const isPlain = flag(request, "plain", "Unknown option for plain");
+  flag(request, "log_include_location", "Unknown option for log_include_location");
+  request.mayBlock();
+  const pieces = askAgent(request, { method: "agent.monitor", args: { level, json: isJson } });
+  return isPlain ? { type: "text/plain", body: pieces } : { body: inFrames(pieces) };
 }
 
 async function* inFrames(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
@@ -48,38 +81,29 @@ async function* inFrames(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   }
 }
 
-async function host(exchange: HttpExchange): Promise<void> {
-  return exchange.json(await textOf(askAgent(exchange, { method: "agent.host", args: {} })));
-}
-
-async function reload(exchange: HttpExchange): Promise<void> {
-  await exchange.needs.controls.reload();
-  return exchange.empty();
-}
-
 /** `profile` of the processor, `heap` of what was allocated, each over `seconds`; `cmdline`. */
-async function profile(exchange: HttpExchange, name: string): Promise<void> {
+async function profile(request: RouteRequest): Promise<HttpReply> {
+  const name = request.id;
   if (name === "cmdline") {
-    const text = await textOf(askAgent(exchange, { method: "agent.cmdline", args: {} }));
-    return exchange.send(200, "text/plain; charset=utf-8", new Payload(text));
+    const text = await textOf(askAgent(request, { method: "agent.cmdline", args: {} }));
+    return textReply(200, text);
   }
   const kind = name === "profile" ? "cpu" : name === "heap" || name === "allocs" ? "heap" : undefined;
-  if (kind === undefined) return exchange.text(404, `Unknown profile: ${name}`);
-  const given = Number(exchange.params.seconds ?? "1");
+  if (kind === undefined) return textReply(404, `Unknown profile: ${name}`);
+  const given = Number(request.params.seconds ?? "1");
   // As in Nomad, what is no number is the default.
   const seconds = Number.isInteger(given) && given > 0 ? Math.min(given, PROFILE_SECONDS_MAX) : 1;
-  exchange.mayBlock();
-  const text = await textOf(askAgent(exchange, { method: "agent.profile", args: { kind, seconds } }));
+  request.mayBlock();
+  const text = await textOf(askAgent(request, { method: "agent.profile", args: { kind, seconds } }));
   const file = kind === "cpu" ? "cpu.cpuprofile" : "heap.heapprofile";
-  exchange.header("Content-Disposition", `attachment; filename="${file}"`);
-  return exchange.send(200, "application/json", new Payload(text));
+  return { type: "application/json", headers: { "Content-Disposition": `attachment; filename="${file}"` }, body: text };
 }
 
 async function textOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
   return (await whole(pieces)).toString("utf8");
 }
 
-function flag({ params }: HttpExchange, name: string, refusal: string): boolean {
+function flag({ params }: RouteRequest, name: string, refusal: string): boolean {
   const text = own(params, name) ?? "";
   if (text === "") return false;
   const value = parseBool(text);
@@ -87,31 +111,31 @@ function flag({ params }: HttpExchange, name: string, refusal: string): boolean 
   throw new SteppeError("invalid", `${refusal}: strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
-export interface AgentCall {
+interface AgentCall {
   /** One of `answerOfAgent`. */
   readonly method: string;
   readonly args: AgentArguments;
 }
 
 /** The answer of the agent that `node_id`, `server_id` and `region` mean. */
-function askAgent(exchange: HttpExchange, { method, args }: AgentCall): AsyncIterable<Uint8Array> {
-  const { params, needs } = exchange;
+function askAgent(request: RouteRequest, { method, args }: AgentCall): AsyncIterable<Uint8Array> {
+  const { params, needs } = request;
   const { node_id: node = "", server_id: server = "" } = params;
   if (node !== "" && server !== "") {
     throw new SteppeError("invalid", "Cannot target node and server simultaneously");
   }
-  const Query = readOptions(exchange);
+  const Query = readOptions(request);
   const isNear = Query.Region === "" || Query.Region === needs.region;
-  if (isNear && isOwn(exchange, node, server)) {
-    return answerOfAgent(needs.controls, method, args, exchange.signal);
+  if (isNear && isOwn(request, node, server)) {
+    return answerOfAgent(needs.controls, method, args, request.signal);
   }
-  const services = exchange.services(Query);
-  const request = { Query, Method: method, Arguments: JSON.stringify(args), Local: false };
-  if (node === "") return dataOf(services.serverCalls.open({ ...request, Server: server }, exchange));
-  return dataOf(services.clientCalls.open({ ...request, CallID: randomUUID(), NodeID: node, AllocID: "" }, exchange));
+  const { services } = needs;
+  const message = { Query, Method: method, Arguments: JSON.stringify(args), Local: false };
+  if (node === "") return dataOf(services.serverCalls.open({ ...message, Server: server }, request));
+  return dataOf(services.clientCalls.open({ ...message, CallID: randomUUID(), NodeID: node, AllocID: "" }, request));
 }
 
-function isOwn({ needs }: HttpExchange, node: string, server: string): boolean {
+function isOwn({ needs }: RouteRequest, node: string, server: string): boolean {
   const { controls, name } = needs;
   if (node !== "") return node === controls.client()?.nodeId;
   return server === "" || server === name || server === controls.server()?.id;

@@ -1,44 +1,50 @@
-import { missingHeader, Payload, targetOf } from "@steppe/api";
-import { type Call, knownRegions, SteppeError } from "@steppe/model";
+import { type HttpReply, missingHeader, targetOf } from "@steppe/api";
+import { knownRegions, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import type { HttpExchange } from "../http-exchange.ts";
 import type { Gauge, MetricsSnapshot } from "../needs.ts";
 import { metricsJson, prometheusText } from "../reply/metrics.ts";
+import { dataOf, whole } from "../reply/pieces.ts";
+import type { RouteRequest } from "../route.ts";
+import type { AgentRoute } from "./access.ts";
 
 /** More gauges of jobs go out in pieces: ten thousand jobs have 70,000. */
 const ROWS_AT_ONCE = 64;
 
 /** Of this agent; with `?region=*` of the leader of each region. */
-export async function metrics(exchange: HttpExchange): Promise<void> {
-  const isOfAll = exchange.params.region === "*";
-  const snapshot = isOfAll ? await metricsOfAll(exchange) : exchange.needs.agent.metrics();
-  const isText = exchange.params.format === "prometheus";
-  const type = isText ? "text/plain; version=0.0.4; charset=utf-8" : "application/json";
+export const metricsRoute: AgentRoute = {
+  route: "GET /v1/metrics",
+  summary: "Figures of this agent",
+  params: { format: "`prometheus` for its text format." },
+  access: "public",
+  handle: (request) =>
+    request.params.region === "*" ? metricsOfAll(request) : formatted(request, request.needs.agent.metrics()),
+};
+
+function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpReply {
+  const isText = params.format === "prometheus";
   const pieces = isText ? prometheusText(snapshot) : metricsJson(snapshot);
-  if (snapshot.Table.Rows.length > ROWS_AT_ONCE && !exchange.isPretty) return exchange.inPieces(type, pieces);
-  const text = [...pieces].join("");
-  return isText ? exchange.send(200, type, new Payload(text)) : exchange.json(text);
+  const body = snapshot.Table.Rows.length > ROWS_AT_ONCE ? pieces : [...pieces].join("");
+  return isText ? { type: "text/plain; version=0.0.4; charset=utf-8", body } : { body };
 }
 
 /** Each figure has its region as a label. One that is missing is told as a figure too, for those who see no headers. */
-async function metricsOfAll(exchange: HttpExchange): Promise<MetricsSnapshot> {
-  const { needs } = exchange;
-  await needs.learnMembers(exchange);
+async function metricsOfAll(request: RouteRequest): Promise<HttpReply> {
+  const { needs } = request;
+  await needs.learnMembers(request);
   const known = knownRegions(needs.members());
   const regions = [...new Set([needs.region, ...known])].sort();
-  const asked = await Promise.allSettled(regions.map((region) => metricsOf(exchange, region)));
+  const asked = await Promise.allSettled(regions.map((region) => metricsOf(request, region)));
   const found = asked.map((result) => {
     if (result.status === "fulfilled") return result.value;
     if (result.reason instanceof SteppeError) return undefined;
     throw result.reason;
   });
   const missing = regions.filter((_, i) => found[i] === undefined);
-  if (missing.length > 0) for (const header of Object.entries(missingHeader(missing))) exchange.header(...header);
   const answered = regions.map(
     (region, i): Gauge => ({ Name: "steppe.region.answered", Labels: { region }, Value: found[i] ? 1 : 0 }),
   );
   const all = found.flatMap((it) => it ?? []);
-  return {
+  const merged = {
     Timestamp: all[0]?.Timestamp ?? "",
     Gauges: [...answered, ...all.flatMap(({ Gauges }) => Gauges)],
     Table: { Names: [], Rows: [] },
@@ -46,15 +52,14 @@ async function metricsOfAll(exchange: HttpExchange): Promise<MetricsSnapshot> {
     Counters: all.flatMap(({ Counters }) => Counters),
     Samples: all.flatMap(({ Samples }) => Samples),
   };
+  return { ...formatted(request, merged), headers: missingHeader(missing) };
 }
 
-async function metricsOf(exchange: HttpExchange, region: string): Promise<MetricsSnapshot> {
-  const Query = QueryOptions.create({ ...targetOf(exchange), Region: region });
-  const call: Call = { signal: exchange.signal, timeoutMs: exchange.timeoutMs };
-  const request = { Query, Server: "leader", Method: "agent.metrics", Arguments: "", Local: false };
-  const pieces: Uint8Array[] = [];
-  for await (const { Data } of exchange.services(Query).serverCalls.open(request, call)) pieces.push(Data);
-  const { Gauges, Table, Counters, Samples, ...rest } = JSON.parse(Buffer.concat(pieces).toString()) as MetricsSnapshot;
+async function metricsOf(request: RouteRequest, region: string): Promise<MetricsSnapshot> {
+  const Query = QueryOptions.create({ ...targetOf(request), Region: region });
+  const message = { Query, Server: "leader", Method: "agent.metrics", Arguments: "", Local: false };
+  const answer = await whole(dataOf(request.needs.services.serverCalls.open(message, request)));
+  const { Gauges, Table, Counters, Samples, ...rest } = JSON.parse(answer.toString()) as MetricsSnapshot;
   const placed = <T extends { readonly Labels: Gauge["Labels"] }>(it: T): T => ({
     ...it,
     Labels: { region, ...it.Labels },

@@ -2,16 +2,37 @@ import { createHash, type Hash } from "node:crypto";
 import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readOptions } from "@steppe/api";
+import { type HttpReply, readOptions } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
-import type { HttpExchange } from "../http-exchange.ts";
 import type { RegionServices, Restored, SnapshotService } from "../needs.ts";
 import { dataOf } from "../reply/pieces.ts";
-import { fixed, type Resource } from "../resource.ts";
+import { json, type RouteRequest } from "../route.ts";
+import { type AgentRoute, callerAccess } from "./access.ts";
 
-export const snapshotResources: readonly Resource[] = [
-  fixed("/v1/operator/snapshot", { GET: save, PUT: restore, POST: restore }),
+/** Another server or region that is asked checks the token itself. */
+export const snapshotRoutes: readonly AgentRoute[] = [
+  {
+    route: "GET /v1/operator/snapshot",
+    summary: "The region's state, as a file",
+    access: async (request) => {
+      if (own(request) !== undefined) (await callerAccess(request))?.require("operator", "", "snapshot-save");
+    },
+    handle: save,
+  },
+  {
+    route: "PUT|POST /v1/operator/snapshot",
+    summary: "Replace the region's state by a file's",
+    access: async (request) => {
+      if (own(request) !== undefined && (await callerAccess(request))?.isManagement === false) {
+        throw new SteppeError("permission-denied", "Permission denied");
+      }
+    },
+    async handle(request) {
+      const { Index, Warnings } = await (own(request)?.restore(request.bodyPieces()) ?? restoreElsewhere(request));
+      return json({ Index, Warnings: Warnings || undefined });
+    },
+  },
 ];
 
 /** Bytes that go to another server at once. */
@@ -20,16 +41,13 @@ const PIECE_BYTES = 512 * 1024;
 const RESTORE_MAX = 300e9;
 
 /** The region's state as a file, behind its digest, which clients of Nomad check. */
-async function save(exchange: HttpExchange): Promise<void> {
-  const Query = readOptions(exchange);
-  exchange.mayBlock();
-  const door = own(exchange);
-  // What another server or region is asked, it checks itself.
-  if (door !== undefined) (await exchange.callerAccess())?.require("operator", "", "snapshot-save");
-  const pieces = door === undefined ? saveElsewhere(exchange, Query) : door.save();
+async function save(request: RouteRequest): Promise<HttpReply> {
+  const Query = readOptions(request);
+  request.mayBlock();
+  const pieces = own(request)?.save() ?? saveElsewhere(request, Query);
   const { file, digest } = await spooled(pieces);
-  exchange.header("Digest", `sha-256=${digest}`);
-  return exchange.pipe(file.createReadStream({ start: 0 }), () => "application/x-steppe-snapshot");
+  const headers = { Digest: `sha-256=${digest}` };
+  return { type: "application/x-steppe-snapshot", headers, body: file.createReadStream({ start: 0 }) };
 }
 
 /** Keeps all pieces on disk until they are read, in a file that has no name any more and so goes with its handle. */
@@ -54,41 +72,30 @@ async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGene
   }
 }
 
-async function restore(exchange: HttpExchange): Promise<void> {
-  const door = own(exchange);
-  if (door !== undefined && (await exchange.callerAccess())?.isManagement === false) {
-    throw new SteppeError("permission-denied", "Permission denied");
-  }
-  const { Index, Warnings } = await (door === undefined
-    ? restoreElsewhere(exchange)
-    : door.restore(exchange.bodyPieces()));
-  return exchange.json(JSON.stringify({ Index, Warnings: Warnings || undefined }));
-}
-
 /** Undefined where another region, or on an agent that is no server another server, is to be asked. */
-function own({ needs, params }: HttpExchange): SnapshotService | undefined {
+function own({ needs, params }: RouteRequest): SnapshotService | undefined {
   const { region = "" } = params;
   return region === "" || region === needs.region ? needs.snapshots?.() : undefined;
 }
 
-function saveElsewhere(exchange: HttpExchange, Query: QueryOptions): AsyncIterable<Uint8Array> {
-  const request = { Query, Server: "", Method: "snapshot.save", Arguments: "{}", Local: false };
-  return dataOf(exchange.services(Query).serverCalls.open(request, exchange));
+function saveElsewhere(request: RouteRequest, Query: QueryOptions): AsyncIterable<Uint8Array> {
+  const message = { Query, Server: "", Method: "snapshot.save", Arguments: "{}", Local: false };
+  return dataOf(request.needs.services.serverCalls.open(message, request));
 }
 
 /** Sends the body piece by piece to one server of the region: the one that took the first piece. */
-async function restoreElsewhere(exchange: HttpExchange): Promise<Restored> {
+async function restoreElsewhere(request: RouteRequest): Promise<Restored> {
   // Each piece is held until the server has room for it, and the last one until the state is replaced.
-  const Query = { ...readOptions(exchange), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
-  const { serverCalls } = exchange.services(Query);
+  const Query = { ...readOptions(request), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
+  const { serverCalls } = request.needs.services;
   let [taken, Offset] = [{ Server: "", UploadID: "" }, 0];
-  for await (const Data of joined(exchange.bodyPieces())) {
-    taken = await send(serverCalls, { ...taken, Query, Offset, Data, End: false }, exchange);
+  for await (const Data of joined(request.bodyPieces())) {
+    taken = await send(serverCalls, { ...taken, Query, Offset, Data, End: false }, request);
     Offset += Data.length;
   }
   if (Offset === 0) throw new SteppeError("invalid", "Request body is empty");
   const end = { Server: taken.Server, UploadID: taken.UploadID, Query, Offset, Data: new Uint8Array(0), End: true };
-  return await serverCalls.restore(end, exchange);
+  return await serverCalls.restore(end, request);
 }
 
 type Piece = Parameters<RegionServices["serverCalls"]["restore"]>[0];

@@ -1,46 +1,54 @@
-import { readOptions } from "@steppe/api";
-import { SteppeError } from "@steppe/model";
-import type { HttpExchange } from "../http-exchange.ts";
-import { fixed, type Handler, type Methods, type Resource } from "../resource.ts";
-
 // What there is nothing behind: answered as a Nomad that has none of it.
+import { type HttpReply, metaHeaders, readOptions } from "@steppe/api";
+import { SteppeError } from "@steppe/model";
+import { ANY, json, type RouteRequest } from "../route.ts";
+import type { AgentRoute } from "./access.ts";
 
-const any = (handler: Handler): Methods => ({ GET: handler, PUT: handler, POST: handler, DELETE: handler });
+export const routesWithoutBacking: readonly AgentRoute[] = [
+  { route: "GET /v1/volumes", summary: "List volumes: always empty", access: "delegated", handle: nothing },
+  { route: "GET /v1/volumes/claims", summary: "List claims: always empty", access: "delegated", handle: nothing },
+  { route: "GET /v1/plugins", summary: "List plugins: always empty", access: "delegated", handle: nothing },
+  refusing("PUT|POST /v1/volumes", "refused", "volumes are not supported by this version"),
+  refusing("GET /v1/volumes/external", "refused", "missing plugin ID"),
+  refusing(`${ANY} /v1/volumes/snapshot`, "refused", "missing plugin ID"),
+  refusing("DELETE /v1/volumes/claim/{id}", "not-found", "volume claim not found"),
+  refusing(`${ANY} /v1/volume/csi/{id}`, "not-found", "volume not found"),
+  refusing(`${ANY} /v1/volume/host/{id}`, "not-found", "volume not found"),
+  refusing("GET /v1/plugin/csi/{id}", "not-found", "plugin not found"),
+  ...[
+    ...["sentinel/policies", "sentinel/policy/{id}"],
+    ...["quotas", "quota", "quota/{id}", "quota-usages"],
+    ...["recommendations", "recommendations/apply", "recommendation", "recommendation/{id}"],
+  ].map((name) => enterprise(`${ANY} /v1/${name}`)),
+  enterprise("GET|PUT|POST /v1/operator/utilization"),
+  enterprise("PUT|POST /v1/operator/license"),
+  {
+    route: "GET /v1/operator/license",
+    summary: "Read the license: there is none",
+    access: "public",
+    handle: () => ({ status: 204, body: "" }),
+  },
+  {
+    route: "GET /v1/operator/upgrade-check/vault-workload-identity",
+    summary: "List uses of legacy Vault tokens: always empty",
+    access: "public",
+    handle: () => json({ JobsWithoutVaultBlock: [], OutdatedNodes: [], VaultTokens: [] }),
+  },
+];
 
-const below = (path: string, methods: Methods): Resource => ({ path, suffixes: [{ suffix: "", methods }] });
-
-const refuse =
-  (code: "invalid" | "not-found" | "refused", text: string): Handler =>
-  () => {
-    throw new SteppeError(code, text);
-  };
-
-const enterprise: Handler = (exchange) => exchange.text(501, "Nomad Enterprise only endpoint");
-
-const noVolume = refuse("refused", "volumes are not supported by this version");
-
-/** An empty list, as fresh as any read. */
-async function nothing(exchange: HttpExchange): Promise<void> {
-  const Query = readOptions(exchange);
-  // Asks the region, so that an unknown one is told and the headers are true.
-  const { Meta } = await exchange.services(Query).namespaces.list({ Query: { ...Query, Filter: "" } }, exchange);
-  exchange.meta(Meta && { ...Meta, NextToken: "" });
-  return exchange.json("[]");
+export function refusing(route: string, code: SteppeError["code"], text: string): AgentRoute {
+  const handle = () => Promise.reject(new SteppeError(code, text));
+  return { route, summary: `Always fails: ${text}`, access: "public", handle };
 }
 
-export const resourcesWithoutBacking: readonly Resource[] = [
-  fixed("/v1/volumes", { GET: nothing, PUT: noVolume, POST: noVolume }),
-  fixed("/v1/volumes/external", { GET: refuse("refused", "missing plugin ID") }),
-  fixed("/v1/volumes/snapshot", any(refuse("refused", "missing plugin ID"))),
-  fixed("/v1/volumes/claims", { GET: nothing }),
-  below("/v1/volumes/claim/", { DELETE: refuse("not-found", "volume claim not found") }),
-  below("/v1/volume/csi/", any(refuse("not-found", "volume not found"))),
-  below("/v1/volume/host/", any(refuse("not-found", "volume not found"))),
-  fixed("/v1/plugins", { GET: nothing }),
-  below("/v1/plugin/csi/", { GET: refuse("not-found", "plugin not found") }),
-  ...["sentinel/policies", "quotas", "quota", "quota-usages", "recommendation", "recommendations"].map((name) =>
-    fixed(`/v1/${name}`, any(enterprise)),
-  ),
-  fixed("/v1/recommendations/apply", any(enterprise)),
-  ...["sentinel/policy", "quota", "recommendation"].map((name) => below(`/v1/${name}/`, any(enterprise))),
-];
+function enterprise(route: string): AgentRoute {
+  return refusing(route, "unserved", "Nomad Enterprise only endpoint");
+}
+
+/** An empty list, as fresh as any read. */
+async function nothing(request: RouteRequest): Promise<HttpReply> {
+  // Asks the region, so that an unknown one is told and the headers are true.
+  const Query = { ...readOptions(request), Filter: "" };
+  const { Meta } = await request.needs.services.namespaces.list({ Query }, request);
+  return { headers: Meta === undefined ? {} : metaHeaders({ ...Meta, NextToken: "" }), body: "[]" };
+}

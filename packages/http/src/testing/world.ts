@@ -1,3 +1,4 @@
+import { apiOver, servicesOf } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import { JobRegisterResponse, type Member, QueryMeta } from "@steppe/proto";
 import { mapRegionServices } from "@steppe/regions";
@@ -15,6 +16,9 @@ export interface World {
   /** What was sent to services: region, `<service>.<method>`, request. */
   readonly calls: { region: string; method: string; request: unknown; call: Call }[];
   readonly logged: RecordingLogger["lines"];
+  /** Requests that were reported for metrics, as `<method> <path> <status>`. */
+  readonly served: readonly string[];
+  readonly waiting: { readonly requests: number };
 }
 
 export interface WorldOptions extends HttpOptions {
@@ -40,15 +44,19 @@ export function createWorld({
   ...options
 }: WorldOptions = {}): World {
   const calls: World["calls"] = [];
+  const served: string[] = [];
+  const waiting = { requests: 0 };
   const logger = recordingLogger();
+  const api = apiOver((region) => {
+    if (region !== "" && !others.includes(region)) throw new SteppeError("no-path-to-region", "No path to region");
+    return recording(region, answers, calls);
+  });
   const needs: HttpNeeds = {
     region: "us",
     name: "server-1.us",
     datacenter: "dc1",
-    route: (region) => {
-      if (region !== "" && !others.includes(region)) throw new SteppeError("no-path-to-region", "No path to region");
-      return servicesOf(region, answers, calls);
-    },
+    api,
+    services: servicesOf(api),
     regions: () => ["us", ...others],
     members: () => members,
     learnMembers: async () => undefined,
@@ -58,8 +66,10 @@ export function createWorld({
     clock: { monotonicMs: () => 0, wallNs: () => 0, after: () => new Promise(() => {}) },
     logger,
     parseJob,
+    served: (path, method, status) => served.push(`${method} ${path} ${status}`),
+    waiting,
   };
-  return { app: buildApp(needs, options), calls, logged: logger.lines };
+  return { app: buildApp(needs, options), calls, logged: logger.lines, served, waiting };
 }
 
 function noJobFile(): never {
@@ -80,7 +90,7 @@ export const NO_CONTROLS: HttpNeeds["controls"] = {
   profile: async () => "{}",
 };
 
-function servicesOf(region: string, answers: Answers, calls: World["calls"]): RegionServices {
+function recording(region: string, answers: Answers, calls: World["calls"]): RegionServices {
   const answerOf = (service: string, method: string) => (request: unknown, call: Call) => {
     calls.push({ region, method: `${service}.${method}`, request, call });
     const given = answers[service as keyof RegionServices] as

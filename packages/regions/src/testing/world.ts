@@ -6,7 +6,7 @@ import { createClock, createRandom } from "@steppe/runtime";
 import type { StepClock } from "@steppe/runtime/internal";
 import { type Channels, createChannels } from "../channels.ts";
 import { createDirectory, type Directory } from "../directory.ts";
-import { createRouter, type Router } from "../forward-client.ts";
+import { createForward, type Forward } from "../forward-client.ts";
 import { createGrpcServer, type GrpcServer, type Implementations } from "../forward-server.ts";
 import { type AnyMethod, type AnyStream, mapRegionServices, type RegionServices } from "../region-services.ts";
 
@@ -78,24 +78,20 @@ export function connect(cleanup: Cleanup, time: Clock = clock): Channels {
 }
 
 export interface Caller {
-  readonly router: Router;
+  readonly forward: Forward;
   readonly directory: Directory;
 }
 
 /** A server of region `us` that knows servers of region `eu` at these ports, in this order. */
-export function caller(
-  cleanup: Cleanup,
-  euPorts: readonly number[],
-  { local = services({}), time = clock }: { local?: RegionServices; time?: Clock } = {},
-): Caller {
+export function caller(cleanup: Cleanup, euPorts: readonly number[], { time = clock }: { time?: Clock } = {}): Caller {
   const directory = createDirectory({ self: member("us-1.us", "us") });
   const members = euPorts.map((port, index) => member(`eu-${index + 1}.eu`, "eu", { GrpcPort: port, Heartbeat: 1 }));
   directory.merge(members, time.monotonicMs());
   const first = { ...random, fraction: () => 0 };
   const channels = connect(cleanup, time);
   const self = { region: "us" };
-  const router = createRouter({ self, directory, local, channels, clock: time, random: first, logger: silentLogger });
-  return { router, directory };
+  const forward = createForward({ self, directory, channels, clock: time, random: first, logger: silentLogger });
+  return { forward, directory };
 }
 
 /** A listener that is no gRPC server; `onConnection` plays its part. */

@@ -128,13 +128,17 @@ export async function* recordsOf(state: State): AsyncGenerator<Uint8Array> {
  * opens the region a second time opens it again.
  */
 export class RegionOpener {
+  /** Resolves when that thread is launched, or will not be. Synchronous work before then delays it. */
+  readonly launched: Promise<unknown> = Promise.resolve();
   #begun: Promise<EmbeddedLog> | undefined;
 
   constructor(config: ServerSettings, logger: Logger) {
     if (!config.server.enabled || config.nats !== undefined) return;
-    this.#begun = beginLog(config, logger);
+    const prepared = prepareLog(config, logger);
+    this.#begun = prepared.then(openEmbeddedLog);
     // Told to whoever opens the region.
     this.#begun.catch(() => undefined);
+    this.launched = prepared.catch(() => undefined);
   }
 
   readonly open: OpenRegion = (needs) => {
@@ -151,19 +155,19 @@ export class RegionOpener {
   }
 }
 
-async function beginLog(config: ServerSettings, logger: Logger): Promise<EmbeddedLog> {
+async function prepareLog(config: ServerSettings, logger: Logger): Promise<Parameters<typeof openEmbeddedLog>[0]> {
   const folder = serverFolder(config.dataDir);
   const files = createFiles();
   await makePrivateFolder(files, folder, logger);
   await refuseLostLog(files, folder);
   await refuseExpectedPeers(config, files, logger);
-  return await openEmbeddedLog({ path: `${folder}/log.db`, mustExist: await hadLog(files, folder), logger });
+  return { path: `${folder}/log.db`, mustExist: await hadLog(files, folder), logger };
 }
 
 const FIRST_LOG: LogIdentity = { epoch: 0, id: "", base: 0 };
 
 async function openEmbedded({ config, clock, logger, begun }: RegionNeeds): Promise<RegionConnection> {
-  const log = await (begun ?? beginLog(config, logger));
+  const log = await (begun ?? prepareLog(config, logger).then(openEmbeddedLog));
   const source: EntrySource = { kind: "pieces", pieces: (from, to) => log.pieces(from, to) };
   const disk = await openDisk(FIRST_LOG, source, config, logger);
   try {

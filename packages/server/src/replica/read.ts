@@ -1,7 +1,7 @@
 import { noQuorum } from "@steppe/log";
 import { type Call, type Clock, SteppeError, type Steps, within } from "@steppe/model";
 import { type QueryMeta, QueryOptions } from "@steppe/proto";
-import type { StateView } from "@steppe/state";
+import type { StateView, TableName } from "@steppe/state";
 import { blockingQuery, type Found, type WatchKey } from "@steppe/watch";
 import { refuseIfCutOff } from "./cut-off.ts";
 import type { Replica } from "./replica.ts";
@@ -14,6 +14,7 @@ export interface Answer<T> {
 
 export interface Reader {
   readonly view: StateView;
+  readonly clock: Clock;
   /**
    * Answers a read as fresh as its options ask, blocking until the key changed after
    * MinQueryIndex. Rejects with `no-quorum` when the log cannot say how fresh this replica is.
@@ -41,6 +42,12 @@ export function foundAt<T>(
   return { changedAt: index ?? indexes.deletedAt(table), index: index ?? indexes.changedAt(table), value };
 }
 
+/** Something that changes whenever one of the tables does. */
+export function foundIn<T>({ indexes }: StateView, tables: readonly TableName[], value: T): Found<T> {
+  const index = Math.max(0, ...tables.map((table) => indexes.changedAt(table)));
+  return { changedAt: index, index, value };
+}
+
 /** What it reads, and what tells how fresh that is. */
 export type ReadReplica = Pick<Replica, "view" | "watches" | "freshness"> & {
   readonly log: Pick<Replica["log"], "lastIndexHere" | "silenceMs">;
@@ -53,6 +60,7 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
   const catchUps = new CatchUps(replica, clock);
   return {
     view,
+    clock,
     async read(given, call, key, find) {
       const query = given ?? QueryOptions.create();
       if (!(query.AllowStale || isCurrent(replica, query.Consistent))) {

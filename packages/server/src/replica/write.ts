@@ -1,5 +1,5 @@
 import { type Call, type Clock, isErrorCode, SteppeError } from "@steppe/model";
-import { type Command, JobRegisterResponse, type Outcome, type WriteOptions } from "@steppe/proto";
+import type { Command, Outcome, WriteOptions } from "@steppe/proto";
 import { KEY_REUSED, type StateView } from "@steppe/state";
 import type { Replica } from "./replica.ts";
 
@@ -43,18 +43,5 @@ export function createWriter({ proposer }: Replica, clock: Clock, keepsWrites: (
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
       return settled(await proposer.propose(kind, { ...named, timeoutMs: call.timeoutMs }), fingerprint);
     },
-  };
-}
-
-/** The answer to most writes on a job. */
-export function registerReply(outcome: Outcome): JobRegisterResponse {
-  return {
-    ...JobRegisterResponse.create(),
-    EvalID: outcome.EvalID,
-    EvalCreateIndex: outcome.EvalCreateIndex,
-    JobModifyIndex: outcome.JobModifyIndex,
-    Warnings: outcome.Warnings,
-    Index: outcome.Index,
-    JobID: outcome.JobID,
   };
 }

@@ -1,0 +1,144 @@
+// Region "*" over two regions in this process: real services, each on a log of its own.
+
+import { type LocalRegion, openLocalRegion } from "@steppe/agent/internal";
+import { type Call, silentLogger } from "@steppe/model";
+import { mockJob } from "@steppe/model/internal";
+import { type Job, type JobListStub, QueryOptions, RegisterJob } from "@steppe/proto";
+import type { RegionServices } from "@steppe/regions";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+
+const call: Call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+const regions = new Map<string, LocalRegion>();
+const others = new Map<string, RegionServices | undefined>();
+let all: RegionServices;
+
+const link = (isUp: boolean) => others.set("eu", isUp ? regions.get("eu")?.services : undefined);
+
+beforeAll(async () => {
+  regions.set("eu", await openLocalRegion(silentLogger, { name: "eu" }));
+  const us = await openLocalRegion(silentLogger, { name: "us", others });
+  regions.set("us", us);
+  all = us.services;
+  link(true);
+  for (const [region, ids] of [
+    ["eu", "a b c both web"],
+    ["us", "aa both d web"],
+  ] as const)
+    for (const ID of ids.split(" ")) await register(region, { ID });
+});
+
+afterAll(async () => {
+  for (const region of regions.values()) await region.close();
+});
+
+async function register(region: string, fields: Partial<Job>): Promise<void> {
+  const value = RegisterJob.create({ Job: mockJob(fields) });
+  await regions.get(region)?.writer.write(undefined, call, { $case: "RegisterJob", value });
+}
+
+const list = (query: Partial<QueryOptions>) =>
+  all.jobs.list({ Query: QueryOptions.create({ Region: "*", ...query }), Meta: false }, call);
+
+const placed = (jobs: readonly JobListStub[], of: readonly string[] = []) => jobs.map(({ ID }, i) => `${ID}@${of[i]}`);
+
+async function paged(query: Partial<QueryOptions>): Promise<string[]> {
+  const seen: string[] = [];
+  let NextToken = "";
+  do {
+    const { Jobs, Meta } = await list({ ...query, NextToken });
+    expect(Jobs.length).toBeLessThanOrEqual(query.PerPage ?? 0);
+    seen.push(...placed(Jobs, Meta?.Regions?.OfRows));
+    NextToken = Meta?.NextToken ?? "";
+  } while (NextToken !== "");
+  return seen;
+}
+
+const IN_ORDER = "a@eu aa@us b@eu both@eu both@us c@eu d@us web@eu web@us".split(" ");
+
+test("a list: the rows of both regions in the list's order, each with its region", async () => {
+  const { Jobs, Meta } = await list({});
+  expect(placed(Jobs, Meta?.Regions?.OfRows)).toEqual(IN_ORDER);
+  expect(Meta?.Regions?.Missing).toEqual([]);
+});
+
+test.each([1, 2, 3, 4, 8, 9, 10])(
+  "pages of %i: each row once, in order, also in reverse and filtered",
+  async (PerPage) => {
+    expect(await paged({ PerPage })).toEqual(IN_ORDER);
+    const ids = (rows: readonly string[]) => rows.map((row) => row.split("@")[0]);
+    const reverse = await paged({ PerPage, Reverse: true });
+    expect(ids(reverse)).toEqual(ids([...IN_ORDER].reverse()));
+    expect(new Set(reverse).size).toBe(IN_ORDER.length);
+    expect(await paged({ PerPage, Filter: 'ID matches "^[ab]"' })).toEqual(IN_ORDER.slice(0, 5));
+  },
+);
+
+test("a search: matches of both, each with its region", async () => {
+  const Query = QueryOptions.create({ Region: "*" });
+  const { Matches, Regions } = await all.search.prefix({ Query, Text: "both", Context: "jobs" }, call);
+  expect([Matches.jobs, Regions.jobs]).toEqual([{ Values: ["both", "both"] }, { Values: ["eu", "us"] }]);
+});
+
+describe("blocking", () => {
+  const blocked = async (MinQueryIndex: number) => {
+    // Longer than the test may take: an answer that comes only when the time is up fails it.
+    const { Jobs, Meta } = await list({ MinQueryIndex, MaxQueryTime: 300e9 });
+    return { ids: Jobs.map(({ ID }) => ID), index: Meta?.Index ?? 0, missing: Meta?.Regions?.Missing ?? [] };
+  };
+
+  test("a change in either region, a region that goes and one that is back end the wait", async () => {
+    let { index } = await blocked(0);
+    for (const region of ["us", "eu"]) {
+      const waiting = blocked(index);
+      await register(region, { ID: `new-in-${region}` });
+      const answer = await waiting;
+      expect(answer.ids).toContain(`new-in-${region}`);
+      expect(answer.index).toBeGreaterThan(index);
+      index = answer.index;
+    }
+    link(false);
+    const without = await blocked(index);
+    expect(without.missing).toEqual([{ Region: "eu", Reason: "No path to region" }]);
+    expect(without.ids).not.toContain("new-in-eu");
+    const waiting = blocked(without.index);
+    link(true);
+    expect(await waiting).toMatchObject({ index, missing: [] });
+  });
+
+  test("nothing changed: the same answer once the time is up", async () => {
+    const { index } = await blocked(0);
+    const { Meta } = await list({ MinQueryIndex: index, MaxQueryTime: 20e6 });
+    expect(Meta?.Index).toBe(index);
+  });
+});
+
+test("no region answers: the reason, and not an empty list", async () => {
+  link(false);
+  const cutOff = vi.spyOn((regions.get("us") as LocalRegion).log, "silenceMs").mockReturnValue(60_000);
+  await expect(list({})).rejects.toMatchObject({ code: "no-path-to-region" });
+  cutOff.mockRestore();
+  link(true);
+});
+
+test("what is no list: refused with what to do", async () => {
+  const Query = QueryOptions.create({ Region: "*" });
+  await expect(all.jobs.get({ Query, JobID: "a" }, call)).rejects.toMatchObject({ code: "invalid" });
+});
+
+test("events: of both regions, each batch with its region", async () => {
+  const done = new AbortController();
+  const Query = QueryOptions.create({ Region: "*", Namespace: "*" });
+  const request = { Query, Topics: [{ Name: "Job", Key: "*" }], Index: 0, Indexes: { eu: 1, us: 1 }, FromNow: false };
+  const seen = new Set<string>();
+  for await (const { Region, Events } of all.events.stream(request, { ...call, signal: done.signal })) {
+    for (const { Key } of Events) seen.add(`${Key}@${Region}`);
+    if (IN_ORDER.every((it) => seen.has(it))) break;
+  }
+  expect(seen.size).toBeGreaterThanOrEqual(IN_ORDER.length);
+});
+
+test("a pool's jobs: paged as in one region", async () => {
+  const Query = QueryOptions.create({ Region: "*", PerPage: 2 });
+  const { Jobs, Meta } = await all.nodePools.jobs({ Query, Name: "default" }, call);
+  expect([placed(Jobs, Meta?.Regions?.OfRows), Meta?.NextToken]).toEqual([IN_ORDER.slice(0, 2), "eu/default.b"]);
+});

@@ -1,0 +1,22 @@
+import { Access } from "@steppe/access";
+import type { CopyRead } from "@steppe/federation";
+import type { Reader } from "@steppe/server";
+import { ListCall, ReadCall } from "./calls.ts";
+import { METHODS } from "./methods.ts";
+/** Runs a read on the copy of another region, and encodes the response. Undefined: the method takes no copy. */
+export async function answerFromCopy(
+  reader: Reader,
+  { region, method: name, request, rights, timeoutMs }: CopyRead,
+  signal: AbortSignal,
+): Promise<Uint8Array | undefined> {
+  const method = METHODS.get(name);
+  if (method === undefined || !("fromCopy" in method && method.fromCopy)) return undefined;
+  const access = rights && new Access(rights.isManagement, rights.rules);
+  if (access !== undefined) method.access(access, request, reader.view);
+  const given = [reader, request, { signal, timeoutMs }, access] as const;
+  const response = await (method.kind === "list"
+    ? method.handle(request, new ListCall(method, ...given))
+    : method.handle(request, new ReadCall(...given)));
+  const Meta = response.Meta && { ...response.Meta, Regions: { OfRows: [], Missing: [], Copied: [region] } };
+  return method.responseType.encode({ ...response, Meta }).finish();
+}

@@ -1,0 +1,49 @@
+// The API and the contract's services, each in terms of the other. The contract has no message for a queued write: on
+// gRPC it is the status `queued` with the ID as its text, and only this file knows that.
+
+import { Queued } from "@steppe/federation";
+import { type Call, type RegionServices, SteppeError } from "@steppe/model";
+import { mapRegionServices } from "@steppe/regions";
+import { type ApiRequest, type ApiResponse, destinationOf } from "./messages.ts";
+import type { Streaming, Unary } from "./method.ts";
+import { METHODS } from "./methods.ts";
+
+/** Calls a method in the region that the request names. */
+export interface Api {
+  call<Q extends ApiRequest, R extends ApiResponse>(method: Unary<Q, R>, request: Q, call: Call): Promise<R | Queued>;
+  stream<Q extends ApiRequest, R>(method: Streaming<Q, R>, request: Q, call: Call): AsyncIterable<R>;
+}
+
+/** The API as gRPC serves it. `onRequest` sees each request first. */
+export function servicesOf(api: Api, onRequest?: (request: ApiRequest) => void): RegionServices {
+  return mapRegionServices(
+    (service, name) => {
+      const method = METHODS.get(`${service}.${name}`) as Unary<ApiRequest, ApiResponse>;
+      return async (request, call) => {
+        onRequest?.(request);
+        const result = await api.call(method, request, call);
+        if (result instanceof Queued) throw new SteppeError("queued", result.id);
+        return result;
+      };
+    },
+    (service, name) => (request, call) => {
+      onRequest?.(request);
+      return api.stream(METHODS.get(`${service}.${name}`) as Streaming<ApiRequest, ApiResponse>, request, call);
+    },
+  );
+}
+
+/** The API of an agent that is no server: it calls the services of one. */
+export function apiOver(servicesFor: (region: string) => RegionServices): Api {
+  return {
+    async call(method, request, call) {
+      try {
+        return await method.callOn(servicesFor(destinationOf(request).region), request, call);
+      } catch (error) {
+        if (error instanceof SteppeError && error.code === "queued") return new Queued(error.message);
+        throw error;
+      }
+    },
+    stream: (method, request, call) => method.callOn(servicesFor(destinationOf(request).region), request, call),
+  };
+}

@@ -1,0 +1,155 @@
+// What a handler is given beside its request: the call, with reads and writes that follow the request's options.
+
+import type { Call, CallerAccess, Clock } from "@steppe/model";
+import { type Command, type Outcome, type QueryMeta, QueryOptions, type WriteOptions } from "@steppe/proto";
+import { foundIn, inNamespace, namespaceOf, type Reader, type Writer } from "@steppe/server";
+import type { StateView, TableName } from "@steppe/state";
+import type { Found, WatchKey } from "@steppe/watch";
+import { FoundOnce } from "./lists/found-once.ts";
+import { createPager, type Page, type Pager, type Paging } from "./lists/paging.ts";
+import { perView } from "./lists/per-view.ts";
+import type { ApiRequest, RowOf, RowsField } from "./messages.ts";
+
+const NO_QUERY = QueryOptions.create();
+
+export class ReadCall implements Call {
+  readonly access: CallerAccess | undefined;
+  /** The defaults, for a request that has none. */
+  readonly query: QueryOptions;
+  readonly namespace: string;
+  protected readonly reader: Reader;
+  readonly #call: Call;
+
+  constructor(reader: Reader, request: ApiRequest, call: Call, access: CallerAccess | undefined) {
+    this.access = access;
+    this.query = request.Query ?? NO_QUERY;
+    this.namespace = namespaceOf(request.Query ?? request.Write);
+    this.reader = reader;
+    this.#call = call;
+  }
+
+  /** An HTTP request makes its signal only when somebody looks at it. */
+  get signal(): AbortSignal {
+    return this.#call.signal;
+  }
+
+  get timeoutMs(): number {
+    return this.#call.timeoutMs;
+  }
+
+  get clock(): Clock {
+    return this.reader.clock;
+  }
+
+  /** This replica as it is, which may lag. */
+  get view(): StateView {
+    return this.reader.view;
+  }
+
+  /** Whether the caller has any of the capabilities. Without access control, everybody has. */
+  allows(scope: string, name: string, ...anyOf: readonly string[]): boolean {
+    return this.access?.allows(scope, name, ...anyOf) ?? true;
+  }
+
+  /** Whether an object has the query's namespace and prefix. `*` means those where the caller has the capability. */
+  isAsked(capability: string): (object: { readonly Namespace: string; readonly ID: string }) => boolean {
+    const wanted = inNamespace({ Namespace: this.namespace }, this, capability);
+    return ({ Namespace, ID }) => wanted(Namespace) && ID.startsWith(this.query.Prefix);
+  }
+
+  /** The response that `find` makes, as fresh as the query asks. A blocking query waits for `key`. */
+  async read<T extends object>(
+    key: WatchKey | readonly WatchKey[],
+    find: (view: StateView) => Found<T>,
+  ): Promise<T & WithMeta> {
+    const { value, meta } = await this.reader.read(this.query, this, key, find);
+    return { ...value, Meta: meta };
+  }
+
+  /** A read that changes whenever one of the tables does. */
+  readTables<T extends object>(tables: readonly TableName[], find: (view: StateView) => T): Promise<T & WithMeta> {
+    const keys = tables.map((id) => ({ kind: "table", id }) as const);
+    return this.read(keys, (view) => foundIn(view, tables, find(view)));
+  }
+
+  /** Waits until this replica has what any server of the region has acknowledged. */
+  async catchUp(): Promise<void> {
+    await this.reader.read(undefined, this, [], (view) => foundIn(view, [], undefined));
+  }
+}
+
+interface WithMeta {
+  Meta: QueryMeta;
+}
+
+export type ListResponse<Response> = Pick<Response, RowsField<Response>> & WithMeta;
+
+interface DeclaredList<Response> {
+  readonly name: string;
+  readonly rows: RowsField<Response>;
+  readonly paging: Paging<RowOf<Response>> | false;
+}
+
+export class ListCall<Response> extends ReadCall {
+  readonly #method: DeclaredList<Response>;
+  readonly #request: ApiRequest;
+
+  constructor(method: DeclaredList<Response>, ...rest: ConstructorParameters<typeof ReadCall>) {
+    super(...rest);
+    this.#method = method;
+    this.#request = rest[1];
+  }
+
+  /**
+   * As `read`, where `page` filters, orders and pages as declared. Callers that ask the same of the same state share one
+   * result, so `find` may look at nothing but the state, the request and the caller's rights.
+   */
+  async list(
+    key: WatchKey,
+    find: (view: StateView, page: Pager) => Found<Page<RowOf<Response>>>,
+  ): Promise<ListResponse<Response>> {
+    const { name, rows, paging } = this.#method;
+    const page = createPager(this.query, paging, this.view);
+    const results = resultsByMethod(this.view).get(name) ?? new FoundOnce();
+    resultsByMethod(this.view).set(name, results);
+    const shared = results.of({ ...this.#request, Query: this.query }, this, (view) => find(view, page));
+    const { value, meta } = await this.reader.read(this.query, this, key, shared);
+    const listed = { [rows]: value.items } as Pick<Response, RowsField<Response>>;
+    return { ...listed, Meta: { ...meta, NextToken: value.next } };
+  }
+
+  /** A list that changes whenever the table does. */
+  listTable(
+    id: TableName,
+    find: (view: StateView, page: Pager) => Page<RowOf<Response>>,
+  ): Promise<ListResponse<Response>> {
+    return this.list({ kind: "table", id }, (view, page) => foundIn(view, [id], find(view, page)));
+  }
+}
+
+const resultsByMethod = perView(() => new Map<string, FoundOnce>());
+
+type CommandKind = NonNullable<Command["Kind"]>;
+
+export class WriteCall extends ReadCall {
+  readonly #writer: Writer;
+  readonly options: WriteOptions | undefined;
+
+  constructor(writer: Writer, ...rest: ConstructorParameters<typeof ReadCall>) {
+    super(...rest);
+    this.#writer = writer;
+    this.options = rest[1].Write;
+  }
+
+  /**
+   * Takes a command through the log, under the request's ID. A refusal by the state machine is thrown. The outcome
+   * serves as most responses, but has more fields than they do: an HTTP reply names those that it shows.
+   */
+  write<Name extends CommandKind["$case"]>(
+    $case: Name,
+    value: Extract<CommandKind, { $case: Name }>["value"],
+    options = this.options,
+  ): Promise<Outcome> {
+    return this.#writer.write(options, this, { $case, value } as CommandKind);
+  }
+}

@@ -1,0 +1,31 @@
+// What the contract's messages have in common.
+import type { QueryMeta, QueryOptions, WriteOptions } from "@steppe/proto";
+
+export interface ApiRequest {
+  readonly Query?: QueryOptions | undefined;
+  readonly Write?: WriteOptions | undefined;
+  /** Requests without options, as those of the status service, have these two themselves. */
+  readonly Region?: string;
+  readonly Forwarded?: boolean;
+}
+
+export interface ApiResponse {
+  readonly Meta?: QueryMeta | undefined;
+  readonly Index?: number;
+}
+
+/** The field of a list's response that holds its rows. */
+export type RowsField<Response> = keyof Response &
+  { [Field in keyof Response]: Response[Field] extends object[] ? Field : never }[keyof Response];
+
+export type RowOf<Response> = Response[RowsField<Response>] extends (infer Row)[] ? Row : never;
+
+/** The region that a request is for (empty: this one), and whether another region has forwarded it already. */
+export function destinationOf(request: ApiRequest): { readonly region: string; readonly forwarded: boolean } {
+  const { Region: region = "", Forwarded: forwarded = false } = request.Query ?? request.Write ?? request;
+  return { region, forwarded };
+}
+
+export function tokenOf({ Query, Write }: ApiRequest): string {
+  return (Query ?? Write)?.AuthToken ?? "";
+}

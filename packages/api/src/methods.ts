@@ -1,0 +1,67 @@
+import type { Call, RegionServices } from "@steppe/model";
+import { REGION_DEFINITIONS } from "@steppe/regions";
+import type { Method, Methods } from "./method.ts";
+import { aclReads } from "./resources/acl-reads.ts";
+import { aclReplication } from "./resources/acl-replication.ts";
+import { aclWrites } from "./resources/acl-writes.ts";
+import { clientCalls, serverCalls } from "./resources/agent-calls.ts";
+import { allocations } from "./resources/allocations.ts";
+import { deployments } from "./resources/deployments.ts";
+import { evaluations } from "./resources/evaluations.ts";
+import { events } from "./resources/events.ts";
+import { federation } from "./resources/federation.ts";
+import { jobLaunches } from "./resources/job-launches.ts";
+import { jobReads } from "./resources/job-reads.ts";
+import { jobRegistration } from "./resources/job-registration.ts";
+import { jobScaling } from "./resources/job-scaling.ts";
+import { jobVersions } from "./resources/job-versions.ts";
+import { keyring } from "./resources/keyring.ts";
+import { logins } from "./resources/logins.ts";
+import { namespaces } from "./resources/namespaces.ts";
+import { nodePools } from "./resources/node-pools.ts";
+import { nodes } from "./resources/nodes.ts";
+import { operator } from "./resources/operator.ts";
+import { scaling } from "./resources/scaling.ts";
+import { search } from "./resources/search.ts";
+import { services } from "./resources/service-registrations.ts";
+import { status } from "./resources/status.ts";
+import { system } from "./resources/system.ts";
+import { variables } from "./resources/variables.ts";
+
+const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Service> } = {
+  acl: { ...aclReads, ...aclWrites, ...aclReplication, ...logins },
+  allocations,
+  clientCalls,
+  deployments,
+  evaluations,
+  events,
+  federation,
+  jobs: { ...jobReads, ...jobRegistration, ...jobLaunches, ...jobVersions, ...jobScaling },
+  keyring,
+  namespaces,
+  nodePools,
+  nodes,
+  operator,
+  scaling,
+  search,
+  serverCalls,
+  services,
+  status,
+  system,
+  variables,
+};
+
+/**
+ * Every method of the contract, by names such as `jobs.register`. The compiler has matched each declaration with its
+ * messages above; from here on a method travels with its own codecs.
+ */
+export const METHODS: ReadonlyMap<string, Method> = new Map(
+  Object.entries(REGION_DEFINITIONS).flatMap(([service, { methods }]) =>
+    Object.entries(methods).map(([key, { requestType, responseType }]): [string, Method] => {
+      const entryOf = (table: object) => Reflect.get(Reflect.get(table, service), key);
+      const callOn = (remote: RegionServices, request: object, call: Call) => entryOf(remote)(request, call);
+      const name = `${service}.${key}`;
+      return [name, { ...entryOf(DECLARATIONS), name, requestType, responseType, callOn }];
+    }),
+  ),
+);

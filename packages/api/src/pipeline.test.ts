@@ -1,0 +1,64 @@
+// Region us, which reaches eu and knows of ap.
+
+import { openLocalRegion } from "@steppe/agent/internal";
+import { Queued } from "@steppe/federation";
+import { HOUR, silentLogger } from "@steppe/model";
+import { EventStreamRequest, JobEvaluateRequest, QueryOptions } from "@steppe/proto";
+import { afterAll, expect, test } from "vitest";
+import { apiOver } from "./api.ts";
+import type { ApiRequest, ApiResponse } from "./messages.ts";
+import type { Unary } from "./method.ts";
+import { METHODS } from "./methods.ts";
+
+const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+const eu = await openLocalRegion(silentLogger, { name: "eu" });
+const others = new Map(Object.entries({ eu: eu.services, ap: undefined }));
+const us = await openLocalRegion(silentLogger, { name: "us", others });
+afterAll(() => Promise.all([us.close(), eu.close()]));
+
+const answeredBy = async (Query: Partial<QueryOptions>) =>
+  (await us.services.operator.log({ Query: QueryOptions.create(Query) }, call)).Replicas[0]?.Name.split(".").at(-1);
+const NO_PATH = { code: "no-path-to-region", message: "No path to region" };
+
+test("a request, is answered in the region that it names", async () => {
+  for (const Region of ["", "us", "global"]) expect(await answeredBy({ Region })).toBe("us");
+  expect(await answeredBy({ Region: "eu" })).toBe("eu");
+});
+
+test.each([{ Region: "mars" }, { Region: "ap" }, { Region: "eu", Forwarded: true }, { Region: "*", Forwarded: true }])(
+  "a read or a stream for %o, goes no further",
+  async (Query) => {
+    await expect(answeredBy(Query)).rejects.toMatchObject(NO_PATH);
+    const first = async () =>
+      us.services.events.stream(EventStreamRequest.create({ Query }), call)[Symbol.asyncIterator]().next();
+    await expect(first()).rejects.toMatchObject(NO_PATH);
+  },
+);
+
+test("a queued write, is a result: on a server, and on a node agent that calls it through the contract", async () => {
+  const method = METHODS.get("jobs.evaluate") as Unary<ApiRequest, ApiResponse>;
+  const request = JobEvaluateRequest.create({
+    JobID: "web",
+    Write: { Region: "ap", WaitUntil: us.writer.wallNs() + HOUR },
+  });
+  const results = [
+    await us.api.call(method, request, call),
+    await apiOver(() => us.services).call(method, request, call),
+  ];
+  expect(results).toStrictEqual([...us.replica.view.queuedWrites.keys()].map((id) => new Queued(id)));
+});
+
+test("the writes that a release may have stored in its queue, can still be run", () => {
+  const stored = {
+    jobs: "register deregister evaluate periodicForce revert stable dispatch scale tag",
+    deployments: "promote pause fail unblock setAllocHealth",
+    allocations: "stop",
+    nodes: "drain eligibility evaluate purge",
+    namespaces: "upsert delete",
+    nodePools: "upsert delete",
+  };
+  const queueable = [...METHODS.values()].filter((it) => it.kind === "write" && it.queueable).map((it) => it.name);
+  expect(queueable).toEqual(
+    Object.entries(stored).flatMap(([service, names]) => names.split(" ").map((it) => `${service}.${it}`)),
+  );
+});

@@ -1,0 +1,147 @@
+// Every call of the API passes these steps in this order, whether it came by HTTP, by gRPC or from another region.
+// Each step reads one policy of the method's declaration, and answers or calls the next.
+//
+//   1. queue          a write for another region waits for its turn, or is queued here      `queueable`
+//   2. fan out        `region=*` becomes one call for each region                           `merged`
+//   3. copy           a stale read of another region may be answered from its copy          `fromCopy`
+//   4. forward        a call for another region leaves by gRPC, and begins again there
+//   5. authorize      the token is checked; with ACLs off, the `acl` service is refused     `access`
+//   6. authoritative  a write of what all regions share goes to the authoritative region    `authoritative`
+//   7. handle                                                                               `handle`
+//
+// Streams have steps 2, 4, 5 and 7.
+
+import type { Access } from "@steppe/access";
+import { type Queued, readRegionOrCopy, sendOrQueue } from "@steppe/federation";
+import { type Call, type RegionServices, SECOND, SteppeError } from "@steppe/model";
+import { QueryOptions } from "@steppe/proto";
+import { routeRequest } from "@steppe/regions";
+import type { Caller } from "./access/callers.ts";
+import { authorized, whileAuthorized } from "./access/guard.ts";
+import { isForAllRegions, readAllRegions, refuseAllRegions } from "./all-regions.ts";
+import { type Api, servicesOf } from "./api.ts";
+import { ListCall, ReadCall, WriteCall } from "./calls.ts";
+import { type ApiRequest, type ApiResponse, destinationOf, tokenOf } from "./messages.ts";
+import type { Streaming, Unary } from "./method.ts";
+import { METHODS } from "./methods.ts";
+import { type ApiParts, createRegion, type Region } from "./region.ts";
+
+export function createPipeline(parts: ApiParts): Api {
+  const api: Api = {
+    call: (method, request, call) => queue(here, method, request, call),
+    stream: (method, request, call) => stream(here, method, request, call),
+  };
+  // A write that another region queued has arrived, so it begins at step 5.
+  const here: Region = createRegion(parts, servicesOf(api), (name, bytes, Write, call) => {
+    const method = METHODS.get(name);
+    if (method?.kind !== "write" || !method.queueable) throw new SteppeError("invalid", `${name} cannot be queued`);
+    return authorize(here, method, { ...method.requestType.decode(bytes), Write }, call);
+  });
+  return api;
+}
+
+/** `access` is known after step 5, where access control is on. */
+type Step<OtherResult = never> = <Request extends ApiRequest, Response extends ApiResponse>(
+  here: Region,
+  method: Unary<Request, Response>,
+  request: Request,
+  call: Call,
+  access?: Access,
+) => Promise<Response | OtherResult>;
+
+/** It comes first because it alone has a second kind of result. */
+const queue: Step<Queued> = async (here, method, request, call) => {
+  const send = (sent: typeof request) => fanOut(here, method, sent, call);
+  const region = otherRegion(here, request);
+  if (region === undefined || method.kind !== "write" || !method.queueable) return await send(request);
+  const checkCaller = async () => {
+    const caller = await callerOf(here, request);
+    if (caller === undefined) return "";
+    method.access(caller.access, request, here.view);
+    caller.access.requireGlobal();
+    return caller.token?.AccessorID ?? "";
+  };
+  const subject = method.queueable.subject(request);
+  return await sendOrQueue(here, { region, method, request, call, send, subject, checkCaller });
+};
+
+const fanOut: Step = (here, method, request, call) => {
+  if (!isForAllRegions(request)) return copy(here, method, request, call);
+  return readAllRegions(here.allRegions, method, request, call, async (region, query, held) =>
+    copy(here, method, { ...request, Query: { ...query, Region: region } }, held),
+  );
+};
+
+const copy: Step = (here, method, request, call) => {
+  const send = (sent: typeof request) => forward(here, method, sent, call);
+  const region = otherRegion(here, request);
+  const copies = "fromCopy" in method && method.fromCopy ? here.copies : undefined;
+  if (region === undefined || copies === undefined || !request.Query?.AllowStale) return send(request);
+  const callerAccess = async () => (await callerOf(here, request))?.access;
+  return readRegionOrCopy({ copies, callerAccess }, { region, method, request, call, send }, request.Query);
+};
+
+const forward: Step = (here, method, request, call) => {
+  const remote = remoteServices(here, request);
+  return remote === undefined ? authorize(here, method, request, call) : method.callOn(remote, request, call);
+};
+
+const authorize: Step = (here, method, request, call) => {
+  if (here.config.acl.enabled) {
+    return authorized(here, method, request, call, (it, access) => authoritative(here, method, it, call, access));
+  }
+  if (method.name.startsWith("acl.")) throw new SteppeError("invalid", "ACL support disabled");
+  // Without access control regions share nothing, and none is authoritative.
+  return handle(here, method, request, call);
+};
+
+const authoritative: Step = async (here, method, request, call, access) => {
+  const { config, reader, view } = here;
+  const { authoritativeRegion } = config.acl;
+  const policy = method.kind === "write" && authoritativeRegion !== config.region && method.authoritative;
+  if (!policy || !(await policy.when(request, new ReadCall(reader, request, call, access), here))) {
+    return await handle(here, method, request, call, access);
+  }
+  const Query = QueryOptions.create({ MinQueryIndex: view.index, MaxQueryTime: SECOND, AllowStale: true });
+  const response = await method.callOn(here.forward(authoritativeRegion), request, call);
+  await policy.readBack?.(request, new ReadCall(reader, { Query }, call, access));
+  return response;
+};
+
+const handle: Step = (here, method, request, call, access) => {
+  const given = [here.reader, request, call, access] as const;
+  if (method.kind === "write") return method.handle(request, new WriteCall(here.writer, ...given), here);
+  if (method.kind === "list") return method.handle(request, new ListCall(method, ...given), here);
+  return method.handle(request, new ReadCall(...given), here);
+};
+
+function stream<Request extends ApiRequest, Piece>(
+  here: Region,
+  method: Streaming<Request, Piece>,
+  request: Request,
+  call: Call,
+): AsyncIterable<Piece> {
+  if (isForAllRegions(request)) return (method.merged || refuseAllRegions)(here.allRegions, request, call);
+  const remote = remoteServices(here, request);
+  if (remote !== undefined) return method.callOn(remote, request, call);
+  const run = (checked: Call) => method.handle(request, checked, here);
+  return here.config.acl.enabled ? whileAuthorized(here, method.access, request, call, run) : run(call);
+}
+
+/** The known region, reachable or not, to which this server is to send the request. */
+function otherRegion({ config, regions }: Region, request: ApiRequest): string | undefined {
+  const { region, forwarded } = destinationOf(request);
+  return region !== "" && region !== config.region && !forwarded && regions.knows(region) ? region : undefined;
+}
+
+/** Undefined for a request that is answered here. Throws `no-path-to-region`. */
+function remoteServices(here: Region, request: ApiRequest): RegionServices | undefined {
+  const route = routeRequest(destinationOf(request), here.config, here.regions);
+  if (route.kind === "refuse") throw route.error;
+  return route.kind === "local" ? undefined : here.forward(route.region);
+}
+
+/** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
+async function callerOf({ config, callers }: Region, request: ApiRequest): Promise<Caller | undefined> {
+  return config.acl.enabled ? await callers.identify(tokenOf(request)) : undefined;
+}

@@ -1,0 +1,90 @@
+import {
+  type Copies,
+  createJobRollouts,
+  type Feed,
+  type JobRollouts,
+  type QueueParts,
+  type RegionsAsked,
+  recordingRevisions,
+} from "@steppe/federation";
+import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model";
+import type { WriteOptions } from "@steppe/proto";
+import type { Forward, RegionView } from "@steppe/regions";
+import {
+  admittingWriter,
+  catchUp,
+  createReader,
+  type LocalStore,
+  type Reader,
+  type RegionKeys,
+  type Replica,
+  type ServerSettings,
+  type Writer,
+} from "@steppe/server";
+import { Callers } from "./access/callers.ts";
+import type { GuardParts } from "./access/guard.ts";
+import { createEvents } from "./events/event-source.ts";
+import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
+/** What the API needs of the server that it runs in. */
+export interface ApiParts {
+  readonly config: ServerSettings;
+  readonly replica: Replica;
+  readonly writer: Writer;
+  /** Absent: the region has no keyring, and variables are kept as they are. */
+  readonly keys?: RegionKeys | undefined;
+  /** Where this server keeps snapshots and a journal of its own. */
+  readonly store?: LocalStore | undefined;
+  readonly clientCalls: RegionServices["clientCalls"];
+  readonly serverCalls: RegionServices["serverCalls"];
+  readonly feed: Feed;
+  /** Of other regions; absent, none are kept. */
+  readonly copies?: Copies | undefined;
+  readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
+  readonly forward: Forward;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Of the bootstrap that an operator lets be done again; 0 for none. */
+  resetIndex(): Promise<number>;
+  /** Whether all servers of the region know queued writes. */
+  keepsWrites(): boolean;
+  /** gRPC addresses of the region's live servers. */
+  peers(): string[];
+}
+
+/** This region, as handlers and the pipeline use it. */
+export interface Region extends ApiParts, GuardParts, QueueParts {
+  readonly reader: Reader;
+  readonly events: RegionServices["events"];
+  readonly rollouts: JobRollouts;
+  readonly jobLimits: JobLimits;
+  readonly allRegions: RegionsAsked;
+  /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
+  runQueued(method: string, request: Uint8Array, options: WriteOptions, call: Call): Promise<unknown>;
+}
+
+export function createRegion(parts: ApiParts, services: RegionServices, runQueued: Region["runQueued"]): Region {
+  const { config, replica, regions, clock, random } = parts;
+  const { view } = replica;
+  const upToDate = (timeoutMs: number) => catchUp(replica, false, timeoutMs, clock);
+  const admitting = admittingWriter(parts.writer, { config, view }, upToDate);
+  const isAuthoritative = config.acl.enabled && config.acl.authoritativeRegion === config.region;
+  const writer = isAuthoritative ? recordingRevisions(admitting, view, config.region, random) : admitting;
+  const asServer = (name: string) => parts.forward(name, config.acl.replicationToken);
+  return {
+    ...parts,
+    view,
+    writer,
+    reader: createReader(replica, clock, () => random.fraction()),
+    callers: new Callers(view, clock, parts.keys?.identities),
+    events: createEvents(replica, clock, parts.store),
+    rollouts: createJobRollouts(view, writer, config.region, asServer),
+    jobLimits: jobLimitsOf(config),
+    allRegions: { ...regions, clock, services },
+    queuesFor: (name) => parts.keepsWrites() && regions.knows(name),
+    isReachable: (name) => regions.reachable().includes(name),
+    catchUp: upToDate,
+    asServer,
+    runQueued,
+  };
+}

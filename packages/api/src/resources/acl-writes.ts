@@ -1,0 +1,204 @@
+import { denied } from "@steppe/access";
+import { checkFirstBootstrap, isShared } from "@steppe/federation";
+import { formatDuration, fromJson, MINUTE, own, SteppeError, toJson } from "@steppe/model";
+import {
+  AclNames,
+  AclObjects,
+  AclToken,
+  type AclTokenResponse,
+  type AclWriteRequest,
+  type AclWriteResponse,
+  ChangeAcl,
+  type Outcome,
+  QueryMeta,
+} from "@steppe/proto";
+import type { StateView } from "@steppe/state";
+import { completeObjects, VALID_ID } from "../access/complete.ts";
+import { anybody, management } from "../access/rules.ts";
+import type { ReadCall, WriteCall } from "../calls.ts";
+import type { Binding } from "../http/binding.ts";
+import { type Fields, stringField } from "../http/body.ts";
+import { type HttpRequest, textReply } from "../http/exchange.ts";
+import { noBody, returning } from "../http/replies.ts";
+import { optionalBody, requiredBody, writeOptions } from "../http/target.ts";
+import { tokenOf } from "../messages.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
+import { MISSING, TOKEN_REPLY, withRoleNames } from "./acl-reads.ts";
+
+const ONE_TIME_TTL = 10 * MINUTE;
+const FIRST_TOKEN = AclToken.create({ Name: "Bootstrap Token", Type: "management", Global: true });
+
+export const aclWrites = {
+  bootstrap: {
+    kind: "write",
+    summary: "Create the first management token",
+    access: anybody,
+    queueable: false,
+    authoritative: { when: () => true },
+    http: {
+      route: "PUT|POST /v1/acl/bootstrap",
+      request: async (http) => ({
+        BootstrapSecret: stringField("ACLTokenBootstrapRequest", await optionalBody(http), "BootstrapSecret"),
+        // Whoever asks may have a token of an earlier cluster at hand.
+        Write: { ...writeOptions(http), AuthToken: "" },
+      }),
+      reply: TOKEN_REPLY,
+    },
+    async handle({ BootstrapSecret: secret }, call, region) {
+      const { config, view, random, clock } = region;
+      if (secret !== "" && !VALID_ID.test(secret)) throw new SteppeError("invalid", "invalid acl token");
+      const resetIndex = await region.resetIndex();
+      await call.catchUp();
+      const others = region.regions.reachable().flatMap((it) => (it === config.region ? [] : region.forward(it)));
+      await checkFirstBootstrap(view.acl, { ...config.acl, others }, { secret, resetIndex }, call);
+      const ids = { AccessorID: random.id(), SecretID: secret || random.id() };
+      const Put = AclObjects.create({ Tokens: [{ ...FIRST_TOKEN, ...ids, CreateTime: clock.wallNs() }] });
+      const { AclWritten, Index } = await change("bootstrap", call, { Put, Bootstrap: true, ResetIndex: resetIndex });
+      return tokenResponse(AclWritten?.Tokens[0], Index, view);
+    },
+  },
+
+  write: {
+    kind: "write",
+    summary: "Write or delete ACL objects",
+    access: management,
+    queueable: false,
+    authoritative: {
+      async when({ Put = AclObjects.create(), Remove = AclNames.create() }, call) {
+        await catchUpOnTokens(Remove, call);
+        return isShared({ Put, Remove }, call.view);
+      },
+    },
+    http: [
+      ...bindings("policy", "Policies", "AclPolicy", ["Name", "policy name"]),
+      ...bindings("token", "Tokens", "AclToken", ["AccessorID", "token accessor"], "ExpirationTTL"),
+      ...bindings("role", "Roles", "AclRole", ["ID", "role ID"]),
+      ...bindings("auth-method", "AuthMethods", "AclAuthMethod", ["Name", "auth-method name"], "MaxTokenTTL"),
+      ...bindings("binding-rule", "BindingRules", "AclBindingRule", ["ID", "binding rule ID"]),
+    ],
+    async handle({ Put = AclObjects.create(), Remove = AclNames.create() }, call, region) {
+      await catchUpOnTokens(Remove, call);
+      const changes = { Put: completed(Put, region), Remove: { ...Remove, Revisions: [] } };
+      const { AclWritten, Index } = await change("write", call, changes);
+      const Tokens = AclWritten?.Tokens.map((it) => withRoleNames(it, call.view)) ?? [];
+      return { Written: AclWritten && { ...AclWritten, Tokens }, Index };
+    },
+  },
+
+  createOneTimeToken: {
+    kind: "write",
+    summary: "Create a one-time token for the caller's token",
+    access: anybody,
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/acl/token/onetime",
+      reply: ({ OneTimeToken }) => `{"OneTimeToken":${toJson("OneTimeToken", OneTimeToken ?? {})}}`,
+    },
+    async handle(request, call, { callers, random, clock }) {
+      const { AccessorID } = callers.of(tokenOf(request)).token ?? {};
+      if (AccessorID === undefined) throw denied();
+      const OneTimeTokens = [{ OneTimeSecretID: random.id(), AccessorID, ExpiresAt: clock.wallNs() + ONE_TIME_TTL }];
+      const { AclWritten, Index } = await change("one-time", call, { Put: AclObjects.create({ OneTimeTokens }) });
+      return { OneTimeToken: AclWritten?.OneTimeTokens[0], Index };
+    },
+  },
+
+  exchangeOneTimeToken: {
+    kind: "write",
+    summary: "Exchange a one-time token for the token that it stands for",
+    access: anybody,
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/acl/token/onetime/exchange",
+      request: async (http) => ({
+        OneTimeSecretID: stringField("OneTimeTokenExchangeRequest", await requiredBody(http), "OneTimeSecretID"),
+      }),
+      reply: ({ Token }) => `{"Token":${toJson("AclToken", Token ?? {})}}`,
+    },
+    async handle({ OneTimeSecretID }, call, { view }) {
+      // Another server may have made it a moment ago.
+      await call.catchUp();
+      const found = view.acl.oneTimeTokens.get(OneTimeSecretID);
+      const Remove = AclNames.create({ OneTimeTokens: [OneTimeSecretID] });
+      const { Index } = await change("exchange", call, { Remove });
+      const token = view.acl.tokens.get(found?.AccessorID ?? "");
+      if (token === undefined) throw denied();
+      return tokenResponse(token, Index, view);
+    },
+  },
+} satisfies Partial<Methods<"acl">>;
+
+/** Creates the token of a login; its secret is in the response. */
+export async function issueToken(token: AclToken, call: WriteCall, region: Region): Promise<AclTokenResponse> {
+  const Put = completed(AclObjects.create({ Tokens: [token] }), region);
+  const { AclWritten, Index } = await change("login", call, { Put });
+  return tokenResponse(AclWritten?.Tokens[0], Index, call.view);
+}
+
+/** Whether a token is global decides where it is deleted, and whether that makes a revision. */
+async function catchUpOnTokens({ Tokens }: AclNames, call: ReadCall): Promise<void> {
+  if (Tokens.some((it) => !call.view.acl.tokens.has(it))) await call.catchUp();
+}
+
+function completed(objects: AclObjects, { view: { acl }, config, clock, random }: Region): AclObjects {
+  return completeObjects(objects, { acl, lifetimes: config.acl, now: clock.wallNs(), id: () => random.id() });
+}
+
+/**
+ * Outcomes hold secrets, and a request that is repeated is given the first one's. So the same request ID from
+ * another caller, or for another purpose, counts as a key that is reused.
+ */
+function change(purpose: string, call: WriteCall, changes: Partial<ChangeAcl>): Promise<Outcome> {
+  const { options, view } = call;
+  const accessor = view.acl.tokenOfSecret.get(options?.AuthToken ?? "")?.AccessorID ?? "";
+  const bound = options && { ...options, Fingerprint: `${purpose} ${accessor} ${options.Fingerprint}` };
+  return call.write("ChangeAcl", { ...ChangeAcl.create(), ...changes }, bound);
+}
+
+function tokenResponse(token: AclToken | undefined, Index: number, view: StateView): AclTokenResponse {
+  return { Token: token && withRoleNames(token, view), Meta: QueryMeta.create({ Index, KnownLeader: true }) };
+}
+
+/** The routes that write and delete one kind. `duration`: a field that Nomad takes as text or as nanoseconds. */
+function bindings(
+  noun: string,
+  kind: keyof typeof MISSING,
+  message: string,
+  [idField, idWords]: readonly [field: string, inErrors: string],
+  duration = "",
+): Binding<AclWriteRequest, AclWriteResponse>[] {
+  const [path, missingId] = [`/v1/acl/${noun}`, MISSING[kind]];
+  // The body's secret says nothing of who asks: it is that of the token that is written.
+  const request = async (http: HttpRequest) => {
+    if (http.needs.access === undefined) throw new SteppeError("invalid", "ACL support disabled");
+    const body = await requiredBody(http);
+    const time = own(body, duration);
+    const given = fromJson<Fields>(
+      message,
+      typeof time === "number" ? { ...body, [duration]: formatDuration(time) } : body,
+    );
+    if (http.id === "" || own(given, idField) === http.id) return { Put: AclObjects.create({ [kind]: [given] }) };
+    throw new SteppeError("invalid", `ACL ${idWords} does not match request path`);
+  };
+  const put = { summary: `Create or update an ACL ${noun}`, body: message, request };
+  const written = returning<AclWriteResponse>(message, ({ Written }) => {
+    const object = Written?.[kind][0];
+    return object ? toJson(message, object) : textReply(404, `ACL ${noun} not found`);
+  });
+  return [
+    // A policy's name comes from its path, and Nomad does not show what was written.
+    kind === "Policies"
+      ? { ...put, route: `PUT|POST ${path}/{id}`, missingId, reply: noBody }
+      : { ...put, route: [`PUT|POST ${path}`, `PUT|POST ${path}/{id}`], reply: written },
+    {
+      route: `DELETE ${path}/{id}`,
+      summary: `Delete an ACL ${noun}`,
+      missingId,
+      request: ({ id }) => ({ Remove: AclNames.create({ [kind]: [id] }) }),
+      reply: noBody,
+    },
+  ];
+}

@@ -1,0 +1,100 @@
+// Calls that a region passes on to one of its node agents or servers. Their many routes are in the `http` package.
+
+import type { Access } from "@steppe/access";
+import { own } from "@steppe/model";
+import type { ClientCallRequest } from "@steppe/proto";
+import { type AccessRule, anybody, management, ofAllocation } from "../access/rules.ts";
+import type { Methods } from "../method.ts";
+
+/** What is asked of nodes, by the name of what they answer. */
+const NODE_CALLS: Readonly<Record<string, readonly string[]>> = {
+  "fs.ls": ["read-fs"],
+  "fs.stat": ["read-fs"],
+  "fs.read": ["read-fs"],
+  "fs.stream": ["read-fs"],
+  "fs.logs": ["read-logs", "read-fs"],
+  "alloc.stats": ["read-job"],
+  "alloc.checks": ["read-job"],
+  "alloc.restart": ["alloc-lifecycle"],
+  "alloc.signal": ["alloc-lifecycle"],
+  "alloc.gc": ["submit-job", "gc-allocation"],
+  "alloc.pause": ["submit-job", "pause-allocation"],
+  "alloc.exec": ["alloc-exec"],
+  "alloc.action": ["alloc-exec"],
+};
+
+/** Drivers whose tasks see the node's own files. */
+const NOT_ISOLATED = ["raw_exec"];
+const AGENT_READS: ReadonlySet<string> = new Set(["agent.monitor", "agent.host", "agent.metrics"]);
+
+const callNode: AccessRule<ClientCallRequest> = (access, request, view) => {
+  const { Method: method } = request;
+  if (method === "alloc.snapshot") {
+    const migratesIt = request.AllocID !== "" && request.AllocID === access.workload?.previousAllocId;
+    return migratesIt ? undefined : management(access, request, view);
+  }
+  const anyOf = own(NODE_CALLS, method);
+  if (anyOf === undefined) {
+    if (method.startsWith("agent.")) return callAgent(access, method);
+    return access.require("node", "", method === "node.stats" || method === "node.metadata" ? "read" : "write");
+  }
+  if (ofAllocation(...anyOf)(access, request, view) === "unknown") return "unknown";
+  const allocation = view.allocations.get(request.AllocID);
+  const group = allocation?.Job.TaskGroups.find(({ Name }) => Name === allocation.TaskGroup);
+  if (!anyOf.includes("alloc-exec") || !group?.Tasks.some(({ Driver }) => NOT_ISOLATED.includes(Driver))) return;
+  access.require("namespace", allocation?.Namespace ?? "", "alloc-node-exec");
+};
+
+function callAgent(access: Access, method: string): undefined {
+  access.require("agent", "", AGENT_READS.has(method) ? "read" : "write");
+}
+
+export const clientCalls: Methods<"clientCalls"> = {
+  open: {
+    kind: "stream",
+    summary: "Call a node agent",
+    access: callNode,
+    merged: false,
+    http: false,
+    handle: (request, call, region) => region.clientCalls.open(request, call),
+  },
+
+  input: {
+    kind: "relay",
+    summary: "Send input to an open call",
+    // It names the call by an ID that only its caller knows.
+    access: anybody,
+    http: false,
+    handle: (request, call, region) => region.clientCalls.input(request, call),
+  },
+};
+
+export const serverCalls: Methods<"serverCalls"> = {
+  open: {
+    kind: "stream",
+    summary: "Call one server",
+    access: (access, { Method }) =>
+      Method === "snapshot.save" ? access.require("operator", "", "snapshot-save") : callAgent(access, Method),
+    merged: false,
+    http: false,
+    handle: (request, call, region) => region.serverCalls.open(request, call),
+  },
+
+  restore: {
+    kind: "relay",
+    summary: "Upload a piece of a snapshot, which is restored after the last one",
+    access: management,
+    http: false,
+    handle: (request, call, region) => region.serverCalls.restore(request, call),
+  },
+
+  members: {
+    kind: "read",
+    summary: "List the servers of all regions, for a node agent",
+    access: anybody,
+    merged: false,
+    fromCopy: false,
+    http: false,
+    handle: (request, call, region) => region.serverCalls.members(request, call),
+  },
+};

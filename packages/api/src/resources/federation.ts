@@ -1,0 +1,111 @@
+// What other regions ask of this one with their replication token, and the writes that it has queued for them.
+
+import { isRefusal } from "@steppe/control";
+import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
+import { type OwedWrite, type QueuedWrite, WriteOptions } from "@steppe/proto";
+import { settled } from "@steppe/server";
+import { anybody, management } from "../access/rules.ts";
+import { textReply } from "../http/exchange.ts";
+import { noBody, returning, rows } from "../http/replies.ts";
+import { type ApiRequest, tokenOf } from "../messages.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
+
+export const federation: Methods<"federation"> = {
+  snapshot: {
+    kind: "stream",
+    summary: "Send the snapshot that a copy of this region begins with",
+    access: management,
+    merged: false,
+    http: false,
+    handle: (request, call, { feed }) => feed.snapshot(request, call),
+  },
+
+  entries: {
+    kind: "read",
+    summary: "Send the log entries that a copy of this region lacks",
+    access: management,
+    merged: false,
+    fromCopy: false,
+    http: false,
+    handle: (request, call, { feed }) => feed.entries(request, call),
+  },
+
+  queuedWrites: {
+    kind: "list",
+    summary: "List one's own queued writes",
+    access: anybody,
+    rows: "Writes",
+    paging: { filter: "QueuedWrite", order: orderBy("CreateIndex", "ID") },
+    merged: false,
+    fromCopy: false,
+    http: [
+      { route: "GET /v1/queued-writes", reply: rows("Writes", "QueuedWrite") },
+      {
+        route: "GET /v1/queued-write/{id}",
+        summary: "Read a queued write",
+        id: "ID",
+        reply: returning("QueuedWrite", ({ Writes: [write] }, { id }) =>
+          write && id !== "" ? toJson("QueuedWrite", write) : textReply(404, "queued write not found"),
+        ),
+      },
+    ],
+    handle(request, call, region) {
+      const isOwn = ownWrites(request, call, region);
+      const where = ({ ID }: QueuedWrite) => (request.ID === "" ? ID.startsWith(call.query.Prefix) : ID === request.ID);
+      return call.listTable("queued-writes", (view, page) => {
+        const all = [...view.queuedWrites.values()].filter(isOwn).flatMap(({ Queued }) => Queued ?? []);
+        return page(all, { where });
+      });
+    },
+  },
+
+  removeQueuedWrite: {
+    kind: "write",
+    summary: "Cancel one's own queued write, unless it was sent",
+    access: anybody,
+    queueable: false,
+    authoritative: false,
+    http: { route: "DELETE /v1/queued-write/{id}", id: "ID", reply: noBody },
+    async handle(request, call, region) {
+      await region.catchUp(call.timeoutMs);
+      const owed = call.view.queuedWrites.get(request.ID);
+      if (!owed || !ownWrites(request, call, region)(owed))
+        throw new SteppeError("not-found", "queued write not found");
+      return await call.write("MoveQueuedWrite", { Term: 0, ID: request.ID, Status: "", StatusDescription: "" });
+    },
+  },
+
+  takeQueuedWrite: {
+    kind: "write",
+    summary: "Run a write that another region has queued for this one",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: false,
+    // An earlier attempt may have done it: what came of that is the answer, whatever would be said today. It may also be
+    // on its way still, so a refusal goes to the log in its turn, and what gets there first holds.
+    async handle({ Write = WriteOptions.create(), Method, Request, CallerToken }, call, region) {
+      const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
+      if (!region.keepsWrites()) throw new SteppeError("no-quorum", "not all servers of the region are upgraded");
+      await region.catchUp(call.timeoutMs);
+      const known = region.replica.state.outcomeOf(RequestID);
+      if (known !== undefined) return { Index: settled(known, Fingerprint).Index };
+      try {
+        if (WaitUntil <= call.clock.wallNs()) throw new SteppeError("refused", "it expired before it came");
+        await region.runQueued(Method, Request, { ...Write, AuthToken: CallerToken }, call);
+        return { Index: region.replica.state.outcomeOf(RequestID)?.Index ?? 0 };
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        return await call.write("RefuseQueuedWrite", { Refusal: { Code: error.code, Message: error.message } });
+      }
+    },
+  },
+};
+
+/** A management token owns them all. */
+function ownWrites(request: ApiRequest, { access }: Call, { callers }: Region): (write: OwedWrite) => boolean {
+  if (access === undefined || access.isManagement) return () => true;
+  const accessor = callers.of(tokenOf(request)).token?.AccessorID ?? "";
+  return ({ AccessorID }) => AccessorID === accessor;
+}

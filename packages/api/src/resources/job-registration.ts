@@ -1,0 +1,237 @@
+// What is done with a whole job: it is registered, planned, validated, stopped.
+
+import { canonicalizing, fromJson, multiError, namesRegions, SteppeError, validating } from "@steppe/model";
+import {
+  type Job,
+  type JobRegisterRequest,
+  type JobRegisterResponse,
+  type JobValidateRequest,
+  type Outcome,
+  RegisterJob,
+} from "@steppe/proto";
+import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
+import { type AccessRule, allOf, management, may, requireIn } from "../access/rules.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { deregisterJson, planBody, registerJson, validateJson } from "../http/job-replies.ts";
+import { boolParam, intParam } from "../http/params.ts";
+import { requiredBody, resolveRegion, targetOf, writeOptions } from "../http/target.ts";
+import { admitJob, keptSource, warningsOf } from "../jobs/admit.ts";
+import { planJob, withDiff } from "../jobs/plan-job.ts";
+import type { ApiRequest } from "../messages.ts";
+import type { Methods } from "../method.ts";
+
+export const BY_JOB = { subject: ({ JobID }: { readonly JobID: string }) => JobID };
+
+export const jobRegistration = {
+  register: {
+    kind: "write",
+    summary: "Register or update a job",
+    access: allOf(ofJob("submit-job", "register-job"), (access, { Job: job }) => {
+      if (job !== undefined && namesRegions(job)) access.requireGlobal();
+    }),
+    queueable: { subject: ({ Job: job }) => job?.ID ?? "" },
+    authoritative: false,
+    http: {
+      route: ["PUT|POST /v1/jobs", "PUT|POST /v1/job/{id}"],
+      body: "JobRegisterRequest",
+      request: (http) => readSubmission(http, "JobRegisterRequest", checkRegistered),
+      reply: (response, _, { regionWarnings = [] }: Submission) =>
+        registerJson({ ...response, Warnings: [...regionWarnings, ...response.Warnings] }),
+    },
+    async handle({ Write, Job: given, ...request }, call, { view, clock, rollouts, jobLimits }) {
+      refuseIfRejecting(view, call);
+      const job = rollouts.here(specified(given));
+      const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
+      const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
+      const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources } = request;
+      const options = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources };
+      const Register = { Job: job, ...options, Submission, CheckPlace: true };
+      if (!namesRegions(job)) return withWarnings(await call.write("RegisterJob", Register), warnings);
+      const named = { ...specified(given), Namespace: job.Namespace };
+      const { outcome, late } = await rollouts.register(Write, call, Register, named);
+      return withWarnings(outcome, [...warnings, ...late]);
+    },
+  },
+
+  takeCopy: {
+    kind: "write",
+    summary: "Register or stop a multiregion job on behalf of the region that it was sent to",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: false,
+    async handle({ Write, Owed }, call, { view, clock, rollouts, jobLimits }) {
+      if (Owed?.Job === undefined) return await rollouts.takeStop(Write, call, Owed);
+      // The management token is the other server's, not the submitter's: it earns no exemption.
+      refuseIfRejecting(view, {});
+      // Checked as any registration: this region may have no such node pool.
+      const job = rollouts.here(Owed.Job);
+      const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
+      const Register = { ...RegisterJob.create(), Job: job, EvalPriority: Owed.EvalPriority, CheckPlace: true };
+      const copy = { Register, Rollout: Owed.Rollout, First: false, Owed: undefined };
+      return withWarnings(await call.write("RegisterCopy", copy), warnings);
+    },
+  },
+
+  // As in Nomad, the two dry runs are sent as writes.
+  plan: {
+    kind: "write",
+    summary: "Show what a registration would do",
+    access: ofJob("submit-job", "plan-job"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/job/{id}/plan",
+      body: "JobPlanRequest",
+      request: (http) => readSubmission(http, "JobPlanRequest", checkPlanned),
+      reply: planBody,
+    },
+    async handle({ Write, Job: given, Diff }, call, { view, clock, random, reader, rollouts, jobLimits }) {
+      const job = rollouts.here(specified(given));
+      const Warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
+      // As fresh as any read: of the state that a registration would meet.
+      const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
+      return { ...(Diff ? await withDiff(planned, clock) : planned.response), Warnings };
+    },
+  },
+
+  validate: {
+    kind: "write",
+    summary: "Validate a job",
+    access: (access, { Write, Job: job }) => requireIn(access, job?.Namespace || namespaceOf(Write), ["read-job"]),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "PUT|POST /v1/validate/job",
+      body: "JobValidateRequest",
+      async request(http) {
+        const [message, fields] = ["JobValidateRequest", await requiredBody(http)];
+        const job = specified(fromJson<JobValidateRequest>(message, fields, message).Job);
+        const Write = writeOptions(http, { message, fields }, job);
+        return { Write, Job: { ...job, Region: Write.Region || http.needs.region } };
+      },
+      reply: validateJson,
+    },
+    async handle(request, call, { clock, jobLimits }) {
+      const job = specified(request.Job);
+      job.Namespace ||= call.namespace;
+      await inSlices(canonicalizing(job, jobLimits.defaults), clock);
+      const ValidationErrors = await inSlices(validating(job, jobLimits.validation), clock);
+      return {
+        DriverConfigValidated: true,
+        ValidationErrors,
+        Error: ValidationErrors.length === 0 ? "" : multiError(ValidationErrors),
+        Warnings: await inSlices(warningsOf(job, jobLimits.neighbours), clock),
+      };
+    },
+  },
+
+  deregister: {
+    kind: "write",
+    summary: "Stop a job",
+    access(access, request, view) {
+      may("submit-job", "purge-job", ...(request.Purge ? [] : ["deregister-job"]))(access, request, view);
+      if (request.Global && request.Regions.length > 0) access.requireGlobal();
+    },
+    queueable: BY_JOB,
+    authoritative: false,
+    http: {
+      route: "DELETE /v1/job/{id}",
+      id: "JobID",
+      params: {
+        Purge: ["purge", boolParam, "Purge it as well."],
+        Global: ["global", boolParam, "In every region."],
+        // Zero and below mean the job's own, unlike in a registration.
+        EvalPriority: ["eval_priority", (...param) => Math.max(intParam(...param), 0), "Priority of the evaluation."],
+        NoShutdownDelay: ["no_shutdown_delay", boolParam, "Do not wait for the groups' shutdown delay."],
+      },
+      request: (http) => ({ Regions: boolParam(http.params, "global") ? otherRegions(http) : [] }),
+      check: checkEvalPriority,
+      reply: deregisterJson,
+    },
+    async handle({ Write, JobID, Purge, EvalPriority, NoShutdownDelay, Global, Regions }, call, { rollouts }) {
+      if (JobID === "") throw new SteppeError("refused", "missing job ID for deregistering");
+      const value = { Namespace: call.namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
+      if (!Global || Regions.length === 0) return await call.write("DeregisterJob", value);
+      const { outcome, late } = await rollouts.stop(Write, call, value, Regions);
+      return withWarnings(outcome, [...late]);
+    },
+  },
+} satisfies Partial<Methods<"jobs">>;
+
+/** A request that brings a job. */
+interface Submission extends ApiRequest {
+  readonly Job: Job | undefined;
+  /** Not in the contract: it stays with the agent that read the request. */
+  readonly regionWarnings?: readonly string[];
+}
+
+/** For a job that is sent with the request: rights in its own namespace, and on the volumes and plugins that it uses. */
+function ofJob(...anyOf: string[]): AccessRule<Submission> {
+  return (access, { Write, Job: job }) => {
+    const Namespace = job?.Namespace || namespaceOf(Write);
+    requireIn(access, Namespace, anyOf);
+    if (job !== undefined) requireJobRights(access, { ...job, Namespace });
+  };
+}
+
+function specified(job: Job | undefined): Job {
+  if (job === undefined) throw new SteppeError("invalid", "Job must be specified");
+  return job;
+}
+
+function withWarnings(outcome: Outcome, Warnings: string[]): JobRegisterResponse {
+  const { EvalID, EvalCreateIndex, JobModifyIndex, Index, JobID } = outcome;
+  return { EvalID, EvalCreateIndex, JobModifyIndex, Warnings, Index, JobID };
+}
+
+/** The job is moved to the region and namespace that the request is for. */
+async function readSubmission<Request extends Submission>(
+  http: HttpRequest,
+  message: string,
+  check: (job: Job, id: string, request: Request) => void,
+): Promise<Request> {
+  const fields = await requiredBody(http);
+  const request = fromJson<Request>(message, fields, message);
+  const job = specified(request.Job);
+  check(job, http.id, request);
+  const Write = writeOptions(http, { message, fields }, job);
+  const moved = { ...job, Region: Write.Region || http.needs.region, Namespace: Write.Namespace };
+  return { ...request, Write, Job: moved, regionWarnings: contradiction(http, job, moved.Region) };
+}
+
+/** Checks in Nomad's order, which decides the text that clients get. */
+function checkRegistered(job: Job, id: string, request: JobRegisterRequest): void {
+  if (job.ID === "") throw new SteppeError("invalid", "Job ID hasn't been provided");
+  if (id !== "" && job.ID !== id) throw new SteppeError("invalid", "Job ID does not match name");
+  if (job.Type === "system" && job.TaskGroups.some((group) => group.Scaling !== undefined)) {
+    throw new SteppeError("invalid", "Task groups with job type system do not support scaling blocks");
+  }
+  checkEvalPriority(request);
+}
+
+function checkPlanned(job: Job, id: string): void {
+  if (job.ID === "") throw new SteppeError("invalid", "Job must have a valid ID");
+  if (id !== "" && job.ID !== id) throw new SteppeError("invalid", "Job ID does not match");
+}
+
+/** 0 = the job's own. */
+function checkEvalPriority({ EvalPriority }: { readonly EvalPriority: number }): void {
+  if (EvalPriority >= 0 && EvalPriority <= 100) return;
+  throw new SteppeError("invalid", "Eval priority must be between 1 and 100 inclusively");
+}
+
+/** A job that names one region and is sent to another goes where it is sent, and says so. */
+function contradiction({ needs }: HttpRequest, job: Job, region: string): string[] {
+  if (namesRegions(job) || job.Region === "" || (resolveRegion(needs, job.Region) || needs.region) === region)
+    return [];
+  return [`job names region "${job.Region}" but was registered in region "${region}", as the request asked`];
+}
+
+/** Those that cannot be reached too: the region that is asked sees to it that they stop the job. */
+function otherRegions(http: HttpRequest): string[] {
+  const members = http.needs.members().filter(({ Status }) => Status !== "left");
+  const known = new Set([...http.needs.regions(), ...members.map(({ Region }) => Region)]);
+  known.delete(targetOf(http).Region || http.needs.region);
+  return [...known].sort();
+}

@@ -1,0 +1,36 @@
+// Variables in HTTP bodies, where the times of a lock are text.
+import { formatDuration, fromJson, own, parseDuration, SteppeError, toJson } from "@steppe/model";
+import type { Variable, VariableMetadata } from "@steppe/proto";
+import { objectField, stringField } from "../http/body.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { requiredBody } from "../http/target.ts";
+
+/** A body with its lock, whose times are text as `15s`, or nanoseconds. */
+export async function variableOf(http: HttpRequest): Promise<Variable> {
+  const fields = await requiredBody(http);
+  const name = Object.keys(fields).find((key) => key.toLowerCase() === "lock");
+  if (name === undefined || own(fields, name) === null)
+    return fromJson<Variable>("Variable", { ...fields, Lock: null });
+  const { [name]: _lock, ...rest } = fields;
+  const lock = objectField("Variable", fields, "Lock");
+  const ID = stringField("VariableLock", lock, "ID");
+  const Lock = { ID, TTL: durationOf(lock, "TTL"), LockDelay: durationOf(lock, "LockDelay"), Expires: 0 };
+  return { ...fromJson<Variable>("Variable", rest), Lock };
+}
+
+function durationOf(lock: Readonly<Record<string, unknown>>, name: string): number {
+  const value = Object.entries(lock).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1] ?? 0;
+  const duration = typeof value === "string" ? (value === "" ? 0 : parseDuration(value)) : value;
+  if (typeof duration === "number" && Number.isSafeInteger(duration)) return duration;
+  throw new SteppeError("invalid", `time: invalid duration ${JSON.stringify(value)}`);
+}
+
+/** The lock's times are text in the API; when it ends is no part of it. */
+export function variableJson(message: "Variable" | "VariableMetadata", variable: Variable | VariableMetadata): string {
+  const { Lock, ...rest } = variable;
+  const all = JSON.parse(toJson(message, { ...rest, Lock: undefined }));
+  const { LockDelayUntil: _until, Lock: _lock, Sealed: _sealed, ...fields } = all;
+  if (Lock === undefined) return JSON.stringify(fields);
+  const times = { TTL: formatDuration(Lock.TTL), LockDelay: formatDuration(Lock.LockDelay) };
+  return JSON.stringify({ ...fields, Lock: { ...(Lock.ID !== "" && { ID: Lock.ID }), ...times } });
+}

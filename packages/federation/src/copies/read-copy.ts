@@ -1,0 +1,42 @@
+import type { Access } from "@steppe/access";
+import { MILLISECOND, SteppeError } from "@steppe/model";
+import type { QueryOptions } from "@steppe/proto";
+import { isUnreachable, type RemoteCall } from "../remote-call.ts";
+import type { Copies } from "./copies.ts";
+export interface CopyReaderParts {
+  readonly copies: Copies;
+  /** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
+  callerAccess(): Promise<Access | undefined>;
+}
+
+/**
+ * A stale read of another region. The copy kept here answers if the region is unreachable, and without asking the
+ * region if it is as young as the read's `MaxStale` demands.
+ */
+export async function readRegionOrCopy<Request extends object, Response>(
+  { copies, callerAccess }: CopyReaderParts,
+  { region, method, request, call, send }: RemoteCall<Request, Response>,
+  { MaxStale }: QueryOptions,
+): Promise<Response> {
+  const readCopy = async (): Promise<Response | undefined> => {
+    const access = await callerAccess();
+    access?.requireGlobal();
+    const rights = access && { isManagement: access.isManagement, rules: access.rules };
+    const ageMaxMs = MaxStale > 0 ? MaxStale / MILLISECOND : Number.POSITIVE_INFINITY;
+    const bytes = await copies.read({ region, method: method.name, request, rights, ageMaxMs }, call);
+    return bytes && method.responseType.decode(bytes);
+  };
+  // A token that is unknown here may be one of that region's own.
+  const young = MaxStale > 0 ? await readCopy().catch(undefinedIfDenied) : undefined;
+  try {
+    return young ?? (await send(request));
+  } catch (error) {
+    const copied = isUnreachable(error) ? await readCopy() : undefined;
+    if (copied === undefined) throw error;
+    return copied;
+  }
+}
+
+function undefinedIfDenied(error: unknown): undefined {
+  if (!(error instanceof SteppeError && error.code === "permission-denied")) throw error;
+}

@@ -1,0 +1,36 @@
+// A list of all regions: the regions' parts in one order, page by page.
+import { type Call, compareItems, type Order, pageToken } from "@steppe/model";
+import type { QueryMeta, QueryOptions } from "@steppe/proto";
+import { type Answered, type Ask, askRegions, metaOf, type RegionsAsked } from "./ask-regions.ts";
+
+export interface MergedList<Answer, Row> {
+  rowsOf(answer: Answer): readonly Row[];
+  /** Empty for a list without pages: its rows stay in each region's own order. */
+  readonly order: Order<Row>;
+  readonly isDescending: boolean;
+}
+
+/** One page. Of equal rows, that of the region whose name comes first is listed first. */
+export async function listAllRegions<Answer extends Answered, Row>(
+  regions: RegionsAsked,
+  query: QueryOptions,
+  call: Call,
+  ask: Ask<Answer>,
+  { rowsOf, order, isDescending }: MergedList<Answer, Row>,
+): Promise<{ readonly rows: Row[]; readonly Meta: QueryMeta }> {
+  // `<region>/<token>`: the first row of the page, and where it is. Names of regions have no slash.
+  const slash = query.NextToken.indexOf("/");
+  const [firstRegion, NextToken] = [query.NextToken.slice(0, Math.max(slash, 0)), query.NextToken.slice(slash + 1)];
+  const isPaged = query.PerPage > 0 && order.length > 0;
+  // Two more: one was perhaps on the page before, and one shows that there is another page.
+  const found = await askRegions(regions, { ...query, NextToken, PerPage: isPaged ? query.PerPage + 2 : 0 }, call, ask);
+  const all = found.answers
+    .flatMap(({ region, answer }) => rowsOf(answer).map((row) => ({ region, row })))
+    .filter(({ region, row }) => region >= firstRegion || pageToken(row, order) !== NextToken)
+    .sort((a, b) => (isDescending ? -1 : 1) * compareItems(a.row, b.row, order));
+  const page = isPaged ? all.slice(0, query.PerPage) : all;
+  const next = all[page.length];
+  const ofRows = page.map(({ region }) => region);
+  const Meta = metaOf(found, ofRows, next && `${next.region}/${pageToken(next.row, order)}`);
+  return { rows: page.map(({ row }) => row), Meta };
+}

@@ -1,0 +1,101 @@
+// Writes for a region that cannot be reached, where the caller lets them wait: taken in here, handed over by the leader.
+
+import { deliverEarlierCopies, pendingWrites, pendingWritesOn, type RouteTo, type WriteTarget } from "@steppe/control";
+import { type Call, type Clock, DAY, type Random, SteppeError } from "@steppe/model";
+import { type OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
+import type { Writer } from "@steppe/server";
+import type { StateView } from "@steppe/state";
+import { isUnreachable, type RemoteCall } from "../remote-call.ts";
+
+/** The result of a write that waits for its region. It has not taken effect. */
+export class Queued {
+  readonly id: string;
+
+  constructor(id: string) {
+    this.id = id;
+  }
+}
+
+export interface QueueParts {
+  readonly view: StateView;
+  readonly writer: Writer;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Whether there is such a region, and all servers of this one know queued writes. */
+  queuesFor(region: string): boolean;
+  isReachable(region: string): boolean;
+  /** Brings `view` up to what any server of this region has acknowledged. */
+  catchUp(timeoutMs: number): Promise<void>;
+  /** Other regions, called with this server's own token. */
+  readonly asServer: RouteTo;
+}
+
+export interface QueueableWrite<Request, Response> extends RemoteCall<Request, Response> {
+  /** The object that it changes. Writes on the same one keep their order. */
+  readonly subject: string;
+  /** Checks the caller by this region's own rules, and resolves with the accessor ID of the token. */
+  checkCaller(): Promise<string>;
+}
+
+interface WriteRequest {
+  readonly Write?: WriteOptions | undefined;
+}
+
+/** How long a write without `queue` waits for queued ones on the same object, and how often it looks. */
+const TURN_TIMEOUT_MS = 5_000;
+const TURN_POLL_MS = 50;
+
+/** Sends a write to its region, behind those queued before it. One with `WaitUntil` is queued if it cannot go now. */
+export async function sendOrQueue<Request extends WriteRequest, Response>(
+  parts: QueueParts,
+  write: QueueableWrite<Request, Response>,
+): Promise<Response | Queued> {
+  const { region, method, request, call } = write;
+  const target = { Region: region, Method: method.name, Subject: write.subject };
+  const send = async (sent: Request) => {
+    await deliverEarlierCopies(parts.view, target, parts.asServer);
+    return await write.send(sent);
+  };
+  if (request.Write?.WaitUntil === undefined) {
+    await awaitTurn(target, parts, call);
+    return await send(request);
+  }
+
+  const { Namespace, Fingerprint } = request.Write;
+  const RequestID = request.Write.RequestID || parts.random.id();
+  const Expires = Math.min(request.Write.WaitUntil, parts.clock.wallNs() + DAY);
+  const enqueue = async (Status: "waiting" | "sent") => {
+    const Owed: OwedWrite = {
+      Queued: QueuedWrite.create({ ...target, Namespace, Status, Expires }),
+      RequestID,
+      Fingerprint,
+      AccessorID: await write.checkCaller(),
+      Request: method.requestType.encode({ ...request, Write: undefined }).finish(),
+    };
+    const { QueuedWriteID } = await parts.writer.write(undefined, call, { $case: "QueueWrite", value: { Owed } });
+    return new Queued(QueuedWriteID);
+  };
+  // Another server may have queued the write before this one.
+  await parts.catchUp(call.timeoutMs);
+  if (pendingWrites(parts.view, region).length > 0 && parts.queuesFor(region)) return await enqueue("waiting");
+  try {
+    return await send({ ...request, Write: { ...request.Write, RequestID, WaitUntil: Expires } });
+  } catch (error) {
+    const mayBeDone = error instanceof SteppeError && error.code === "outcome-unknown";
+    if (!(mayBeDone || isUnreachable(error)) || !parts.queuesFor(region)) throw error;
+    return await (mayBeDone ? enqueue("sent").catch(() => Promise.reject(error)) : enqueue("waiting"));
+  }
+}
+
+/** Waits until no queued write can arrive after this one and undo it. */
+async function awaitTurn(target: WriteTarget, { view, clock, isReachable }: QueueParts, call: Call): Promise<void> {
+  const untilMs = clock.monotonicMs() + Math.min(call.timeoutMs, TURN_TIMEOUT_MS);
+  while (pendingWritesOn(view, target).length > 0) {
+    if (!isReachable(target.Region)) throw new SteppeError("no-path-to-region", "No path to region");
+    if (clock.monotonicMs() >= untilMs) {
+      const problem = `an earlier write on "${target.Subject}" is still queued for region "${target.Region}"`;
+      throw new SteppeError("refused", `${problem}; try again, or pass queue=DURATION to go behind it`);
+    }
+    await clock.after(TURN_POLL_MS, call.signal);
+  }
+}

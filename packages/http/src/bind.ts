@@ -1,0 +1,111 @@
+// The routes of the API's methods, made from their declarations.
+import {
+  type ApiRequest,
+  type ApiResponse,
+  type Binding,
+  type Bindings,
+  type HttpReply,
+  hasParam,
+  indexHeader,
+  METHODS,
+  type Method,
+  metaHeaders,
+  type Param,
+  readOptions,
+  readWrite,
+  targetOf,
+  writeOptions,
+} from "@steppe/api";
+import { Queued } from "@steppe/federation";
+import { SteppeError } from "@steppe/model";
+import type { Route, RouteRequest } from "./route.ts";
+
+type AnyBinding = Binding<ApiRequest, never>;
+
+interface BoundRoute extends Route {
+  readonly binding: AnyBinding;
+}
+
+const BOUND: readonly BoundRoute[] = [...METHODS.values()].flatMap((method) =>
+  method.kind === "stream"
+    ? routesOf(
+        method,
+        (request, http) => http.needs.api.stream(method, request, http),
+        () => ({}),
+      )
+    : routesOf(
+        method,
+        (request, http) => http.needs.api.call(method, request, http),
+        method.kind === "write" ? writeHeaders : readHeaders,
+      ),
+);
+
+export const METHOD_ROUTES: readonly Route[] = BOUND.filter(({ binding }) => !binding.overrides).map(withOverride);
+
+function routesOf<Response>(
+  method: Pick<Method, "kind" | "summary" | "requestType"> & { readonly http: Bindings<ApiRequest, Response> },
+  call: (request: ApiRequest, http: RouteRequest) => Response | Promise<Response | Queued>,
+  headersOf: (response: Response) => Record<string, string>,
+): BoundRoute[] {
+  return [method.http || []].flat().flatMap((binding) => {
+    const {
+      summary = method.summary,
+      body,
+      reply: { returns },
+    } = binding;
+    const fieldParams = Object.entries<Param<unknown>>(binding.params ?? {});
+    const params = {
+      ...Object.fromEntries(fieldParams.map(([, [name, , text]]) => [name, text])),
+      ...binding.otherParams,
+    };
+    const read = binding.request ?? (body === undefined ? undefined : (http: RouteRequest) => readWrite(http, body));
+
+    async function handle(http: RouteRequest, missingId: string | undefined): Promise<HttpReply> {
+      if (missingId !== undefined && http.id === "") throw new SteppeError("invalid", missingId);
+      const request: Mutable<ApiRequest> = { ...method.requestType.create(), ...(read && (await read(http))) };
+      for (const [field, [name, parse]] of fieldParams) Reflect.set(request, field, parse(http.params, name));
+      if (binding.id !== undefined) Reflect.set(request, binding.id, http.id);
+      // After the body, which is part of a write's fingerprint.
+      if (method.kind === "write") request.Write ??= writeOptions(http);
+      else if ("Query" in request) request.Query ??= readOptions(http);
+      else request.Region = targetOf(http).Region;
+      binding.check?.(request, http);
+
+      const response = await call(request, http);
+      if (response instanceof Queued) return queuedReply(response);
+      const reply = binding.reply(response, http, request);
+      const headers = headersOf(response);
+      return typeof reply === "object" && "body" in reply ? { headers, ...reply } : { headers, body: reply };
+    }
+
+    return [binding.route].flat().map((route): BoundRoute => {
+      const missingId = route.includes("{id}") ? binding.missingId : undefined;
+      return { route, summary, params, body, returns, binding, handle: (http) => handle(http, missingId) };
+    });
+  });
+}
+
+type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
+
+function withOverride(usual: Route): Route {
+  const other = BOUND.find(({ binding, route }) => binding.overrides && route === usual.route);
+  if (other === undefined) return usual;
+  const names = Object.keys(other.binding.otherParams ?? {});
+  return {
+    ...usual,
+    params: { ...usual.params, ...other.params },
+    handle: (http) => (names.some((name) => hasParam(http.params, name)) ? other : usual).handle(http),
+  };
+}
+
+function readHeaders({ Meta }: ApiResponse): Record<string, string> {
+  return Meta === undefined ? {} : metaHeaders(Meta);
+}
+
+function writeHeaders({ Meta, Index = Meta?.Index }: ApiResponse): Record<string, string> {
+  return Index === undefined ? {} : indexHeader(Index);
+}
+
+function queuedReply({ id }: Queued): HttpReply {
+  return { status: 202, headers: { Location: `/v1/queued-write/${id}` }, body: JSON.stringify({ QueuedWriteID: id }) };
+}

@@ -1,0 +1,81 @@
+// Over real connections: what counts is also the address that a client has reached.
+import { request } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { JobListResponse } from "@steppe/proto";
+import { expect, onTestFinished, test } from "vitest";
+import type { HttpOptions } from "../options.ts";
+import { createWorld, META, REGISTERED } from "../testing/world.ts";
+
+const PAGE = "http://page.example";
+const answers = {
+  jobs: {
+    list: async () => JobListResponse.create({ Meta: META }),
+    deregister: async () => REGISTERED,
+  },
+};
+
+async function ask(
+  method: string,
+  path: string,
+  headers: Record<string, string>,
+  options: HttpOptions = {},
+): Promise<{ status: number; body: string; asked: number }> {
+  const { app, calls } = createWorld({ answers, ...options });
+  onTestFinished(() => app.close());
+  await app.listen({ host: "127.0.0.1", port: 0 });
+  const { port } = app.server.address() as AddressInfo;
+  return new Promise((resolve, reject) => {
+    const sent = request({ host: "127.0.0.1", port, method, path, headers }, async (response) => {
+      resolve({ status: response.statusCode ?? 0, body: await text(response), asked: calls.length });
+    });
+    sent.once("error", reject).end();
+  });
+}
+
+const cors = (...allowedOrigins: string[]): HttpOptions => ({
+  cors: { allowedOrigins, allowedHeaders: [], allowCredentials: false, maxAgeMs: 0 },
+});
+
+test.each<[what: string, headers: Record<string, string>, options: HttpOptions]>([
+  ["without an origin, as from a command", {}, {}],
+  ["from the agent's own page", { Host: "localhost:4646", Origin: "http://localhost:4646" }, {}],
+  ["from its own page, as the browser says", { Origin: "https://proxy.example", "Sec-Fetch-Site": "same-origin" }, {}],
+  ["from an origin that cors allows", { Origin: PAGE, "Sec-Fetch-Site": "cross-site" }, cors(PAGE)],
+  ["where cors allows all", { Origin: PAGE }, cors("*")],
+  [
+    "where a fixed header allows all, as users of Nomad have it",
+    { Origin: PAGE },
+    { responseHeaders: { "access-control-allow-origin": "*" } },
+  ],
+])("a write %s, is served", async (_, headers, options) => {
+  expect(await ask("DELETE", "/v1/job/web", headers, options)).toMatchObject({ status: 200, asked: 1 });
+});
+
+test.each<[what: string, headers: Record<string, string>, options: HttpOptions]>([
+  ["from a page of another origin", { Origin: PAGE }, {}],
+  ["from what is no origin", { Origin: "null" }, {}],
+  ["from another port of this machine", { Host: "localhost:4646", Origin: "http://localhost:3000" }, {}],
+  ["from another site, without its origin", { "Sec-Fetch-Site": "cross-site" }, {}],
+  ["from an origin that cors does not name", { Origin: PAGE }, cors("http://other.example")],
+])("a write %s, is refused", async (_, headers, options) => {
+  const reply = await ask("DELETE", "/v1/job/web", headers, options);
+  expect(reply).toMatchObject({ status: 403, body: expect.stringContaining("cors.allowed_origins"), asked: 0 });
+  // GET does the same there.
+  expect(await ask("GET", "/v1/client/gc", headers, options)).toMatchObject({ status: 403, asked: 0 });
+});
+
+test("a read from a page of another origin, is served: the browser keeps it from the page", async () => {
+  expect(await ask("GET", "/v1/jobs", { Origin: PAGE, "Sec-Fetch-Site": "cross-site" })).toMatchObject({ status: 200 });
+});
+
+test("a host that is no name of this agent, is refused on loopback, for reads too", async () => {
+  const own = { hostNames: ["steppe.internal"] };
+  for (const Host of ["page.example", "page.example:4646", "localhost.page.example"]) {
+    const reply = await ask("GET", "/v1/jobs", { Host, Origin: `http://${Host}` }, own);
+    expect(reply).toMatchObject({ status: 403, body: expect.stringContaining("http_host_names"), asked: 0 });
+  }
+  for (const Host of ["127.0.0.1:4646", "[::1]:4646", "localhost", "LOCALHOST:1", "steppe.internal:4646", ""]) {
+    expect(await ask("GET", "/v1/jobs", { Host }, own)).toMatchObject({ status: 200 });
+  }
+});

@@ -1,0 +1,54 @@
+// Which requests are taken at all. A browser lets any page send requests to whatever the machine can reach, an agent on
+// loopback too: without these checks a page that a developer visits could run commands.
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { parseParams, queryOf } from "@steppe/api";
+import { quote, SteppeError } from "@steppe/model";
+import type { FastifyInstance } from "fastify";
+import type { CompleteOptions } from "../options.ts";
+import type { AppContext } from "../request.ts";
+import { isUpgrade } from "./websockets.ts";
+
+const LOOPBACK = /^(127\.|::1$|::ffff:127\.)/;
+const ADDRESS = /^(\[[\da-f:.]+\]|[\d.]+|localhost)(:\d+)?$/i;
+const NOT_ALLOWED = "websocket: request origin not allowed by Upgrader.CheckOrigin";
+
+type Options = Pick<CompleteOptions, "hostNames" | "allowedOrigins">;
+
+/** Refuses a request, also one for a websocket, if a web page may not send it or if its query cannot be parsed. */
+export function admission(app: FastifyInstance, context: AppContext): void {
+  app.addHook("preValidation", ({ api, method, raw }, reply, done) => {
+    if (api.match === undefined) return done();
+    const { routes } = api.match;
+    // Some actions can be taken by GET as well.
+    const isRead = (method === "GET" || method === "HEAD") && routes.get("GET") !== routes.get("PUT");
+    admit(raw, !isRead || isUpgrade(reply), context.options);
+    api.params = parseParams(queryOf(raw.url));
+    done();
+  });
+}
+
+/** `isWrite`: the request may change something. */
+function admit({ headers, socket }: IncomingMessage, isWrite: boolean, options: Options): void {
+  const { host = "", origin, upgrade } = headers;
+  if (LOOPBACK.test(socket.localAddress ?? "") && !isOwnHost(host, options)) {
+    const text = `Host ${quote(host)} is no name of this agent: http_host_names lists those that it has`;
+    throw new SteppeError("permission-denied", text);
+  }
+  if (!isWrite || !isForeign(headers, options)) return;
+  const text = `pages of ${origin ?? "other sites"} may change nothing: cors.allowed_origins lists those that may`;
+  throw new SteppeError("permission-denied", upgrade === undefined ? text : NOT_ALLOWED);
+}
+
+/** A name that its owner lets point to 127.0.0.1 makes his page one of the agent's own to a browser. */
+function isOwnHost(host: string, { hostNames }: Options): boolean {
+  return host === "" || ADDRESS.test(host) || hostNames.includes(host.toLowerCase().replace(/:\d*$/, ""));
+}
+
+/** As Go's `http.CrossOriginProtection` judges it. Only browsers send these headers, and pages cannot set them. */
+function isForeign(headers: IncomingHttpHeaders, { allowedOrigins }: Options): boolean {
+  const { origin, host = "" } = headers;
+  if (allowedOrigins.includes("*") || (origin !== undefined && allowedOrigins.includes(origin))) return false;
+  const site = headers["sec-fetch-site"];
+  if (site !== undefined) return site !== "same-origin" && site !== "none";
+  return origin !== undefined && !(URL.canParse(origin) && new URL(origin).host === host.toLowerCase());
+}

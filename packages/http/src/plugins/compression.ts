@@ -1,0 +1,35 @@
+import { pipeline, Readable } from "node:stream";
+import { promisify } from "node:util";
+import { deflate, gzip } from "node:zlib";
+import { chooseEncoding, type Encoding } from "@steppe/api";
+import type { FastifyReply, onSendHookHandler } from "fastify";
+import { createCompressor } from "../reply/stream.ts";
+
+/** Gives the body its final form: compressed if the client accepts that, and left out for HEAD. */
+export const compress: onSendHookHandler = ({ method, headers }, reply, body, done) => {
+  const accepted = chooseEncoding(headers["accept-encoding"]);
+  // Long lists come compressed, so that their clients share that work.
+  const encoding = accepted && !reply.hasHeader("content-encoding") ? accepted : undefined;
+  if (body instanceof Readable) {
+    if (encoding === undefined || reply.hasHeader("content-length")) return done();
+    reply.header("content-encoding", encoding);
+    // Fastify handles the errors of the stream that it is given.
+    return done(null, method === "HEAD" ? body : pipeline(body, createCompressor(encoding), () => undefined));
+  }
+  if (typeof body !== "string" && !Buffer.isBuffer(body)) return done();
+  if (method === "HEAD") {
+    reply.header("content-length", String(Buffer.byteLength(body)));
+    return done(null, "");
+  }
+  if (encoding === undefined || body.length === 0) return done();
+  reply.header("content-encoding", encoding);
+  compressed(reply, body, encoding)
+    .then((packed) => done(null, packed))
+    .catch(done);
+};
+
+/** A payload is compressed once for all its replies, unless a plugin has replaced the body. */
+function compressed({ payload }: FastifyReply, body: string | Buffer, encoding: Encoding): Promise<Buffer> {
+  if (payload?.text === body) return payload.packed(encoding);
+  return promisify(encoding === "gzip" ? gzip : deflate)(body);
+}

@@ -1,0 +1,20 @@
+import type { FastifyInstance } from "fastify";
+import { afterBody } from "../reply/stream.ts";
+import type { AppContext } from "../request.ts";
+import { isUpgrade } from "./websockets.ts";
+
+/** Counts the requests that wait for their replies, and reports how long each took. */
+export function counting(app: FastifyInstance, { needs }: AppContext): void {
+  app.addHook("preValidation", ({ api }, reply, done) => {
+    if (api.match !== undefined && !isUpgrade(reply)) api.startWaiting();
+    done();
+  });
+  // Not `onResponse`, which never runs if the client has gone.
+  app.addHook("onSend", ({ api, method }, reply, body, done) => {
+    afterBody(body, () => {
+      const ms = api.stopWaiting();
+      if (ms !== undefined) needs.served?.(api.match?.prefix ?? "", method, reply.statusCode, ms);
+    });
+    done();
+  });
+}

@@ -1,0 +1,83 @@
+import { posix } from "node:path";
+import { type HttpReply, textReply } from "@steppe/api";
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { covers, type Match, matchSuffix, type Path, pathsOf } from "../paths.ts";
+import { type AppContext, IncomingRequest } from "../request.ts";
+import { type Route, redirect } from "../route.ts";
+import { compress } from "./compression.ts";
+import { isUpgrade } from "./websockets.ts";
+
+declare module "fastify" {
+  interface FastifyContextConfig {
+    path?: Path;
+  }
+}
+
+type Wildcard = { Params: { "*"?: string } };
+
+/** In the order of the `Allow` header. A known path answers 405 to those it does not support, and 404 to any other. */
+const METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"];
+
+/** Registers a fastify route for each path. */
+export function routing(app: FastifyInstance, context: AppContext, routes: readonly Route[]): void {
+  const paths = pathsOf(routes);
+  // Handlers read bodies themselves: the API looks at no Content-Type, not even a malformed one.
+  for (const method of METHODS) app.addHttpMethod(method, { hasBody: false, overrideExisting: true });
+  app.decorateRequest("api");
+  app.addHook<Wildcard>("onRequest", (request, reply, done) => {
+    const match = matchOf(request, paths);
+    const isServed = !isUpgrade(reply) || (match?.routes.get("GET")?.websocket !== undefined && match.id !== "");
+    request.api = new IncomingRequest(context, request.raw, reply.raw, isServed ? match : undefined);
+    done();
+  });
+  // A route's own hooks run last, so other plugins see the body before it is compressed.
+  const hooks: object = { onSend: compress };
+  const wildcards = paths.filter(({ hasId }) => hasId);
+  // Shortest first: the router compiles a node of its tree again each time it splits one.
+  for (const path of paths.toReversed()) {
+    // A path also takes the methods of wildcards above it, or `DELETE /v1/acl/token/self` would delete a token "self".
+    const endpoints = [path, ...wildcards.filter((it) => covers(it, path.prefix))].flatMap((it) => it.endpoints);
+    const method = METHODS.filter((name) => endpoints.some((it) => it.routes.has(name)));
+    app.route({ method, url: path.hasId ? `${path.prefix}*` : path.prefix, config: { path }, handler, ...hooks });
+  }
+  // Answers HEAD, OPTIONS and 405 too: the router compiles code for each method of each path, which slows the start.
+  app.setNotFoundHandler(hooks, handler);
+}
+
+function matchOf(request: FastifyRequest<Wildcard>, paths: readonly Path[]): Match | undefined {
+  const rest = request.params["*"] ?? "";
+  const { path } = request.routeOptions.config;
+  if (path !== undefined) return matchSuffix(path, rest);
+  if (!request.is404 || !METHODS.includes(request.method)) return undefined;
+  const pathname = `/${rest}`;
+  const known = paths.find((it) => covers(it, pathname));
+  return known && matchSuffix(known, pathname.slice(known.prefix.length));
+}
+
+function routeOf({ routes }: Match, method: string): Route | undefined {
+  return routes.get(method === "HEAD" ? "GET" : method);
+}
+
+async function handler(request: FastifyRequest, reply: FastifyReply): Promise<void> {
+  if (isUpgrade(reply) && request.api.match !== undefined) return reply.upgrade();
+  await reply.answer(isUpgrade(reply) ? textReply(404, "") : await answerOf(request));
+  // Fastify would send an empty reply if the handler ended while an `onSend` hook is still at work.
+  if (!reply.sent) await reply;
+}
+
+function answerOf({ api, method, url }: FastifyRequest): HttpReply | Promise<HttpReply> {
+  const { match } = api;
+  if (match === undefined) return notFound(method, url);
+  if (method !== "OPTIONS") return routeOf(match, method)?.handle(api) ?? textReply(405, "Invalid method");
+  const Allow = [...METHODS.filter((name) => routeOf(match, name)), "OPTIONS"].join(", ");
+  return { status: 204, headers: { Allow }, body: "" };
+}
+
+/** A path with extra slashes or dots is redirected to its clean form, as in Nomad. */
+function notFound(method: string, url: string): HttpReply {
+  const path = url.split("?")[0] ?? "";
+  const clean = posix.normalize(path);
+  if (clean === path || !path.startsWith("/")) return textReply(404, "");
+  // Clients turn a write into a GET when they follow a 301.
+  return redirect(method === "GET" ? 301 : 308, clean + url.slice(path.length));
+}

@@ -1,0 +1,25 @@
+import { timer } from "@steppe/model";
+import type { FastifyInstance } from "fastify";
+import { afterBody } from "../reply/stream.ts";
+import type { AppContext } from "../request.ts";
+
+/** On close, blocking queries are answered at once, and other requests have the grace time to finish. */
+export function shutdown(app: FastifyInstance, context: AppContext): void {
+  const { needs, held } = context;
+  let stopTimer: (() => void) | undefined;
+  app.addHook("onSend", ({ api }, reply, body, done) => {
+    if (context.isClosing) reply.header("connection", "close");
+    if (api.isHeld) {
+      afterBody(body, () => held.delete(api));
+      // The head of a stream may have promised to keep the connection.
+      reply.raw.once("finish", () => context.isClosing && app.server.closeIdleConnections());
+    }
+    done();
+  });
+  app.addHook("preClose", async () => {
+    context.isClosing = true;
+    for (const request of held) request.end();
+    stopTimer = timer(needs.clock, context.options.closeGraceMs, () => app.server.closeAllConnections());
+  });
+  app.addHook("onClose", async () => stopTimer?.());
+}

@@ -1,0 +1,108 @@
+// Turns what a route returns into a call of `reply.send`.
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { chooseEncoding, type HttpReply, type JsonList, Payload } from "@steppe/api";
+import type { FastifyInstance, FastifyReply } from "fastify";
+import type { AppContext } from "../request.ts";
+import { ListTexts } from "./list-texts.ts";
+import { sendStream, write } from "./stream.ts";
+
+declare module "fastify" {
+  interface FastifyReply {
+    /** Rejects if a stream fails before its first piece. */
+    answer(answer: HttpReply): void | Promise<void>;
+    /** Holds the text given to `send`, and caches its compressed forms. */
+    payload: Payload | undefined;
+  }
+}
+
+/** Rows of a list that is written in one piece. */
+const SHORT_LIST = 256;
+
+export function replies(app: FastifyInstance, { needs }: AppContext): void {
+  const lists = new ListTexts(needs.clock);
+  app.decorateReply("payload");
+  app.decorateReply("answer", function (answer) {
+    return send(this, answer, lists);
+  });
+}
+
+function send(reply: FastifyReply, answer: HttpReply, lists: ListTexts): void | Promise<void> {
+  const { body } = answer;
+  const { pretty = "0" } = reply.request.api.params;
+  const isPretty = pretty !== "0";
+  if (typeof body === "string") return sendWhole(reply, answer, new Payload(body), isPretty);
+  if (body instanceof Payload) return sendWhole(reply, answer, body, isPretty);
+  if ("rows" in body) {
+    if (isPretty || body.rows.length <= SHORT_LIST) return sendWhole(reply, answer, listPayload(body), isPretty);
+    return sendLongList(withHead(reply, answer), body, lists);
+  }
+  if (Symbol.asyncIterator in body) return sendPieces(reply, answer, body);
+  if (isPretty) return sendWhole(reply, answer, new Payload([...body].join("")), isPretty);
+  return sendPieces(reply, answer, inTurns(body));
+}
+
+function withHead(reply: FastifyReply, { status = 200, type = "application/json", headers }: HttpReply): FastifyReply {
+  reply.code(status).type(type);
+  return headers === undefined ? reply : reply.headers(headers);
+}
+
+function sendWhole(reply: FastifyReply, answer: HttpReply, given: Payload, isPretty: boolean): void {
+  const isIndented = isPretty && answer.type === undefined && (answer.status ?? 200) === 200 && given.bytes > 0;
+  reply.payload = isIndented ? new Payload(`${JSON.stringify(JSON.parse(given.text), null, 4)}\n`) : given;
+  // Without a serializer fastify adds a charset to `application/json`.
+  withHead(reply, answer).serializer(String).send(reply.payload.text);
+}
+
+const listPayloads = new WeakMap<readonly unknown[], Payload>();
+
+/** Kept as long as the rows are: clients that waited for the same list share its text. */
+function listPayload(list: JsonList): Payload {
+  let payload = listPayloads.get(list.rows);
+  if (payload === undefined) {
+    payload = new Payload(list.toJson(list.rows));
+    listPayloads.set(list.rows, payload);
+  }
+  return payload;
+}
+
+function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lists: ListTexts): Promise<void> {
+  const encoding = chooseEncoding(reply.request.headers["accept-encoding"]);
+  if (encoding !== undefined) reply.header("content-encoding", encoding);
+  return sendStream(reply, async (body) => {
+    const text = lists.open(rows, toJson, encoding);
+    try {
+      for (let n = 0; !body.destroyed; n++) {
+        const piece = await text.at(n);
+        if (piece === undefined) break;
+        await lists.send(() => write(body, piece));
+      }
+    } finally {
+      lists.close(text);
+    }
+  });
+}
+
+async function sendPieces(
+  reply: FastifyReply,
+  answer: HttpReply,
+  pieces: AsyncIterable<string | Uint8Array>,
+): Promise<void> {
+  const iterator = pieces[Symbol.asyncIterator]();
+  // Until the first piece is there, a failure can have a status of its own.
+  let next = await iterator.next();
+  try {
+    await sendStream(withHead(reply, answer), async (body) => {
+      for (; next.done !== true && !body.destroyed; next = await iterator.next()) await write(body, next.value);
+    });
+  } finally {
+    await iterator.return?.();
+  }
+}
+
+/** Lets other requests be served between the pieces. */
+async function* inTurns(pieces: Iterable<string>): AsyncGenerator<string, void> {
+  for (const piece of pieces) {
+    yield piece;
+    await nextTurn();
+  }
+}

@@ -1,0 +1,126 @@
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
+import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "@steppe/api";
+import { SteppeError } from "@steppe/model";
+import type { HttpNeeds } from "./needs.ts";
+import type { CompleteOptions } from "./options.ts";
+import type { Match } from "./paths.ts";
+import { readBody } from "./read-body.ts";
+import type { RouteRequest } from "./route.ts";
+
+declare module "fastify" {
+  interface FastifyRequest {
+    /** Set by the first `onRequest` hook. */
+    api: IncomingRequest;
+  }
+}
+
+/** What all requests of one app share. */
+export interface AppContext {
+  readonly needs: HttpNeeds;
+  /** Requests that may wait long, and are ended when the app closes. */
+  readonly held: Set<IncomingRequest>;
+  isClosing: boolean;
+  /** Replaced when the configuration is reloaded. */
+  options: CompleteOptions;
+}
+
+/** One reason for all: the default one is a new exception with its stack trace. */
+const CLIENT_GONE = new Error("the client went away");
+
+/** A request as routes see it. Its signal is made on demand, so a method that answers at once pays nothing for it. */
+export class IncomingRequest implements RouteRequest {
+  readonly needs: HttpNeeds;
+  readonly timeoutMs: number;
+  /** Undefined for an unknown path. */
+  readonly match: Match | undefined;
+  /** Parsed on admission. */
+  params: Params = parseParams("");
+  /** Whether `mayBlock` was called. */
+  isHeld = false;
+  readonly #context: AppContext;
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  #body: Buffer | undefined;
+  #controller: AbortController | undefined;
+  #waitingSinceMs: number | undefined;
+
+  constructor(context: AppContext, request: IncomingMessage, response: ServerResponse, match: Match | undefined) {
+    this.needs = context.needs;
+    this.timeoutMs = context.options.timeoutMs;
+    this.match = match;
+    this.#context = context;
+    this.#request = request;
+    this.#response = response;
+  }
+
+  get id(): string {
+    return this.match?.id ?? "";
+  }
+
+  get headers(): IncomingHttpHeaders {
+    return this.#request.headers;
+  }
+
+  all(name: string): string[] {
+    return allValues(queryOf(this.#request.url), name);
+  }
+
+  async body(): Promise<Buffer> {
+    this.#body ??= await readBody(this.#request, this.#context.options.bodyLimit);
+    return this.#body;
+  }
+
+  get isBodyRead(): boolean {
+    return this.#body !== undefined;
+  }
+
+  bodyPieces(): AsyncIterable<Uint8Array> {
+    return this.#request;
+  }
+
+  fingerprint(): string {
+    const { method, url = "" } = this.#request;
+    return fingerprintOf(`${method} ${url.split("?")[0]}`, this.params, this.#body);
+  }
+
+  /** Aborts when the client goes away, and for a blocking query also when the app closes. */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      const controller = new AbortController();
+      this.#controller = controller;
+      if (this.#response.destroyed) controller.abort(CLIENT_GONE);
+      // It closes too when the reply was given, and then nobody listens any more.
+      else this.#response.once("close", () => this.#response.writableFinished || controller.abort(CLIENT_GONE));
+    }
+    return this.#controller.signal;
+  }
+
+  mayBlock(): void {
+    // How long it waits for a change says nothing about the server.
+    this.stopWaiting();
+    this.isHeld = true;
+    this.#context.held.add(this);
+    if (this.#context.isClosing) this.end();
+  }
+
+  /** Makes a held request answer now. */
+  end(): void {
+    this.#controller ??= new AbortController();
+    this.#controller.abort(new SteppeError("no-quorum", "server is shutting down"));
+  }
+
+  /** Counts the request in `needs.waiting`. */
+  startWaiting(): void {
+    this.#waitingSinceMs = this.needs.clock.monotonicMs();
+    if (this.needs.waiting !== undefined) this.needs.waiting.requests += 1;
+  }
+
+  /** Returns how many milliseconds it waited; undefined if it was not counted. */
+  stopWaiting(): number | undefined {
+    const sinceMs = this.#waitingSinceMs;
+    if (sinceMs === undefined) return undefined;
+    this.#waitingSinceMs = undefined;
+    if (this.needs.waiting !== undefined) this.needs.waiting.requests -= 1;
+    return this.needs.clock.monotonicMs() - sinceMs;
+  }
+}

@@ -1,0 +1,141 @@
+// The files and logs of allocations.
+import { type HttpReply, parseBool } from "@steppe/api";
+import { own, SteppeError } from "@steppe/model";
+import type { RouteRequest } from "../route.ts";
+import type { AgentRoute } from "./access.ts";
+import { askJson, type NodeCall, stream, TASK } from "./client.ts";
+
+const PLAIN_TEXT = "text/plain; charset=utf-8";
+const FILE = { path: "In the allocation's directory." };
+const FOLLOW = {
+  offset: "Bytes.",
+  origin: "`start` or `end`.",
+  follow: "Go on at its end.",
+  plain: "Text, no frames.",
+};
+
+export const clientFileRoutes: readonly AgentRoute[] = [
+  {
+    route: "GET /v1/client/fs/ls/{id}",
+    summary: "List a folder of an allocation",
+    params: FILE,
+    access: "delegated",
+    handle: (request) =>
+      askJson(request, { method: "fs.ls", alloc: allocOf(request), args: { path: request.params.path || "/" } }),
+  },
+  {
+    route: "GET /v1/client/fs/stat/{id}",
+    summary: "Describe a file of an allocation",
+    params: FILE,
+    access: "delegated",
+    handle: (request) =>
+      askJson(request, { method: "fs.stat", alloc: allocOf(request), args: { path: fileName(request) } }),
+  },
+  {
+    route: "GET /v1/client/fs/cat/{id}",
+    summary: "Read a file of an allocation",
+    params: FILE,
+    access: "delegated",
+    handle: (request) =>
+      bytes(request, { method: "fs.read", alloc: allocOf(request), args: { path: fileName(request) } }),
+  },
+  {
+    route: "GET /v1/client/fs/readat/{id}",
+    summary: "Read part of a file",
+    params: { ...FILE, offset: "First byte.", limit: "Number of bytes." },
+    access: "delegated",
+    handle(request) {
+      const alloc = allocOf(request);
+      const path = fileName(request);
+      const { params } = request;
+      const args = {
+        path,
+        offset: position(params.offset ?? "", "offset"),
+        limit: position(params.limit || "0", "limit"),
+      };
+      return bytes(request, { method: "fs.read", alloc, args });
+    },
+  },
+  {
+    route: "GET /v1/client/fs/stream/{id}",
+    summary: "Follow a file, in frames",
+    params: { ...FILE, ...FOLLOW },
+    access: "delegated",
+    handle(request) {
+      const alloc = allocOf(request);
+      const path = fileName(request);
+      const [follow, plain] = [flag(request, "follow", true), flag(request, "plain", false)];
+      const args = { path, ...streamArguments(request), follow, plain };
+      const body = stream(request, { method: "fs.stream", alloc, args });
+      return plain ? { type: PLAIN_TEXT, body } : { body };
+    },
+  },
+  {
+    route: "GET /v1/client/fs/logs/{id}",
+    summary: "Follow a task's output",
+    params: { ...TASK, type: "`stdout` or `stderr`.", ...FOLLOW },
+    access: "delegated",
+    handle(request) {
+      const alloc = allocOf(request);
+      const { task = "", type = "" } = request.params;
+      if (task === "") throw new SteppeError("invalid", "must provide task name");
+      const [follow, plain] = [flag(request, "follow", false), flag(request, "plain", false)];
+      if (type !== "stdout" && type !== "stderr") {
+        throw new SteppeError("invalid", "must provide log type (stdout/stderr)");
+      }
+      const args = { task, type, follow, plain, ...streamArguments(request) };
+      const body = stream(request, { method: "fs.logs", alloc, args });
+      return plain ? { type: PLAIN_TEXT, body } : { body };
+    },
+  },
+];
+
+/** The first piece decides whether the file is text. */
+async function bytes(request: RouteRequest, call: NodeCall): Promise<HttpReply> {
+  const pieces = stream(request, call);
+  const first = (await pieces.next()).value ?? new Uint8Array(0);
+  async function* all() {
+    try {
+      yield first;
+      yield* pieces;
+    } finally {
+      await pieces.return();
+    }
+  }
+  return { type: first.includes(0) ? "application/octet-stream" : PLAIN_TEXT, body: all() };
+}
+
+function allocOf({ id }: RouteRequest): string {
+  if (id === "") throw new SteppeError("invalid", "must provide a valid alloc id");
+  return id;
+}
+
+function fileName(request: RouteRequest): string {
+  const { path } = request.params;
+  if (path === undefined || path === "") throw new SteppeError("invalid", "must provide a file name");
+  return path;
+}
+
+function streamArguments({ params }: RouteRequest): object {
+  const { origin = "", offset = "" } = params;
+  if (origin !== "" && origin !== "start" && origin !== "end") {
+    throw new SteppeError("invalid", "origin must be start or end");
+  }
+  return { origin: origin || "start", offset: position(offset || "0", "offset") };
+}
+
+function position(text: string, name: string): number {
+  const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+  if (Number.isSafeInteger(value)) return value;
+  const cause = `strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`;
+  throw new SteppeError("invalid", `error parsing ${name}: ${cause}`);
+}
+
+function flag({ params }: RouteRequest, name: string, otherwise: boolean): boolean {
+  const text = own(params, name) ?? "";
+  if (text === "") return otherwise;
+  const value = parseBool(text);
+  if (value !== undefined) return value;
+  const cause = `strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`;
+  throw new SteppeError("invalid", `failed to parse ${name} field to boolean: ${cause}`);
+}

@@ -1,0 +1,104 @@
+// The web page: files that packages/ui was built to. They are the same for everybody, so they need no token; what they
+// show comes from the API, which asks for one.
+
+import { readdir, readFile } from "node:fs/promises";
+import { extname, join } from "node:path";
+import { type HttpReply, Payload, textReply } from "@steppe/api";
+import type { PageOptions } from "../options.ts";
+import { json, type Route, type RouteRequest, redirect } from "../route.ts";
+
+const TYPES: ReadonlyMap<string, string> = new Map([
+  [".html", "text/html; charset=utf-8"],
+  [".js", "text/javascript; charset=utf-8"],
+  [".css", "text/css; charset=utf-8"],
+  [".svg", "image/svg+xml"],
+]);
+
+/** The build names these by what is in them. */
+const ASSETS = "assets/";
+
+interface File {
+  readonly type: string;
+  readonly payload: Payload;
+}
+
+export function pageRoutes(page: PageOptions | undefined): readonly Route[] {
+  if (page === undefined) return [];
+  let reading: Promise<ReadonlyMap<string, File>> | undefined;
+  const handle = async (request: RouteRequest) => {
+    reading ??= readFiles(page.folder);
+    const files = await reading.catch((error: unknown) => {
+      // It may be built while the agent runs.
+      reading = undefined;
+      throw error;
+    });
+    return answer(request, page, files);
+  };
+  return [
+    { route: "GET /ui", summary: "Redirect to the web page", handle: () => redirect(307, "ui/") },
+    { route: "GET /ui/{id}", summary: "Read a file of the web page", handle },
+  ];
+}
+
+async function readFiles(folder: string): Promise<ReadonlyMap<string, File>> {
+  const names = await readdir(folder, { recursive: true }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT") return [];
+    throw error;
+  });
+  const files = names.flatMap((name) => {
+    const type = TYPES.get(extname(name));
+    return type === undefined ? [] : [{ name, type }];
+  });
+  const read = async ({ name, type }: { name: string; type: string }) =>
+    [name, { type, payload: new Payload(await readFile(join(folder, name), "utf8")) }] as const;
+  return new Map(await Promise.all(files.map(read)));
+}
+
+function answer(request: RouteRequest, page: PageOptions, files: ReadonlyMap<string, File>): HttpReply {
+  const name = request.id;
+  if (files.size === 0) return textReply(404, "The web page was not built: npm run setup does that in a checkout.");
+  if (name === "agent.json") return json(aboutAgent(request, page));
+  const file = files.get(name === "" ? "index.html" : name);
+  if (file === undefined) {
+    return name.startsWith(ASSETS) ? textReply(404, "") : redirect(307, insidePage(request, name));
+  }
+  const headers = {
+    "Cache-Control": name.startsWith(ASSETS) ? "public, max-age=31536000, immutable" : "no-cache",
+    "X-Content-Type-Options": "nosniff",
+    ...(file.type.startsWith("text/html") && {
+      "Content-Security-Policy": policyOf(name, page),
+      "Referrer-Policy": "no-referrer",
+    }),
+  };
+  return { type: file.type, headers, body: file.payload };
+}
+
+/** What the page cannot learn from the API: that asks for a token, and knows nothing of who shows it. */
+function aboutAgent({ needs }: RouteRequest, { controls, label }: PageOptions): object {
+  return { Region: needs.region, Version: needs.controls.version, Controls: controls ?? null, Label: label ?? null };
+}
+
+/** Other tools print Nomad's addresses, such as `/ui/jobs/web`: the page has the same ones behind a `#`. */
+function insidePage({ params }: RouteRequest, name: string): string {
+  const up = "../".repeat(name.split("/").length - 1) || "./";
+  const path = name.split("/").map(encodeURIComponent).join("/");
+  const query = new URLSearchParams(Object.entries(params).map(([key, value]) => [key, value ?? ""])).toString();
+  return `${up}#/${path}${query === "" ? "" : `?${query}`}`;
+}
+
+/**
+ * Scripts and styles are files of the page alone. The terminal's library writes its styles into the document, so that
+ * page of its own allows them.
+ */
+function policyOf(name: string, { controls }: PageOptions): string {
+  return [
+    "default-src 'none'",
+    "script-src 'self'",
+    `style-src 'self'${name === "terminal.html" ? " 'unsafe-inline'" : ""}`,
+    "img-src 'self' data:",
+    `connect-src 'self'${controls === undefined ? "" : ` ${controls}`}`,
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ].join("; ");
+}

@@ -1,0 +1,150 @@
+// Commands in tasks, over websockets that carry the API's JSON messages both ways.
+
+import { randomUUID } from "node:crypto";
+import { parseBool, targetOf, textReply } from "@steppe/api";
+import { type Call, SteppeError } from "@steppe/model";
+import { type ClientInputRequest, QueryOptions } from "@steppe/proto";
+import type { RawData, WebSocket } from "ws";
+import type { RegionServices } from "../needs.ts";
+import type { Route, RouteRequest } from "../route.ts";
+
+/** The API's close codes are these and an HTTP status. */
+const CLOSE_BASE = 4000;
+
+/** What the node agent is asked for. */
+export interface NodeRequest {
+  readonly AllocID: string;
+  readonly Method: "alloc.exec" | "alloc.action";
+  readonly Arguments: object;
+}
+
+/** Throws `SteppeError` for invalid parameters. */
+type TerminalRequest = (request: RouteRequest, query: QueryOptions, call: Call) => NodeRequest | Promise<NodeRequest>;
+
+/** The handlers of a route that serves only websockets. */
+export function terminal(asked: TerminalRequest): Pick<Route, "handle" | "websocket"> {
+  return {
+    handle: () =>
+      textReply(400, "failed to upgrade connection: websocket: the client is not using the websocket protocol"),
+    websocket: (socket, request) => void serve(socket, asked, request),
+  };
+}
+
+/** Never rejects. */
+async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteRequest): Promise<void> {
+  const leaving = new AbortController();
+  socket.once("close", () => leaving.abort());
+  // What is wrong with a connection ends it; its end is what matters here.
+  socket.on("error", () => leaving.abort());
+  const { signal } = leaving;
+  const call: Call = { signal, timeoutMs: asking.timeoutMs };
+  const inbox = new Inbox(socket, signal);
+  try {
+    const token = parseBool(asking.params.ws_handshake ?? "") === true ? tokenOf(await inbox.next()) : "";
+    await pass(socket, inbox, asked, asking, token, call);
+    socket.close(1000);
+  } catch (error) {
+    if (signal.aborted) return;
+    const status = error instanceof SteppeError ? (STATUS[error.code] ?? 500) : 500;
+    if (!(error instanceof SteppeError)) asking.needs.logger.warn({ err: error }, "exec failed");
+    // The protocol allows 123 bytes of reason.
+    const reason = Buffer.from(error instanceof Error ? error.message : String(error)).subarray(0, 120);
+    socket.close(CLOSE_BASE + status, reason);
+  }
+}
+
+async function pass(
+  socket: WebSocket,
+  inbox: Inbox,
+  asked: TerminalRequest,
+  asking: RouteRequest,
+  token: string,
+  call: Call,
+): Promise<void> {
+  const target = targetOf(asking);
+  const Query = { ...QueryOptions.create(), ...target, AuthToken: token || target.AuthToken };
+  const { clientCalls } = asking.needs.services;
+  const { AllocID, Method, Arguments } = await asked(asking, Query, call);
+  const CallID = randomUUID();
+  const names = { CallID, NodeID: "", AllocID };
+  const request = { Query, ...names, Method, Arguments: JSON.stringify(Arguments), Local: false };
+  const frames = clientCalls.open(request, call)[Symbol.asyncIterator]();
+  // The node says when it has begun: input that comes before would find nobody.
+  const first = await frames.next();
+  passInput(inbox, { Query, CallID, NodeID: "", Local: false }, clientCalls, call).catch((error: unknown) => {
+    if (!call.signal.aborted) asking.needs.logger.warn({ err: error }, "input of exec could not be passed on");
+    socket.terminate();
+  });
+  for (let next = first; next.done !== true; next = await frames.next()) {
+    if (next.value.Data.length > 0) await send(socket, next.value.Data);
+  }
+}
+
+/** In order: each piece waits for the one before it. Ends with the call. */
+async function passInput(
+  inbox: Inbox,
+  names: Omit<ClientInputRequest, "Data">,
+  clientCalls: RegionServices["clientCalls"],
+  call: Call,
+): Promise<void> {
+  for (;;) await clientCalls.input({ ...names, Data: await inbox.next() }, call);
+}
+
+/** What the client sent and nobody has taken yet. */
+class Inbox {
+  readonly #waiting: Uint8Array[] = [];
+  readonly #signal: AbortSignal;
+  #arrived: () => void = () => undefined;
+
+  constructor(socket: WebSocket, signal: AbortSignal) {
+    this.#signal = signal;
+    socket.on("message", (data: RawData) => {
+      this.#waiting.push(bytesOf(data));
+      this.#arrived();
+    });
+    signal.addEventListener("abort", () => this.#arrived());
+  }
+
+  /** Rejects when the connection ends. */
+  async next(): Promise<Uint8Array> {
+    for (;;) {
+      const next = this.#waiting.shift();
+      if (next !== undefined) return next;
+      this.#signal.throwIfAborted();
+      await new Promise<void>((resolve) => {
+        this.#arrived = resolve;
+      });
+    }
+  }
+}
+
+const STATUS: Readonly<Partial<Record<string, number>>> = { invalid: 400, "not-found": 404, "permission-denied": 403 };
+
+/** The first message of a client that asked for a handshake. */
+function tokenOf(message: Uint8Array): string {
+  const value = readJson(Buffer.from(message).toString("utf8")) as
+    | { version?: unknown; auth_token?: unknown }
+    | undefined;
+  if (value?.version !== 1) throw new SteppeError("invalid", `unexpected handshake value: ${String(value?.version)}`);
+  return typeof value.auth_token === "string" ? value.auth_token : "";
+}
+
+export function readJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function bytesOf(data: RawData): Uint8Array {
+  if (Array.isArray(data)) return Buffer.concat(data);
+  return data instanceof ArrayBuffer ? new Uint8Array(data) : data;
+}
+
+function send(socket: WebSocket, data: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    // A piece may be part of a message only where it is larger than any the node sends.
+    socket.send(Buffer.from(data).toString("utf8"), (error) => (error ? reject(error) : resolve()));
+  });
+}

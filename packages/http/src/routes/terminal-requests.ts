@@ -1,0 +1,71 @@
+// What a websocket may ask for: a command of the user's own in a task, or one that the job gives a name.
+
+import { type Params, parseBool } from "@steppe/api";
+import { type Call, own, quote, SteppeError } from "@steppe/model";
+import { JobAllocationsRequest, type QueryOptions } from "@steppe/proto";
+import type { RouteRequest } from "../route.ts";
+import type { AgentRoute } from "./access.ts";
+import { TASK } from "./client.ts";
+import { type NodeRequest, readJson, terminal } from "./terminal-calls.ts";
+
+const TERMINAL = { ...TASK, tty: "Give the command a terminal.", ws_handshake: "The first message is the token." };
+
+export const terminalRoutes: readonly AgentRoute[] = [
+  {
+    route: "GET /v1/client/allocation/{id}/exec",
+    summary: "Run a command in a task, by websocket",
+    params: { command: "A list of words, in JSON.", ...TERMINAL },
+    access: "delegated",
+    ...terminal(exec),
+  },
+  {
+    route: "GET /v1/job/{id}/action",
+    summary: "Run a job's action in a task, by websocket; messages as those of exec",
+    params: {
+      action: "Its name.",
+      group: "Of the allocation, where none is named.",
+      allocID: "The allocation; any that runs unless given.",
+      ...TERMINAL,
+    },
+    access: "delegated",
+    ...terminal(action),
+  },
+];
+
+function exec({ id: AllocID, params }: RouteRequest): NodeRequest {
+  const Arguments = { task: params.task ?? "", command: commandOf(params), tty: ttyOf(params) };
+  return { AllocID, Method: "alloc.exec", Arguments };
+}
+
+async function action({ id: job, params, needs }: RouteRequest, Query: QueryOptions, call: Call): Promise<NodeRequest> {
+  const { action: name = "", task = "", group = "" } = params;
+  if (name === "") throw new SteppeError("invalid", "action name is required");
+  if (task === "") throw new SteppeError("invalid", "task name is required");
+  const Arguments = { job, task, action: name, tty: ttyOf(params) };
+  if (params.allocID !== undefined && params.allocID !== "") {
+    return { AllocID: params.allocID, Method: "alloc.action", Arguments };
+  }
+  // Any will do where nobody says which.
+  const request = { ...JobAllocationsRequest.create(), Query, JobID: job };
+  const { Allocations } = await needs.services.jobs.allocations(request, call);
+  const running = Allocations.find(
+    (it) => (group === "" || it.TaskGroup === group) && own(it.TaskStates, task)?.State === "running",
+  );
+  if (running === undefined) {
+    throw new SteppeError("not-found", `no running allocation of job ${quote(job)} has task ${quote(task)}`);
+  }
+  return { AllocID: running.ID, Method: "alloc.action", Arguments };
+}
+
+function commandOf(params: Params): string[] {
+  const command = readJson(params.command ?? "");
+  if (Array.isArray(command) && command.every((word) => typeof word === "string")) return command;
+  throw new SteppeError("invalid", "failed to marshal command into json: command must be a list of strings");
+}
+
+function ttyOf(params: Params): boolean {
+  const text = params.tty ?? "";
+  const tty = text === "" ? false : parseBool(text);
+  if (tty === undefined) throw new SteppeError("invalid", `tty value is not a boolean: ${JSON.stringify(text)}`);
+  return tty;
+}
