@@ -174,6 +174,26 @@ describe("a connection", () => {
     expect(await reply).toContain(`"Name":"${name}"`);
   });
 
+  it.each(["GET", "HEAD"])(
+    "page token with letters of any script, %s of a long list: its UTF-8 bytes",
+    async (method) => {
+      const Meta = { ...META, NextToken: "default.straße-€" };
+      const { port } = await serve({ answers: { jobs: { list: async () => ({ Jobs: JOBS, Meta }) } } });
+      const { reply } = await talk(port, request(`${method} /v1/jobs`, "Connection: close"));
+      expect(await reply).toContain("X-Nomad-NextToken: default.straße-€\r\n");
+    },
+  );
+
+  it("a stream whose first piece is empty: its head is sent at once", async () => {
+    async function* open(_request: object, { signal }: Call) {
+      yield { Data: new Uint8Array(0) };
+      await once(signal, "abort");
+    }
+    const { port } = await serve({ answers: { clientCalls: { open } } });
+    const { socket } = await talk(port, request("GET /v1/client/fs/stream/a?path=b"));
+    expect((await once(socket, "data"))[0]).toMatch(/^HTTP\/1.1 200 [\s\S]*chunked\r\n\r\n$/);
+  });
+
   it("page token that no header can hold: encoded, and taken so", async () => {
     const NextToken = "a\r\nX-Evil: 1";
     const answers = { jobs: { list: async () => JobListResponse.create({ Meta: { ...META, NextToken } }) } };

@@ -44,4 +44,9 @@ export class RawResponse<Request extends IncomingMessage = IncomingMessage> exte
     if (typeof body !== "string") return super.end(body, done);
     return super.end(Buffer.byteLength(body) === body.length ? body : Buffer.from(body), "latin1", done);
   }
+
+  /** Node's own writes the head as UTF-8, which also encodes those bytes twice. */
+  override flushHeaders(): void {
+    this.write("", "latin1");
+  }
 }
