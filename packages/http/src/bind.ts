@@ -47,17 +47,16 @@ function routesOf<Response>(
   call: (request: ApiRequest, http: RouteRequest) => Response | Promise<Response | Queued>,
   headersOf: (response: Response) => Record<string, string>,
 ): BoundRoute[] {
+  const isPaged = "paging" in method && method.paging !== false;
+  const isQueueable = "queueable" in method && method.queueable !== false;
   return [method.http || []].flat().flatMap((binding) => {
-    const {
-      summary = method.summary,
-      body,
-      reply: { returns },
-    } = binding;
+    const { summary = method.summary, body } = binding;
     const fieldParams = Object.entries<Param<unknown>>(binding.params ?? {});
     const params = {
       ...Object.fromEntries(fieldParams.map(([, [name, , text]]) => [name, text])),
       ...binding.otherParams,
     };
+    const described = { summary, params, body, returns: binding.reply.returns, isPaged, isQueueable };
     const read = binding.request ?? (body === undefined ? undefined : (http: RouteRequest) => readWrite(http, body));
 
     async function handle(http: RouteRequest, missingId: string | undefined): Promise<HttpReply> {
@@ -80,7 +79,7 @@ function routesOf<Response>(
 
     return [binding.route].flat().map((route): BoundRoute => {
       const missingId = route.includes("{id}") ? binding.missingId : undefined;
-      return { route, summary, params, body, returns, binding, handle: (http) => handle(http, missingId) };
+      return { ...described, route, binding, handle: (http) => handle(http, missingId) };
     });
   });
 }
@@ -93,6 +92,7 @@ function withOverride(usual: Route): Route {
   const names = Object.keys(other.binding.otherParams ?? {});
   return {
     ...usual,
+    summary: `${usual.summary}. ${other.summary}`,
     params: { ...usual.params, ...other.params },
     handle: (http) => (names.some((name) => hasParam(http.params, name)) ? other : usual).handle(http),
   };

@@ -14,6 +14,10 @@ export interface Route {
   readonly body?: string | undefined;
   /** Message of the reply, or of each of its rows. */
   readonly returns?: { readonly message: string; readonly isList: boolean } | undefined;
+  /** Takes the parameters that filter and page a list. */
+  readonly isPaged?: boolean;
+  /** Takes `?queue=`. */
+  readonly isQueueable?: boolean;
   handle(request: RouteRequest): HttpReply | Promise<HttpReply>;
   /** Serves a request for a websocket in place of `handle`. */
   websocket?(socket: WebSocket, request: RouteRequest): void;

@@ -56,6 +56,11 @@ export function returning<Response>(message: string, reply: Reply<Response>, isL
   return reply;
 }
 
+/** For JSON that differs from its message, whose schema would mislead generated clients. */
+export function withoutSchema<Response>(reply: Reply<Response>): Reply<Response> {
+  return (...args) => reply(...args);
+}
+
 export function indexHeader(index: number): Record<string, string> {
   return { "X-Nomad-Index": String(index) };
 }

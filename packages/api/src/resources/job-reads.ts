@@ -19,7 +19,7 @@ import type { Fields } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { jobPayload } from "../http/job-payload.ts";
 import { boolParam, parseBool } from "../http/params.ts";
-import { ifFound, one, returning, rows } from "../http/replies.ts";
+import { ifFound, one, returning, rows, withoutSchema } from "../http/replies.ts";
 import { requiredBody } from "../http/target.ts";
 import { statusOf } from "../jobs/job-status.ts";
 import { JOB_ORDER, JobsInOrder } from "../lists/jobs-in-order.ts";
@@ -250,7 +250,7 @@ function statusesBinding(
       const { Jobs, IncludeChildren } = fromJson<JobStatusesRequest>("JobStatusesRequest", await readBody(http));
       return { Jobs, IncludeChildren: boolParam(http.params, "include_children") || IncludeChildren };
     },
-    reply: rows("Jobs", "JobStatusesJob", (job) => JSON.stringify(statusJson(job))),
+    reply: withoutSchema(rows("Jobs", "JobStatusesJob", (job) => JSON.stringify(statusJson(job)))),
   };
 }
 

@@ -13,7 +13,7 @@ import { anybody } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import type { HttpReply } from "../http/exchange.ts";
 import { hasParam, type Params } from "../http/params.ts";
-import { indexHeader, one, rows } from "../http/replies.ts";
+import { indexHeader, one, rows, withoutSchema } from "../http/replies.ts";
 import { variableStub } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
@@ -43,7 +43,7 @@ export const variables: Methods<"variables"> = {
       route: "GET /v1/var/{id}",
       id: "Path",
       missingId,
-      reply: one("Variable", "variable not found", "Variable", (it) => variableJson("Variable", it)),
+      reply: withoutSchema(one("Variable", "variable not found", "Variable", (it) => variableJson("Variable", it))),
     },
     async handle({ Path }, call, region) {
       const { stored, Meta } = await call.read({ kind: "variable", id: variableKey(call.namespace, Path) }, (view) => {
@@ -66,7 +66,7 @@ export const variables: Methods<"variables"> = {
     fromCopy: true,
     http: {
       route: "GET /v1/vars",
-      reply: rows("Variables", "VariableMetadata", (it) => variableJson("VariableMetadata", it)),
+      reply: withoutSchema(rows("Variables", "VariableMetadata", (it) => variableJson("VariableMetadata", it))),
     },
     handle: (_, call) =>
       call.listTable("variables", (view, page) => {
@@ -79,7 +79,7 @@ export const variables: Methods<"variables"> = {
 
   write: {
     kind: "write",
-    summary: "Write a variable, or its lock",
+    summary: "Write a variable",
     access: (access, request) => mayChange(access, request, request.Delete ? "destroy" : "write"),
     queueable: false,
     authoritative: false,

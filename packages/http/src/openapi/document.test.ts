@@ -54,6 +54,23 @@ describe("OpenAPI document", () => {
     });
   });
 
+  test.each([
+    ["get", "/v1/services", "per_page", true],
+    ["post", "/v1/jobs/statuses", "per_page", true],
+    ["get", "/v1/job/{id}/allocations", "per_page", false],
+    ["put", "/v1/jobs", "queue", true],
+    ["put", "/v1/var/{id}", "queue", false],
+  ])("%s %s offers %s as its method declares: %s", (method, path, name, isOffered) => {
+    expect(JSON.stringify(document.paths[path]?.[method]).includes(`/parameters/${name}"`)).toBe(isOffered);
+  });
+
+  test.each(["/v1/vars", "/v1/var/{id}", "/v1/jobs/statuses"])(
+    "%s reshapes its message and claims no schema",
+    (path) => {
+      expect(document.paths[path]?.get).toHaveProperty("responses.200", { description: "Done." });
+    },
+  );
+
   test("the docs page, links it", () => {
     const page = readFileSync(new URL("../../../../docs/compatibility.md", import.meta.url), "utf8");
     expect(page).toContain("/v1/openapi.json");

@@ -38,8 +38,8 @@ function pathsOf(operations: readonly Operation[]): Record<string, Record<string
 }
 
 function described({ path, method, route }: Operation): object {
-  const { summary, body, returns, params = {} } = route;
-  const shared = method === "GET" ? (returns?.isList ? LIST : READ) : WRITE;
+  const { summary, body, params = {}, isPaged, isQueueable } = route;
+  const shared = isPaged ? LIST : method === "GET" ? READ : [...WRITE, ...(isQueueable ? ["queue"] : [])];
   // One of its own means what it says there, and not what it says elsewhere.
   const common = shared.filter((name) => own(params, name) === undefined);
   return {
@@ -98,10 +98,10 @@ const PARAMETERS: Readonly<Record<string, JsonSchema>> = {
   token: { name: "X-Nomad-Token", in: "header", description: "Secret ID of an ACL token.", schema: { type: "string" } },
 };
 
-/** What every read takes, what lists take beside that, and what every write takes. */
+/** What every read takes, what paged lists take beside that, and what every write takes. */
 const READ = ["region", "namespace", "index", "wait", "stale", "max_stale", "consistent", "pretty", "token"];
 const LIST = [...READ, "prefix", "filter", "per_page", "next_token", "reverse"];
-const WRITE = ["region", "namespace", "queue", "idempotencyKey", "token"];
+const WRITE = ["region", "namespace", "idempotencyKey", "token"];
 
 /** Of one route: name, type, what it means. */
 function query(description: string, schema: JsonSchema, name = ""): JsonSchema {
