@@ -111,6 +111,12 @@ describe("event stream route", () => {
     expect(JSON.parse(reply.body.trim().split("\n").at(-1) ?? "")).toEqual({ Error: "too slow" });
   });
 
+  test("index=now is accepted for a single region", async () => {
+    const { reply, calls } = await stream("?region=eu&index=now", [BATCH]);
+    expect(reply.statusCode).toBe(200);
+    expect(calls).toMatchObject([{ region: "eu", request: { Index: 0, FromNow: true } }]);
+  });
+
   test("from now on and without payloads, as dashboards follow all regions", async () => {
     const ofEu = [
       { ...EventBatch.create(), Region: "eu" },
