@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("5: 287c20e327f7");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("6: ecc93bca5381");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("2: 3e21aa78f5bd");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("3: 710b94f5f91d");
 });
 
 test("snapshot files", async () => {

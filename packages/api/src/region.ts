@@ -2,6 +2,7 @@ import {
   type Copies,
   createJobRollouts,
   type Feed,
+  type IsHeard,
   type JobRollouts,
   type QueueParts,
   type RegionsAsked,
@@ -41,6 +42,7 @@ export interface ApiParts {
   readonly copies?: Copies | undefined;
   readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
   readonly forward: Forward;
+  readonly isHeard: IsHeard;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -1,23 +1,30 @@
 import type { Clock, Logger, Random } from "@steppe/model";
-import type { Forward } from "@steppe/regions";
-import { type FederationDuties, proposeTo, type Replica, type ServerSettings } from "@steppe/server";
+import { type FederationDuties, type Membership, proposeTo, type Replica, type ServerSettings } from "@steppe/server";
 import { runAclDuties } from "./authoritative/duties.ts";
+import { decideFailover } from "./failover/decide.ts";
+import { runFailover } from "./failover/loop.ts";
 import { sendWrite } from "./queue/send.ts";
 export interface DutyParts {
   readonly config: ServerSettings;
+  /** Replaced by the simulator's mutants. */
+  readonly decideFailover?: typeof decideFailover | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }
 
-/** What a region's leader does with other regions: it delivers queued writes, and replicates the authoritative one. */
-export function federationDuties(parts: DutyParts, replica: Replica, forward: Forward): FederationDuties {
+/** What a region's leader does with other regions: queued writes, replication of access rules, and failover. */
+export function federationDuties(parts: DutyParts, replica: Replica, membership: Membership): FederationDuties {
   const { acl, region } = parts.config;
   const { view } = replica;
-  const route = (name: string) => forward(name, acl.replicationToken);
+  const route = (name: string) => membership.forward(name, acl.replicationToken);
   return {
     route,
     sendWrite: (owed, call) => sendWrite(owed, route, view, call),
-    run: (signal) => runAclDuties({ ...parts, config: acl, region, view, route, propose: proposeTo(replica) }, signal),
+    async run(term, signal) {
+      const needs = { ...parts, region, view, route, propose: proposeTo(replica) };
+      const failover = { ...needs, known: () => membership.regions(), decide: parts.decideFailover ?? decideFailover };
+      await Promise.all([runAclDuties({ ...needs, config: acl }, signal), runFailover(term, failover, signal)]);
+    },
   };
 }

@@ -33,6 +33,7 @@ export {
 export { combinedMeta, groupUpdate, specChanged } from "./diff.ts";
 export { DISPATCH_PAYLOAD_MAX, type Dispatch, dispatchedChild, dispatchProblem } from "./dispatch.ts";
 export { type ErrorCode, GRPC_STATUS, HTTP_STATUS, isErrorCode, SteppeError } from "./errors.ts";
+export { type FailoverPolicy, failoverPolicyOf } from "./failover.ts";
 export { Fifo } from "./fifo.ts";
 export { type AppendFile, FileError, type FileErrorCode, type Files } from "./files.ts";
 export { compileFilter, type FilterSubject } from "./filter/compile.ts";
@@ -44,7 +45,7 @@ export { fromJson, listToJson, toJson } from "./json.ts";
 export { JsonNumber, parseJson } from "./json-numbers.ts";
 export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions } from "./known-regions.ts";
 export { multiError } from "./multi-error.ts";
-export { copyFor, namesRegions, regionsOf } from "./multiregion.ts";
+export { copyFor, countIn, namesRegions, regionsOf } from "./multiregion.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
 export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./order.ts";
 export {

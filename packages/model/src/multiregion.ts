@@ -1,4 +1,5 @@
-import type { Job, MultiregionRegion } from "@steppe/proto";
+import type { Job, MultiregionRegion, TaskGroup } from "@steppe/proto";
+import { failoverPolicyOf } from "./failover.ts";
 
 /** Whether the job names the regions it runs in. */
 export function namesRegions({ Multiregion }: Pick<Job, "Multiregion">): boolean {
@@ -19,13 +20,26 @@ export function copyFor(job: Job, region: string): Job | undefined {
   return own && inRegion(job, own);
 }
 
-function inRegion(job: Job, { Name, Count, Datacenters, NodePool, Meta }: MultiregionRegion): Job {
+function inRegion(job: Job, { Name, Datacenters, NodePool, Meta }: MultiregionRegion): Job {
   const copy = structuredClone(job);
   copy.Region = Name;
   if (Datacenters.length > 0) copy.Datacenters = [...Datacenters];
   else if (copy.Datacenters.length === 0) copy.Datacenters = ["*"];
   copy.NodePool = NodePool || job.NodePool;
   copy.Meta = { ...job.Meta, ...Meta };
-  for (const group of copy.TaskGroups) if (group.Count === 0) group.Count = Count ?? 1;
+  for (const group of copy.TaskGroups) {
+    // A count that is left out stays so: the minimum of a scaling block may fill it in.
+    if (group.Count !== undefined || isStandby(job, Name)) group.Count = countIn(job, Name, group);
+  }
   return copy;
+}
+
+/** The count that a group of the submitted job has in one region. */
+export function countIn(job: Job, region: string, { Count = 1 }: Pick<TaskGroup, "Count">): number {
+  if (isStandby(job, region)) return 0;
+  return Count || (job.Multiregion?.Regions.find(({ Name }) => Name === region)?.Count ?? 1);
+}
+
+function isStandby(job: Job, region: string): boolean {
+  return failoverPolicyOf(job)?.standbys.includes(region) ?? false;
 }

@@ -46,6 +46,7 @@ export const TRIGGERS = [
   "max-disconnect-timeout",
   "reconnect",
   "alloc-reschedule",
+  "region-failover",
 ] as const;
 export type Trigger = (typeof TRIGGERS)[number];
 

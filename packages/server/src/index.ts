@@ -11,7 +11,7 @@ export { createLeader, type FederationDuties, type Leader, proposeTo, type Serve
 export { Membership, ownMember } from "./membership/membership.ts";
 export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.ts";
 export { requestTimes } from "./metrics/metered.ts";
-export { type CutOff, watchCutOff } from "./replica/cut-off.ts";
+export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { holdHeap, letHeapGrow } from "./replica/heap-growth.ts";
 export { askForRebuild, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";

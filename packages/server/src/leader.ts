@@ -28,7 +28,7 @@ export interface FederationDuties {
   route(region: string): RegionServices;
   sendWrite(owed: OwedWrite, call: Call): Promise<void>;
   /** Runs for as long as this server leads. */
-  run(signal: AbortSignal): Promise<void>;
+  run(term: number, signal: AbortSignal): Promise<void>;
 }
 
 export interface LeaderParts {
@@ -151,7 +151,7 @@ function leaderDuties(parts: DutyParts): ServerDuties {
       const shared = { view: replica.view, clock, random, logger, propose: proposeTo(replica) };
       await Promise.all([
         duties.run(term, signal),
-        federation.run(signal),
+        federation.run(term, signal),
         keys && keepKeys({ ...shared, ...keys, config: config.keyring }, signal),
       ]);
     },

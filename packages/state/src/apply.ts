@@ -18,6 +18,7 @@ import { deregisterService } from "./commands/deregister-service.ts";
 import { dispatchJob } from "./commands/dispatch-job.ts";
 import { completeDrains, migrateAllocations, updateNodeDrain } from "./commands/drains.ts";
 import { evaluateJob, upsertEvaluations } from "./commands/evaluations.ts";
+import { setFailovers, updateRegion } from "./commands/failover.ts";
 import { revertJob, setJobStability, tagJobVersion } from "./commands/job-versions.ts";
 import { launchPeriodic } from "./commands/launch-periodic.ts";
 import { claimLease, releaseLease } from "./commands/lease.ts";
@@ -205,6 +206,10 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
       return changeAcl(state, step, kind.value);
     case "RaiseLogVersion":
       return raiseLogVersion(state, step, kind.value);
+    case "UpdateRegion":
+      return updateRegion(state, step, kind.value);
+    case "SetFailovers":
+      return setFailovers(state, step, kind.value);
     case undefined:
       throw new Error(`entry ${state.index} has a command that this version does not know; upgrade this server`);
     default:

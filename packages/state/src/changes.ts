@@ -3,8 +3,10 @@ import type {
   Deployment,
   Evaluation,
   Job,
+  JobFailover,
   Node,
   NodePool,
+  RegionRecord,
   ServiceRegistration,
   Variable,
 } from "@steppe/proto";
@@ -25,6 +27,7 @@ export const TABLES = [
   "acl",
   "root-keys",
   "queued-writes",
+  "failover",
 ] as const;
 
 export type TableName = (typeof TABLES)[number];
@@ -34,6 +37,12 @@ export type JobKey = string;
 
 export function jobKey(namespace: string, jobId: string): JobKey {
   return `${namespace}/${jobId}`;
+}
+
+/** A row before and after an entry; undefined where there is none. */
+export interface Change<Row> {
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
 }
 
 /**
@@ -81,6 +90,8 @@ export class Changes {
   readonly nodeAllocations: Set<string> = new Set();
   /** Computed classes of nodes that gained free capacity or became usable. */
   readonly freedClasses: Set<string> = new Set();
+  readonly regions: Map<string, Change<RegionRecord>> = new Map();
+  readonly failovers: Map<JobKey, Change<JobFailover>> = new Map();
   lease = false;
   schedulerConfiguration = false;
 

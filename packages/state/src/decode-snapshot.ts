@@ -8,7 +8,7 @@ import type {
   SnapshotHeader,
   SnapshotRecord,
 } from "@steppe/proto";
-import type { TableName } from "./changes.ts";
+import { jobKey, type TableName } from "./changes.ts";
 import { SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
 import { refuseNewerLog } from "./log-version.ts";
 import { SnapshotRecords } from "./snapshot-records.ts";
@@ -101,6 +101,12 @@ class Restore {
         return;
       case "OwedWrite":
         this.#state.queuedWrites.set(kind.value.Queued?.ID ?? "", kind.value);
+        return;
+      case "Region":
+        this.#state.regions.set(kind.value.Region, kind.value);
+        return;
+      case "Failover":
+        this.#state.failovers.set(jobKey(kind.value.Namespace, kind.value.JobID), kind.value);
         return;
       case "Service":
         this.#service(kind.value);

@@ -32,7 +32,7 @@ class MetricNumbers {
 }
 
 /** The newest format. Format 1 is written until the log version is raised, so that older replicas can load it. */
-export const SNAPSHOT_FORMAT = 2;
+export const SNAPSHOT_FORMAT = 3;
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
 
@@ -84,6 +84,8 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   for (const job of state.jobs.byKey.values()) yield { $case: "Job", value: jobRecord(job, placed) };
   for (const owed of state.owed.byJob.values()) yield { $case: "OwedCopies", value: owed };
   for (const owed of state.queuedWrites.values()) yield { $case: "OwedWrite", value: owed };
+  for (const value of state.regions.values()) yield { $case: "Region", value };
+  for (const value of state.failovers.values()) yield { $case: "Failover", value };
   for (const node of state.nodes.nodes) if (node !== undefined) yield { $case: "Node", value: node };
   for (const evaluation of state.evaluations.byId.values()) yield { $case: "Evaluation", value: evaluation };
   for (const entry of state.deployments.byId.values()) {
@@ -112,7 +114,7 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
 function header(state: State): SnapshotHeader {
   return {
     ...SnapshotHeader.create(),
-    Format: state.logVersion === 0 ? 1 : SNAPSHOT_FORMAT,
+    Format: state.logVersion === 0 ? 1 : state.logVersion === 5 ? 2 : SNAPSHOT_FORMAT,
     LogVersion: state.logVersion,
     TableDigests: tableDigests(state),
     Index: state.index,

@@ -8,7 +8,7 @@ export { blanks } from "./commands/root-keys.ts";
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
-export { LOG_VERSION } from "./log-version.ts";
+export { FAILOVER_LOG_VERSION, LOG_VERSION } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";
 export { State } from "./state.ts";
@@ -21,3 +21,4 @@ export { addressFor, type DynamicRange, type HostAddress, type NodeNetworks } fr
 export { capacityOf, isUsable } from "./tables/nodes.ts";
 export { type ServiceKey, serviceKey } from "./tables/services.ts";
 export type { AllocationView, DeploymentView, JobDeploymentsView, JobView, NodeColumns, StateView } from "./view.ts";
+export { wantedCount } from "./wanted-count.ts";

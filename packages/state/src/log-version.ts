@@ -6,7 +6,10 @@ import { done, type Step } from "./step.ts";
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/upgrades.md lists the versions.
  */
-export const LOG_VERSION = 5;
+export const LOG_VERSION = 6;
+
+/** Added failover, the registrations of multiregion jobs, and the results of checks. */
+export const FAILOVER_LOG_VERSION = 6;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

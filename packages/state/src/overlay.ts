@@ -31,6 +31,8 @@ export function withJob(view: StateView, job: Job): StateView {
     rootKeys: view.rootKeys,
     variables: view.variables,
     owed: view.owed,
+    regions: view.regions,
+    failovers: view.failovers,
     queuedWrites: view.queuedWrites,
     jobs: {
       byKey: jobs.byKey,

@@ -1,22 +1,25 @@
 import { own } from "@steppe/model";
-import type {
-  AutopilotConfiguration,
-  Deployment,
-  Evaluation,
-  Job,
-  JobSummary,
-  Lease,
-  Namespace,
-  Node,
-  NodePool,
-  Outcome,
-  OwedCopies,
-  SchedulerConfiguration,
-  ServiceRegistration,
-  Variable,
+import {
+  type AutopilotConfiguration,
+  type Deployment,
+  type Evaluation,
+  type Job,
+  JobChildrenSummary,
+  JobFailover,
+  type JobSummary,
+  type Lease,
+  type Namespace,
+  type Node,
+  type NodePool,
+  type Outcome,
+  type OwedCopies,
+  OwedWrite,
+  RegionRecord,
+  type SchedulerConfiguration,
+  type ServiceRegistration,
+  type Variable,
 } from "@steppe/proto";
-import { JobChildrenSummary, OwedWrite } from "@steppe/proto";
-import { jobKey, TABLES, type TableName, variableKey } from "./changes.ts";
+import { type JobKey, jobKey, TABLES, type TableName, variableKey } from "./changes.ts";
 import { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 import { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 import { Digest, DigestHistory } from "./digest.ts";
@@ -79,6 +82,8 @@ export class State {
   readonly longOutcomes: OutcomeTable = new OutcomeTable(REMEMBER_LONG_NS);
   /** By ID, oldest first: what this region keeps for others. Never changed in place. */
   readonly queuedWrites: DigestedMap<OwedWrite> = new DigestedMap(OwedWrite);
+  readonly regions: DigestedMap<RegionRecord> = new DigestedMap(RegionRecord);
+  readonly failovers: DigestedMap<JobFailover, JobKey> = new DigestedMap(JobFailover);
   readonly pieces: CommandPieces = new CommandPieces();
   /** What makes the state small; nothing is told apart by them. */
   readonly taskForms: TaskForms = new TaskForms();
@@ -122,6 +127,7 @@ export class State {
   removeJob(step: Step, job: JobState): void {
     for (const allocation of job.allocations) this.removeAllocation(step, allocation);
     this.#removeDeployments(step, job);
+    if (this.failovers.has(job.key)) this.putFailover(step, job.key, undefined);
     this.jobs.remove(job);
     step.changes.jobs.add(job.key);
     step.changes.removedJobs.set(job.key, job.job);
@@ -339,6 +345,13 @@ export class State {
     this.queuedWrites.set(ID, owed);
     this.touch(step, "queued-writes", ID);
     this.digest.text(Status);
+  }
+
+  putFailover(step: Step, key: JobKey, after: JobFailover | undefined): void {
+    step.changes.failovers.set(key, { before: this.failovers.get(key), ...step.changes.failovers.get(key), after });
+    if (after === undefined) this.failovers.delete(key);
+    else this.failovers.set(key, after);
+    this.touch(step, "failover", key);
   }
 
   removeQueuedWrite(step: Step, id: string): void {

@@ -30,6 +30,8 @@ export function tableDigests(state: State): Record<Table, number> {
     acl: sum([acl.bootstrapIndex, ...aclTables.map((it) => it.digest)]),
     owed: state.owed.byJob.digest,
     queuedWrites: state.queuedWrites.digest,
+    regions: state.regions.digest,
+    failovers: state.failovers.digest,
     jobs: state.jobs.byKey.size,
     evaluations: state.evaluations.byId.size,
     allocations: state.allocations.byId.size,

@@ -2,6 +2,7 @@ import type {
   AutopilotConfiguration,
   Evaluation,
   Job,
+  JobFailover,
   JobSubmission,
   JobSummary,
   Lease,
@@ -10,6 +11,7 @@ import type {
   NodePool,
   OwedCopies,
   OwedWrite,
+  RegionRecord,
   RootKey,
   ScalingEvent,
   SchedulerConfiguration,
@@ -76,6 +78,8 @@ export interface StateView {
     get(namespace: string, jobId: string): OwedCopies | undefined;
   };
   readonly queuedWrites: ReadonlyMap<string, OwedWrite>;
+  readonly regions: ReadonlyMap<string, RegionRecord>;
+  readonly failovers: ReadonlyMap<JobKey, JobFailover>;
   readonly nodes: NodeColumns;
   readonly namespaces: { readonly byName: ReadonlyMap<string, Namespace>; get(name: string): Namespace | undefined };
   readonly variables: {

@@ -1,4 +1,5 @@
 // What a server answers: to its own HTTP API, to other servers, to node agents.
+
 import {
   type AgentAnswerer,
   type Api,
@@ -12,8 +13,8 @@ import {
   NodeStreams,
   servicesOf,
 } from "@steppe/api";
+import { HeartbeatCollector, ttlFor, watchHeartbeats } from "@steppe/control";
 
-import { HeartbeatCollector, ttlFor } from "@steppe/control";
 import { type Copies, createFeed, type Packing } from "@steppe/federation";
 import { NOTHING_HELD, reportMessage } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
@@ -86,6 +87,7 @@ export function createServed(
     store: opened.local?.store,
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
+    isHeard: watchHeartbeats({ bus, clock, view: replica.view }, leader.duties.timing, stopping),
     feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
     forward,
     peers,

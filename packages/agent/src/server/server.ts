@@ -1,8 +1,8 @@
 // One server process of a region. Owns the order of things: what is started when, and stopped in which order. Decides nothing.
-import type { AgentAnswerer, Api } from "@steppe/api";
 
+import type { AgentAnswerer, Api } from "@steppe/api";
 import type { Leadership } from "@steppe/control";
-import { type Copies, federationDuties, type Packing } from "@steppe/federation";
+import { type Copies, type decideFailover, federationDuties, type Packing } from "@steppe/federation";
 import type { LogGapError } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
@@ -34,6 +34,8 @@ export interface ServerParts {
   readonly config: AgentConfig;
   readonly openRegion: OpenRegion;
   readonly apply: typeof apply;
+  /** Replaced by the simulator's mutants. */
+  readonly decideFailover?: typeof decideFailover | undefined;
   readonly channels: Channels;
   /** Serves these where others reach this server. */
   readonly listen: (implementations: Implementations) => Promise<GrpcServer>;
@@ -103,7 +105,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   }
 
   // 3. What the region's leader does, should it be this server.
-  const federation = federationDuties(parts, replica, membership.forward);
+  const federation = federationDuties(parts, replica, membership);
   const leader = createLeader({ ...parts, federation }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;
 

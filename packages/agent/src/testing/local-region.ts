@@ -78,6 +78,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
+    isHeard: () => true,
     keepsWrites: () => true,
     forward: (name) => others.get(name) ?? services,
     peers: () => ["127.0.0.1:4647"],

@@ -105,6 +105,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   federation: {
     snapshot: "management",
     entries: "management",
+    report: "management",
     takeQueuedWrite: "management",
     queuedWrites: "anybody",
     removeQueuedWrite: "anybody",

@@ -1,9 +1,10 @@
 // What other regions ask of this one with their replication token, and the writes that it has queued for them.
 
 import { isRefusal } from "@steppe/control";
+import { regionReportOf } from "@steppe/federation";
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
 import { type OwedWrite, type QueuedWrite, WriteOptions } from "@steppe/proto";
-import { settled } from "@steppe/server";
+import { refuseIfCutOff, settled } from "@steppe/server";
 import { anybody, management } from "../access/rules.ts";
 import { textReply } from "../http/exchange.ts";
 import { noBody, returning, rows } from "../http/replies.ts";
@@ -29,6 +30,19 @@ export const federation: Methods<"federation"> = {
     fromCopy: false,
     http: false,
     handle: (request, call, { feed }) => feed.entries(request, call),
+  },
+
+  report: {
+    kind: "read",
+    summary: "Report whom this region cannot reach, and how its jobs with failover stand",
+    access: management,
+    merged: false,
+    fromCopy: false,
+    http: false,
+    async handle({ JobsDigest }, _, { replica, view, clock, isHeard }) {
+      refuseIfCutOff(replica.log);
+      return regionReportOf(view, clock.wallNs(), isHeard, JobsDigest);
+    },
   },
 
   queuedWrites: {

@@ -1,4 +1,5 @@
 import type { Job, Multiregion, TaskGroup } from "@steppe/proto";
+import { failoverProblems } from "../failover.ts";
 import { quote } from "../go-text.ts";
 import { nested } from "../multi-error.ts";
 import { isParameterized } from "../periodic.ts";
@@ -43,6 +44,7 @@ export function* validating(job: Job, limits: ValidationLimits): Steps<string[]>
     ...descriptions(job),
     ...metaProblems(job.Meta),
     ...multiregion(job.Multiregion),
+    ...failoverProblems(job),
     ...registration(job, limits),
   ];
 }

@@ -1,0 +1,91 @@
+// What this region tells the others: whom it cannot reach, and how its jobs stand. Any server can answer from its state.
+
+import { hash } from "node:crypto";
+import { failoverPolicyOf, own } from "@steppe/model";
+import type { AllocMetric, GroupReport, Job, JobReport, RegionReport } from "@steppe/proto";
+import {
+  type AllocationView,
+  FAILOVER_LOG_VERSION,
+  isOpen,
+  type JobView,
+  type StateView,
+  wantedCount,
+} from "@steppe/state";
+
+/** Whether a node has sent a heartbeat lately. */
+export type IsHeard = (nodeId: string) => boolean;
+
+/** `knownDigest`: of the jobs that the caller has from an earlier report. */
+export function regionReportOf(view: StateView, Now: number, isHeard: IsHeard, knownDigest: string): RegionReport {
+  const Jobs = failoverJobs(view).map((entry) => jobReportOf(view, entry, isHeard));
+  const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
+  return {
+    Now,
+    // A replica that lags misses the lease's renewals, so this also says that the report is fresh.
+    Deciding: view.logVersion >= FAILOVER_LOG_VERSION && (view.lease?.Expires ?? 0) > Now,
+    LogVersion: view.logVersion,
+    Regions: [...view.regions.values()],
+    Jobs: JobsDigest === knownDigest ? [] : Jobs,
+    JobsDigest,
+  };
+}
+
+/** Those that ask for failover, stopped ones too. */
+export function failoverJobs({ jobs }: StateView): JobView[] {
+  const found: JobView[] = [];
+  for (const entry of jobs.byKey.values()) if (entry.rollout !== 0 && failoverPolicyOf(entry.job)) found.push(entry);
+  return found;
+}
+
+export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = () => true): JobReport {
+  const { job } = entry;
+  const live = Map.groupBy([...entry.allocations].filter(isPlaced), ({ TaskGroup }) => TaskGroup);
+  const Groups = job.TaskGroups.map((group): GroupReport => {
+    const placed = live.get(group.Name) ?? [];
+    const running = placed.filter(({ ClientStatus }) => ClientStatus === "running");
+    const healthy = running.filter((it) => isHealthy(view, it));
+    const Wanted = job.Stop ? 0 : wantedCount(view, job, group);
+    return {
+      Name: group.Name,
+      Own: job.Stop ? 0 : (group.Count ?? 1),
+      Wanted,
+      Placed: placed.length,
+      Running: running.length,
+      Healthy: healthy.length,
+      Current: healthy.filter((it) => it.Job.Version === job.Version && isHeard(it.NodeID)).length,
+      Blocked: placed.length < Wanted && placementFailure(view, job, group.Name) !== undefined,
+    };
+  });
+  // A node that is merely full counts as exhausted: there is one, and the region is not lost.
+  const hasNoNode = ({ Name, Own, Placed }: GroupReport) =>
+    Own > 0 &&
+    Placed === 0 &&
+    (!view.nodes.usable.includes(1) || placementFailure(view, job, Name)?.NodesExhausted === 0);
+  return {
+    Namespace: job.Namespace,
+    JobID: job.ID,
+    Rollout: entry.rollout,
+    Stopped: job.Stop,
+    NoNodes: Groups.some(hasNoNode),
+    Covers: view.failovers.get(entry.key)?.Covers.map(({ Region }) => Region) ?? [],
+    Groups,
+  };
+}
+
+function isPlaced({ terminal, isCanary, ClientStatus }: AllocationView): boolean {
+  return !terminal && !isCanary && ClientStatus !== "unknown";
+}
+
+/** While a deployment judges an allocation, its verdict is awaited. */
+function isHealthy(view: StateView, allocation: AllocationView): boolean {
+  return allocation.isHealthy ?? view.deployments.get(allocation.DeploymentID)?.active !== true;
+}
+
+/** Why the scheduler last left some of the group unplaced, while an evaluation waits to try again. */
+function placementFailure({ evaluations }: StateView, job: Job, group: string): AllocMetric | undefined {
+  const all = [...(evaluations.ofJob(job.Namespace, job.ID)?.ids ?? [])].flatMap((id) => evaluations.get(id) ?? []);
+  return all
+    .filter(isOpen)
+    .flatMap(({ FailedTGAllocs }) => own(FailedTGAllocs, group) ?? [])
+    .at(-1);
+}

@@ -1,0 +1,42 @@
+import { type Job, MultiregionRegion, TaskGroup } from "@steppe/proto";
+import { expect, test } from "vitest";
+import { failoverPolicyOf, failoverProblems } from "./failover.ts";
+import { mockJob } from "./internal.ts";
+import { copyFor } from "./multiregion.ts";
+
+const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name, Count: 2 }));
+const after = { steppe_failover_after: "10s" };
+const jobWith = (Meta: Job["Meta"], fields: Partial<Job> = {}) =>
+  mockJob({ Multiregion: { Strategy: undefined, Regions }, Meta, ...fields });
+
+test("a policy, with its default; a standby's copy has count 0", () => {
+  const job = jobWith({ ...after, steppe_failover_standby: "eu" });
+  expect(failoverProblems(job)).toEqual([]);
+  expect(failoverPolicyOf(job)).toEqual({ afterMs: 10_000, failbackMs: 30_000, standbys: ["eu"] });
+  expect(["us", "eu"].map((it) => copyFor(job, it)?.TaskGroups[0]?.Count)).toEqual([job.TaskGroups[0]?.Count, 0]);
+});
+
+test("other meta, is the user's own", () => {
+  const job = jobWith({ failover_after: "soon", steppe_team: "web" });
+  expect([failoverProblems(job), failoverPolicyOf(job)]).toEqual([[], undefined]);
+});
+
+test.each<[Job["Meta"], Partial<Job>, string]>([
+  [{ steppe_failover_after: "10" }, {}, 'must be a duration of at least 1s, such as "10s", not "10"'],
+  [{ steppe_failover_after: "-5s" }, {}, "must be a duration"],
+  [{ ...after, steppe_failback_after: "" }, {}, "steppe_failback_after must be a duration"],
+  [{ steppe_failover_aftr: "10s" }, {}, 'Unknown meta key "steppe_failover_aftr"'],
+  [{ "STEPPE-FAILOVER-AFTER": "10s" }, {}, "Unknown meta key"],
+  [{ steppe_failback_after: "10s" }, {}, "needs steppe_failover_after"],
+  [{ ...after, steppe_failover_standby: "ap" }, {}, 'names "ap"'],
+  [{ ...after, steppe_failover_standby: "us, eu" }, {}, "leaves no region"],
+  [after, { Type: "batch" }, "is for service jobs"],
+  [after, { Multiregion: undefined }, "needs a multiregion block"],
+  [
+    {},
+    { TaskGroups: [TaskGroup.create({ Name: "web", Meta: after })] },
+    `belongs in the job's meta, not in group "web"`,
+  ],
+])("%o is refused", (meta, fields, reason) => {
+  expect(failoverProblems(jobWith(meta, fields))).toEqual([expect.stringContaining(reason)]);
+});

@@ -1,0 +1,78 @@
+// What a job's meta says about regional failover. It is meta so that the job file stays valid for Nomad's tools.
+
+import { type Job, own } from "@steppe/proto";
+import { quote } from "./go-text.ts";
+import { MILLISECOND, parseDuration, SECOND } from "./time.ts";
+
+const FAILOVER_AFTER = "steppe_failover_after";
+const FAILBACK_AFTER = "steppe_failback_after";
+const STANDBY = "steppe_failover_standby";
+const KEYS: readonly string[] = [FAILOVER_AFTER, FAILBACK_AFTER, STANDBY];
+/** Wide enough to catch a misspelt key, which would otherwise turn failover off without a word. */
+const RESERVED = /^steppe[-_.]?fail[-_.]?(over|back)/i;
+const FAILBACK_DEFAULT = "30s";
+
+export interface FailoverPolicy {
+  readonly afterMs: number;
+  readonly failbackMs: number;
+  /** Regions that run nothing until another one is lost. */
+  readonly standbys: readonly string[];
+}
+
+/** Undefined for a job that does not ask for failover, or was stored with values that are refused today. */
+export function failoverPolicyOf({ Type, Meta, Multiregion }: Job): FailoverPolicy | undefined {
+  if (Multiregion === undefined || (Type || "service") !== "service") return undefined;
+  const afterMs = durationMs(own(Meta, FAILOVER_AFTER) ?? "");
+  const failbackMs = durationMs(own(Meta, FAILBACK_AFTER) ?? FAILBACK_DEFAULT);
+  if (afterMs === undefined || failbackMs === undefined) return undefined;
+  return { afterMs, failbackMs, standbys: standbysOf(Meta) };
+}
+
+export function failoverProblems(job: Job): string[] {
+  const misplaced = misplacedKeys(job);
+  const keys = reservedKeys(job.Meta);
+  if (misplaced.length > 0 || keys.length === 0) return misplaced;
+  const regions = job.Multiregion?.Regions.map(({ Name }) => Name) ?? [];
+  const problems = keys.flatMap((key) => valueProblem(key, job.Meta, regions) ?? []);
+  if (problems.length === 0 && !keys.includes(FAILOVER_AFTER)) problems.push(`Meta ${keys[0]} needs ${FAILOVER_AFTER}`);
+  if (job.Type !== "service") problems.push(`Meta ${keys[0]} is for service jobs, not for type ${quote(job.Type)}`);
+  if (regions.length < 2) problems.push(`Meta ${keys[0]} needs a multiregion block with at least two regions`);
+  return problems;
+}
+
+function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]): string | undefined {
+  if (!KEYS.includes(key)) return `Unknown meta key ${quote(key)}: the keys of failover are ${KEYS.join(", ")}`;
+  const value = own(meta, key) ?? "";
+  if (key !== STANDBY) {
+    if (durationMs(value) !== undefined) return undefined;
+    return `Meta ${key} must be a duration of at least 1s, such as "10s", not ${quote(value)}`;
+  }
+  const standbys = standbysOf(meta);
+  const unknown = standbys.find((name) => !regions.includes(name));
+  if (unknown !== undefined) return `Meta ${key} names ${quote(unknown)}, which is no region of the multiregion block`;
+  return regions.every((name) => standbys.includes(name)) ? `Meta ${key} leaves no region to run the job` : undefined;
+}
+
+/** All regions have to decide by the same policy, and it moves whole jobs. */
+function misplacedKeys({ Multiregion, TaskGroups }: Job): string[] {
+  const inside = (kind: string, { Name, Meta }: { readonly Name: string; readonly Meta: Job["Meta"] }) =>
+    reservedKeys(Meta).map((key) => `Meta key ${quote(key)} belongs in the job's meta, not in ${kind} ${quote(Name)}`);
+  return [
+    ...(Multiregion?.Regions ?? []).flatMap((region) => inside("region", region)),
+    ...TaskGroups.flatMap((group) => [...inside("group", group), ...group.Tasks.flatMap((it) => inside("task", it))]),
+  ];
+}
+
+function reservedKeys(meta: Job["Meta"]): string[] {
+  return Object.keys(meta).filter((key) => RESERVED.test(key));
+}
+
+function standbysOf(meta: Job["Meta"]): string[] {
+  return (own(meta, STANDBY) ?? "").split(/[\s,]+/).filter((name) => name !== "");
+}
+
+/** Regions ask each other twice a second, so anything shorter than a second could not be kept. */
+function durationMs(text: string): number | undefined {
+  const duration = parseDuration(text) ?? 0;
+  return duration >= SECOND ? duration / MILLISECOND : undefined;
+}

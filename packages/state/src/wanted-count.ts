@@ -1,0 +1,10 @@
+import type { Job, TaskGroup } from "@steppe/proto";
+import { jobKey } from "./changes.ts";
+import type { StateView } from "./view.ts";
+
+/** A group's count in this region, with what it has taken over from others or handed to them. */
+export function wantedCount({ failovers }: Pick<StateView, "failovers">, job: Job, group: TaskGroup): number {
+  const decision = failovers.size === 0 ? undefined : failovers.get(jobKey(job.Namespace, job.ID));
+  const extra = decision?.Extra.find(({ Name }) => Name === group.Name)?.Count ?? 0;
+  return Math.max(0, (group.Count ?? 1) + extra);
+}
