@@ -61,7 +61,9 @@ function routesOf<Response>(
 
     async function handle(http: RouteRequest, missingId: string | undefined): Promise<HttpReply> {
       if (missingId !== undefined && http.id === "") throw new SteppeError("invalid", missingId);
-      const request: Mutable<ApiRequest> = { ...method.requestType.create(), ...(read && (await read(http))) };
+      const request: Mutable<ApiRequest> = read
+        ? { ...method.requestType.create(), ...(await read(http)) }
+        : method.requestType.create();
       for (const [field, [name, parse]] of fieldParams) Reflect.set(request, field, parse(http.params, name));
       if (binding.id !== undefined) Reflect.set(request, binding.id, http.id);
       // After the body, which is part of a write's fingerprint.

@@ -55,12 +55,18 @@ function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]
 
 /** All regions have to decide by the same policy, and it moves whole jobs. */
 function misplacedKeys({ Multiregion, TaskGroups }: Job): string[] {
-  const inside = (kind: string, { Name, Meta }: { readonly Name: string; readonly Meta: Job["Meta"] }) =>
-    reservedKeys(Meta).map((key) => `Meta key ${quote(key)} belongs in the job's meta, not in ${kind} ${quote(Name)}`);
-  return [
-    ...(Multiregion?.Regions ?? []).flatMap((region) => inside("region", region)),
-    ...TaskGroups.flatMap((group) => [...inside("group", group), ...group.Tasks.flatMap((it) => inside("task", it))]),
-  ];
+  const problems: string[] = [];
+  const check = (kind: string, parts: readonly { readonly Name: string; readonly Meta: Job["Meta"] }[]) => {
+    for (const { Name, Meta } of parts) {
+      for (const key of reservedKeys(Meta)) {
+        problems.push(`Meta key ${quote(key)} belongs in the job's meta, not in ${kind} ${quote(Name)}`);
+      }
+    }
+  };
+  check("region", Multiregion?.Regions ?? []);
+  check("group", TaskGroups);
+  for (const { Tasks } of TaskGroups) check("task", Tasks);
+  return problems;
 }
 
 function reservedKeys(meta: Job["Meta"]): string[] {

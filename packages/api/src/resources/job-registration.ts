@@ -6,7 +6,6 @@ import {
   type JobRegisterRequest,
   type JobRegisterResponse,
   type JobValidateRequest,
-  type Outcome,
   RegisterJob,
 } from "@steppe/proto";
 import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
@@ -36,16 +35,25 @@ export const jobRegistration = {
       body: "JobRegisterRequest",
       request: (http) => readSubmission(http, "JobRegisterRequest", checkRegistered),
       reply: (response, _, { regionWarnings = [] }: Submission) =>
-        registerJson({ ...response, Warnings: [...regionWarnings, ...response.Warnings] }),
+        registerJson(withWarnings(response, [...regionWarnings, ...response.Warnings])),
     },
-    async handle({ Write, Job: given, ...request }, call, { view, clock, rollouts, jobLimits }) {
+    async handle(request, call, { view, clock, rollouts, jobLimits }) {
+      const { Write, Job: given } = request;
       refuseIfRejecting(view, call);
       const job = rollouts.here(specified(given));
       const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
       const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
       const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources } = request;
-      const options = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources };
-      const Register = { Job: job, ...options, Submission, CheckPlace: true };
+      const Register = {
+        Job: job,
+        EnforceIndex,
+        JobModifyIndex,
+        EvalPriority,
+        PreserveCounts,
+        PreserveResources,
+        Submission,
+        CheckPlace: true,
+      };
       if (!namesRegions(job)) return withWarnings(await call.write("RegisterJob", Register), warnings);
       const named = { ...specified(given), Namespace: job.Namespace };
       const { outcome, late } = await rollouts.register(Write, call, Register, named);
@@ -180,7 +188,7 @@ function specified(job: Job | undefined): Job {
   return job;
 }
 
-function withWarnings(outcome: Outcome, Warnings: string[]): JobRegisterResponse {
+function withWarnings(outcome: JobRegisterResponse, Warnings: string[]): JobRegisterResponse {
   const { EvalID, EvalCreateIndex, JobModifyIndex, Index, JobID } = outcome;
   return { EvalID, EvalCreateIndex, JobModifyIndex, Warnings, Index, JobID };
 }
