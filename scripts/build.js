@@ -30,6 +30,8 @@ const bundle = await rolldown({
     "caller-preload": join(root, "packages/cluster/src/network/caller-preload.ts"),
   },
   platform: "node",
+  // Fastify loads these only for schemas and for `inject`, which the command never uses; each start would parse them.
+  external: ["@fastify/ajv-compiler", "@fastify/fast-json-stringify-compiler", "light-my-request"],
   treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },
   plugins: [bareBuiltins()],
 });

@@ -116,7 +116,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

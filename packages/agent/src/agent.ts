@@ -14,7 +14,7 @@ import {
   type FastifyInstance,
   type HttpNeeds,
 } from "@steppe/http";
-import { JobFileReader } from "@steppe/job-files";
+import { JobFileReader } from "@steppe/job-files/reader";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import {
@@ -35,7 +35,6 @@ import { createAgentAnswerer } from "./agent-calls.ts";
 import { agentControls, type EarlyServers } from "./agent-controls.ts";
 import { agentInformation } from "./agent-information.ts";
 import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
-import { createClient } from "./client.ts";
 import { type AgentConfig, formatEndpoint } from "./config/index.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
@@ -242,6 +241,8 @@ async function serverStart(running: Running): Promise<(needs: StartNeeds) => Pro
 }
 
 async function startClient(running: Running, taskApi: TaskApi, httpAddress: string): Promise<NodeAgent> {
+  // A process that is only a server starts sooner without the drivers.
+  const { createClient } = await import("./client.ts");
   const client = createClient({ ...running, taskApi, ownServer: running.keeper?.server?.rpcAddress, httpAddress });
   if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
   running.startingClient = client;

@@ -1,5 +1,5 @@
 import type { Api, HttpAgent } from "@steppe/api";
-import type { JobFile } from "@steppe/job-files";
+import type { JobFile } from "@steppe/job-files/reader";
 import type { Call, RegionServices } from "@steppe/model";
 import type { Sampled } from "@steppe/server";
 
