@@ -1,5 +1,13 @@
 // Every part of the state is in a digest and in the snapshot. The state is a recorded history with rows in every table.
-import { ClaimLease, type Command, Entry, ServiceRegistration, type SnapshotHeader } from "@steppe/proto";
+import {
+  ClaimLease,
+  type Command,
+  Entry,
+  JobFailover,
+  ServiceRegistration,
+  type SnapshotHeader,
+  UpdateRegion,
+} from "@steppe/proto";
 import { schema } from "@steppe/proto/schema";
 import {
   apply,
@@ -7,6 +15,7 @@ import {
   decodeSnapshot,
   encodeSnapshot,
   LOG_VERSION,
+  SNAPSHOT_FORMAT,
   State,
   tableDigests,
 } from "@steppe/state";
@@ -22,6 +31,10 @@ const whole = new State();
 for (const { payload } of read("cb24cca").entries) apply(whole, whole.index + 1, Entry.decode(payload));
 whole.services.put(ServiceRegistration.create({ ID: "web" }));
 run(whole, { $case: "RaiseLogVersion", value: { Version: 5 } });
+const ofVersion5 = Buffer.concat([...encodeSnapshot(whole)]);
+run(whole, { $case: "RaiseLogVersion", value: { Version: 6 } });
+run(whole, { $case: "UpdateRegion", value: UpdateRegion.create({ Region: "eu", Unreachable: true }) });
+whole.failovers.set("default/web", JobFailover.create({ Namespace: "default", JobID: "web" }));
 const snapshot = Buffer.concat([...encodeSnapshot(whole)]);
 
 test("each table's digest depends on what it holds", () => {
@@ -48,7 +61,7 @@ describe("a snapshot is refused", () => {
     { AutopilotConfiguration: undefined },
     { DeleteIndexes: {} },
     { TableDigests: {} },
-    { Format: 3 },
+    { Format: SNAPSHOT_FORMAT + 1 },
     { LogVersion: LOG_VERSION + 1 },
   ])("with a header of %o", (fields) => {
     const changed = rewriteSnapshot(
@@ -81,7 +94,7 @@ test.each<[string, (state: State) => void]>([
 });
 
 test("the digest of log version 5 stays what it is: servers of different builds compare it", () => {
-  const state = decodeSnapshot(snapshot);
+  const state = decodeSnapshot(ofVersion5);
   run(state, { $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: 1e9, DigestIndex: 1 }) });
   expect(state.digest.value).toBe(8486925649076486);
 });
