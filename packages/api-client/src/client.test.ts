@@ -32,7 +32,14 @@ describe.each(Object.entries({ fetch: fetchTransport, node: nodeTransport() }))(
       response.end(JSON.stringify([request.method, request.headers["x-nomad-token"], await readText(request)]));
     });
     const reply = await api.with({ token: "secret" }).reply("PUT /v1/jobs", { body: { a: 1 } });
-    expect(reply).toEqual({ body: ["PUT", "secret", '{"a":1}'], index: 7, nextToken: "b", missing: ["eu", "us"] });
+    expect(reply).toEqual({
+      body: ["PUT", "secret", '{"a":1}'],
+      index: 7,
+      nextToken: "b",
+      missing: ["eu", "us"],
+      copied: [],
+      lastContactMs: 0,
+    });
   });
 
   test("an error has the status and the agent's text", async () => {

@@ -1,4 +1,4 @@
-import { indexOf, missingRegions, nextToken, readText, tokenHeader } from "./http.ts";
+import { copiedRegions, indexOf, lastContactMs, missingRegions, nextToken, readText, tokenHeader } from "./http.ts";
 import type { Route, Routes, StreamRoute } from "./routes.ts";
 import type { HttpRequest, HttpResponse, Transport } from "./transports.ts";
 
@@ -10,6 +10,10 @@ interface Defaults extends Pick<HttpRequest, "timeoutMs"> {
   /** Default: the agent's own. */
   readonly region?: string | undefined;
   readonly namespace?: string | undefined;
+  /** Any server may answer a read, and a copy may answer for an unreachable region. */
+  readonly stale?: boolean | undefined;
+  /** How long a write may wait for an unreachable region, such as `10m`. */
+  readonly queue?: string | undefined;
 }
 
 export interface Connection extends Defaults {
@@ -38,6 +42,10 @@ export interface Reply<Body> {
   readonly nextToken: string;
   /** The regions that did not answer a request for all regions. */
   readonly missing: readonly string[];
+  /** The regions that a copy answered for. */
+  readonly copied: readonly string[];
+  /** The age of the oldest state in the answer. */
+  readonly lastContactMs: number;
 }
 
 /** A response whose status is not 2xx. The message is the agent's. */
@@ -93,9 +101,9 @@ export class ApiClient<C extends Connection = Connection> {
   }
 
   url(route: Route | StreamRoute, options: CallOptions = {}): string {
-    const { baseUrl = "", region, namespace, id = "", query } = { ...this.connection, ...options };
+    const { baseUrl = "", region, namespace, stale, queue, id = "", query } = { ...this.connection, ...options };
     const search = new URLSearchParams();
-    for (const [name, values] of Object.entries({ region, namespace, ...query })) {
+    for (const [name, values] of Object.entries({ region, namespace, stale: stale || undefined, queue, ...query })) {
       for (const value of [values ?? []].flat()) if (value !== "") search.append(name, String(value));
     }
     // A variable's ID is a path, and keeps its slashes.
@@ -112,6 +120,8 @@ export class ApiClient<C extends Connection = Connection> {
       index: indexOf(response),
       nextToken: nextToken(response),
       missing: missingRegions(response),
+      copied: copiedRegions(response),
+      lastContactMs: lastContactMs(response),
     };
   }
 

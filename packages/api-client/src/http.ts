@@ -17,6 +17,14 @@ export function missingRegions({ headers }: HttpResponse): string[] {
   return headers["steppe-missing-regions"]?.toString().split(", ") ?? [];
 }
 
+export function copiedRegions({ headers }: HttpResponse): string[] {
+  return headers["steppe-copied-regions"]?.toString().split(", ") ?? [];
+}
+
+export function lastContactMs({ headers }: HttpResponse): number {
+  return Number(headers["x-nomad-lastcontact"] ?? 0);
+}
+
 export async function readText(body: HttpResponse["body"]): Promise<string> {
   const decoder = new TextDecoder();
   let text = "";

@@ -9,6 +9,15 @@ export {
   type Query,
   type Reply,
 } from "./client.ts";
-export { missingRegions, nextToken, rawRequest, readLines, readText, tokenHeader } from "./http.ts";
+export {
+  copiedRegions,
+  lastContactMs,
+  missingRegions,
+  nextToken,
+  rawRequest,
+  readLines,
+  readText,
+  tokenHeader,
+} from "./http.ts";
 export type { Route, Routes, StreamRoute } from "./routes.ts";
 export { fetchTransport, nodeTransport, type Transport } from "./transports.ts";

@@ -3,13 +3,14 @@ import type * as proto from "@steppe/proto";
 import type * as json from "./bodies.ts";
 
 type Rows<T> = json.InRegion<T>[];
-type Evaluated = { EvalID: string };
+type Evaluated = { EvalID: string; Warnings?: string };
 
 /** The body of each route's response; `unknown` where no caller reads it. */
 export interface Routes {
   "GET /v1/jobs": Rows<json.JobListStub>;
   "PUT /v1/jobs": json.WithWarnings<proto.JobRegisterResponse>;
   "PUT /v1/jobs/parse": json.Job;
+  "GET /v1/jobs/regions": json.JobRegions[];
   "GET /v1/jobs/statuses": Rows<json.JobStatus>;
   "POST /v1/jobs/statuses": Rows<json.JobStatus>;
   "PUT /v1/validate/job": json.WithWarnings<proto.JobValidateResponse>;
@@ -20,6 +21,7 @@ export interface Routes {
   "GET /v1/job/{id}/deployment": json.Deployment | null;
   "GET /v1/job/{id}/deployments": json.Deployment[];
   "GET /v1/job/{id}/evaluations": json.Evaluation[];
+  "GET /v1/job/{id}/regions": json.JobRegions;
   "GET /v1/job/{id}/services": json.ServiceRegistration[];
   "GET /v1/job/{id}/submission": json.JobSubmission;
   "GET /v1/job/{id}/summary": json.JobSummary;

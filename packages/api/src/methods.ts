@@ -12,6 +12,7 @@ import { events } from "./resources/events.ts";
 import { federation } from "./resources/federation.ts";
 import { jobLaunches } from "./resources/job-launches.ts";
 import { jobReads } from "./resources/job-reads.ts";
+import { jobRegions } from "./resources/job-regions.ts";
 import { jobRegistration } from "./resources/job-registration.ts";
 import { jobScaling } from "./resources/job-scaling.ts";
 import { jobVersions } from "./resources/job-versions.ts";
@@ -36,7 +37,7 @@ const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Servic
   evaluations,
   events,
   federation,
-  jobs: { ...jobReads, ...jobRegistration, ...jobLaunches, ...jobVersions, ...jobScaling },
+  jobs: { ...jobReads, ...jobRegions, ...jobRegistration, ...jobLaunches, ...jobVersions, ...jobScaling },
   keyring,
   namespaces,
   nodePools,

@@ -21,7 +21,7 @@ export {
   type WriteTarget,
 } from "./multiregion/order.ts";
 export { rolloutStatus } from "./multiregion/own-part.ts";
-export { isRefusal } from "./multiregion/refusals.ts";
+export { isRefusal, refusalOf } from "./multiregion/refusals.ts";
 export { type CronTicks, cronError, cronTicks, latestLaunch, nextLaunch } from "./periodic/cron.ts";
 export type { AppliedEntry, OnApplied, Propose, WaitFor } from "./region-log.ts";
 export type { WorkerNeeds, WorkerOptions, WorkerSettings } from "./worker/needs.ts";

@@ -6,7 +6,7 @@ export { type Copies, keepCopies } from "./copies/copies.ts";
 export { createFeed, type Feed } from "./copies/feed.ts";
 export type { CopyRead, FromCopies, LogLevel, ToCopies } from "./copies/messages.ts";
 export type { Packing } from "./copies/packing.ts";
-export { readRegionOrCopy } from "./copies/read-copy.ts";
+export { readCopy, readRegionOrCopy } from "./copies/read-copy.ts";
 export { RegionCopy } from "./copies/region-copy.ts";
 export { federationDuties } from "./duties.ts";
 export { apportion } from "./failover/apportion.ts";
@@ -16,6 +16,9 @@ export { failoverJobs, type IsHeard, jobReportOf, regionReportOf } from "./failo
 export { type Ask, askRegions, metaOf, type RegionAnswer, type RegionsAsked } from "./fan-out/ask-regions.ts";
 export { eventsOfAllRegions } from "./fan-out/events.ts";
 export { listAllRegions } from "./fan-out/lists.ts";
+export { gatherParts, type PartSources } from "./job-regions/gather.ts";
+export { joinParts } from "./job-regions/join.ts";
+export { jobParts, jobsWithParts } from "./job-regions/parts.ts";
 export { createJobRollouts, type JobRollouts } from "./job-rollouts.ts";
 export { Queued, type QueueParts, sendOrQueue } from "./queue/enqueue.ts";
 export { sendWrite } from "./queue/send.ts";

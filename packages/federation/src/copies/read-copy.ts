@@ -14,27 +14,33 @@ export interface CopyReaderParts {
  * region if it is as young as the read's `MaxStale` demands.
  */
 export async function readRegionOrCopy<Request extends object, Response>(
-  { copies, callerAccess }: CopyReaderParts,
-  { region, method, request, call, send }: RemoteCall<Request, Response>,
-  { MaxStale }: QueryOptions,
+  parts: CopyReaderParts,
+  read: RemoteCall<Request, Response>,
+  query: QueryOptions,
 ): Promise<Response> {
-  const readCopy = async (): Promise<Response | undefined> => {
-    const access = await callerAccess();
-    access?.requireGlobal();
-    const rights = access && { isManagement: access.isManagement, rules: access.rules };
-    const ageMaxMs = MaxStale > 0 ? MaxStale / MILLISECOND : Number.POSITIVE_INFINITY;
-    const bytes = await copies.read({ region, method: method.name, request, rights, ageMaxMs }, call);
-    return bytes && method.responseType.decode(bytes);
-  };
   // A token that is unknown here may be one of that region's own.
-  const young = MaxStale > 0 ? await readCopy().catch(undefinedIfDenied) : undefined;
+  const young = query.MaxStale > 0 ? await readCopy(parts, read, query).catch(undefinedIfDenied) : undefined;
   try {
-    return young ?? (await send(request));
+    return young ?? (await read.send(read.request));
   } catch (error) {
-    const copied = isUnreachable(error) ? await readCopy() : undefined;
+    const copied = isUnreachable(error) ? await readCopy(parts, read, query) : undefined;
     if (copied === undefined) throw error;
     return copied;
   }
+}
+
+/** Undefined without a copy that is as young as `MaxStale` demands. */
+export async function readCopy<Request extends object, Response>(
+  { copies, callerAccess }: CopyReaderParts,
+  { region, method, request, call }: Omit<RemoteCall<Request, Response>, "send">,
+  { MaxStale }: QueryOptions,
+): Promise<Response | undefined> {
+  const access = await callerAccess();
+  access?.requireGlobal();
+  const rights = access && { isManagement: access.isManagement, rules: access.rules };
+  const ageMaxMs = MaxStale > 0 ? MaxStale / MILLISECOND : Number.POSITIVE_INFINITY;
+  const bytes = await copies.read({ region, method: method.name, request, rights, ageMaxMs }, call);
+  return bytes && method.responseType.decode(bytes);
 }
 
 function undefinedIfDenied(error: unknown): undefined {

@@ -1,0 +1,126 @@
+// Joins what each region knows of a job into one view. Pure.
+
+import { GroupReport, type JobPart, type JobRegion, type JobRegions, type UndeliveredWrite } from "@steppe/proto";
+import { jobKey } from "@steppe/state";
+
+export interface RegionParts extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {
+  readonly Contact: "reachable" | "unreachable" | "unreadable" | "unknown";
+  /** Undefined if neither the region nor a copy of it answered. */
+  readonly jobs: readonly JobPart[] | undefined;
+}
+
+interface Part extends JobPart {
+  readonly source: RegionParts;
+}
+
+interface JobParts {
+  readonly all: readonly Part[];
+  /** Of the newest registration or global stop. */
+  readonly newest: Part;
+  /** The newest that names regions, which a purge does not. */
+  readonly naming: Part;
+}
+
+interface Row {
+  readonly region: JobRegion;
+  readonly groups: readonly GroupReport[];
+}
+
+const NO_SUCH_REGION = {
+  Contact: "unknown",
+  ContactDescription: "no region of this name is known",
+  Draining: false,
+  jobs: undefined,
+} as const;
+
+/** The jobs that name their regions, in the order of namespace and ID. */
+export function joinParts(sources: readonly RegionParts[]): JobRegions[] {
+  const parts = sources.flatMap((source) => (source.jobs ?? []).map((part) => ({ ...part, source })));
+  return [...Map.groupBy(parts, ({ Namespace, ID }) => jobKey(Namespace, ID))]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([, all]) => {
+      const [newest] = all.sort((a, b) => b.Rollout - a.Rollout);
+      const naming = all.find(({ Named }) => Named.length > 0);
+      return newest && naming ? joinJob(sources, { all, newest, naming }) : [];
+    });
+}
+
+function joinJob(sources: readonly RegionParts[], job: JobParts): JobRegions {
+  const { Namespace, ID, Failover, Named } = job.naming;
+  const leftOver = job.all.filter((part) => part.Named.length > 0 && part.Job?.Status !== "stopped");
+  const names = new Set([...Named, ...leftOver.map(({ source }) => source)].map(({ Region }) => Region));
+  const rows = [...names].map((Region) =>
+    rowOf(sources.find((it) => it.Region === Region) ?? { ...NO_SUCH_REGION, Region }, job),
+  );
+  const Regions = rows.map(({ region }) => region);
+  const counts = { Total: sum(Regions, "Own"), Running: sum(Regions, "Running"), Healthy: sum(Regions, "Healthy") };
+  return { Namespace, ID, Status: statusOf(rows, job), ...counts, Failover, Regions };
+}
+
+function rowOf(source: RegionParts, job: JobParts): Row {
+  const { jobs, ...about } = source;
+  const part = job.all.find((it) => it.source === source);
+  const named = job.naming.Named.find(({ Region }) => Region === source.Region);
+  const reported = part?.Groups ?? [];
+  const isReachable = source.Contact === "reachable";
+  // A region that is behind is measured by what the newest registration asks of it.
+  const isCurrent = part?.Job !== undefined && part.Rollout === job.newest.Rollout;
+  const declared = job.newest.StoppedGlobally ? [] : (named?.Counts ?? []);
+  const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
+  const groups = own.map(({ Name, Own }) => {
+    const running = isReachable ? reported.find((it) => it.Name === Name) : undefined;
+    return GroupReport.create({ ...running, Name, Own });
+  });
+  const region: JobRegion = {
+    ...about,
+    Job: part?.Job,
+    Standby: named?.Standby ?? false,
+    Own: sum(groups, "Own"),
+    Wanted: part?.Job ? sum(reported, "Wanted") : sum(groups, "Own"),
+    Running: isReachable ? sum(reported, "Running") : 0,
+    Healthy: isReachable ? sum(reported, "Healthy") : 0,
+    LastRunning: isReachable ? 0 : sum(reported, "Running"),
+    TakenOver: reported.reduce((total, { Own, Wanted }) => total + Math.max(0, Wanted - Own), 0),
+    Covers: part?.Covers.filter(({ Region }) => Region !== source.Region) ?? [],
+    Blocked: reported.some(({ Blocked }) => Blocked),
+    Differences: jobs === undefined ? [] : differences(part, named !== undefined, job.newest),
+    Undelivered: undelivered(source, part?.Rollout ?? 0, job),
+  };
+  return { region, groups };
+}
+
+function differences(part: Part | undefined, isNamed: boolean, newest: Part): string[] {
+  if (part?.Job === undefined) return newest.StoppedGlobally ? [] : ["does not have the job"];
+  if (newest.StoppedGlobally) return part.Job.Status === "stopped" ? [] : ["has not stopped the job"];
+  if (!isNamed) return ["runs the job, which no longer names it"];
+  return part.Rollout < newest.Rollout ? ["has an older registration"] : part.Differences;
+}
+
+/** Leaves out what a later registration has made obsolete, and what arrived without its sender knowing. */
+function undelivered(to: RegionParts, rollout: number, { all }: JobParts): UndeliveredWrite[] {
+  const isQueued = (it: UndeliveredWrite) => it.QueuedWriteID !== "" && ["waiting", "sent"].includes(it.Status);
+  return all.flatMap(({ Owes, source }) =>
+    Owes.filter((it) => it.To === to.Region && (it.Since > rollout || isQueued(it))).map((it) => ({
+      ...it,
+      From: source.Region,
+      Reason: it.Reason || to.ContactDescription,
+    })),
+  );
+}
+
+function statusOf(rows: readonly Row[], { newest }: JobParts): string {
+  const allAre = (...statuses: string[]) => rows.every(({ region }) => statuses.includes(region.Job?.Status ?? ""));
+  if (newest.StoppedGlobally || allAre("stopped")) return "stopped";
+  if (isShort(rows)) return isShort(rows.filter((it) => it.region.Contact !== "unreadable")) ? "degraded" : "unknown";
+  return allAre("dead", "stopped") ? "complete" : "healthy";
+}
+
+/** By group, because spare instances of one do not make up for another. */
+function isShort(rows: readonly Row[]): boolean {
+  const groups = rows.flatMap((row) => row.groups);
+  return [...Map.groupBy(groups, ({ Name }) => Name).values()].some((it) => sum(it, "Healthy") < sum(it, "Own"));
+}
+
+function sum<Field extends string>(items: readonly Record<Field, number>[], field: Field): number {
+  return items.reduce((total, item) => total + item[field], 0);
+}

@@ -1,0 +1,107 @@
+// What one region knows of its multiregion jobs. It needs only the state, so a copy of the region can answer too.
+
+import { refusalOf } from "@steppe/control";
+import { failoverPolicyOf, own, regionsOf } from "@steppe/model";
+import { type GroupReport, JobPart, type RegionalJob, UndeliveredWrite } from "@steppe/proto";
+import { type JobKey, type JobView, jobKey, type StateView } from "@steppe/state";
+import { ownCounts } from "../failover/counts.ts";
+import { jobReportOf } from "../failover/report.ts";
+
+interface JobName {
+  readonly Namespace: string;
+  readonly ID: string;
+}
+
+/** The jobs here that came from a multiregion registration, and those with writes for other regions. */
+export function jobsWithParts(view: StateView): JobName[] {
+  const names = new Map<JobKey, JobName>();
+  const add = (Namespace: string, ID: string) => names.set(jobKey(Namespace, ID), { Namespace, ID });
+  for (const { job, rollout } of view.jobs.byKey.values()) if (rollout !== 0) add(job.Namespace, job.ID);
+  for (const { Namespace, JobID } of view.owed.byJob.values()) add(Namespace, JobID);
+  for (const { Namespace, ID } of queuedJobWrites(view)) add(Namespace, ID);
+  return [...names.values()];
+}
+
+export function jobParts(view: StateView, names: readonly JobName[]): JobPart[] {
+  const queued = Map.groupBy(queuedJobWrites(view), ({ Namespace, ID }) => jobKey(Namespace, ID));
+  return names.map(({ Namespace, ID }) => {
+    const key = jobKey(Namespace, ID);
+    const entry = view.jobs.byKey.get(key);
+    const newest = view.owed.byJob.get(key);
+    const Rollout = Math.max(entry?.rollout ?? 0, newest?.Rollout ?? 0);
+    return JobPart.create({
+      Namespace,
+      ID,
+      Rollout,
+      StoppedGlobally: newest?.Rollout === Rollout && newest.Job === undefined && (entry?.job.Stop ?? true),
+      Owes: [...owedCopies(view, key), ...(queued.get(key) ?? []).map(({ write }) => write)],
+      ...(entry && describeJob(view, entry)),
+    });
+  });
+}
+
+function describeJob(view: StateView, entry: JobView): Partial<JobPart> {
+  const { job } = entry;
+  const policy = failoverPolicyOf(job);
+  const { Groups } = jobReportOf(view, entry);
+  // A launched job inherits its parent's block, but exists in one region only.
+  const regions = job.ParentID === "" ? regionsOf(job) : [];
+  return {
+    Job: regionalJob(view, entry),
+    Failover: policy !== undefined,
+    Named: regions.map((Region) => ({
+      Region,
+      Standby: policy?.standbys.includes(Region) ?? false,
+      Counts: [...ownCounts(view, entry, Region)].map(([Name, Count]) => ({ Name, Count })),
+    })),
+    Groups: job.Type === "service" || job.Stop ? Groups : Groups.map((group) => withWorkLeft(entry, group)),
+    Covers: view.failovers.get(entry.key)?.Covers ?? [],
+  };
+}
+
+function regionalJob({ deployments }: StateView, { job }: JobView): RegionalJob {
+  const latest = deployments.latest(job.Namespace, job.ID)?.deployment;
+  const deployment = latest?.JobVersion === job.Version ? latest : undefined;
+  return {
+    Version: job.Version,
+    Status: job.Stop ? "stopped" : job.Status,
+    DeploymentID: deployment?.ID ?? "",
+    DeploymentStatus: deployment?.Status ?? "",
+    DeploymentDescription: deployment?.StatusDescription ?? "",
+  };
+}
+
+/** Only a service runs its `count` at all times. Other jobs want what is placed, queued, or failed and not replaced. */
+function withWorkLeft({ job, summary, allocations }: JobView, group: GroupReport): GroupReport {
+  const failed = [...allocations].filter(
+    (it) =>
+      it.TaskGroup === group.Name &&
+      it.ClientStatus === "failed" &&
+      it.DesiredStatus === "run" &&
+      it.NextAllocation === "" &&
+      it.Job.Version === job.Version,
+  );
+  const queued = own(summary.Summary, group.Name)?.Queued ?? 0;
+  const Own = group.Placed + queued + failed.length;
+  return { ...group, Own, Wanted: Own };
+}
+
+function owedCopies(view: StateView, key: JobKey): UndeliveredWrite[] {
+  const owed = view.owed.byJob.get(key);
+  if (owed === undefined) return [];
+  const Kind = owed.Job ? "registration" : owed.Purge ? "purge" : "stop";
+  return owed.Regions.map((To) => {
+    const { Status = "waiting", StatusDescription: Reason = "" } = refusalOf(view, owed, To) ?? {};
+    return UndeliveredWrite.create({ To, Kind, Status, Reason, Since: owed.Rollout });
+  });
+}
+
+function queuedJobWrites({ queuedWrites }: StateView): (JobName & { readonly write: UndeliveredWrite })[] {
+  return [...queuedWrites.values()].flatMap(({ Queued }) => {
+    // `jobs.takeCopy` only records the refusal of an owed copy.
+    if (!Queued?.Method.startsWith("jobs.") || Queued.Method === "jobs.takeCopy" || Queued.Status === "done") return [];
+    const { ID: QueuedWriteID, Region: To, Method: Kind, Status, StatusDescription: Reason, CreateTime } = Queued;
+    const write = UndeliveredWrite.create({ QueuedWriteID, To, Kind, Status, Reason, Since: CreateTime });
+    return { Namespace: Queued.Namespace || "default", ID: Queued.Subject, write };
+  });
+}
