@@ -1,6 +1,6 @@
 import { claimAskOf } from "@steppe/model";
 import type { Evaluation, Job, TaskGroup } from "@steppe/proto";
-import { HoldingsOverlay, type JobView, type StateView } from "@steppe/state";
+import { HoldingsOverlay, type JobView, type StateView, wantedCount } from "@steppe/state";
 import { Candidates } from "./candidates.ts";
 import { Claimant } from "./claims/claimant.ts";
 import type { SchedulerContext } from "./context.ts";
@@ -66,6 +66,10 @@ export class Pass {
 
   get holdings(): HoldingsOverlay {
     return this.#open().holdings;
+  }
+
+  countOf(group: TaskGroup): number {
+    return wantedCount(this.view, this.job, group);
   }
 
   /** Chooses ports and devices for the group's allocations. */
@@ -141,7 +145,7 @@ export class Pass {
       const share = total === 0 ? 0 : (block.Weight ?? SPREAD_WEIGHT) / total;
       const use = isShared && i >= group.Spreads.length ? this.#useOf(block.Attribute) : undefined;
       const values = this.#cache.spreadValues(block.Attribute);
-      return createSpreadBlock(block, values, group.Count ?? 1, share, slots, use);
+      return createSpreadBlock(block, values, this.countOf(group), share, slots, use);
     });
     return new Spreads(made, this.view.nodes);
   }

@@ -140,7 +140,7 @@ function createPlacer(
   const rules = volumes === undefined ? distinct : distinct.and(volumes);
   return new GroupPlacer(
     {
-      count: group.Count ?? 1,
+      count: pass.countOf(group),
       ask: askOf(group),
       occupied,
       rules,

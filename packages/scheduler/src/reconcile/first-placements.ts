@@ -14,8 +14,7 @@ export function firstPlacements(given: GroupOptions): GroupChanges | undefined {
   const begun = beginning(NOTHING, NOTHING_KEPT, given);
   if (isCanarying(begun)) return undefined;
   const wanted: Wanted[] = [];
-  if (!isHeld(rollout, begun))
-    for (let nameIndex = 0; nameIndex < (group.Count ?? 1); nameIndex++) wanted.push({ nameIndex });
+  if (!isHeld(rollout, begun)) for (let nameIndex = 0; nameIndex < given.count; nameIndex++) wanted.push({ nameIndex });
   return {
     group,
     stops: NOTHING,

@@ -16,6 +16,8 @@ import { type Bucket, classify, isGone } from "./rules.ts";
 /** What a group of a service or batch job is compared under. */
 export interface GroupOptions extends GroupCase {
   readonly group: TaskGroup;
+  /** The group's count, with what this region has taken over from others or drained. */
+  readonly count: number;
   /** Whether an older allocation may take the new version over where it is. */
   readonly mayStay: (allocation: AllocationView) => boolean;
 }
@@ -169,10 +171,10 @@ function stopOf(allocation: AllocationView, { view }: Pick<GroupCase, "view">): 
  * Removes from the buckets what is more than the count: first what would migrate, then what is
  * unknown, then older ones whose name a promoted canary has, then the highest names.
  */
-function takeSurplus(sorted: Sorted, { group, updates }: GroupOptions): AllocationView[] {
+function takeSurplus(sorted: Sorted, { count, updates }: GroupOptions): AllocationView[] {
   const away = unreplaced(sorted.unknown);
-  const count = (group.Count ?? 1) - unreplaced(sorted.disconnect).length;
-  const excess = () => Math.max(0, sorted.keep.length + sorted.migrate.length + away.length - count);
+  const most = count - unreplaced(sorted.disconnect).length;
+  const excess = () => Math.max(0, sorted.keep.length + sorted.migrate.length + away.length - most);
   const surplus = new Set([...cutEnd(sorted.migrate, excess()), ...cutEnd(away, excess())]);
   sorted.unknown = sorted.unknown.filter((it) => !surplus.has(it));
   const names = new Set(sorted.keep.filter((it) => updates.isCurrent(it)).map(({ NameIndex }) => NameIndex));
@@ -208,12 +210,12 @@ function divideKept(kept: readonly AllocationView[], { updates, mayStay }: Group
 export function beginning(
   allocations: readonly AllocationView[],
   { inPlace, destructive }: Pick<Kept, "inPlace" | "destructive">,
-  { group, rollout, updates }: GroupOptions,
+  { group, count, rollout, updates }: GroupOptions,
 ): DeploymentState | undefined {
-  if (!rollout.deploys || rollout.status !== "none" || (group.Count ?? 1) === 0) return undefined;
-  const isNew = !allocations.some((it) => updates.isCurrent(it));
+  if (!rollout.deploys || rollout.status !== "none" || count === 0) return undefined;
+  const isNew = group.Count !== 0 && !allocations.some((it) => updates.isCurrent(it));
   if (!isNew && inPlace.length + destructive.length === 0) return undefined;
-  return beginGroup(group, destructive.length > 0 ? (group.Update?.Canary ?? 0) : 0);
+  return beginGroup(group, count, destructive.length > 0 ? (group.Update?.Canary ?? 0) : 0);
 }
 
 /** Each under its name, unless a promoted canary has it. */
@@ -245,7 +247,7 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
   const there = present(sorted);
   const names = new NameIndexes(there.map(({ NameIndex }) => NameIndex));
   const lost = sorted.lost.filter((it) => !isStoppedAtLeisure(it));
-  let room = Math.max(0, (options.group.Count ?? 1) - there.length);
+  let room = Math.max(0, options.count - there.length);
   const wanted: Wanted[] = [];
   for (const previous of [...sorted.replace, ...lost, ...awaitingReplacement(sorted)].slice(0, room)) {
     const replacement = replacementOf(previous, names.prefer(previous.NameIndex), options);

@@ -69,7 +69,7 @@ export class JobRollout {
       deploymentId: this.active?.ID ?? "",
       state: own(this.active?.TaskGroups, group.Name),
       deploys,
-      pending: deploys && this.#waits,
+      pending: deploys && this.#waits && (this.status !== "none" || group.Count !== 0),
     };
   }
 }
@@ -106,13 +106,13 @@ export function isCanarying(state: DeploymentState | undefined): boolean {
 }
 
 /** A group's part in a deployment that begins. */
-export function beginGroup({ Count, Update }: TaskGroup, canaries: number): DeploymentState {
+export function beginGroup({ Update }: TaskGroup, total: number, canaries: number): DeploymentState {
   return DeploymentState.create({
     AutoRevert: Update?.AutoRevert ?? false,
     AutoPromote: Update?.AutoPromote ?? false,
     ProgressDeadline: Update?.ProgressDeadline ?? 0,
     DesiredCanaries: canaries,
-    DesiredTotal: Count ?? 1,
+    DesiredTotal: total,
   });
 }
 

@@ -52,6 +52,7 @@ function reconcile(
     evaluation: pass.evaluation,
     job: pass.job,
     group,
+    count: pass.countOf(group),
     updates,
     rollout: rollout.of(group),
     now: pass.context.now,

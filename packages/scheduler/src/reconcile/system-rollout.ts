@@ -87,7 +87,7 @@ export class GroupOnNodes {
     if (!deploys || status !== "none" || nodes === 0) return undefined;
     if (this.hasCurrent && this.inPlace + this.outdated.size === 0) return undefined;
     const canaries = Math.ceil(((this.group.Update?.Canary ?? 0) * nodes) / 100);
-    return { ...beginGroup(this.group, Math.min(canaries, this.outdated.size)), DesiredTotal: nodes };
+    return beginGroup(this.group, nodes, Math.min(canaries, this.outdated.size));
   }
 
   #most(state: DeploymentState | undefined): number {
