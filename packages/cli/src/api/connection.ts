@@ -14,6 +14,7 @@ export const AGENT_FLAGS = section("General options", {
   region: flag.text("NAME", "Where it is not the agent's own; NOMAD_REGION."),
   namespace: flag.text("NAME", '"default" unless set; "*" is all, for lists. NOMAD_NAMESPACE.'),
   token: flag.text("SECRET", "NOMAD_TOKEN."),
+  stale: flag.switch("Any server may answer reads, and an unreachable region is read from its copy."),
   "ca-cert": flag.text("PATH", "For https: the CA certificate; NOMAD_CACERT."),
   "ca-path": flag.text("DIR", "For https: a folder of CA certificates; NOMAD_CAPATH."),
   "client-cert": flag.text("PATH", "For https: the client certificate; NOMAD_CLIENT_CERT."),
@@ -59,6 +60,7 @@ export function connect(flags: Flags<typeof AGENT_FLAGS>, env: NodeJS.ProcessEnv
     region: flags.region ?? env.NOMAD_REGION ?? "",
     namespace: flags.namespace ?? env.NOMAD_NAMESPACE ?? "",
     token: flags.token ?? env.NOMAD_TOKEN ?? "",
+    stale: flags.stale,
   });
 }
 

@@ -1,10 +1,12 @@
-import type { Allocation, AllocListStub, Node, Routes } from "@steppe/api-client";
+import { type Allocation, type AllocListStub, ApiError, type Node, type Routes } from "@steppe/api-client";
 import { UsageError } from "../command-line.ts";
 import { print, shortId, table } from "../output/print.ts";
 import type { Api } from "./connection.ts";
 
 /** No single thing is meant; what there is to choose from is printed. */
 class AmbiguousError extends Error {}
+
+export class NotFoundError extends Error {}
 
 /** The one whose ID begins so. People give the eight characters that tables show. */
 export async function findById<Kind extends "node" | "allocation" | "deployment" | "evaluation">(
@@ -30,7 +32,7 @@ export async function findById<Kind extends "node" | "allocation" | "deployment"
 }
 
 function notFound(text: string, missing: readonly string[]): Error {
-  return new Error(
+  return new NotFoundError(
     missing.length === 0 ? text : `not found in the regions that answered; it may be in ${missing.join(", ")}`,
   );
 }
@@ -44,8 +46,19 @@ interface FoundJob {
 
 /** The job of that name, or the only one whose name begins so. */
 export async function findJob(api: Api, name: string): Promise<FoundJob> {
+  const { namespace, queue } = api.connection;
+  try {
+    return await matchJob(api, name);
+  } catch (error) {
+    // A write can be queued for a region of which there is no copy to look in.
+    if (queue === undefined || namespace === "*" || !(error instanceof ApiError && error.status >= 500)) throw error;
+    return { ID: name, Namespace: namespace || "default" };
+  }
+}
+
+async function matchJob(api: Api, name: string): Promise<FoundJob> {
   const { namespace } = api.connection;
-  const { body: found, missing } = await api.reply("GET /v1/jobs", { query: { prefix: name } });
+  const { body: found, missing, copied } = await api.reply("GET /v1/jobs", { query: { prefix: name } });
   const exact = found.filter(({ ID }) => ID === name);
   const matching = exact.length > 0 ? exact : found;
   const [only, another] = matching;
@@ -53,6 +66,9 @@ export async function findJob(api: Api, name: string): Promise<FoundJob> {
     throw notFound(`no job "${name}"${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing);
   if (another === undefined)
     return { ID: only.ID, Namespace: only.Namespace ?? (namespace || "default"), Region: only.Region };
+  // The regions of a multiregion job hold one job, not several.
+  if (matching.every((it) => it.Multiregion && it.ID === only.ID && it.Namespace === only.Namespace))
+    return matching.find(({ Region = "" }) => !copied.includes(Region)) ?? only;
   const regions = new Set(matching.map(({ Region }) => Region));
   if (regions.size > 1)
     throw new AmbiguousError(`"${name}" matches jobs in ${[...regions].join(", ")}; choose one with -region`);

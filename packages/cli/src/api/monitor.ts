@@ -1,10 +1,12 @@
 // What a change of a job leads to, told while it happens: the evaluation, its allocations, the deployment.
 import type { Evaluation } from "@steppe/api-client";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
+import { waitingFor } from "../output/job-regions.ts";
 import { failuresByGroup } from "../output/placement.ts";
 import { facts, print, shortId, styled } from "../output/print.ts";
 import { formatTime } from "../output/time.ts";
 import type { Api } from "./connection.ts";
+import { regionsOfJob } from "./job-regions.ts";
 
 const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
 const line = (text: string): void => print(`    ${now()}: ${text}`);
@@ -52,18 +54,36 @@ async function finished(api: Api, id: string): Promise<Evaluation> {
 export async function monitorDeployment(api: Api, id: string, verbose = false): Promise<string> {
   head(`Monitoring deployment "${shortId(id, verbose)}"`);
   let before = "";
+  let waitedFor = "";
   for await (const deployment of api.watch("GET /v1/deployment/{id}", { id })) {
+    const isWaiting = deployment.IsMultiregion && ["pending", "blocked"].includes(deployment.Status);
+    if (isWaiting && deployment.StatusDescription !== waitedFor) {
+      waitedFor = deployment.StatusDescription;
+      const regions = await regionsOfJob(api.with({ namespace: deployment.Namespace }), deployment.JobID);
+      erase(before);
+      before = "";
+      line(`${waitingFor(regions, id)}: ${waitedFor}`);
+    }
     const isOver = ["successful", "failed", "cancelled"].includes(deployment.Status);
     const shown = `${facts(deploymentFacts(deployment, verbose))}\n\n${styled("bold", "Deployed")}\n${deployedGroups(deployment)}`;
     // On a terminal each state takes the place of the last one; elsewhere only the end is told.
     if (process.stdout.isTTY || isOver) {
-      if (before !== "") process.stdout.write(`\x1b[${before.split("\n").length}A\x1b[J`);
+      erase(before);
       before = `\n${indented(shown)}\n`;
       print(before);
     }
     if (isOver) return deployment.Status;
   }
   throw new Error(`deployment ${id} is gone`);
+}
+
+function erase(printed: string): void {
+  if (printed !== "") process.stdout.write(`\x1b[${printed.split("\n").length}A\x1b[J`);
+}
+
+/** On standard error, because scripts read the evaluation's ID from the output. */
+export function printWarnings(warnings: string | undefined): void {
+  if (warnings) process.stderr.write(`Job Warnings:\n${warnings}\n\n`);
 }
 
 function indented(text: string): string {
@@ -78,7 +98,8 @@ export async function changeJob(
   body: object,
   { detach, verbose = false }: { readonly detach: boolean; readonly verbose?: boolean },
 ): Promise<number> {
-  const { EvalID } = await api.call(`PUT /v1/job/{id}/${change}`, { id, body });
+  const { EvalID, Warnings } = await api.call(`PUT /v1/job/{id}/${change}`, { id, body });
+  printWarnings(Warnings);
   if (EvalID !== "" && !detach) return await monitorEvaluation(api, EvalID, verbose);
   print(EvalID === "" ? `Job "${id}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

@@ -3,6 +3,7 @@ import { type Api, apiCommand } from "../api/connection.ts";
 import { findAllocation } from "../api/find.ts";
 import { type FollowOptions, readFile, readOutput } from "../api/follow.ts";
 import { monitorEvaluation } from "../api/monitor.ts";
+import { queueableCommand } from "../api/queue.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
@@ -300,7 +301,7 @@ export const restart = apiCommand({
   },
 });
 
-export const stop = apiCommand({
+export const stop = queueableCommand({
   usage: "alloc stop [options] ALLOC",
   description: "Stops an allocation; its job places another one.",
   flags: { "no-shutdown-delay": flag.switch("Do not wait for shutdown_delay."), ...MONITOR_FLAGS },

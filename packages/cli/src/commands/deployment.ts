@@ -2,6 +2,7 @@ import type { Deployment } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
 import { monitorDeployment, monitorEvaluation } from "../api/monitor.ts";
+import { queueableCommand } from "../api/queue.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { deployedGroups, deploymentFacts } from "../output/deployment.ts";
@@ -64,7 +65,7 @@ export const status = apiCommand({
   },
 });
 
-export const promote = apiCommand({
+export const promote = queueableCommand({
   usage: "deployment promote [options] DEPLOYMENT",
   description: "Goes on from canaries to all instances.",
   flags: { group: flag.list("NAME", "Of that group only; repeatable."), ...MONITOR_FLAGS },
@@ -75,7 +76,7 @@ export const promote = apiCommand({
   },
 });
 
-export const fail = apiCommand({
+export const fail = queueableCommand({
   usage: "deployment fail [options] DEPLOYMENT",
   description: "Ends a deployment as failed; jobs with auto_revert go back to their last stable version.",
   flags: MONITOR_FLAGS,
@@ -84,7 +85,7 @@ export const fail = apiCommand({
   },
 });
 
-export const pause = apiCommand({
+export const pause = queueableCommand({
   usage: "deployment pause [options] DEPLOYMENT",
   description: "Holds a deployment: no more instances are changed until it is resumed.",
   flags: MONITOR_FLAGS,
@@ -94,7 +95,7 @@ export const pause = apiCommand({
   },
 });
 
-export const resume = apiCommand({
+export const resume = queueableCommand({
   usage: "deployment resume [options] DEPLOYMENT",
   description: "Goes on with a deployment that was paused.",
   flags: MONITOR_FLAGS,

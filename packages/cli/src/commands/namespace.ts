@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { ApiError, type Namespace } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
+import { queueableCommand } from "../api/queue.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
@@ -23,7 +24,7 @@ export const list = apiCommand({
   },
 });
 
-export const apply = apiCommand({
+export const apply = queueableCommand({
   usage: "namespace apply [options] NAME\nnamespace apply [options] FILE|-",
   description: `Makes a namespace, or changes what is said of one: by its name, or by a file with name, description, meta, capabilities,
   node_pool_config.`,
@@ -109,7 +110,7 @@ export const inspect = apiCommand({
   },
 });
 
-export const remove = apiCommand({
+export const remove = queueableCommand({
   usage: "namespace delete [options] NAME",
   description: "Deletes a namespace that has no jobs.",
   flags: {},

@@ -1,4 +1,6 @@
 import { apiCommand } from "../api/connection.ts";
+import { regionsOfJobs } from "../api/job-regions.ts";
+import { queueableCommand } from "../api/queue.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
@@ -9,7 +11,7 @@ import { formatSpan } from "../output/time.ts";
 import { readInput } from "../read-input.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
-export const apply = apiCommand({
+export const apply = queueableCommand({
   usage: "node pool apply [options] FILE|-",
   description:
     'Makes a node pool, or changes it: node_pool "name" { description = "…", meta { … }, scheduler_config { … } }',
@@ -89,14 +91,19 @@ export const jobs = apiCommand({
   flags: { ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is needed");
-    const jobs = await api.call("GET /v1/node/pool/{id}/jobs", { id: name, query: pageQuery(flags) });
+    const { body: jobs, copied } = await api.reply("GET /v1/node/pool/{id}/jobs", {
+      id: name,
+      query: pageQuery(flags),
+    });
     if (await printFormatted(flags, jobs)) return 0;
-    print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection));
+    print(
+      jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await regionsOfJobs(api, jobs), copied),
+    );
     return 0;
   },
 });
 
-export const remove = apiCommand({
+export const remove = queueableCommand({
   usage: "node pool delete [options] POOL",
   description: "Deletes a node pool that has no nodes and no jobs.",
   flags: {},

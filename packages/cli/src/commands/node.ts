@@ -1,6 +1,7 @@
 import type { HostStats, Node } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findNode } from "../api/find.ts";
+import { queueableCommand } from "../api/queue.ts";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { secondsOf } from "../duration.ts";
 import { flag } from "../flag.ts";
@@ -159,7 +160,7 @@ const DRAIN_FLAGS = {
 
 type DrainFlags = Flags<typeof DRAIN_FLAGS>;
 
-export const drain = apiCommand({
+export const drain = queueableCommand({
   usage: "node drain -enable|-disable|-monitor [options] NODE",
   description: "Moves allocations away from a node, and tells of each, or ends that.",
   flags: DRAIN_FLAGS,
@@ -215,7 +216,7 @@ async function monitor(api: Api, id: string): Promise<void> {
   say(`Drain complete for node ${id}`);
 }
 
-export const eligibility = apiCommand({
+export const eligibility = queueableCommand({
   usage: "node eligibility -enable|-disable [options] NODE",
   description: "Lets a node take new allocations, or not. What runs there goes on.",
   flags: {

@@ -12,8 +12,8 @@ const save = apiCommand({
   usage: "operator snapshot save [-stale] [options] [FILE]",
   description: `Writes the state of a region into FILE, which appears only when it is whole.
     Unless named, it is steppe-state-DATE-TIME.snap.`,
-  flags: { stale: flag.switch("From any server.") },
-  async run({ api, flags, names }) {
+  flags: {},
+  async run({ api, names }) {
     const now = new Date()
       .toISOString()
       .replace(/[-:]|\..*/g, "")
@@ -23,7 +23,7 @@ const save = apiCommand({
     const temporary = `${file}.${randomUUID().slice(0, 8)}.new`;
     try {
       await pipeline(
-        await api.stream("GET /v1/operator/snapshot", { query: { stale: flags.stale || undefined } }),
+        await api.stream("GET /v1/operator/snapshot"),
         createWriteStream(temporary, { flags: "wx", mode: 0o600, flush: true }),
       );
       const { about, bytes } = await inspectSnapshot(temporary);

@@ -1,12 +1,22 @@
-import type { Connection, Job, JobListStub, JobSummary } from "@steppe/api-client";
+import type { Connection, InRegion, Job, JobListStub, JobRegions, JobSummary } from "@steppe/api-client";
+import { overallHealth } from "./job-regions.ts";
 import { tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";
 
-/** With their health; with their region and namespace where several were asked for. */
+/** With their health; with their region and namespace where several were asked for. `copied`: regions read from a copy. */
 export function jobTable(
-  jobs: readonly (JobListStub & { readonly Region?: string })[],
+  jobs: readonly InRegion<JobListStub>[],
   { region, namespace }: Connection,
+  multiregion: readonly JobRegions[],
+  copied: readonly string[],
 ): string {
+  const byName = new Map(multiregion.map((it) => [`${it.Namespace}/${it.ID}`, it]));
+  const health = ({ Namespace, ID, Region = region ?? "", Multiregion, JobSummary }: InRegion<JobListStub>) => {
+    const whole = Multiregion && byName.get(`${Namespace}/${ID}`);
+    if (whole) return overallHealth(whole);
+    const local = healthOf(JobSummary ?? undefined);
+    return copied.includes(Region) ? `unreachable (copy: ${local})` : local;
+  };
   return tableOf(jobs, [
     ["Region", (it) => it.Region, region === "*"],
     ["ID", (it) => it.ID],
@@ -15,7 +25,7 @@ export function jobTable(
     ["Priority", (it) => it.Priority],
     ["Status", jobStatus],
     ["Submit Date", (it) => formatTime(it.SubmitTime)],
-    ["Health", (it) => healthOf(it.JobSummary ?? undefined)],
+    ["Health", health],
   ]);
 }
 

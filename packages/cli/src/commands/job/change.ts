@@ -3,7 +3,8 @@ import { buffer } from "node:stream/consumers";
 import type { AllocListStub, Job } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
-import { changeJob, monitorEvaluation } from "../../api/monitor.ts";
+import { changeJob, monitorEvaluation, printWarnings } from "../../api/monitor.ts";
+import { queueableCommand, reportQueued } from "../../api/queue.ts";
 import { CapacityLost, reschedule, restartInPlace } from "../../api/restart-allocation.ts";
 import { assignmentOf, type Flags, UsageError } from "../../command-line.ts";
 import { secondsOf } from "../../duration.ts";
@@ -13,7 +14,7 @@ import { facts, print, shortId } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
-export const stop = apiCommand({
+export const stop = queueableCommand({
   usage: "job stop [options] JOB …",
   description: "Stops jobs, and tells what comes of it.",
   flags: {
@@ -26,8 +27,7 @@ export const stop = apiCommand({
   },
   async run({ api, flags, names }) {
     if (names.length === 0) throw new UsageError("JOB is needed");
-    let code = 0;
-    for (const name of names) {
+    const stopJob = async (name: string): Promise<number> => {
       const job = await findJob(api, name);
       const target = api.with({ namespace: job.Namespace });
       const query = {
@@ -36,16 +36,19 @@ export const stop = apiCommand({
         no_shutdown_delay: flags["no-shutdown-delay"],
         eval_priority: flags["eval-priority"],
       };
-      const { EvalID } = await target.call("DELETE /v1/job/{id}", { id: job.ID, query });
-      if (EvalID === "") print(`Job "${job.ID}" stopped`);
-      else if (flags.detach) print(EvalID);
-      else code = Math.max(code, await monitorEvaluation(target, EvalID, flags.verbose));
-    }
+      const { EvalID, Warnings } = await target.call("DELETE /v1/job/{id}", { id: job.ID, query });
+      printWarnings(Warnings);
+      if (EvalID !== "" && !flags.detach) return await monitorEvaluation(target, EvalID, flags.verbose);
+      print(EvalID || `Job "${job.ID}" stopped`);
+      return 0;
+    };
+    let code = 0;
+    for (const name of names) code = Math.max(code, await stopJob(name).catch(reportQueued));
     return code;
   },
 });
 
-export const scale = apiCommand({
+export const scale = queueableCommand({
   usage: "job scale [options] JOB [GROUP] COUNT",
   description: "Changes how many instances a group has, and tells what comes of it.",
   flags: MONITOR_FLAGS,
@@ -67,7 +70,7 @@ function onlyGroup({ TaskGroups }: Job): string {
   throw new UsageError(`name one of the groups ${names.join(", ")}`);
 }
 
-export const evaluate = apiCommand({
+export const evaluate = queueableCommand({
   usage: "job eval [options] JOB",
   description: "Looks at a job again, and places what is missing.",
   flags: { "force-reschedule": flag.switch("Also what has used up its attempts."), ...MONITOR_FLAGS },
@@ -196,7 +199,7 @@ function batchSize(text: string, of: number): number {
   return percent === "%" ? Math.max(1, Math.ceil((of * Number(number)) / 100)) : Number(number);
 }
 
-export const dispatch = apiCommand({
+export const dispatch = queueableCommand({
   usage: "job dispatch [options] JOB [FILE]",
   description: "Starts an instance of a parameterized job, with a file as its payload, or - for standard input.",
   flags: {
@@ -247,7 +250,7 @@ async function untilEnded(api: Api, id: string): Promise<number> {
   return 1;
 }
 
-export const periodicForce = apiCommand({
+export const periodicForce = queueableCommand({
   usage: "job periodic force [options] JOB",
   description: "Launches a periodic job now.",
   flags: MONITOR_FLAGS,

@@ -1,11 +1,21 @@
-import type { AllocListStub, Deployment, Evaluation, Job, JobListStub, JobSummary } from "@steppe/api-client";
+import type {
+  AllocListStub,
+  Deployment,
+  Evaluation,
+  Job,
+  JobListStub,
+  JobRegions,
+  JobSummary,
+} from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
-import { findJob } from "../../api/find.ts";
+import { findJob, NotFoundError } from "../../api/find.ts";
+import { regionsOfJob, regionsOfJobs } from "../../api/job-regions.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
 import { deployedGroups, deploymentFacts } from "../../output/deployment.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
+import { overallHealth, regionsTable, regionsWithHealth } from "../../output/job-regions.ts";
 import { jobStatus, jobTable } from "../../output/jobs.ts";
 import { failuresByGroup, whyWaiting } from "../../output/placement.ts";
 import { facts, print, printSection, shortId, styled, tableOf } from "../../output/print.ts";
@@ -25,26 +35,44 @@ type StatusFlags = Flags<typeof STATUS_FLAGS>;
 export const status = apiCommand({
   usage: "job status [options] [JOB]",
   description: `Lists jobs with their health, or tells all of one: why it waits, if it does, on top.
-  With -region '*': jobs of all regions.`,
+  A multiregion job is shown over all its regions. With -region '*': jobs of all regions.`,
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) return await list(api, flags);
-    const { ID, Namespace, Region = api.connection.region } = await findJob(api, name);
-    const target = api.with({ namespace: Namespace, region: Region });
-    const told = await all(target, ID, flags["all-allocs"]);
-    const { Summary, Allocations, LatestDeployment, Evaluations } = told;
-    if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }])) return 0;
-    describe(told, flags);
-    const { Periodic, ParameterizedJob } = told.job;
-    if (!flags.short && (Periodic != null || ParameterizedJob != null)) await printChildren(target, told.job);
-    return 0;
+    try {
+      return await show(api, name, flags);
+    } catch (error) {
+      if (!(error instanceof NotFoundError)) throw error;
+      // It may be in an unreachable region, or a multiregion job that this region does not have.
+      if (api.connection.region === "*") return await show(api.with({ stale: true }), name, flags);
+      const regions = isForPeople(flags) ? await regionsOfJob(api, name) : undefined;
+      if (regions === undefined) throw error;
+      print(`Job "${name}" is not in this region`);
+      printSection("Regions", regionsWithHealth(regions));
+      return 0;
+    }
   },
 });
 
+const isForPeople = ({ json, t }: StatusFlags): boolean => !json && t === undefined;
+
+async function show(api: Api, name: string, flags: StatusFlags): Promise<number> {
+  const { ID, Namespace, Region = api.connection.region } = await findJob(api, name);
+  const target = api.with({ namespace: Namespace, region: Region });
+  const told = await all(target, ID, flags["all-allocs"]);
+  const { job, Summary, Allocations, LatestDeployment, Evaluations } = told;
+  if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }])) return 0;
+  describe(told, job.Multiregion ? await regionsOfJob(target, ID) : undefined, flags);
+  if (!flags.short && (job.Periodic != null || job.ParameterizedJob != null)) await printChildren(target, job);
+  return 0;
+}
+
 async function list(api: Api, flags: StatusFlags): Promise<number> {
-  const jobs = await api.call("GET /v1/jobs", { query: { meta: flags.t !== undefined } });
-  if (await printFormatted(flags, () => withDetails(api, jobs))) return 0;
-  print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection));
+  const reply = await api.reply("GET /v1/jobs", { query: { meta: flags.t !== undefined } });
+  if (await printFormatted(flags, () => withDetails(api, reply.body))) return 0;
+  // The table marks the rows of a copy, so it can show them unasked.
+  const { body: jobs, copied } = reply.missing.length === 0 ? reply : await api.reply("GET /v1/jobs", { stale: true });
+  print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await regionsOfJobs(api, jobs), copied));
   return 0;
 }
 
@@ -94,7 +122,11 @@ async function all(api: Api, id: string, allAllocations: boolean): Promise<Told>
   return { job, Summary, Allocations, LatestDeployment, Evaluations };
 }
 
-function describe({ job, Summary, Allocations, LatestDeployment, Evaluations }: Told, flags: StatusFlags): void {
+function describe(
+  { job, Summary, Allocations, LatestDeployment, Evaluations }: Told,
+  regions: JobRegions | undefined,
+  flags: StatusFlags,
+): void {
   const isBlocked = Evaluations.some(({ Status }) => Status === "blocked");
   const failed = Evaluations.filter(({ FailedTGAllocs }) => Object.keys(FailedTGAllocs ?? {}).length > 0);
   const latest = failed.reduce<Evaluation | undefined>(
@@ -114,11 +146,13 @@ function describe({ job, Summary, Allocations, LatestDeployment, Evaluations }: 
       ["Namespace", job.Namespace],
       ["Node Pool", job.NodePool],
       ["Status", jobStatus(job)],
+      ...(regions ? [["Health", overallHealth(regions)] as const] : []),
       ["Periodic", job.Periodic != null],
       ["Parameterized", job.ParameterizedJob != null],
     ]),
   );
   if (flags.short) return;
+  if (regions) printSection("Regions", regionsTable(regions));
   printSummary(job, Summary);
   if (flags.evals || flags.verbose) {
     const evaluations = tableOf(Evaluations, [

@@ -1,20 +1,23 @@
 import { existsSync, writeFileSync } from "node:fs";
 import type { Job, JobPlan } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
+import { regionsOfJob } from "../../api/job-regions.ts";
 import { monitorEvaluation } from "../../api/monitor.ts";
+import { queueableCommand } from "../../api/queue.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { JOB_FILE_FLAGS, readJobFile } from "../../job-file/read-job-file.ts";
 import { jobDiff } from "../../output/diff.ts";
 import { printFormatted } from "../../output/formatted.ts";
+import { regionsWithHealth } from "../../output/job-regions.ts";
 import { failuresByGroup } from "../../output/placement.ts";
 import { print, styled } from "../../output/print.ts";
 import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
 const ABOUT_FILE = "FILE: a job file, a URL, or - for standard input. It is read here, not by the agent.";
 
-export const run = apiCommand({
+export const run = queueableCommand({
   usage: "job run [options] FILE",
   description: `Registers a job, new or changed, and tells what comes of it until its deployment is over.
   Exit code 2: something could not be placed.
@@ -50,13 +53,21 @@ export const run = apiCommand({
     if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
     // Periodic jobs and those that wait for a dispatch start nothing now.
     if (EvalID === "" || flags.detach) {
+      await printRegions(target, Job);
       print("Job registration successful");
       if (EvalID !== "") print(`Evaluation ID: ${EvalID}`);
       return 0;
     }
-    return await monitorEvaluation(target, EvalID, flags.verbose);
+    const code = await monitorEvaluation(target, EvalID, flags.verbose);
+    await printRegions(target, Job);
+    return code;
   },
 });
+
+async function printRegions(api: Api, job: Pick<Job, "ID"> & { readonly Multiregion?: unknown }): Promise<void> {
+  const regions = job.Multiregion ? await regionsOfJob(api, job.ID) : undefined;
+  if (regions) print(`${styled("bold", "Regions")}\n${regionsWithHealth(regions)}\n`);
+}
 
 const planJob = apiCommand({
   usage: "job plan [options] FILE",

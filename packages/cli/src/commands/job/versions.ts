@@ -2,6 +2,7 @@ import type { JobSubmission } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob } from "../../api/monitor.ts";
+import { queueableCommand } from "../../api/queue.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { jobDiff } from "../../output/diff.ts";
@@ -89,7 +90,7 @@ function printVariables({ Variables, VariableFlags }: JobSubmission): void {
   process.stderr.write(`\n${[...flags, Variables].filter((text) => text !== "").join("\n")}\n`);
 }
 
-export const revert = apiCommand({
+export const revert = queueableCommand({
   usage: "job revert [options] JOB VERSION|TAG",
   description: "Goes back to an older version of a job, which becomes its newest one.",
   flags: MONITOR_FLAGS,
@@ -107,7 +108,7 @@ export const revert = apiCommand({
   },
 });
 
-export const promote = apiCommand({
+export const promote = queueableCommand({
   usage: "job promote [options] JOB",
   description: "Goes on from the canaries of a job's deployment to all instances.",
   flags: { group: flag.list("NAME", "Of that group only; repeatable."), ...MONITOR_FLAGS },

@@ -1,0 +1,52 @@
+// `-queue`: a write waits for an unreachable region instead of failing.
+import { readText, type Transport } from "@steppe/api-client";
+import type { Command, Declaration } from "../command.ts";
+import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
+import { secondsOf } from "../duration.ts";
+import { flag } from "../flag.ts";
+import { print } from "../output/print.ts";
+import { type Api, apiCommand } from "./connection.ts";
+
+const QUEUE_FLAGS = {
+  queue: flag.text("SPAN", "If the region is unreachable, queue the write for this long, such as 10m; 24h at most."),
+};
+
+/** Thrown in place of a write's result, so that no command goes on as if it were done. */
+class Queued extends Error {}
+
+/** An `apiCommand` whose write can be queued. */
+export function queueableCommand<F extends FlagTable>(declaration: Declaration<F, { readonly api: Api }>): Command {
+  return apiCommand({
+    ...declaration,
+    flags: { ...declaration.flags, ...QUEUE_FLAGS },
+    run: (input) => declaration.run({ ...input, api: withQueue(input.api, input.flags) }).catch(reportQueued),
+  });
+}
+
+/** For `catch`: returns the exit code for a queued write, and rethrows anything else. */
+export function reportQueued(error: unknown): number {
+  if (!(error instanceof Queued)) throw error;
+  print(error.message);
+  return 0;
+}
+
+function withQueue(api: Api, { queue }: Flags<typeof QUEUE_FLAGS>): Api {
+  if (queue === undefined) return api;
+  const seconds = secondsOf("queue", queue);
+  if (seconds === 0 || seconds > 86_400)
+    throw new UsageError(`-queue needs a span above 0 and up to 24h, got "${queue}"`);
+  const send = api.connection.transport;
+  const transport: Transport = async (request) => {
+    const response = await send(request);
+    if (response.status === 202) {
+      const { QueuedWriteID } = JSON.parse(await readText(response.body));
+      throw new Queued(
+        `Queued, not done yet: it waits up to ${queue} for the region\nQueued Write ID: ${QueuedWriteID}`,
+      );
+    }
+    // Commands look up what they change. For an unreachable region, only its copy can answer that.
+    const needsCopy = request.method === "GET" && response.status >= 500;
+    return needsCopy ? await send({ ...request, url: `${request.url}&stale` }) : response;
+  };
+  return api.with({ transport, queue: `${seconds}s` });
+}

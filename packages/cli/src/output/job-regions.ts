@@ -1,0 +1,80 @@
+import type { JobRegion, JobRegions } from "@steppe/api-client";
+import { facts, styled, tableOf } from "./print.ts";
+import { formatSpan, formatWhen } from "./time.ts";
+
+/** Such as `degraded: 2/4 running (eu unreachable)`. */
+export function overallHealth({ Status, Total, Running, Healthy, Regions }: JobRegions): string {
+  const failing = Healthy < Running ? `, ${Running - Healthy} unready` : "";
+  const counts = Total + Running === 0 ? "" : `: ${Running}/${Total} running${failing}`;
+  const troubles = (Regions ?? []).flatMap((it) => {
+    const trouble = troubleOf(it);
+    return trouble === undefined ? [] : `${it.Region} ${trouble}`;
+  });
+  return `${Status}${counts}${troubles.length === 0 ? "" : ` (${troubles.join(", ")})`}`;
+}
+
+function troubleOf({ Contact, Draining, Undelivered, Differences }: JobRegion): string | undefined {
+  if (Contact !== "reachable") return Contact;
+  if (Undelivered?.some(({ Status }) => Status === "refused")) return "refused";
+  if (Differences?.length) return "differs";
+  return Draining ? "draining" : undefined;
+}
+
+/** A row for each region, and below them what needs a sentence. */
+export function regionsTable({ Regions }: JobRegions): string {
+  const ifReachable = (it: JobRegion, count: number) => (it.Contact === "reachable" ? count : "-");
+  const table = tableOf(Regions ?? [], [
+    ["Region", (it) => it.Region],
+    ["Status", regionStatus],
+    ["Version", (it) => it.Job?.Version ?? "-"],
+    ["Deployment", (it) => it.Job?.DeploymentStatus || "-"],
+    ["Own", (it) => it.Own],
+    ["Taken Over", (it) => it.TakenOver],
+    ["Wanted", (it) => it.Wanted],
+    ["Running", (it) => ifReachable(it, it.Running)],
+    ["Healthy", (it) => ifReachable(it, it.Healthy)],
+  ]);
+  const notes = (Regions ?? []).flatMap((it) => [...notesOn(it)].map((note) => `${it.Region}: ${note}`));
+  return notes.length === 0 ? table : `${table}\n\n${styled("yellow", notes.join("\n"))}`;
+}
+
+/** The table, for output that has not named the job's health before. */
+export function regionsWithHealth(job: JobRegions): string {
+  return `${facts([["Health", overallHealth(job)]])}\n\n${regionsTable(job)}`;
+}
+
+function regionStatus({ Contact, Job, Draining, Standby }: JobRegion): string {
+  if (Contact !== "reachable") return Contact;
+  if (Job == null) return "absent";
+  if (Job.Status === "stopped") return Job.Status;
+  return Draining ? "draining" : Standby ? "standby" : Job.Status;
+}
+
+function* notesOn(region: JobRegion): Generator<string> {
+  const { Contact, CopyAge, Job, TakenOver, Covers } = region;
+  if (CopyAge != null) {
+    const then = Contact === "reachable" ? "" : `, with ${region.LastRunning} running then`;
+    yield `shown from a copy, ${formatSpan(CopyAge / 1e9)} old${then}`;
+  } else if (Contact !== "reachable") yield region.ContactDescription;
+  if (TakenOver > 0) {
+    const covered = (Covers ?? []).map((it) => ` for ${it.Region} (${it.Reason}, ${formatWhen(it.Since)})`);
+    yield `took over ${TakenOver}${covered.join(",")}`;
+  }
+  if (region.Blocked) yield "cannot place all that is wanted";
+  if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
+  yield* region.Differences ?? [];
+  for (const { Kind, From, Status, Reason, QueuedWriteID } of region.Undelivered ?? []) {
+    const what = QueuedWriteID === "" ? Kind : `queued write ${QueuedWriteID} (${Kind})`;
+    yield `${what} from ${From} is ${Status === "waiting" ? "undelivered" : Status}${Reason && `: ${Reason}`}`;
+  }
+}
+
+/** Says which regions a pending or blocked deployment waits for: those that have not finished their turn. */
+export function waitingFor(job: JobRegions | undefined, deploymentId: string): string {
+  const awaited = (job?.Regions ?? []).flatMap((it) => {
+    const state = troubleOf(it) ?? it.Job?.DeploymentStatus ?? "";
+    const isAwaited = it.Job?.DeploymentID !== deploymentId && !["", "blocked", "successful"].includes(state);
+    return isAwaited ? `${it.Region} (${state})` : [];
+  });
+  return awaited.length === 0 ? "Waiting for the other regions" : `Waiting for region ${awaited.join(", ")}`;
+}
