@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("6: ecc93bca5381");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("6: 7f5a3e4c707b");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("3: 710b94f5f91d");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("3: aeea1374c114");
 });
 
 test("snapshot files", async () => {

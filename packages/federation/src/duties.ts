@@ -1,6 +1,7 @@
 import type { Clock, Logger, Random } from "@steppe/model";
 import { type FederationDuties, type Membership, proposeTo, type Replica, type ServerSettings } from "@steppe/server";
 import { runAclDuties } from "./authoritative/duties.ts";
+import { runConvergence } from "./converge.ts";
 import { decideFailover } from "./failover/decide.ts";
 import { runFailover } from "./failover/loop.ts";
 import { sendWrite } from "./queue/send.ts";
@@ -13,7 +14,7 @@ export interface DutyParts {
   readonly logger: Logger;
 }
 
-/** What a region's leader does with other regions: queued writes, replication of access rules, and failover. */
+/** What a region's leader does with other regions: queued writes, replication of access rules, failover, convergence. */
 export function federationDuties(parts: DutyParts, replica: Replica, membership: Membership): FederationDuties {
   const { acl, region } = parts.config;
   const { view } = replica;
@@ -24,7 +25,11 @@ export function federationDuties(parts: DutyParts, replica: Replica, membership:
     async run(term, signal) {
       const needs = { ...parts, region, view, route, propose: proposeTo(replica) };
       const failover = { ...needs, known: () => membership.regions(), decide: parts.decideFailover ?? decideFailover };
-      await Promise.all([runAclDuties({ ...needs, config: acl }, signal), runFailover(term, failover, signal)]);
+      await Promise.all([
+        runAclDuties({ ...needs, config: acl }, signal),
+        runFailover(term, failover, signal),
+        runConvergence(term, failover, signal),
+      ]);
     },
   };
 }

@@ -10,7 +10,7 @@ import {
   type WriteOptions,
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
-import type { StateView } from "@steppe/state";
+import { FAILOVER_LOG_VERSION, type StateView } from "@steppe/state";
 
 /** How far another region may let the answer to a registration wait. */
 const HAND_OUT_MS = 2_500;
@@ -94,8 +94,13 @@ export function createJobRollouts(view: StateView, writer: Writer, region: strin
       if (owed === undefined || owed.JobID === "") throw new SteppeError("invalid", "missing job ID");
       const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay, Rollout } = owed;
       const Deregister = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
-      const value = { Deregister, Rollout, First: false, Owed: undefined };
+      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, owed) };
       return await writer.write(write, call, { $case: "StopCopy", value });
     },
   };
+}
+
+/** What a region stores of a copy or stop that it is given: the write, owed to nobody. */
+export function asReceived(view: StateView, owed: OwedCopies): OwedCopies | undefined {
+  return view.logVersion >= FAILOVER_LOG_VERSION ? { ...owed, Regions: [] } : undefined;
 }

@@ -66,6 +66,7 @@ export const DEPLOYMENT_DESCRIPTIONS = {
   failedByPeer: "Failed because of an error in peer region",
   blocked: "Deployment is complete but waiting for peer region",
   unblocking: "Deployment is unblocking remaining regions",
+  held: "Deployment is held because no region has proved this version",
   pendingForPeer: "Deployment is pending, waiting for peer region",
 } as const;
 

@@ -33,7 +33,7 @@ import {
 } from "./commands/nodes.ts";
 import { moveQueuedWrite, queueWrite } from "./commands/queued-writes.ts";
 import { registerJob } from "./commands/register-job.ts";
-import { registerCopy, settleCopies, stopCopy } from "./commands/rollouts.ts";
+import { oweAgain, registerCopy, settleCopies, stopCopy } from "./commands/rollouts.ts";
 import { changeKeys } from "./commands/root-keys.ts";
 import { scaleJob } from "./commands/scale-job.ts";
 import { setSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
@@ -206,6 +206,8 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
       return changeAcl(state, step, kind.value);
     case "RaiseLogVersion":
       return raiseLogVersion(state, step, kind.value);
+    case "OweAgain":
+      return oweAgain(state, step, kind.value);
     case "UpdateRegion":
       return updateRegion(state, step, kind.value);
     case "SetFailovers":

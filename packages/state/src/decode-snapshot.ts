@@ -102,6 +102,9 @@ class Restore {
       case "OwedWrite":
         this.#state.queuedWrites.set(kind.value.Queued?.ID ?? "", kind.value);
         return;
+      case "Registration":
+        this.#state.registrations.set(kind.value.Key, kind.value);
+        return;
       case "Region":
         this.#state.regions.set(kind.value.Region, kind.value);
         return;

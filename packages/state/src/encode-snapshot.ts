@@ -84,6 +84,7 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   for (const job of state.jobs.byKey.values()) yield { $case: "Job", value: jobRecord(job, placed) };
   for (const owed of state.owed.byJob.values()) yield { $case: "OwedCopies", value: owed };
   for (const owed of state.queuedWrites.values()) yield { $case: "OwedWrite", value: owed };
+  for (const value of state.registrations.values()) yield { $case: "Registration", value };
   for (const value of state.regions.values()) yield { $case: "Region", value };
   for (const value of state.failovers.values()) yield { $case: "Failover", value };
   for (const node of state.nodes.nodes) if (node !== undefined) yield { $case: "Node", value: node };

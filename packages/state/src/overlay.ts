@@ -31,6 +31,7 @@ export function withJob(view: StateView, job: Job): StateView {
     rootKeys: view.rootKeys,
     variables: view.variables,
     owed: view.owed,
+    registrations: view.registrations,
     regions: view.regions,
     failovers: view.failovers,
     queuedWrites: view.queuedWrites,

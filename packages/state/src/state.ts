@@ -8,6 +8,7 @@ import {
   JobFailover,
   type JobSummary,
   type Lease,
+  MultiregionRegistration,
   type Namespace,
   type Node,
   type NodePool,
@@ -82,6 +83,7 @@ export class State {
   readonly longOutcomes: OutcomeTable = new OutcomeTable(REMEMBER_LONG_NS);
   /** By ID, oldest first: what this region keeps for others. Never changed in place. */
   readonly queuedWrites: DigestedMap<OwedWrite> = new DigestedMap(OwedWrite);
+  readonly registrations: DigestedMap<MultiregionRegistration, JobKey> = new DigestedMap(MultiregionRegistration);
   readonly regions: DigestedMap<RegionRecord> = new DigestedMap(RegionRecord);
   readonly failovers: DigestedMap<JobFailover, JobKey> = new DigestedMap(JobFailover);
   readonly pieces: CommandPieces = new CommandPieces();
@@ -128,6 +130,9 @@ export class State {
     for (const allocation of job.allocations) this.removeAllocation(step, allocation);
     this.#removeDeployments(step, job);
     if (this.failovers.has(job.key)) this.putFailover(step, job.key, undefined);
+    const registration = this.registrations.get(job.key);
+    // Its number stays, or other regions would deliver it again.
+    if (registration?.Write?.Job) this.registrations.set(job.key, { ...registration, Write: undefined });
     this.jobs.remove(job);
     step.changes.jobs.add(job.key);
     step.changes.removedJobs.set(job.key, job.job);

@@ -30,6 +30,7 @@ export function tableDigests(state: State): Record<Table, number> {
     acl: sum([acl.bootstrapIndex, ...aclTables.map((it) => it.digest)]),
     owed: state.owed.byJob.digest,
     queuedWrites: state.queuedWrites.digest,
+    registrations: state.registrations.digest,
     regions: state.regions.digest,
     failovers: state.failovers.digest,
     jobs: state.jobs.byKey.size,

@@ -6,6 +6,7 @@ import type {
   JobSubmission,
   JobSummary,
   Lease,
+  MultiregionRegistration,
   Namespace,
   Node,
   NodePool,
@@ -78,6 +79,7 @@ export interface StateView {
     get(namespace: string, jobId: string): OwedCopies | undefined;
   };
   readonly queuedWrites: ReadonlyMap<string, OwedWrite>;
+  readonly registrations: ReadonlyMap<JobKey, MultiregionRegistration>;
   readonly regions: ReadonlyMap<string, RegionRecord>;
   readonly failovers: ReadonlyMap<JobKey, JobFailover>;
   readonly nodes: NodeColumns;

@@ -109,6 +109,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     snapshot: "management",
     entries: "management",
     report: "management",
+    rollouts: "management",
     takeQueuedWrite: "management",
     queuedWrites: "anybody",
     removeQueuedWrite: "anybody",

@@ -1,10 +1,11 @@
 // What other regions ask of this one with their replication token, and the writes that it has queued for them.
 
 import { isRefusal } from "@steppe/control";
-import { regionReportOf } from "@steppe/federation";
+import { regionReportOf, rolloutsOf } from "@steppe/federation";
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
 import { type OwedWrite, type QueuedWrite, WriteOptions } from "@steppe/proto";
 import { refuseIfCutOff, settled } from "@steppe/server";
+import { FAILOVER_LOG_VERSION } from "@steppe/state";
 import { anybody, management } from "../access/rules.ts";
 import { textReply } from "../http/exchange.ts";
 import { noBody, returning, rows } from "../http/replies.ts";
@@ -42,6 +43,22 @@ export const federation: Methods<"federation"> = {
     async handle({ JobsDigest }, _, { replica, view, clock, isHeard }) {
       refuseIfCutOff(replica.log);
       return regionReportOf(view, clock.wallNs(), isHeard, JobsDigest);
+    },
+  },
+
+  rollouts: {
+    kind: "read",
+    summary: "List which registration of each multiregion job this region has",
+    access: management,
+    merged: false,
+    fromCopy: false,
+    http: false,
+    async handle({ Digest }, call) {
+      // Before that it forgets a job that it purges, which would then be delivered again and again.
+      if (call.view.logVersion < FAILOVER_LOG_VERSION)
+        throw new SteppeError("unserved", "the region is being upgraded");
+      await call.catchUp();
+      return rolloutsOf(call.view, Digest);
     },
   },
 

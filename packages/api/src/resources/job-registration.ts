@@ -1,4 +1,5 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
+import { asReceived } from "@steppe/federation";
 
 import { canonicalizing, fromJson, multiError, namesRegions, SteppeError, validating } from "@steppe/model";
 import {
@@ -76,7 +77,7 @@ export const jobRegistration = {
       const job = rollouts.here(Owed.Job);
       const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
       const Register = { ...RegisterJob.create(), Job: job, EvalPriority: Owed.EvalPriority, CheckPlace: true };
-      const copy = { Register, Rollout: Owed.Rollout, First: false, Owed: undefined };
+      const copy = { Register, Rollout: Owed.Rollout, First: false, Owed: asReceived(view, Owed) };
       return withWarnings(await call.write("RegisterCopy", copy), warnings);
     },
   },

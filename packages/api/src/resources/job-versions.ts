@@ -1,4 +1,4 @@
-import { diffJobs, listToJson, SteppeError, toJson } from "@steppe/model";
+import { diffJobs, listToJson, regionsOf, SteppeError, toJson } from "@steppe/model";
 import type { Job, JobDiff, JobTagRequest, JobTagResponse, JobVersionsRequest, QueryMeta } from "@steppe/proto";
 import { foundAt, inSlices, refuseIfRejecting } from "@steppe/server";
 import { jobKey } from "@steppe/state";
@@ -113,10 +113,19 @@ export const jobVersions = {
     queueable: BY_JOB,
     authoritative: false,
     http: { route: "PUT|POST /v1/job/{id}/revert", body: "JobRevertRequest", check: sameId, reply: registerJson },
-    handle({ JobID, JobVersion, EnforcePriorVersion }, call) {
+    async handle({ JobID, JobVersion, EnforcePriorVersion }, call) {
       refuseIfRejecting(call.view, call);
       if (JobID === "") throw new SteppeError("refused", "missing job ID for revert");
-      return call.write("RevertJob", { Namespace: call.namespace, JobID, JobVersion, EnforcePriorVersion });
+      const outcome = await call.write("RevertJob", {
+        Namespace: call.namespace,
+        JobID,
+        JobVersion,
+        EnforcePriorVersion,
+      });
+      const job = call.view.jobs.get(call.namespace, JobID)?.job;
+      if (job === undefined || regionsOf(job).length < 2) return outcome;
+      const remedy = "revert it in its other regions too, or run the older job file";
+      return { ...outcome, Warnings: [`the job was reverted in region "${job.Region}" alone; ${remedy}`] };
     },
   },
 

@@ -1,8 +1,18 @@
 import { regionsOf } from "@steppe/model";
-import { type Deployment, type Job, QueryOptions } from "@steppe/proto";
+import { type Deployment, type Job, type JobRolloutResponse, QueryOptions } from "@steppe/proto";
 import { runningDescription } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
-import { AFTER_BATCH, decideRollout, explainRefusals, type Part, partOf, type RolloutStep } from "./decide.ts";
+import {
+  AFTER_BATCH,
+  decideRollout,
+  explainRefusals,
+  explainSkipped,
+  holdFor,
+  lostInTurn,
+  type Part,
+  partOf,
+  type RolloutStep,
+} from "./decide.ts";
 import type { RolloutNeeds, RolloutTiming } from "./needs.ts";
 import { batchOutcome } from "./own-part.ts";
 import { refusalOf } from "./refusals.ts";
@@ -21,9 +31,14 @@ export async function coordinateRollouts(
   const { view, clock, onApplied } = needs;
   const alarm = new Alarm();
   const open = new Set<string>();
+  /** By deployment: what each region last said of which registration. */
+  const lastSeen = new Map<string, Map<string, JobRolloutResponse>>();
   const follow = (id: string, { IsMultiregion }: Deployment) => {
     if (IsMultiregion && view.deployments.get(id)?.active) open.add(id);
-    else open.delete(id);
+    else {
+      open.delete(id);
+      lastSeen.delete(id);
+    }
   };
   for (const [id, { deployment }] of view.deployments.byId) follow(id, deployment);
   const unsubscribe = onApplied(({ changes }) => {
@@ -48,7 +63,9 @@ export async function coordinateRollouts(
     if (outcome !== undefined) return await write(deployment, AFTER_BATCH[outcome]);
     const names = regionsOf(job);
     const own = names.indexOf(needs.region);
-    const seen = await Promise.all(names.map((name, at) => (at === own ? "over" : look(name, job, rollout))));
+    const answers = lastSeen.get(id) ?? new Map<string, JobRolloutResponse>();
+    lastSeen.set(id, answers);
+    const seen = await Promise.all(names.map((name, at) => (at === own ? "over" : look(name, job, rollout, answers))));
     const copy = { Namespace: job.Namespace, JobID: job.ID, Rollout: rollout };
     const refusals = names.map((name) => refusalOf(view, copy, name));
     // A region that keeps refusing the job is not skipped like one that is away.
@@ -64,21 +81,36 @@ export async function coordinateRollouts(
       before: parts.slice(0, own),
       after: parts.slice(own + 1),
     });
+    const regions = names.map((name, at) => ({
+      name,
+      part: parts[at],
+      last: answers.get(name),
+      record: view.regions.get(name),
+    }));
+    const holder = MaxParallel > 0 && now.Status === "pending" ? lostInTurn(regions.slice(0, own), rollout) : undefined;
+    if (holder !== undefined && step.kind !== "fail") return await write(now, holdFor(holder, now));
+    const skipped = names.filter((_, at) => parts[at] === "away");
     await write(
       now,
       explainRefusals(
-        step,
+        explainSkipped(step, skipped),
         now,
         refusals.flatMap((it) => it ?? []),
       ),
     );
   }
 
-  async function look(name: string, { Namespace, ID }: Job, rollout: number): Promise<Part> {
+  async function look(
+    name: string,
+    { Namespace, ID }: Job,
+    rollout: number,
+    answers: Map<string, JobRolloutResponse>,
+  ): Promise<Part> {
     try {
       const call = { signal, timeoutMs: LOOK_TIMEOUT_MS };
       const query = { ...QUERY, Region: name, Namespace };
       const there = await needs.route(name).jobs.rollout({ Query: query, JobID: ID }, call);
+      answers.set(name, there);
       absences.end(name);
       const key = `${name} ${Namespace}/${ID} ${rollout}`;
       if (there.Rollout < rollout) return absences.at(key);

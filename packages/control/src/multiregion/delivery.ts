@@ -30,7 +30,7 @@ export async function deliverOwed(
   const alarm = new Alarm();
   const unsubscribe = onApplied(({ changes }) => {
     if (changes.jobs.size > 0 && view.owed.byJob.size > 0) alarm.ring();
-    if (changes.tables.has("queued-writes")) alarm.ring();
+    if (changes.tables.has("queued-writes") || changes.tables.has("failover")) alarm.ring();
   });
   /** By line, or by copy: when it is tried next, after a failure. */
   const later = new Map<string, Attempt>();
@@ -76,7 +76,9 @@ export async function deliverOwed(
     const before = reachable;
     reachable = needs.writes?.regions() ?? [];
     // Callers may be waiting behind the writes of a region that is back.
-    for (const region of reachable) if (!before.includes(region)) later.delete(`writes of ${region}`);
+    for (const region of reachable.filter((it) => !before.includes(it))) {
+      for (const line of ["writes", "jobs"]) later.delete(`${line} of ${region}`);
+    }
     // One reading for the whole pass: a line that fell due halfway would start without its first writes.
     const nowMs = clock.monotonicMs();
     const isDue = (key: string) => (later.get(key)?.atMs ?? 0) <= nowMs;
@@ -88,6 +90,7 @@ export async function deliverOwed(
     for (const owed of view.owed.byJob.values()) {
       if (owed.Rollout / 1e6 + timing.handOverMs > clock.wallNs() / 1e6) continue;
       for (const region of owed.Regions) {
+        if (needs.writes !== undefined && !reachable.includes(region)) continue;
         if (!isDue(copyKey(owed, region)) || isBehindQueuedWrite(view, owed, region)) continue;
         add(`jobs of ${region}`, () => giveCopy(owed, region));
       }

@@ -22,7 +22,7 @@ export interface WriteSender {
 export interface RolloutNeeds {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly view: Pick<StateView, "deployments" | "evaluations" | "jobs" | "owed" | "queuedWrites">;
+  readonly view: Pick<StateView, "deployments" | "evaluations" | "jobs" | "owed" | "queuedWrites" | "regions">;
   /** Writes SettleCopies, QueueWrite, MoveQueuedWrite, MoveDeployment and FailDeployment, and nothing else. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;

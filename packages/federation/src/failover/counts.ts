@@ -14,8 +14,8 @@ export function ownCounts(view: StateView, entry: JobView, region: string): Coun
   return scaled === undefined ? declaredCounts(view, entry, region) : countsOf(scaled.Counts);
 }
 
-export function declaredCounts(_view: StateView, { job }: JobView, region: string): Counts {
-  const submitted = guessSubmitted(job);
+export function declaredCounts(view: StateView, { job, key }: JobView, region: string): Counts {
+  const submitted = view.registrations.get(key)?.Write?.Job ?? guessSubmitted(job);
   const groups = region === job.Region ? job.TaskGroups : submitted.TaskGroups;
   return new Map(
     groups.map((it) => [it.Name, region === job.Region ? (it.Count ?? 1) : countIn(submitted, region, it)]),

@@ -25,8 +25,11 @@ export function cancelActive(state: State, step: Step, job: JobState, StatusDesc
 }
 
 /** Ends it well; the version it brought is one to go back to. */
-export function succeed(state: State, step: Step, entry: DeploymentEntry): void {
-  decide(state, step, entry, { Status: "successful", StatusDescription: DEPLOYMENT_DESCRIPTIONS.successful });
+export function succeed(state: State, step: Step, entry: DeploymentEntry, description = ""): void {
+  decide(state, step, entry, {
+    Status: "successful",
+    StatusDescription: description || DEPLOYMENT_DESCRIPTIONS.successful,
+  });
   const { Namespace, JobID, JobCreateIndex, JobVersion } = entry.deployment;
   const job = state.jobs.get(Namespace, JobID);
   if (job?.job.CreateIndex === JobCreateIndex) markStable(state, step, job, JobVersion, true);

@@ -18,6 +18,7 @@ import type {
   SetAllocationHealth,
   UnblockDeployment,
 } from "@steppe/proto";
+import { FAILOVER_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
@@ -146,7 +147,8 @@ export function moveDeployment(state: State, step: Step, command: MoveDeployment
   const { entry } = found;
   const { From, Status, StatusDescription } = command;
   if (entry.deployment.Status !== From) return refuse(step, "refused", `deployment is not ${From} any more`);
-  if (Status === "successful") succeed(state, step, entry);
+  const isExplained = state.logVersion >= FAILOVER_LOG_VERSION;
+  if (Status === "successful") succeed(state, step, entry, isExplained ? StatusDescription : undefined);
   else decide(state, step, entry, { Status, StatusDescription });
   return evaluated(state, step, entry);
 }
@@ -155,7 +157,15 @@ export function moveDeployment(state: State, step: Step, command: MoveDeployment
 export function unblockDeployment(state: State, step: Step, { DeploymentID }: UnblockDeployment): Outcome {
   const found = find(state, step, { DeploymentID, Term: 0 }, "can't unblock terminal deployment");
   if (!("entry" in found)) return found;
-  if (found.entry.deployment.Status !== "blocked") {
+  const { deployment } = found.entry;
+  if (
+    state.logVersion >= FAILOVER_LOG_VERSION &&
+    deployment.StatusDescription.startsWith(DEPLOYMENT_DESCRIPTIONS.held)
+  ) {
+    decide(state, step, found.entry, { Status: "running", StatusDescription: runningDescription(deployment) });
+    return evaluated(state, step, found.entry);
+  }
+  if (deployment.Status !== "blocked") {
     return refuse(step, "refused", "can't unblock running deployment");
   }
   succeed(state, step, found.entry);

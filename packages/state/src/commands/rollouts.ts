@@ -1,11 +1,19 @@
 // Rollouts of jobs that name their regions. Each region writes to its own log only: what others are to
 // get is owed here until they have it.
-import type { Outcome, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
+import { DAY } from "@steppe/model";
+import type { Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
+import { jobKey } from "../changes.ts";
+import { FAILOVER_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { deregisterJob } from "./deregister-job.ts";
 import { termPassed } from "./lease.ts";
 import { registerJob } from "./register-job.ts";
+
+/** At today's nanoseconds a double cannot show a step of 1. */
+const ROLLOUT_STEP = 1024;
+/** A region that is restored from a snapshot older than this may bring a purged job back. */
+const STOP_KEPT = 90 * DAY;
 
 /** One that is not later than what is there changes nothing, so copies may come late, twice or out of order. */
 export function registerCopy(state: State, step: Step, command: RegisterCopy): Outcome {
@@ -14,7 +22,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   const { Namespace, ID } = Register.Job;
   const before = state.jobs.get(Namespace, ID);
   const Rollout = numberOf(state, command, { Namespace, JobID: ID });
-  if (!command.First && (before?.rollout ?? 0) >= Rollout) {
+  if (!command.First && newestSeen(state, Namespace, ID) >= Rollout) {
     return done(step, { JobModifyIndex: before?.job.JobModifyIndex ?? 0 });
   }
   const outcome = registerJob(state, step, Register);
@@ -32,8 +40,7 @@ export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
   if (Deregister === undefined) return refuse(step, "invalid", "missing job ID for deregistering");
   const { Namespace, JobID } = Deregister;
   const Rollout = numberOf(state, command, Deregister);
-  const before = state.jobs.get(Namespace, JobID);
-  if (!command.First && (before?.rollout ?? 0) >= Rollout) return done(step);
+  if (!command.First && newestSeen(state, Namespace, JobID) >= Rollout) return done(step);
   const outcome = deregisterJob(state, step, Deregister);
   if (outcome.Refusal !== undefined) return outcome;
   const job = state.jobs.get(Namespace, JobID);
@@ -50,13 +57,40 @@ function numberOf(
   { Namespace, JobID }: { readonly Namespace: string; readonly JobID: string },
 ): number {
   if (!First) return Rollout;
-  const known = [state.jobs.get(Namespace, JobID)?.rollout ?? 0, state.owed.get(Namespace, JobID)?.Rollout ?? 0];
-  return Math.max(Rollout, ...known.map((it) => it + 1));
+  const known = [newestSeen(state, Namespace, JobID), state.owed.get(Namespace, JobID)?.Rollout ?? 0];
+  const step = state.logVersion >= FAILOVER_LOG_VERSION ? ROLLOUT_STEP : 1;
+  return Math.max(Rollout, ...known.map((it) => it + step));
+}
+
+function newestSeen({ jobs, registrations }: State, namespace: string, id: string): number {
+  return Math.max(jobs.get(namespace, id)?.rollout ?? 0, registrations.get(jobKey(namespace, id))?.Rollout ?? 0);
 }
 
 /** In place of what was owed of an earlier registration or stop. */
 function owe(state: State, owed: OwedCopies | undefined, Rollout: number): void {
-  if (owed !== undefined) state.putOwed({ ...owed, Rollout });
+  if (owed === undefined) return;
+  state.putOwed({ ...owed, Rollout });
+  if (state.logVersion < FAILOVER_LOG_VERSION) return;
+  if (owed.Job === undefined) forgetOldStops(state);
+  const Key = jobKey(owed.Namespace, owed.JobID);
+  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] } });
+}
+
+function forgetOldStops({ registrations, time }: State): void {
+  for (const { Key, Rollout, Write } of registrations.values()) {
+    if (Write !== undefined && Write.Job === undefined && Rollout < time - STOP_KEPT) registrations.delete(Key);
+  }
+}
+
+export function oweAgain(state: State, step: Step, { Term, Region, Jobs }: OweAgain): Outcome {
+  if (termPassed(state, Term)) return refuse(step, "stale-term", "the lease term has passed");
+  for (const key of Jobs) {
+    const write = state.registrations.get(key)?.Write;
+    const Regions = [...new Set([...(state.owed.byJob.get(key)?.Regions ?? []), Region])];
+    if (write !== undefined) state.putOwed({ ...write, Regions });
+  }
+  state.touch(step, "failover", Region);
+  return done(step);
 }
 
 export function settleCopies(state: State, step: Step, command: SettleCopies): Outcome {

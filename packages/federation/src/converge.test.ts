@@ -1,0 +1,73 @@
+import { mockJob } from "@steppe/model/internal";
+import { DeregisterJob, MultiregionRegion, OwedCopies, RegisterJob } from "@steppe/proto";
+import type { JobView, StateView } from "@steppe/state";
+import { Ledger } from "@steppe/state/internal";
+import { expect, test } from "vitest";
+import { lackedBy, localDifferences, rolloutsOf } from "./converge.ts";
+
+const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
+const NOW = 1.8e18;
+const names = { Namespace: "default", JobID: "web" };
+
+function region() {
+  const ledger = new Ledger();
+  ledger.run({ $case: "RaiseLogVersion", value: { Version: 6 } });
+  const { state } = ledger;
+  const register = (Rollout: number, Priority = 50, First = false) => {
+    const job = () => mockJob({ ID: "web", Priority, Multiregion: { Strategy: undefined, Regions } });
+    const Owed = OwedCopies.create({ ...names, Job: job() });
+    return ledger.run({
+      $case: "RegisterCopy",
+      value: { Register: RegisterJob.create({ Job: job() }), Rollout, First, Owed },
+    });
+  };
+  const Deregister = DeregisterJob.create({ ...names, Purge: true });
+  const purgeEverywhere = (Rollout: number) =>
+    ledger.run({
+      $case: "StopCopy",
+      value: { Deregister, Rollout, First: false, Owed: OwedCopies.create(Deregister) },
+    });
+  const purgeHere = () => ledger.run({ $case: "DeregisterJob", value: Deregister });
+  const lacked = (name: string, other: { state: StateView }) =>
+    lackedBy(name, rolloutsOf(other.state, ""), state).map((it) => it.Rollout);
+  return { ledger, state, register, purgeEverywhere, purgeHere, lacked };
+}
+
+test("a region that the job names lacks it while it has none or an older one; another region does not", () => {
+  const [us, eu] = [region(), region()];
+  us.register(NOW);
+  expect([us.lacked("eu", eu), us.lacked("ap", eu)]).toEqual([[NOW], []]);
+  eu.register(NOW - 1e9);
+  expect([us.lacked("eu", eu), eu.lacked("us", us)]).toEqual([[NOW], []]);
+});
+
+test("a global purge outlasts an older update that arrives later, and goes only where the job is", () => {
+  const [us, eu] = [region(), region()];
+  us.purgeEverywhere(NOW);
+  expect(us.lacked("eu", eu)).toEqual([]);
+  for (const it of [us, eu]) it.register(NOW - 1e9);
+  expect([us.state.jobs.byKey.size, us.lacked("eu", eu)]).toEqual([0, [NOW]]);
+});
+
+test("a purge in one region is neither undone nor spread", () => {
+  const [us, eu] = [region(), region()];
+  for (const it of [us, eu]) it.register(NOW);
+  eu.purgeHere();
+  expect([us.lacked("eu", eu), eu.lacked("us", region())]).toEqual([[], []]);
+});
+
+test("a registration in a region whose clock is behind still counts as the later one", () => {
+  const us = region();
+  us.register(NOW);
+  expect(us.register(NOW - 1e9, 60, true).Rollout).toBeGreaterThan(NOW);
+});
+
+test("a revert in one region is shown as a difference", () => {
+  const { register, ledger, state } = region();
+  register(NOW - 1e9);
+  register(NOW, 60);
+  const differences = () => localDifferences(state, state.jobs.get("default", "web") as JobView);
+  expect(differences()).toEqual([]);
+  ledger.run({ $case: "RevertJob", value: { ...names, JobVersion: 0 } });
+  expect(differences()).toEqual(["was reverted or changed in this region alone"]);
+});

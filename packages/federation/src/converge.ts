@@ -1,0 +1,71 @@
+// A delivered registration can be lost again: a region is restored from an older snapshot or wiped, or the region that
+// owed it dies. So each leader compares registrations with the other regions, and owes them again what they lack.
+
+import { hash } from "node:crypto";
+import { pause, regionsOf, specChanged } from "@steppe/model";
+import type { Job, OwedCopies, RolloutsResponse } from "@steppe/proto";
+import { type JobView, jobKey, type StateView } from "@steppe/state";
+import type { FailoverNeeds } from "./failover/loop.ts";
+
+const COMPARE_EVERY_MS = 5_000;
+
+type Needs = Pick<FailoverNeeds, "region" | "view" | "propose" | "clock" | "logger" | "known" | "route">;
+
+/** The newest registration or global stop that this region has seen of each multiregion job. */
+export function rolloutsOf(view: StateView, knownDigest: string): RolloutsResponse {
+  const newest = new Map([...view.registrations].map(([key, { Rollout }]) => [key, Rollout]));
+  // Those from before registrations were stored.
+  for (const { key, rollout } of view.jobs.byKey.values())
+    if (rollout !== 0 && !newest.has(key)) newest.set(key, rollout);
+  const Rollouts = [...newest].map(([Key, Rollout]) => ({ Key, Rollout }));
+  const Digest = hash("sha256", JSON.stringify(Rollouts), "base64");
+  return { Digest, Rollouts: Digest === knownDigest ? [] : Rollouts };
+}
+
+export async function runConvergence(Term: number, needs: Needs, signal: AbortSignal): Promise<void> {
+  const { view, clock, logger } = needs;
+  const lastRound = new Map<string, { readonly answer: RolloutsResponse; readonly lacked: ReadonlySet<OwedCopies> }>();
+
+  const compareWith = async (Region: string) => {
+    const last = lastRound.get(Region);
+    const request = { Query: undefined, Digest: last?.answer.Digest ?? "" };
+    const fresh = await needs.route(Region).federation.rollouts(request, { signal, timeoutMs: COMPARE_EVERY_MS });
+    const answer = fresh.Digest === last?.answer.Digest ? last.answer : fresh;
+    const lacked = lackedBy(Region, answer, view);
+    lastRound.set(Region, { answer, lacked: new Set(lacked) });
+    // Only the second time: it may be on its way from the region that took it, in order with that one's queued writes.
+    const Jobs = lacked.filter((it) => last?.lacked.has(it)).map((it) => jobKey(it.Namespace, it.JobID));
+    if (Jobs.length === 0) return;
+    logger.info({ region: Region, jobs: Jobs.length }, "a region lacks multiregion jobs or stops; delivering them");
+    await needs.propose({ $case: "OweAgain", value: { Term, Region, Jobs } }, { signal });
+  };
+
+  while (await pause(clock, COMPARE_EVERY_MS, signal)) {
+    const others = view.registrations.size === 0 ? [] : needs.known().filter((name) => name !== needs.region);
+    const failed = (region: string) => (err: unknown) => logger.debug({ err, region }, "registrations not compared");
+    await Promise.all(others.map((name) => compareWith(name).catch(failed(name))));
+  }
+}
+
+/** What the region should have, and is not owed already. */
+export function lackedBy(region: string, { Rollouts }: RolloutsResponse, view: StateView): OwedCopies[] {
+  const there = new Map(Rollouts.map(({ Key, Rollout }) => [Key, Rollout]));
+  return [...view.registrations].flatMap(([key, { Write, Rollout }]) => {
+    if (Write === undefined || (there.get(key) ?? 0) >= Rollout) return [];
+    // A stop goes only where the multiregion job is. Elsewhere, a job of that ID is somebody else's.
+    const isConcerned = Write.Job === undefined ? there.has(key) : regionsOf(Write.Job).includes(region);
+    return isConcerned && !view.owed.byJob.get(key)?.Regions.includes(region) ? Write : [];
+  });
+}
+
+/** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
+export function localDifferences(view: StateView, entry: JobView): string[] {
+  const { job, rolloutVersion } = entry;
+  if (entry.rollout === 0 || job.Version === rolloutVersion) return [];
+  if (job.Stop) return view.registrations.get(entry.key)?.Write?.Job ? ["was stopped in this region alone"] : [];
+  const registered = entry.version(rolloutVersion);
+  if (registered !== undefined && !specChanged(registered, job)) return [];
+  const uncounted = (it: Job) => ({ ...it, TaskGroups: it.TaskGroups.map((group) => ({ ...group, Count: 0 })) });
+  const isScaled = registered !== undefined && !specChanged(uncounted(registered), uncounted(job));
+  return [`was ${isScaled ? "scaled" : "reverted or changed"} in this region alone`];
+}
