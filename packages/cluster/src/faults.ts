@@ -18,6 +18,11 @@ interface Targets {
   readonly links: Links;
   readonly apiProxy: ApiProxy;
   readonly part: (id: string) => Part;
+  readonly setDraining: (region: string, isDraining: boolean) => Promise<void>;
+}
+
+export function drainsOf(faults: readonly Fault[], region: string): Fault[] {
+  return faults.filter(({ operation }) => operation.kind === "drain" && operation.target === region);
 }
 
 export class Faults {
@@ -52,12 +57,14 @@ export class Faults {
   async apply(operation: Operation, parts: readonly Part[]): Promise<Fault | undefined> {
     // A fault that is over must not come back when its parts go down again.
     this.list();
+    if (operation.kind === "drain") await this.#targets.setDraining(operation.target, true);
     if (isFault(operation.kind)) {
       const fault = { id: ++this.#lastId, operation, parts: parts.map(({ id }) => id) };
       await (isLinkFault(operation.kind) ? this.#breakLinks(fault) : this.#breakParts(fault, parts));
       return fault;
     }
     if (operation.kind === "undo") await this.#undo(this.get(operation.id));
+    else if (operation.kind === "undrain") await this.#undrain(operation.target);
     else if (operation.kind === "heal")
       await this.#mendLinks(this.#faults.filter((it) => isLinkFault(it.operation.kind)));
     else await OPERATIONS[operation.kind].act?.(parts, operation);
@@ -104,7 +111,16 @@ export class Faults {
     await Promise.all([links.setRules(this.rules), ...ofRequests.map(({ id }) => apiProxy.remove(String(id)))]);
   }
 
+  async #undrain(region: string): Promise<void> {
+    await this.#targets.setDraining(region, false);
+    this.#forget(drainsOf(this.#faults, region));
+  }
+
   async #undo(fault: Fault): Promise<void> {
+    if (fault.operation.kind === "drain") {
+      const { target } = fault.operation;
+      return drainsOf(this.#faults, target).length > 1 ? this.#forget([fault]) : await this.#undrain(target);
+    }
     const { act, revert, lastsWhile } = OPERATIONS[fault.operation.kind];
     if (revert === undefined) return await this.#mendLinks([fault]);
     // Faults that are reverted alike overlap, as `kill eu/server-1` and `crash eu` do.

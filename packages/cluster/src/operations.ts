@@ -19,6 +19,7 @@ interface RequestFilter {
 
 export type Operation =
   | Targeted<"kill" | "stop" | "restart" | "pause" | "resume" | "crash" | "freeze" | "wipe" | "fill-disk">
+  | Targeted<"drain" | "undrain">
   | (Targeted<"clock"> & { readonly offsetMs: number })
   | (Targeted<"cut"> & { readonly from?: string; readonly oneWay?: boolean })
   | (Targeted<"slow"> & { readonly from: string } & Partial<LinkQuality>)
@@ -30,7 +31,7 @@ export type Operation =
 export type OperationKind = Operation["kind"];
 
 export interface Declaration<Op = Operation> {
-  readonly group: "Processes" | "Machines" | "Links between parts" | "The client's link" | "Recovery";
+  readonly group: "Processes" | "Machines" | "Links between parts" | "The client's link" | "Regions" | "Recovery";
   readonly summary: string;
   readonly parameters: readonly Parameter[];
   /** What was done, as a sentence. It claims no effect: effects are observed. */
@@ -50,6 +51,8 @@ export interface Declaration<Op = Operation> {
   rules?(operation: Op): readonly Rule[];
   /** Its effect on clients' requests. */
   readonly requests?: "delay" | "reset" | "refuse" | "lose-response";
+  /** Whether its target, a whole region, is draining afterwards. */
+  readonly drains?: boolean;
 }
 
 const DOWN: readonly PartState[] = ["stopped", "killed", "crashed", "failed"];
@@ -58,6 +61,7 @@ const STALLED: readonly PartState[] = ["paused", "frozen"];
 export const STOP_ORDER: readonly Role[] = ["client", "worker", "server", "nats"];
 
 const TARGET: Parameter = { field: "target", type: "name", isRequired: true, help: "A part or a region." };
+const REGION: Parameter = { ...TARGET, help: "A region." };
 const FILTER: readonly Parameter[] = [
   { field: "count", flag: "count", type: "count", help: "Only the next N. Default: all, until it is undone." },
   { field: "path", flag: "path", type: "path", help: "Only requests whose path starts with this." },
@@ -217,6 +221,20 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
     requests: "lose-response",
     describe: (operation) => `Losing the response of ${matching(operation, "write")}.`,
   },
+  drain: {
+    group: "Regions",
+    summary: "Move the region's share of jobs with failover to their other regions.",
+    parameters: [REGION],
+    drains: true,
+    describe: ({ target }) => `Started a drain of ${target}.`,
+  },
+  undrain: {
+    group: "Recovery",
+    summary: "End a region's drain.",
+    parameters: [REGION],
+    drains: false,
+    describe: ({ target }) => `Ended any drain of ${target}.`,
+  },
   restart: {
     group: "Recovery",
     summary: "Stop it if it runs, and start it on its data.",
@@ -259,7 +277,8 @@ export function describeOperation(operation: Operation): string {
 
 /** Whether it stays in effect, with an ID, and can be undone. */
 export function isFault(kind: OperationKind): boolean {
-  return OPERATIONS[kind].revert !== undefined || isLinkFault(kind);
+  const { revert, drains = false } = OPERATIONS[kind];
+  return revert !== undefined || drains || isLinkFault(kind);
 }
 
 /** Whether undoing it starts parts. */

@@ -35,6 +35,8 @@ test("the command line of every kind survives parsing and formatting", () => {
     "api-delay eu -latency 1.5s",
     "api-refuse eu -count 3",
     "api-lose-response eu -count 1 -path /v1/job/",
+    "drain eu",
+    "undrain eu",
     "heal",
     "undo 2",
   ];

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
 import { ApiProxy } from "./api-proxy/api-proxy.ts";
+import { setDraining } from "./drain.ts";
 import { type Fault, Faults } from "./faults.ts";
 import { Ledger } from "./ledger/ledger.ts";
 import type { LinkQuality, Links, Rule } from "./network/network.ts";
@@ -53,7 +54,12 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     this.network = network;
     this.folder = folder;
     this.containers = containers;
-    this.#faults = new Faults({ links: network, apiProxy: this.apiProxy, part: (id) => this.part(id) });
+    this.#faults = new Faults({
+      links: network,
+      apiProxy: this.apiProxy,
+      part: (id) => this.part(id),
+      setDraining: (name, isDraining) => setDraining(this.region(name), isDraining),
+    });
     this.ledger = new Ledger(this);
     this.apiProxy.onWrite((write) => this.ledger.record(write));
   }

@@ -12,7 +12,8 @@ interface Named<P> {
 export function partsTargeted<P extends Pick<Part, "role">>(cluster: Named<P>, operation: Operation): readonly P[] {
   if (!("target" in operation)) return [];
   const { kind, target } = operation;
-  const { roles, rules } = OPERATIONS[kind];
+  const { roles, rules, drains } = OPERATIONS[kind];
+  if (drains !== undefined && target.includes("/")) throw new Error(`${kind} takes a whole region, not ${target}`);
   const partsOf = (name: string): readonly P[] =>
     name === "*" && rules !== undefined ? cluster.parts : cluster.partsOf(name);
   if ("from" in operation) partsOf(operation.from);

@@ -28,9 +28,9 @@ function sparedTasks({ jobs, probes, steps }: Plan, setting: Setting): string | 
 }
 
 function regionsLosingTasks(operation: Operation, setting: Setting): string[] {
-  const { group, act } = OPERATIONS[operation.kind];
+  const { group, act, drains } = OPERATIONS[operation.kind];
   // A node's container takes the tasks inside it along.
   const mayReachTasks = setting.containers === undefined ? group === "Machines" : act !== undefined;
-  const parts = mayReachTasks ? targetsOf(operation, setting) : [];
+  const parts = mayReachTasks || drains ? targetsOf(operation, setting) : [];
   return parts.filter(({ role }) => role === "client").map(({ region }) => region);
 }

@@ -58,7 +58,7 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     isPredictable &&= operation !== undefined;
     if (operation === undefined) continue;
     about(step, `step "${nameOf(step)}"`, () => {
-      const { states, isDestructive, lastsWhile, group, needsContainers } = OPERATIONS[operation.kind];
+      const { states, isDestructive, lastsWhile, group, needsContainers, act } = OPERATIONS[operation.kind];
       if (needsContainers && !layout.shape.docker)
         throw new Error(`${operation.kind} needs a cluster in containers (-docker)`);
       // A state is named after the fault that leads to it, as "crashed" is; "frozen" comes last of its kind.
@@ -70,7 +70,7 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
         throw new Error(`${other} will be ${stateOf(other)} at that point, and must be ${states.join(" or ")}`);
       }
       if (state !== undefined) faults.push(...hit.map((id) => ({ step, id, state })));
-      else if (group === "Recovery") faults = faults.filter(({ id }) => !hit.includes(id));
+      else if (group === "Recovery" && act !== undefined) faults = faults.filter(({ id }) => !hit.includes(id));
     });
   }
 }

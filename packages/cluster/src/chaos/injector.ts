@@ -35,6 +35,8 @@ export class Injector {
   /** A server cannot start while its NATS is down, stalled or cut off, so parts start last, and NATS before the others. */
   get undoOrder(): PlannedStep[] {
     const rank = ({ do: operation }: PlannedStep): number => {
+      // Only a region that is up again can end its drain.
+      if (operation?.kind === "drain") return -2;
       if (operation === undefined || !takesDown(operation.kind) || !("target" in operation)) return STOP_ORDER.length;
       const part = this.#context.target.parts.find(({ id }) => id === operation.target);
       // A region comes after its parts, so that they all start together.

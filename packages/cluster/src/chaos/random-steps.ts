@@ -59,21 +59,21 @@ function kindsOf({ kinds }: RandomOptions, { shape }: Layout): OperationKind[] {
   );
   for (const kind of kinds ?? []) requireKnown("random fault on this cluster is called", kind, possible);
   if (kinds?.length) return possible.filter((kind) => kinds.includes(kind));
-  // The others lose data, need a special cluster, or hit only clients of the API.
+  // The others lose data, need a special cluster, or hit only clients of the API or jobs with failover.
   return possible.filter((kind) => {
-    const { isDestructive, needsContainers, requests } = OPERATIONS[kind];
-    return !isDestructive && !needsContainers && requests === undefined;
+    const { isDestructive, needsContainers, requests, drains } = OPERATIONS[kind];
+    return !isDestructive && !needsContainers && !drains && requests === undefined;
   });
 }
 
 function drawOperation(kind: OperationKind, region: string, layout: Layout, choose: Choose): Operation {
-  const { parameters, rules } = OPERATIONS[kind];
+  const { parameters, rules, drains } = OPERATIONS[kind];
   // On a part without tasks these would be no more than `kill` and `pause`.
   const roles = kind === "crash" || kind === "freeze" ? ["client"] : OPERATIONS[kind].roles;
   const parts = layout.parts.filter((it) => it.region === region && (roles?.includes(it.role) ?? true));
   const others = regionNames(layout).filter((name) => name !== region);
   // A lone region has no links to others.
-  const isWhole = parts.length === 0 || ((rules === undefined || others.length > 0) && choose([true, false]));
+  const isWhole = drains || parts.length === 0 || ((rules === undefined || others.length > 0) && choose([true, false]));
   const target = isWhole ? region : choose(parts.map(({ id }) => id).sort());
   const fields = parameters.map(({ field, type, isRequired }) => {
     if (field === "target") return [field, target];

@@ -1,6 +1,7 @@
 // A passing probe is not enough to begin: a fault that hits eu before the copy in us is up would fail a sound service.
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "../duration.ts";
+import { drainsOf } from "../faults.ts";
 import type { RunContext } from "./context.ts";
 import { jobObstacle, type Obstacle } from "./job-obstacle.ts";
 import { regionsOf } from "./job-spec.ts";
@@ -72,8 +73,13 @@ export class SteadyState {
   /** Jobs first: once their services are registered, the probes see every instance. */
   async #look(): Promise<Obstacle[]> {
     const { target, plan } = this.#context;
+    const isInService = (region: string): boolean => drainsOf(target.faults, region).length === 0;
     const ofJobs = await Promise.all(
-      plan.jobs.flatMap((job) => regionsOf(job, regionNames(target)).map((region) => jobObstacle(target, job, region))),
+      plan.jobs.flatMap((job) =>
+        regionsOf(job, regionNames(target))
+          .filter(isInService)
+          .map((region) => jobObstacle(target, job, region)),
+      ),
     );
     return [...ofJobs, ...(await Promise.all(this.#probers.map(probeObstacle)))].filter((it) => it !== undefined);
   }
