@@ -20,6 +20,8 @@ export interface Running {
   readonly restarted: number;
   readonly frozen: number;
   readonly thawed: number;
+  /** Had no task before the action. */
+  readonly started: number;
 }
 
 type Fate = "ranOn" | "unattended" | "ended" | "restarted" | "frozen" | "thawed" | "stillFrozen";
@@ -38,14 +40,15 @@ export function compareTasks(region: string, before: Tasks | undefined, after: T
   const count = (fate: Fate): number => fates.filter((it) => it === fate).length;
   return {
     region,
-    before: before && allocationsOf(before.filter(isRunning)).length,
-    after: after && allocationsOf(after.filter(isRunning)).length,
+    before: before && runningAllocations(before).length,
+    after: after && runningAllocations(after).length,
     ranOn: count("ranOn") + count("unattended"),
     unattended: count("unattended"),
     ended: count("ended"),
     restarted: count("restarted"),
     frozen: count("frozen"),
     thawed: count("thawed"),
+    started: before && after ? runningAllocations(after).filter((id) => of(before, id).length === 0).length : 0,
   };
 }
 
@@ -59,7 +62,11 @@ function fateOf(before: Tasks, after: Tasks): Fate {
   return before[0]?.hasAgent && !after[0]?.hasAgent ? "unattended" : "ranOn";
 }
 
-function allocationsOf(tasks: Tasks): string[] {
+export function runningAllocations(tasks: readonly LiveTask[]): string[] {
+  return allocationsOf(tasks.filter(isRunning));
+}
+
+function allocationsOf(tasks: readonly LiveTask[]): string[] {
   return [...new Set(tasks.map(({ allocation }) => allocation))];
 }
 

@@ -1,5 +1,6 @@
 import type { Operation } from "../operations.ts";
 import { compareTasks, listTasks, type Running } from "./allocations.ts";
+import { failoverJobs } from "./failover-jobs.ts";
 import { type Effect, observeSteps, STALL_MS } from "./observe.ts";
 import { awaitNodes, findUnreachable, type Reachability } from "./reachability.ts";
 import { describeReport } from "./sentences.ts";
@@ -10,6 +11,8 @@ import type { Watch } from "./watch.ts";
 export interface Observations extends Reachability {
   readonly effects: readonly Effect[];
   readonly running: readonly Running[];
+  /** IDs of the jobs that ask for failover. */
+  readonly failoverJobs: readonly string[];
   /** Nodes that should have become ready after a recovery, and did not. */
   readonly unreadyNodes: readonly string[];
   /** For the cluster's whole life. */
@@ -45,6 +48,7 @@ export async function reportOn(
     effects,
     ...reachability,
     running: regions.map(({ name }, n) => compareTasks(name, before[n], after[n])),
+    failoverJobs: await failoverJobs(regions),
     unreadyNodes: unreadyNodes.flat(),
     ledger: summaries[0] as LedgerSummary,
   };

@@ -29,6 +29,7 @@ const QUIET: Facts = {
   partlyUnreachable: [],
   unreadyNodes: [],
   running: [],
+  failoverJobs: [],
   ledger: summarize([]),
 };
 const WRITE: Entry = {
@@ -123,6 +124,13 @@ const CASES: Readonly<Record<string, Cases>> = {
     same,
     tasks([TASK], []),
   ],
+  started: [
+    "The tasks of 1 allocation in eu started.",
+    tasks([TASK], [TASK, OTHER]),
+    replaced,
+    tasks([FROZEN], [TASK]),
+  ],
+  failover: ['Job "web" asks for failover, so instances may move after this report.', { failoverJobs: ["web"] }, {}],
 };
 
 const said = (name: string, facts: Case): string[] =>

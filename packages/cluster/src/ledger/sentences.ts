@@ -82,11 +82,26 @@ const TASKS: Table<Running> = {
   thawed: (it) => tasksOf(it, it.thawed, "run again."),
   someRanOn: (it) => it.ranOn !== it.before && tasksOf(it, it.ranOn - it.unattended, "ran on."),
   unattended: (it) => tasksOf(it, it.unattended, "ran on without their agent; `crash` and `freeze` take tasks along."),
+  started: (it) => tasksOf(it, it.started, "started."),
 };
 
-export const SENTENCES: readonly string[] = [OPERATION, REGION, ROUTE, NODE, LEDGER, ALL_TASKS, TASKS].flatMap(
-  Object.keys,
-);
+const FAILOVER: Table<readonly string[]> = {
+  failover: (jobs) => {
+    const subject = jobs.length === 1 ? `Job ${JSON.stringify(jobs[0])} asks` : `${jobs.length} jobs ask`;
+    return jobs.length > 0 && `${subject} for failover, so instances may move after this report.`;
+  },
+};
+
+export const SENTENCES: readonly string[] = [
+  OPERATION,
+  REGION,
+  ROUTE,
+  NODE,
+  LEDGER,
+  ALL_TASKS,
+  TASKS,
+  FAILOVER,
+].flatMap(Object.keys);
 
 export interface Sentence {
   readonly name: string;
@@ -105,6 +120,7 @@ export function sentencesOf(facts: Facts): Sentence[] {
     ...ledgerSentences(facts.ledger),
     ...say(ALL_TASKS, [facts.running]),
     ...say(TASKS, facts.running),
+    ...say(FAILOVER, [facts.failoverJobs]),
   ];
 }
 
