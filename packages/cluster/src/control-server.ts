@@ -78,6 +78,8 @@ async function answer(
     }
     case "POST /v1/operations":
       return reply(response, 200, await operate(controls, readOperation(await bodyOf(request)), url.searchParams));
+    case "GET /v1/allocations":
+      return reply(response, 200, await controls.cluster.liveAllocations(url.searchParams.get("region") ?? ""));
     case "GET /v1/ledger":
       return reply(
         response,

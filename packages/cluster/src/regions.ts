@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import { ApiProxy } from "./api-proxy/api-proxy.ts";
 import { setDraining } from "./drain.ts";
 import { type Fault, Faults } from "./faults.ts";
+import { runningAllocations } from "./ledger/allocations.ts";
 import { Ledger } from "./ledger/ledger.ts";
 import type { LinkQuality, Links, Rule } from "./network/network.ts";
 import { OPERATION_KINDS, OPERATIONS, type Operation, type OperationKind } from "./operations.ts";
@@ -215,6 +216,11 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
 
   /** Learns of what others did to its parts. Of processes it knows that by itself. */
   async refresh(): Promise<void> {}
+
+  /** IDs of the allocations with a running task, according to the operating system or the engine. */
+  async liveAllocations(region: string): Promise<string[]> {
+    return runningAllocations((await Promise.all(this.region(region).clients.map((node) => node.tasks()))).flat());
+  }
 
   /** A TCP connection to an address that a task advertises. */
   async connect(host: string, port: number): Promise<Duplex> {

@@ -45,6 +45,7 @@ class FakeCluster implements ChaosTarget {
   async refresh() {}
   async saveLogs() {}
   check() {}
+  liveAllocations = async () => ["a", "b"];
   connect = async (host: string, port: number) => connect(port, host);
 
   async apply(operation: Operation): Promise<undefined> {
@@ -71,6 +72,40 @@ async function serve(listener: RequestListener): Promise<number> {
   await once(server, "listening");
   return (server.address() as AddressInfo).port;
 }
+
+test("a drain is undone after its region is up again", async () => {
+  const cluster = new FakeCluster();
+  await cluster.run({ steps: ["drain eu", "crash eu"] });
+  expect(cluster.applied).toEqual(["drain eu", "crash eu", "undo 2", "undo 1"]);
+});
+
+test("a live check counts tasks, and remembers their jobs for when the servers are down", async () => {
+  const cluster = new FakeCluster();
+  const listed = ["shop", "other", "shop"].map((JobID, n) => ({ ID: "abc"[n], JobID }));
+  const directHttp = `http://127.0.0.1:${await serve((_, response) => response.setHeader("content-type", "application/json").end(JSON.stringify(listed)))}`;
+  cluster.parts.push({
+    id: "eu/server-1",
+    region: "eu",
+    role: "server",
+    state: "running",
+    http: "",
+    directHttp,
+    rpc: "",
+  });
+  const checks = [1, 2].map((running) => ({ atMs: 10, job: "shop", live: true, running }));
+
+  const remembered = await cluster.run({ steps: [{ atMs: 0, run: () => cluster.parts.pop() }], checks });
+  const unknown = await cluster.run({ checks });
+
+  expect(remembered.expectations.slice(0, 2)).toMatchObject([
+    { status: "held" },
+    { status: "violated", observed: "1 in eu" },
+  ]);
+  expect(unknown.expectations[0]).toMatchObject({
+    status: "violated",
+    observed: "no server of eu tells the job of allocation a",
+  });
+});
 
 test("a run undoes its own faults, and leaves earlier ones", async () => {
   const cluster = new FakeCluster();

@@ -129,6 +129,7 @@ export const FIELDS: Readonly<Record<"scenario" | "cluster" | "job" | "probe" | 
       region: ["region", TEXT],
       running: ["running", COUNT],
       min_running: ["minRunning", COUNT],
+      live: ["live", SWITCH],
     },
     expect: {
       ...PROBE_LIMITS,

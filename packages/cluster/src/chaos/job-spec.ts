@@ -16,6 +16,11 @@ export function namespaceOf(job: JobSpec): string {
   return job.Namespace || "default";
 }
 
+/** Whether `id` is that job, or one that it has dispatched or launched. */
+export function isOfJob(id: string, job: string): boolean {
+  return id === job || id.startsWith(`${job}/`);
+}
+
 /** Where the job runs. One that names no region goes to the cluster's first. */
 export function regionsOf({ Region, Multiregion }: JobSpec, regions: readonly string[]): string[] {
   if (Multiregion?.Regions?.length) return Multiregion.Regions.map(({ Name }) => Name);

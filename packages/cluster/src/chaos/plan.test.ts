@@ -57,6 +57,8 @@ test.each<[object, string]>([
   [{ checks: [{ atMs: 0, probe: "shop" }] }, "no probe shop"],
   [{ checks: [{ atMs: 0, job: "shop", running: 0 }] }, "no job shop"],
   [{ checks: [{ running: 1 }] }, "needs a time"],
+  [{ checks: [{ atMs: 0, run: () => true, live: true }] }, "live needs running"],
+  [{ steps: ["drain eu/client-1"] }, "drain takes a whole region"],
 ])("%j is refused", async (scenario, message) => {
   await expect(planScenario(scenario).then(checkForNewCluster)).rejects.toThrow(message);
 });

@@ -66,11 +66,12 @@ function defaultDuration({ seed, checks = [] }: Scenario, steps: readonly Step[]
 
 function validateCheck(check: Check, probes: readonly string[], durationMs: number): void {
   checkFields(FIELDS.check, check, ["run"]);
-  const { atMs, probe, passes, running, minRunning, job, region, run } = check;
+  const { atMs, probe, passes, running, minRunning, job, region, live, run } = check;
   requireOne("probe, running and min_running", probe, running, minRunning, run);
   requireKnown("probe", probe, probes);
   if (!(atMs <= durationMs)) throw new Error(`needs a time (at) within the run's ${formatDuration(durationMs)}`);
   if (passes !== undefined && probe === undefined) throw new Error("passes needs a probe");
+  if (live && (running ?? minRunning) === undefined) throw new Error("live needs running or min_running");
   if ((job ?? region) !== undefined && (running ?? minRunning) === undefined) {
     throw new Error("job and region need running or min_running");
   }

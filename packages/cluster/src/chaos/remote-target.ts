@@ -48,6 +48,10 @@ export class RemoteTarget implements ChaosTarget {
     return (await applied.finally(() => this.refresh())).fault;
   }
 
+  liveAllocations(region: string): Promise<string[]> {
+    return this.#call("GET", `/v1/allocations?region=${encodeURIComponent(region)}`);
+  }
+
   async connect(host: string, port: number): Promise<Duplex> {
     const path = `${host.includes(":") ? `[${host}]` : host}:${port}`;
     const [response, socket] = await once(send(this.#url, { method: "CONNECT", path, agent: false }).end(), "connect");

@@ -36,6 +36,8 @@ export interface ExpectationResult {
   readonly status: "held" | "violated" | "unchecked";
   /** `longest outage 1.2s`. */
   readonly observed: string;
+  /** Of a check that held: when it was seen to. */
+  readonly heldAtMs?: number | undefined;
   readonly violations: readonly Violation[];
 }
 

@@ -123,6 +123,8 @@ export interface Check extends Located {
   /** Exactly this many allocations are running, of `job` and in `region` where those are given. */
   readonly running?: number;
   readonly minRunning?: number;
+  /** Count as the operating system or the container engine does, whatever the servers list. */
+  readonly live?: boolean;
   readonly job?: string;
   readonly region?: string;
   /** Fails by throwing or by returning `false`. */

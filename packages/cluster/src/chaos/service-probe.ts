@@ -87,6 +87,6 @@ export class ServiceProbe {
   }
 }
 
-function addressOf({ Address, Port }: Instance): string {
+export function addressOf({ Address, Port }: Instance): string {
   return `${Address.includes(":") ? `[${Address}]` : Address}:${Port}`;
 }

@@ -23,6 +23,7 @@ export interface ChaosTarget {
   refresh(): Promise<void>;
   check(operation: Operation): void | Promise<void>;
   apply(operation: Operation): Promise<Fault | undefined>;
+  liveAllocations(region: string): Promise<readonly string[]>;
   connect(host: string, port: number): Promise<Duplex>;
   saveLogs(folder: string): Promise<void>;
 }

@@ -7,6 +7,7 @@ import type { RunContext } from "./context.ts";
 import { Injector } from "./injector.ts";
 import { isUndecided, judgeProbe, unchecked } from "./judge.ts";
 import { regionNames } from "./layout.ts";
+import { LiveAllocations } from "./live-allocations.ts";
 import { nameOf, type TimelineEvent, timelineOf } from "./plan-steps.ts";
 import { Prober } from "./prober.ts";
 import type { ChaosResult, ExpectationResult, RegionTimeline } from "./result.ts";
@@ -25,6 +26,7 @@ export class Timeline {
   readonly steadyState: SteadyState;
   readonly #context: RunContext;
   readonly #probers: readonly Prober[];
+  readonly #live: LiveAllocations;
   readonly #checked = new Map<Check, ExpectationResult>();
   #regions: readonly RegionTimeline[] = [];
   #positionMs = 0;
@@ -33,6 +35,7 @@ export class Timeline {
   constructor(context: RunContext) {
     this.#context = context;
     this.#probers = context.plan.probes.map((probe) => new Prober(context, probe));
+    this.#live = new LiveAllocations(context.target);
     this.injector = new Injector(context);
     this.steadyState = new SteadyState(context, this.#probers);
   }
@@ -71,12 +74,16 @@ export class Timeline {
 
   async #perform(event: TimelineEvent): Promise<void> {
     if (event.kind === "check") {
-      const result = await runCheck(this.#context, event.check, this.#probers);
+      const result = await runCheck(this.#context, event.check, { probers: this.#probers, live: this.#live });
       this.#checked.set(event.check, result);
       return this.#context.tell(`check ${result.status} ${result.name}`);
     }
     if (event.kind === "undo") return await this.injector.undo(event.step);
     if (event.step.settle) await this.steadyState.regain();
+    const { target, plan } = this.#context;
+    // The step may take down the servers that a later check would have to ask.
+    if (plan.checks.some(({ live }) => live))
+      await Promise.all(regionNames(target).map((it) => this.#live.learnJobs(it)));
     await this.injector.apply(event.step);
   }
 

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunContext } from "./context.ts";
+import { isOfJob } from "./job-spec.ts";
 import type { RegionSample, RegionTimeline } from "./result.ts";
 import { callServer, readRegion } from "./servers.ts";
 import { type ChaosTarget, onAnyServer } from "./target.ts";
@@ -31,8 +32,7 @@ export async function countRunning(target: ChaosTarget, region: string, job?: st
   const running = await read()
     .catch(() => read(true))
     .catch(() => undefined);
-  const isCounted = (id: string): boolean => job === undefined || id === job || id.startsWith(`${job}/`);
-  return running?.filter(({ JobID }) => isCounted(JobID)).length ?? "unknown";
+  return running?.filter(({ JobID }) => job === undefined || isOfJob(JobID, job)).length ?? "unknown";
 }
 
 async function leaderOf(target: ChaosTarget, region: string): Promise<string> {
