@@ -147,7 +147,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     () => import("./commands/chaos/run.ts"),
     "run",
   ),
-  demo: lazy("See three regions at work, and a server of one killed", () => import("./commands/demo.ts"), "demo"),
+  demo: lazy("See a service survive the loss of a region", () => import("./commands/demo.ts"), "demo"),
   operator: lazy(
     "Manage snapshots, the keyring and a region's log",
     () => import("./commands/operator.ts"),

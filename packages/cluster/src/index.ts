@@ -4,7 +4,8 @@
 export { ContainerCluster } from "./containers/container-cluster.ts";
 export { type ControlServer, openControls } from "./control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type PartStatus } from "./controls.ts";
-export { demo, demoJob } from "./demo.ts";
+export { demo } from "./demo/demo.ts";
+export { demoJob } from "./demo/jobs.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export { defaultFolder } from "./folders.ts";
 export * from "./holder/index.ts";

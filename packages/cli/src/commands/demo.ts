@@ -3,8 +3,9 @@ import { command } from "../command.ts";
 
 export const demo = command({
   usage: "demo",
-  description: `Starts three regions on this machine (us, eu, ap), registers a job through us into eu, watches it run, kills a server
-  of eu and registers another. Takes seconds, and leaves nothing behind. To go on with such a cluster: steppe cluster up.`,
+  description: `Starts three regions on this machine (us, eu, ap), runs an HTTP service in them, and keeps requesting it.
+  Then eu crashes: work and traffic move to the others, and return when eu does. Takes about half a minute, and leaves
+  nothing behind. To go on with such a cluster: steppe cluster up.`,
   flags: {},
   maxNames: 0,
   async run() {

@@ -1,0 +1,54 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { apiAt } from "../api.ts";
+import { addressOf } from "../chaos/service-probe.ts";
+import { request } from "../http.ts";
+import { until } from "../until.ts";
+
+const PAUSE_MS = 50;
+const TIMEOUT_MS = 1_000;
+
+/** Keeps requesting the shop. It knows only the addresses of Steppe's API, and is told of no fault. */
+export class Customer implements AsyncDisposable {
+  answered = 0;
+  failed = 0;
+  #last: { readonly region: string; readonly url: string } | undefined;
+  #isStopped = false;
+  readonly #running: Promise<void>;
+
+  /** A request starts at the first of `apis`, and moves on when the lookup or the instance fails. */
+  constructor(apis: readonly string[]) {
+    this.#running = this.#run(apis);
+  }
+
+  /** Waits for a new answer from one of these regions. */
+  answerFrom(...regions: readonly string[]): Promise<{ readonly region: string; readonly url: string }> {
+    this.#last = undefined;
+    return until(`${regions.join(" or ")} answers`, () => regions.includes(this.#last?.region ?? "") && this.#last);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #run(apis: readonly string[]): Promise<void> {
+    while (!this.#isStopped) {
+      let isAnswered = false;
+      for (const api of apis) isAnswered ||= await this.#requestThrough(api).catch(() => false);
+      if (isAnswered) this.answered++;
+      else this.failed++;
+      await sleep(PAUSE_MS);
+    }
+  }
+
+  async #requestThrough(api: string): Promise<boolean> {
+    const lookup = { id: "shop", query: { passing: true, nearest: true } };
+    const instances = await apiAt(api, undefined, TIMEOUT_MS).call("GET /v1/service/{id}", lookup);
+    const instance = instances[this.answered % instances.length];
+    if (instance === undefined) return false;
+    const url = `http://${addressOf(instance)}/`;
+    const { status, text } = await request("GET", url, undefined, { timeoutMs: TIMEOUT_MS });
+    if (status === 200) this.#last = { region: text, url };
+    return status === 200;
+  }
+}

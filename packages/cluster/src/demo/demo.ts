@@ -1,0 +1,58 @@
+// Regional failover, told while it happens: a service in three regions loses one of them, and gets it back.
+import type { ApiClient } from "@steppe/api-client";
+import { apiAt } from "../api.ts";
+import { Cluster } from "../cluster.ts";
+import { counted } from "../ledger/summary.ts";
+import { until } from "../until.ts";
+import { Customer } from "./customer.ts";
+import { shopJob } from "./jobs.ts";
+
+const REGIONS: readonly string[] = ["us", "eu", "ap"];
+const DELAY = "3s";
+const TIMEOUT_MS = 60_000;
+const POLL_MS = 100;
+
+/** `say` gets each line as soon as it was observed to be true. */
+export async function demo(say: (line: string) => void): Promise<void> {
+  await using cluster = await Cluster.start({ regions: REGIONS, logFolder: false, onProgress: say });
+  for (const { name, servers, clients, http } of cluster.regions) {
+    say(`Region ${name} is up at ${http}: ${counted(servers.length, "server")}, ${counted(clients.length, "node")}.`);
+  }
+  const api = apiAt(cluster.region("us").http, undefined, TIMEOUT_MS);
+  const running = (...counts: number[]): Promise<string> => untilRunning(cluster, api, counts);
+
+  await api.call("PUT /v1/jobs", { body: { Job: shopJob(REGIONS, 2, DELAY) } });
+  say(`Registered the HTTP service "shop" with steppe_failover_after = "${DELAY}".`);
+  say(`It runs: ${await running(2, 2, 2)}.`);
+  await using customer = new Customer(["eu", "us", "ap"].map((name) => cluster.region(name).http));
+  const answer = async (...regions: string[]): Promise<string> => {
+    const { region, url } = await customer.answerFrom(...regions);
+    return `${region} answers at ${url}`;
+  };
+  say(`A customer in eu keeps requesting the nearest healthy instance: ${await answer("eu")}`);
+
+  await cluster.crash("eu");
+  say("Crashed eu: its servers, its node and its instances are dead.");
+  say(`Traffic moved: ${await answer("us", "ap")}`);
+  say(`Work moved: ${await running(3, 0, 3)}.`);
+
+  await cluster.restart("eu");
+  say(`Restarted eu. The extra instances stay until it has been healthy for ${DELAY}.`);
+  say(`Traffic is back: ${await answer("eu")}`);
+  say(`Work is back: ${await running(2, 2, 2)}.`);
+  say(`The customer got answers to ${customer.answered} of ${customer.answered + customer.failed} requests.`);
+}
+
+/** Waits until each region has that many instances: healthy according to Steppe, and alive according to the system. */
+async function untilRunning(cluster: Cluster, api: ApiClient, counts: readonly number[]): Promise<string> {
+  const describe = (found: readonly number[]): string => REGIONS.map((name, n) => `${found[n]} in ${name}`).join(", ");
+  const wanted = describe(counts);
+  const isReached = async (): Promise<boolean> => {
+    const live = await Promise.all(REGIONS.map(async (name) => (await cluster.liveAllocations(name)).length));
+    if (describe(live) !== wanted) return false;
+    const { Regions } = await api.call("GET /v1/job/{id}/regions", { id: "shop" });
+    return describe((Regions ?? []).map(({ Healthy }) => Healthy)) === wanted;
+  };
+  await until(`the shop runs ${wanted}`, isReached, { timeoutMs: TIMEOUT_MS, pauseMs: POLL_MS });
+  return wanted;
+}

@@ -1,0 +1,42 @@
+const SECOND_NS = 1e9;
+const SERVER = `const { NOMAD_REGION, NOMAD_IP_http, NOMAD_PORT_http } = process.env;
+require("node:http").createServer((_, response) => response.end(NOMAD_REGION)).listen(NOMAD_PORT_http, NOMAD_IP_http);`;
+
+/** An HTTP service that answers with its region's name. It fails over, and back, after `delay`. */
+export function shopJob(regions: readonly string[], count: number, delay: string): object {
+  const check = { Type: "http", Path: "/", Interval: SECOND_NS, Timeout: SECOND_NS };
+  const task = {
+    Name: "web",
+    Driver: "raw_exec",
+    Config: { command: process.execPath, args: ["-e", SERVER] },
+    Resources: { CPU: 50, MemoryMB: 64 },
+  };
+  const group = {
+    Name: "web",
+    Count: 0,
+    Networks: [{ DynamicPorts: [{ Label: "http" }] }],
+    Services: [{ Name: "shop", PortLabel: "http", Provider: "nomad", Checks: [check] }],
+    // The defaults, 15 s and 10 s, would be most of the demo.
+    RestartPolicy: { Delay: SECOND_NS },
+    Update: { MinHealthyTime: SECOND_NS / 2 },
+    Tasks: [task],
+  };
+  return {
+    ID: "shop",
+    Meta: { steppe_failover_after: delay, steppe_failback_after: delay },
+    Multiregion: { Regions: regions.map((Name) => ({ Name, Count: count })) },
+    TaskGroups: [group],
+  };
+}
+
+/** Three processes that say hello and go on running. */
+export function demoJob(id: string) {
+  const script = 'echo "hello from $NOMAD_ALLOC_NAME in $NOMAD_REGION"; exec sleep 3600';
+  const task = {
+    Name: "greet",
+    Driver: "raw_exec",
+    Config: { command: "/bin/sh", args: ["-c", script] },
+    Resources: { CPU: 50, MemoryMB: 32 },
+  };
+  return { ID: id, Type: "service", Datacenters: ["dc1"], TaskGroups: [{ Name: "greeters", Count: 3, Tasks: [task] }] };
+}
