@@ -9,6 +9,7 @@ import { cluster } from "./cluster.ts";
 import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
+import { failover } from "./failover.ts";
 import { forward } from "./forward.ts";
 import { memory } from "./memory.ts";
 import { c1m, c2m } from "./million.ts";
@@ -47,6 +48,7 @@ const SCENARIOS: readonly Scenario[] = [
   pauses,
   access,
   copies,
+  failover,
   containerTimes,
   page,
   ...PACKAGE_SCRIPTS,
