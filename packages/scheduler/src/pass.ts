@@ -124,6 +124,10 @@ export class Pass {
     for (const use of this.#jobUse.values()) use.add(slot);
   }
 
+  hasPlaced({ Name }: TaskGroup): boolean {
+    return this.#placed.has(Name);
+  }
+
   /** The job's pool may have its own. */
   get algorithm(): Algorithm {
     const ofPool = this.view.nodePools.get(this.job.NodePool)?.SchedulerConfiguration?.SchedulerAlgorithm;

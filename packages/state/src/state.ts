@@ -18,6 +18,7 @@ import {
   RegionRecord,
   type SchedulerConfiguration,
   type ServiceRegistration,
+  type TaskGroup,
   type Variable,
 } from "@steppe/proto";
 import { type JobKey, jobKey, TABLES, type TableName, variableKey } from "./changes.ts";
@@ -47,6 +48,7 @@ import { TableIndexes } from "./tables/table-indexes.ts";
 import { TaskForms } from "./tables/task-forms.ts";
 import { TextPool } from "./tables/text-pool.ts";
 import { VariableTable } from "./tables/variables.ts";
+import { failsOver, wantedCount } from "./wanted-count.ts";
 
 /**
  * All of a region's state, and the writes that commands are made of. Each write keeps what hangs
@@ -513,6 +515,9 @@ export class State {
     if (job.liveAllocations > 0 || this.deployments.latest(Namespace, ID)?.active) return "running";
     const evaluations = this.evaluations.ofJob(Namespace, ID);
     if (evaluations !== undefined && evaluations.open > 0) return "pending";
+    // A standby or a drained region runs nothing, and has not stopped the job.
+    const isIdle = (group: TaskGroup) => wantedCount(this, job.job, group) === 0;
+    if (!Stop && failsOver(this, job.job) && job.job.TaskGroups.every(isIdle)) return "running";
     // Of a job that was dead, everything may have been collected.
     const fresh = job.allocations.size === 0 && (evaluations === undefined || evaluations.ids.size === 0);
     return fresh && !Stop && Status !== "dead" ? "pending" : "dead";

@@ -1,6 +1,13 @@
+import { failoverPolicyOf } from "@steppe/model";
 import type { Job, TaskGroup } from "@steppe/proto";
 import { jobKey } from "./changes.ts";
+import { FAILOVER_LOG_VERSION } from "./log-version.ts";
 import type { StateView } from "./view.ts";
+
+/** Whether the job asks for failover, and the region's log version lets `apply` treat it so. */
+export function failsOver({ logVersion }: Pick<StateView, "logVersion">, job: Job): boolean {
+  return logVersion >= FAILOVER_LOG_VERSION && failoverPolicyOf(job) !== undefined;
+}
 
 /** A group's count in this region, with what it has taken over from others or handed to them. */
 export function wantedCount({ failovers }: Pick<StateView, "failovers">, job: Job, group: TaskGroup): number {

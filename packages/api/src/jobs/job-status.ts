@@ -1,6 +1,6 @@
 import { isActiveDeployment, isParameterized, isPeriodic } from "@steppe/model";
 import type { Deployment, JobStatusesJob } from "@steppe/proto";
-import type { AllocationView, JobView, StateView } from "@steppe/state";
+import { type AllocationView, type JobView, type StateView, wantedCount } from "@steppe/state";
 
 // Objects are written out field by field: a list has thousands, and one that is spread costs as much again.
 
@@ -29,7 +29,7 @@ export function statusOf(
     Status: job.Status,
     IsPack: Object.hasOwn(job.Meta, "pack.name"),
     Allocs: [],
-    GroupCountSum: job.TaskGroups.reduce((sum, { Count = 1 }) => sum + Count, 0),
+    GroupCountSum: job.TaskGroups.reduce((sum, group) => sum + wantedCount(view, job, group), 0),
     ChildStatuses: [],
     HasChildren,
     LatestDeployment: undefined,

@@ -71,6 +71,7 @@ describe("deployment watcher, one of three turned healthy, decides", () => {
 
 describe("deployment watcher decides", () => {
   const rows: [string, DeploymentView, object, number?][] = [
+    ["paused beyond its deadline", deployment({ RequireProgressBy: NOW }, [{}], "paused"), { kind: "wait" }],
     ["nothing new", deployment({}, [{ healthy: true }, {}]), { kind: "wait" }],
     ["one turned healthy", deployment({}, [{ healthy: true }]), { kind: "advance", replace: [] }, 9],
     [

@@ -141,6 +141,8 @@ function fail({ deployment }: DeploymentView, description: string, groups: Reado
 
 /** Groups that have to make progress. One whose canaries are all healthy waits for a person instead. */
 function laggards(entry: DeploymentView, { groups }: Census): [string, DeploymentState][] {
+  // Allocations that are placed or turn healthy during a pause set a deadline too. Resuming renews it.
+  if (entry.deployment.Status === "paused") return [];
   return Object.entries(entry.deployment.TaskGroups).filter(([name, state]) => {
     if (state.RequireProgressBy === 0) return false;
     const { healthy, canaries } = groups.get(name) ?? NOBODY;

@@ -1,5 +1,6 @@
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { DisconnectStrategy, type Job } from "@steppe/proto";
+import { jobKey } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { silentStatus } from "../heartbeat/decide.ts";
 import { decideDrains } from "./decide.ts";
@@ -9,13 +10,15 @@ const DRAINED = "node-a";
 
 interface Shape {
   readonly count: number;
+  /** Taken over from other regions. */
+  readonly extra?: number;
   readonly maxParallel: number;
   /** Health of each allocation, on the drained node and elsewhere: h(ealthy), u(nhealthy), ?, or m(arked). */
   readonly here: string;
   readonly elsewhere: string;
 }
 
-function viewOf({ count, maxParallel, here, elsewhere }: Shape, forceDeadline = 0) {
+function viewOf({ count, extra = 0, maxParallel, here, elsewhere }: Shape, forceDeadline = 0) {
   const job = mockJob({ ID: "web" });
   for (const group of job.TaskGroups) {
     group.Count = count;
@@ -32,6 +35,7 @@ function viewOf({ count, maxParallel, here, elsewhere }: Shape, forceDeadline = 
       allocationsOf: (id: string) => new Set(all.filter(({ NodeID }) => NodeID === id)),
     },
     jobs: { get: () => jobView },
+    failovers: new Map([[jobKey("default", "web"), { Extra: [{ Name: "web", Count: extra }] }]]),
   } as never;
 }
 
@@ -69,6 +73,10 @@ describe("drain pace: min(candidates, healthy - (count - max_parallel))", () => 
     ["one that nobody judged yet is waited for", 4, 1, "?", "hhh", []],
   ])("%s", (_, count, maxParallel, here, elsewhere, expected) => {
     expect(migrated({ count, maxParallel, here, elsewhere })).toEqual(expected);
+  });
+
+  test("the count includes what is taken over from other regions", () => {
+    expect(migrated({ count: 2, extra: 2, maxParallel: 1, here: "hhh", elsewhere: "h" })).toEqual(["0"]);
   });
 
   test("the deadline has come, or does within five seconds of another's: everything", () => {

@@ -1,7 +1,7 @@
 import type { DrainStrategy, Node } from "@steppe/proto";
-import { type AllocationView, groupOf, type JobView, type StateView } from "@steppe/state";
+import { type AllocationView, groupOf, type JobView, type StateView, wantedCount } from "@steppe/state";
 
-type View = Pick<StateView, "nodes" | "jobs">;
+type View = Pick<StateView, "nodes" | "jobs" | "failovers">;
 
 /** What is to be done now about the nodes that drain. */
 export interface DrainMoves {
@@ -36,7 +36,7 @@ export function decideDrains(view: View, nodeIds: Iterable<string>, nowNs: numbe
   for (const it of draining) for (const allocation of leavingAtOnce(it)) migrate.add(allocation);
   for (const [job, groups] of pacedGroups(view, draining)) {
     for (const [group, candidates] of groups) {
-      for (const allocation of nextOf(job, group, candidates, migrate)) migrate.add(allocation);
+      for (const allocation of nextOf(view, job, group, candidates, migrate)) migrate.add(allocation);
     }
   }
   const deadlines = draining.filter(({ isOver }) => !isOver).map(({ strategy }) => strategy.ForceDeadline);
@@ -101,6 +101,7 @@ function pacedGroups(view: View, draining: readonly Draining[]): Map<JobView, Ma
  * which nobody knows yet is waited for, since its node tells soon.
  */
 function nextOf(
+  view: View,
   { job, allocations }: JobView,
   name: string,
   candidates: readonly AllocationView[],
@@ -113,7 +114,7 @@ function nextOf(
   for (const it of allocations) {
     if (it.TaskGroup === name && isMovable(it) && !leaving.has(it) && healthOf(it) === true) healthy += 1;
   }
-  const most = healthy - ((group.Count ?? 1) - (group.Migrate?.MaxParallel ?? 1));
+  const most = healthy - (wantedCount(view, job, group) - (group.Migrate?.MaxParallel ?? 1));
   const sorted = [...candidates].sort((a, b) => a.NameIndex - b.NameIndex);
   const unhealthy = sorted.filter((it) => healthOf(it) === false);
   return [...unhealthy, ...sorted.filter((it) => healthOf(it) === true).slice(0, Math.max(0, most))];

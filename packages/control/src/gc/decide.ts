@@ -1,5 +1,6 @@
 // What nothing needs any more. Pure: looks at a view and a time.
-import type { Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
+import { failoverPolicyOf } from "@steppe/model";
+import type { Deployment, Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
 import { type AllocationView, isOpen, type JobView, type StateView } from "@steppe/state";
 
 /** What changed last at or before these times is old enough. Unix nanoseconds. */
@@ -35,12 +36,20 @@ export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage,
   for (const { deployment, active, allocations } of view.deployments.byId.values()) {
     const isGarbage =
       !active && deployment.ModifyTime <= cutoffs.deployments && ![...allocations].some((it) => !it.terminal);
-    yield isGarbage ? { ...noGarbage(), DeploymentIDs: [deployment.ID] } : noGarbage();
+    yield isGarbage && !isNeededForFailover(view, deployment)
+      ? { ...noGarbage(), DeploymentIDs: [deployment.ID] }
+      : noGarbage();
   }
   for (const node of view.nodes.nodes) {
     if (node === undefined) continue;
     yield isNodeGarbage(view, node, cutoffs) ? { ...noGarbage(), NodeIDs: [node.ID] } : noGarbage();
   }
+}
+
+/** Without it, a takeover would begin the rollout of the version again, even of one that failed. */
+function isNeededForFailover({ jobs }: GcView, { Namespace, JobID, JobVersion, JobCreateIndex }: Deployment): boolean {
+  const job = jobs.get(Namespace, JobID)?.job;
+  return job?.Version === JobVersion && job.CreateIndex === JobCreateIndex && failoverPolicyOf(job) !== undefined;
 }
 
 /** Jobs, and those purged ones whose evaluations are left. */

@@ -1,5 +1,6 @@
 import { mockBatchJob, mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, type Job, RegisterJob } from "@steppe/proto";
+import { FailoverWorld } from "@steppe/scheduler/internal";
 import { decodeSnapshot, encodeSnapshot } from "@steppe/state";
 import { Ledger, planFor } from "@steppe/state/internal";
 import { describe, expect, test } from "vitest";
@@ -55,6 +56,14 @@ function world() {
 }
 
 describe("find garbage", () => {
+  test("a standby keeps its job, and the deployment of its current version", () => {
+    const standby = new FailoverWorld(0).submit().finish();
+    const first = standby.deployment(standby.job).ID;
+    const { state, now } = standby.submit().fail();
+    const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
+    expect([...findGarbage(state, cutoffs)].flatMap((it) => [...it.Jobs, ...it.DeploymentIDs])).toEqual([first]);
+  });
+
   test("a running service job, has none", () => {
     const { run, report, garbage } = world();
     report(run(mockJob({ ID: "web" })).ids, "running");

@@ -1,4 +1,5 @@
 import type { DisconnectStrategy, Job, MigrateStrategy, RestartPolicy, TaskGroup } from "@steppe/proto";
+import { failoverPolicyOf } from "../failover.ts";
 import { quote } from "../go-text.ts";
 import { nested } from "../multi-error.ts";
 import { formatDuration, SECOND } from "../time.ts";
@@ -35,7 +36,7 @@ export function validateGroup(group: TaskGroup, job: Job): string[] {
     ...nested("Task group network validation failed: ", validateGroupNetworks(group)),
     ...nested("Task group service validation failed: ", validateGroupServices(group)),
     ...nested("Task group service check validation failed: ", validateScriptChecks(group)),
-    ...nested("Task group scaling policy validation failed: ", validateScaling(group)),
+    ...nested("Task group scaling policy validation failed: ", validateScaling(group, job)),
     ...group.Tasks.flatMap((task) =>
       nested(`Task ${task.Name} validation failed: `, validateTask(task, group, job, labels)),
     ),
@@ -171,7 +172,7 @@ function validateRestart(policy: RestartPolicy): string[] {
   return errors;
 }
 
-function validateScaling(group: TaskGroup): string[] {
+function validateScaling(group: TaskGroup, job: Job): string[] {
   const scaling = group.Scaling;
   if (scaling === undefined) return [];
   const { Min: min = 0, Max: max = -1 } = scaling;
@@ -182,6 +183,9 @@ function validateScaling(group: TaskGroup): string[] {
   else if (max < min) errors.push("maximum count must not be less than minimum count");
   if (min < 0) errors.push("minimum count must be specified and non-negative");
   if (max < count) errors.push("task group count must not be greater than maximum count in scaling policy");
-  if (count < min) errors.push("task group count must not be less than minimum count in scaling policy");
+  const isIdleStandby = count === 0 && failoverPolicyOf(job)?.standbys.includes(job.Region);
+  if (count < min && !isIdleStandby) {
+    errors.push("task group count must not be less than minimum count in scaling policy");
+  }
   return errors.map((text) => `Scaling policy invalid: ${text}`);
 }

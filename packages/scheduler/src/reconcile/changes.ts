@@ -20,6 +20,8 @@ export interface Wanted {
   readonly canary?: boolean;
   /** What it runs, when that is not the job as it is. */
   readonly version?: Job;
+  /** Taken over from another region. It may find no room, which must not hold up a rollout. */
+  readonly extra?: boolean;
 }
 
 /** Its predecessor runs until it is placed, and what that one holds is free for it. */
@@ -59,7 +61,7 @@ export interface GroupChanges {
   readonly heldBack: number;
   /** The group's part of a deployment that is to begin. */
   readonly begun: DeploymentState | undefined;
-  /** The deployment under way has nothing left to do here. */
+  /** The deployment under way has nothing left to do here, unless an extra instance finds room. */
   readonly complete: boolean;
   readonly desired: DesiredUpdates;
 }

@@ -6,11 +6,12 @@ import { isCanarying } from "./rollout.ts";
 
 /**
  * What comes of comparing a group that has no allocations at all, by far the most frequent case, without making two
- * dozen empty lists. Undefined where more may be to decide: a deployment that looks after the group is under way.
+ * dozen empty lists. Undefined where more may be to decide: a deployment that looks after the group is under way,
+ * or the job asks for failover.
  */
 export function firstPlacements(given: GroupOptions): GroupChanges | undefined {
   const { group, rollout } = given.rollout.pending ? standing(given) : given;
-  if (rollout.state !== undefined) return undefined;
+  if (rollout.state !== undefined || given.failover !== undefined) return undefined;
   const begun = beginning(NOTHING, NOTHING_KEPT, given);
   if (isCanarying(begun)) return undefined;
   const wanted: Wanted[] = [];

@@ -5,19 +5,23 @@ import { canariesWanted } from "./canaries.ts";
 import type { GroupCase } from "./case.ts";
 import type { GroupChanges, Later, Stop, Wanted } from "./changes.ts";
 import { desiredUpdates } from "./desired-updates.ts";
-import { awaitingReplacement, disconnectOf, isStoppedAtLeisure, present, survivor, unreplaced } from "./disconnect.ts";
+import { awaitingReplacement, disconnectOf, isStoppedAtLeisure, present, survivor } from "./disconnect.ts";
+import { type GroupFailover, missingInstance } from "./failover.ts";
 import { firstPlacements } from "./first-placements.ts";
 import { NameIndexes } from "./names.ts";
 import { isComplete, type Pace, paceOf } from "./pace.ts";
 import { dueTime, replacementOf } from "./replacement.ts";
 import { beginGroup, isCanarying, isCanaryOf } from "./rollout.ts";
 import { type Bucket, classify, isGone } from "./rules.ts";
+import { takeSurplus } from "./surplus.ts";
 
 /** What a group of a service or batch job is compared under. */
 export interface GroupOptions extends GroupCase {
   readonly group: TaskGroup;
   /** The group's count, with what this region has taken over from others or drained. */
   readonly count: number;
+  /** Only for a job that asks for regional failover. */
+  readonly failover?: GroupFailover | undefined;
   /** Whether an older allocation may take the new version over where it is. */
   readonly mayStay: (allocation: AllocationView) => boolean;
 }
@@ -32,11 +36,10 @@ export function reconcileGroup(allocations: readonly AllocationView[], given: Gr
 /** The same for any allocations. */
 export function compareGroup(allocations: readonly AllocationView[], given: GroupOptions): GroupChanges {
   const options = given.rollout.pending ? standing(given) : given;
-  const canaries = sort(
-    allocations.filter((it) => isCanaryOf(it, options.rollout)),
-    options,
-  );
-  const others = allocations.filter((it) => !isCanaryOf(it, options.rollout));
+  // In a drained region, canaries are surplus like the rest.
+  const isCanary = (it: AllocationView) => options.count > 0 && isCanaryOf(it, options.rollout);
+  const canaries = sort(allocations.filter(isCanary), options);
+  const others = allocations.filter((it) => !isCanary(it));
   const sorted = sort(others, options);
   const both = [sorted, canaries];
   const reunions = both.map((it) => reunite(it, options));
@@ -46,7 +49,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
   const kept = options.rollout.pending ? holdAll(divided) : divided;
   const pace = paceOf(options, sorted, begun);
   const added = [...moves(sorted, pace, options), ...additions(sorted, pace, options)];
-  const replaced = kept.destructive.slice(0, Math.max(0, pace.destructiveMax - added.length));
+  const replaced = kept.destructive.slice(0, Math.max(0, pace.destructiveMax - added.filter((it) => !it.extra).length));
   const held = kept.destructive.slice(replaced.length);
   const staying = [...kept.current, ...kept.inPlace, ...held, ...canaries.keep];
   const stay = new Set(staying);
@@ -80,6 +83,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
 
 /** Where other regions come first, it is as in a deployment that is paused, also before there is one. */
 export function standing(options: GroupOptions): GroupOptions {
+  if (options.failover && options.rollout.status === "failed") return options;
   return { ...options, rollout: { ...options.rollout, status: "paused" } };
 }
 
@@ -167,27 +171,6 @@ function stopOf(allocation: AllocationView, { view }: Pick<GroupCase, "view">): 
   return { allocation, reason: isGone(view.nodes.get(allocation.NodeID)) ? STOP.lost : STOP.notNeeded };
 }
 
-/**
- * Removes from the buckets what is more than the count: first what would migrate, then what is
- * unknown, then older ones whose name a promoted canary has, then the highest names.
- */
-function takeSurplus(sorted: Sorted, { count, updates }: GroupOptions): AllocationView[] {
-  const away = unreplaced(sorted.unknown);
-  const most = count - unreplaced(sorted.disconnect).length;
-  const excess = () => Math.max(0, sorted.keep.length + sorted.migrate.length + away.length - most);
-  const surplus = new Set([...cutEnd(sorted.migrate, excess()), ...cutEnd(away, excess())]);
-  sorted.unknown = sorted.unknown.filter((it) => !surplus.has(it));
-  const names = new Set(sorted.keep.filter((it) => updates.isCurrent(it)).map(({ NameIndex }) => NameIndex));
-  const older = sorted.keep.filter((it) => !updates.isCurrent(it) && names.has(it.NameIndex));
-  const doubled = new Set(older.slice(0, excess()));
-  sorted.keep = sorted.keep.filter((it) => !doubled.has(it));
-  return [...surplus, ...doubled, ...cutEnd(sorted.keep, excess())];
-}
-
-function cutEnd(list: AllocationView[], count: number): AllocationView[] {
-  return list.splice(Math.max(0, list.length - count));
-}
-
 export interface Kept {
   readonly current: AllocationView[];
   readonly inPlace: AllocationView[];
@@ -210,12 +193,15 @@ function divideKept(kept: readonly AllocationView[], { updates, mayStay }: Group
 export function beginning(
   allocations: readonly AllocationView[],
   { inPlace, destructive }: Pick<Kept, "inPlace" | "destructive">,
-  { group, count, rollout, updates }: GroupOptions,
+  { group, count, rollout, updates, failover }: GroupOptions,
 ): DeploymentState | undefined {
-  if (!rollout.deploys || rollout.status !== "none" || count === 0) return undefined;
-  const isNew = group.Count !== 0 && !allocations.some((it) => updates.isCurrent(it));
-  if (!isNew && inPlace.length + destructive.length === 0) return undefined;
-  return beginGroup(group, count, destructive.length > 0 ? (group.Update?.Canary ?? 0) : 0);
+  if (!rollout.deploys) return undefined;
+  const isOutdated = inPlace.length + destructive.length > 0;
+  // What was taken over on an older version catches up, now that other regions have proved this one.
+  if (failover && rollout.status === "done" && isOutdated) return beginGroup(group, failover.own, 0);
+  if (rollout.status !== "none" || (count === 0 && !failover?.regional)) return undefined;
+  if (!isOutdated && allocations.some((it) => updates.isCurrent(it))) return undefined;
+  return beginGroup(group, failover?.own ?? count, destructive.length > 0 ? (group.Update?.Canary ?? 0) : 0);
 }
 
 /** Each under its name, unless a promoted canary has it. */
@@ -254,7 +240,15 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
     wanted.push({ ...replacement, ...versionFor(previous, pace, options) });
     room -= 1;
   }
-  while (!pace.held && room-- > 0) wanted.push({ nameIndex: names.lowest() });
+  const { count, failover } = options;
+  if (failover === undefined) {
+    while (!pace.held && room-- > 0) wanted.push({ nameIndex: names.lowest() });
+    return wanted;
+  }
+  for (let position = count - room; position < count; position++) {
+    const instance = missingInstance(position, pace.held, failover);
+    if (instance !== undefined) wanted.push({ nameIndex: names.lowest(), ...instance });
+  }
   return wanted;
 }
 

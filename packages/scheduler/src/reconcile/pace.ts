@@ -45,7 +45,7 @@ export function isComplete(
 ): boolean {
   const { state, status } = options.rollout;
   if (state === undefined || status !== "running" || isCanarying(state)) return false;
-  if (wanted.length + inPlace.length + later.length + heldBack > 0) return false;
+  if (wanted.some((it) => !it.extra) || inPlace.length + later.length + heldBack > 0) return false;
   if (sorted.some(({ wait, spent }) => wait.length + spent.length > 0)) return false;
   if (state.HealthyAllocs < Math.max(state.DesiredTotal, state.DesiredCanaries)) return false;
   return sorted.every((it) => present(it).every((one) => !isPart(one, options) || isHealthy(one)));

@@ -4,11 +4,11 @@ import type { Pass } from "../pass.ts";
 import type { GroupChanges } from "./changes.ts";
 import { beginDeployment, type JobRollout } from "./rollout.ts";
 
-/** Drafts what becomes of the job's deployment: it begins, goes on, or is complete. */
+/** Drafts what becomes of the job's deployment: it begins, or goes on. */
 export function rollOut(
   pass: Pass,
   { active, regional, status, takesTurns }: JobRollout,
-  changes: readonly Pick<GroupChanges, "group" | "begun" | "complete">[],
+  changes: readonly Pick<GroupChanges, "group" | "begun">[],
 ): void {
   if (takesTurns) {
     if (status === "none") pass.draft.begin(beginDeployment(pass, {}, true));
@@ -17,12 +17,21 @@ export function rollOut(
   if (active === undefined) {
     const begun = changes.flatMap(({ group, begun }) => (begun === undefined ? [] : [[group.Name, begun] as const]));
     const groups: Record<string, DeploymentState> = Object.fromEntries(begun);
-    if (begun.length > 0) pass.draft.begin(beginDeployment(pass, groups, regional));
+    if (begun.length > 0) pass.draft.begin(beginDeployment(pass, groups, regional && status === "none"));
     return;
   }
   pass.draft.partOf(active.ID);
+}
+
+/** Drafts the end of a deployment whose groups are all complete. */
+export function completeRollout(
+  pass: Pass,
+  { active }: JobRollout,
+  changes: readonly Pick<GroupChanges, "group" | "complete">[],
+): void {
+  if (active?.Status !== "running") return;
   const open = changes.filter(({ group }) => own(active.TaskGroups, group.Name) !== undefined);
-  if (active.Status !== "running" || open.length === 0 || !open.every(({ complete }) => complete)) return;
+  if (open.length === 0 || !open.every(({ group, complete }) => complete && !pass.hasPlaced(group))) return;
   pass.draft.updateDeployment({
     DeploymentID: active.ID,
     ...(active.IsMultiregion ? WAITS : SUCCEEDS),

@@ -1,5 +1,5 @@
 // What the deployment of a job says to its groups. Reads the state; nothing here is written.
-import { DEPLOYMENT_DESCRIPTIONS, hasDeployments, own, regionsOf } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, failoverPolicyOf, hasDeployments, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
 import type { AllocationView, DeploymentView, JobView } from "@steppe/state";
 import type { Pass } from "../pass.ts";
@@ -22,7 +22,7 @@ export interface GroupRollout {
   readonly state: DeploymentState | undefined;
   /** The group's updates go through deployments. */
   readonly deploys: boolean;
-  /** Other regions come first: until they let it begin, what runs is left as it is. */
+  /** What runs is left as it is: other regions come first, or the deployment of a job with failover is not running. */
   readonly pending: boolean;
 }
 
@@ -48,7 +48,10 @@ export class JobRollout {
    */
   readonly takesTurns: boolean;
   /** Other regions come first, or one of them failed before anything was done here. */
-  readonly #waits: boolean;
+  readonly waits: boolean;
+  readonly failsOver: boolean;
+  /** With failover, only a running deployment moves allocations to its version. */
+  readonly #isFrozen: boolean;
 
   constructor({ view, job, jobView }: Pass) {
     this.regional = jobView.rollout !== 0 && jobView.rolloutVersion === job.Version && regionsOf(job).length > 1;
@@ -57,19 +60,21 @@ export class JobRollout {
     const own = latest?.deployment.JobVersion === job.Version && latest.deployment.JobCreateIndex === job.CreateIndex;
     this.active = own && latest.active ? latest.deployment : undefined;
     this.status = own ? statusOf(latest) : "none";
-    this.#waits = own ? isHeldByOthers(latest) : this.regional;
+    this.waits = own ? isHeldByOthers(latest) : this.regional;
+    this.failsOver = failoverPolicyOf(job) !== undefined;
+    this.#isFrozen = this.failsOver && own && this.status !== "done" && latest.deployment.Status !== "running";
     this.takesTurns = this.regional && !this.#deploys && (own || needsTurn(jobView));
   }
 
   of(group: TaskGroup): GroupRollout {
-    if (this.takesTurns) return this.#waits || this.status === "paused" ? BEFORE_ITS_TURN : NO_ROLLOUT;
+    if (this.takesTurns) return this.waits || this.status === "paused" ? BEFORE_ITS_TURN : NO_ROLLOUT;
     const deploys = this.#deploys && (group.Update?.MaxParallel ?? 0) > 0;
     return {
       status: this.status,
       deploymentId: this.active?.ID ?? "",
       state: own(this.active?.TaskGroups, group.Name),
       deploys,
-      pending: deploys && this.#waits && (this.status !== "none" || group.Count !== 0),
+      pending: deploys && (this.waits || this.#isFrozen),
     };
   }
 }

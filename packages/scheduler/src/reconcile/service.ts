@@ -7,8 +7,9 @@ import type { Pass } from "../pass.ts";
 import { placeGroups } from "../place-group.ts";
 import { type GroupChanges, replacedBy } from "./changes.ts";
 import { onlyStops } from "./desired-updates.ts";
+import { failoverOf } from "./failover.ts";
 import { dismissGroup, reconcileGroup } from "./group.ts";
-import { rollOut } from "./roll-out.ts";
+import { completeRollout, rollOut } from "./roll-out.ts";
 import { JobRollout, NO_ROLLOUT } from "./rollout.ts";
 import { isRunnable } from "./runnable.ts";
 import { Updates } from "./updates.ts";
@@ -29,6 +30,7 @@ export function* scheduleService(pass: Pass): Steps<void> {
   // Only now, that all stops are known, is it known what is free.
   for (const change of changes) occupy(pass, change);
   yield* placeGroups(pass, changes);
+  completeRollout(pass, rollout, changes);
   scheduleFollowUps(
     pass,
     changes.flatMap(({ later }) => later),
@@ -53,6 +55,7 @@ function reconcile(
     job: pass.job,
     group,
     count: pass.countOf(group),
+    failover: rollout.failsOver ? failoverOf(pass, group, rollout, allocations) : undefined,
     updates,
     rollout: rollout.of(group),
     now: pass.context.now,

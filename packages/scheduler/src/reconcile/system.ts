@@ -10,7 +10,7 @@ import { Ground } from "../preempt/ground.ts";
 import { preemptionScore } from "../preempt/preemption-score.ts";
 import { BinPack } from "../rank/bin-pack.ts";
 import { disconnectOf } from "./disconnect.ts";
-import { rollOut } from "./roll-out.ts";
+import { completeRollout, rollOut } from "./roll-out.ts";
 import { JobRollout } from "./rollout.ts";
 import { isRunnable } from "./runnable.ts";
 import { GroupOnNodes } from "./system-rollout.ts";
@@ -36,6 +36,7 @@ export function* scheduleSystem(pass: Pass): Steps<void> {
     yield;
   }
   rollOut(pass, rollout, [...compared.values()]);
+  completeRollout(pass, rollout, [...compared.values()]);
 }
 
 function roll(pass: Pass, on: GroupOnNodes): void {

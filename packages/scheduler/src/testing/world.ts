@@ -6,6 +6,7 @@ import {
   Entry,
   type Evaluation,
   type Job,
+  JobFailover,
   type Node,
   type Outcome,
   type Plan,
@@ -123,6 +124,13 @@ export class World {
   mayReplace(...allocations: AllocationView[]): void {
     const Advances = allocations.map(({ ID, DeploymentID }) => ({ DeploymentID, ReplaceAllocIDs: [ID] }));
     this.run({ $case: "AdvanceDeployments", value: { Term: this.#leaseTerm(), Advances } });
+  }
+
+  /** As the leader's failover duty does: `Count` is added to each group's count. */
+  setExtra({ Namespace, ID: JobID, TaskGroups }: Job, Count: number): void {
+    const Extra = Count === 0 ? [] : TaskGroups.map(({ Name }) => ({ Name, Count }));
+    const Jobs = [JobFailover.create({ Namespace, JobID, Extra })];
+    this.run({ $case: "SetFailovers", value: { Term: this.#leaseTerm(), Jobs } });
   }
 
   /** Of the lease that leader-only commands need; claimed when none is held. */

@@ -8,9 +8,11 @@ import type { DeploymentEntry } from "../tables/deployments.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { keptMetrics } from "../tables/metrics.ts";
+import { failsOver } from "../wanted-count.ts";
 import { cancelBlocked, supersedeBlocked } from "./blocked-evaluations.ts";
 import { checkPlan, nameCheck, type Row } from "./check-plan.ts";
 import { activeDeployment, countJoined, decide, type Joined, joinDeployment, succeed } from "./deployment-course.ts";
+import { followPlacements } from "./deployment-totals.ts";
 import { evaluateRobbed, preempt } from "./preempt.ts";
 
 /**
@@ -275,6 +277,7 @@ function finish(state: State, step: Step, plan: Plan, job: JobState | undefined)
   for (const group of job.job.TaskGroups) {
     groupSummary(summary, group.Name).Queued = own(plan.Result.QueuedAllocations, group.Name) ?? 0;
   }
+  if (failsOver(state, job.job)) followPlacements(state, step, job);
 }
 
 /** Where the blocked evaluation waits for the same, the two share them. */

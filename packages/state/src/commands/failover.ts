@@ -3,6 +3,7 @@ import { type Outcome, RegionRecord, type SetFailovers, type UpdateRegion } from
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { wantedCount } from "../wanted-count.ts";
+import { followCounts } from "./deployment-totals.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
 
@@ -35,6 +36,7 @@ export function setFailovers(state: State, step: Step, { Term, Jobs }: SetFailov
     const isEmpty = decision.Covers.length + decision.Extra.length + decision.Scaled.length === 0;
     state.putFailover(step, job.key, isEmpty ? undefined : decision);
     if (job.job.Stop || counts() === before) continue;
+    followCounts(state, step, job);
     createEvaluation(state, step, job.job, "region-failover");
     state.refreshStatus(step, job);
   }

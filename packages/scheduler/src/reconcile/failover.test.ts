@@ -1,0 +1,105 @@
+import { describe, expect, it } from "vitest";
+import { FailoverWorld } from "../testing/failover-world.ts";
+
+const stable = (count: number, Canary = 0) => new FailoverWorld(count, { Canary }).submit().finish();
+const ids = (world: FailoverWorld) => world.live(world.job).map(({ ID }) => ID);
+const groupOf = (world: FailoverWorld) => world.deployment(world.job).TaskGroups.web;
+
+describe("takeover and failback", () => {
+  it.each([0, 2])("make no version or deployment and restart nothing, with an own count of %i", (count) => {
+    const world = stable(count);
+    const before = ids(world);
+    expect(world.extra(3).versions).toEqual(Array(count + 3).fill(0));
+    expect(ids(world.turnHealthy().extra(0))).toEqual(before);
+    expect(world.state.deployments.byId.size).toBe(1);
+    expect(world.state.jobs.get("default", world.job.ID)?.job).toMatchObject({ Version: 0, Status: "running" });
+    expect(world.allocations(world.job).some(({ NoShutdownDelay }) => NoShutdownDelay)).toBe(false);
+  });
+
+  it("stop failed and unhealthy allocations before healthy ones", () => {
+    const world = stable(2).extra(2).turnHealthy();
+    for (const it of world.live(world.job).slice(0, 2)) world.report(it, it.NameIndex ? "failed" : "pending");
+    const wanted = world
+      .extra(0)
+      .allocations(world.job)
+      .filter((it) => it.DesiredStatus === "run");
+    expect(wanted.map(({ NameIndex }) => NameIndex)).toEqual([2, 3]);
+  });
+});
+
+describe("while a new version is unproved", () => {
+  describe.each<[string, () => FailoverWorld, number[]]>([
+    ["pending", () => stable(2).submit(), [0, 0, 0, 0]],
+    ["failed by another region", () => stable(2).submit().fail(), [0, 0, 0, 0]],
+    ["running", () => stable(2).submit().takeTurn(), [0, 0, 0, 1]],
+    ["paused", () => stable(2).submit().takeTurn().move("running", "paused"), [0, 0, 0, 1]],
+    ["failed", () => stable(2).submit().takeTurn().fail(), [0, 0, 0, 1]],
+    ["with a canary", () => stable(2, 1).submit().takeTurn().turnHealthy(), [0, 0, 0, 0, 1]],
+  ])("%s", (_, begin, versions) => {
+    it("extra instances run the proven one", () => {
+      expect(begin().extra(2).versions).toEqual(versions);
+    });
+
+    it("a drain stops everything, and the proven one comes back", () => {
+      const world = begin().extra(-2);
+      expect(world.versions).toEqual([]);
+      expect(world.extra(0).versions).toEqual([0, 0]);
+    });
+  });
+
+  it("a standby runs the stable one, and catches up once the other regions are done", () => {
+    const world = stable(0, 1).submit().takeTurn().extra(2).turnHealthy();
+    expect([world.status, world.versions]).toEqual(["blocked", [0, 0]]);
+    expect(world.move("blocked", "successful").versions).toEqual([0, 1]);
+    expect(world.deployment(world.job).IsMultiregion).toBe(false);
+    expect(world.finish().versions).toEqual([1, 1]);
+  });
+
+  it("a standby that takes over before its turn tries canaries", () => {
+    expect(stable(0, 1).submit().extra(2).takeTurn().turnHealthy().versions).toEqual([0, 0, 1]);
+  });
+
+  it("a first version waits for its turn, except in a takeover", () => {
+    const world = new FailoverWorld(2).submit();
+    expect(world.versions).toEqual([]);
+    expect(world.extra(1).versions).toEqual([0, 0, 0]);
+    expect(world.finish().versions).toEqual([0, 0, 0]);
+  });
+
+  it("a version from before a stop does not come back", () => {
+    const world = stable(2);
+    world.process(world.deregister(world.job));
+    expect(world.submit().versions).toEqual([]);
+  });
+});
+
+describe("a deployment", () => {
+  it("that has completed here has proved its version", () => {
+    const world = stable(1).submit().takeTurn().turnHealthy().extra(1);
+    expect([world.status, world.versions]).toEqual(["blocked", [1, 1]]);
+  });
+
+  it("follows the count", () => {
+    const world = stable(2).submit().takeTurn();
+    expect([3, 1, -1, -2].map((extra) => groupOf(world.extra(extra))?.DesiredTotal)).toEqual([5, 3, 1, 0]);
+  });
+
+  it("does not wait for extra instances that have no room", () => {
+    const world = stable(2).extra(1_000).turnHealthy();
+    const placed = world.versions.length;
+    expect(placed).toBeLessThan(1_000);
+    for (const { Update } of world.job.TaskGroups) Object.assign(Update ?? {}, { MaxParallel: 10 });
+    expect(world.submit().finish().versions).toEqual(Array(placed).fill(1));
+    expect(groupOf(world)?.DesiredTotal).toBe(placed);
+  });
+
+  it("is not completed by a plan from before the takeover", () => {
+    const world = stable(1).submit().takeTurn();
+    for (const it of world.live(world.job)) world.report(it, "running", {}, true);
+    const plan = world.plan(world.evaluate(world.job));
+    world.setExtra(world.job, 1);
+    expect(world.apply(plan).Refusal).toBeDefined();
+    world.settle();
+    expect(world.status).toBe("running");
+  });
+});

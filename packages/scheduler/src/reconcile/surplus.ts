@@ -1,0 +1,46 @@
+import type { AllocationView } from "@steppe/state";
+import { unreplaced } from "./disconnect.ts";
+import { isHealthy, isUnreplacedFailure } from "./failover.ts";
+import type { GroupOptions, Sorted } from "./group.ts";
+
+/**
+ * Removes from the buckets what is more than the count: first what would migrate, then what is
+ * unknown, then older ones whose name a promoted canary has, then the highest names. A job with
+ * failover gives up failed allocations before all of these, and unhealthy ones before the highest names.
+ */
+export function takeSurplus(sorted: Sorted, { count, updates, failover }: GroupOptions): AllocationView[] {
+  const away = unreplaced(sorted.unknown);
+  const most = count - unreplaced(sorted.disconnect).length;
+  const excess = () => sorted.keep.length + sorted.migrate.length + away.length - most;
+  const failed = failover ? takeFailed(sorted, excess()) : [];
+  const leaving = cutEnd(sorted.migrate, excess());
+  const unknown = take(sorted, "unknown", cutEnd(away, excess()));
+  const names = new Set(sorted.keep.filter((it) => updates.isCurrent(it)).map(({ NameIndex }) => NameIndex));
+  const older = sorted.keep.filter((it) => !updates.isCurrent(it) && names.has(it.NameIndex));
+  const doubled = take(sorted, "keep", older.slice(0, Math.max(0, excess())));
+  const ailing = failover ? sorted.keep.filter((it) => !isHealthy(it)) : [];
+  const unhealthy = take(sorted, "keep", cutEnd(ailing, excess()));
+  return [...failed, ...leaving, ...unknown, ...doubled, ...unhealthy, ...cutEnd(sorted.keep, excess())];
+}
+
+const FAILED = ["replace", "wait", "spent"] as const;
+
+/** Left alone, they would keep a deployment from completing, and fill the places of the next takeover. */
+function takeFailed(sorted: Sorted, excess: number): AllocationView[] {
+  const failed = FAILED.flatMap((bucket) => sorted[bucket]).filter(isUnreplacedFailure);
+  const surplus = cutEnd(failed, excess + failed.length);
+  for (const bucket of FAILED) take(sorted, bucket, surplus);
+  return surplus;
+}
+
+function take(sorted: Sorted, bucket: keyof Sorted, allocations: AllocationView[]): AllocationView[] {
+  if (allocations.length === 0) return allocations;
+  const taken = new Set(allocations);
+  sorted[bucket] = sorted[bucket].filter((it) => !taken.has(it));
+  return allocations;
+}
+
+/** Nothing for a count below 1. */
+function cutEnd(list: AllocationView[], count: number): AllocationView[] {
+  return list.splice(Math.max(0, list.length - count));
+}

@@ -1,0 +1,86 @@
+import { SECOND } from "@steppe/model";
+import { mockJob, mockNode } from "@steppe/model/internal";
+import { FailDeployment, type Job, Multiregion, RegisterCopy, type UpdateStrategy } from "@steppe/proto";
+import { FAILOVER_LOG_VERSION } from "@steppe/state";
+import { World } from "./world.ts";
+
+/** One region of a job with failover. The test plays the other regions, and each step runs what it makes due. */
+export class FailoverWorld extends World {
+  readonly job: Job = mockJob();
+
+  constructor(count: number, update: Partial<UpdateStrategy> = {}, seed = 1) {
+    super(seed);
+    this.run({ $case: "RaiseLogVersion", value: { Version: FAILOVER_LOG_VERSION } });
+    this.addNodes(...Array.from({ length: 4 }, (_, i) => mockNode({}, i)));
+    this.job.Multiregion = Multiregion.create({ Regions: [{ Name: "us" }, { Name: "eu" }] });
+    for (const group of this.job.TaskGroups) {
+      group.Count = count;
+      Object.assign(group.Update ?? {}, update);
+      Object.assign(group.ReschedulePolicy ?? {}, { Delay: 5 * SECOND, DelayFunction: "constant", Unlimited: true });
+    }
+  }
+
+  get status(): string {
+    return this.deployment(this.job).Status;
+  }
+
+  /** Of the live allocations, sorted. */
+  get versions(): number[] {
+    return this.live(this.job)
+      .map(({ Job }) => Job.Version)
+      .sort();
+  }
+
+  /** Registers a version that replaces every allocation. */
+  submit(): this {
+    const Job = { ...this.job, Meta: { steppe_failover_after: "10s", build: String(this.state.index) } };
+    const value = RegisterCopy.create({ Register: { Job }, Rollout: this.state.index, First: true });
+    this.run({ $case: "RegisterCopy", value });
+    return this.#settled();
+  }
+
+  extra(count: number): this {
+    this.setExtra(this.job, count);
+    return this.#settled();
+  }
+
+  /** Does nothing unless the deployment has the status `From`. */
+  move(From: string, Status: string): this {
+    const value = { Term: 0, DeploymentID: this.deployment(this.job).ID, From, Status, StatusDescription: "" };
+    this.run({ $case: "MoveDeployment", value });
+    return this.#settled();
+  }
+
+  takeTurn(): this {
+    return this.move("pending", "running");
+  }
+
+  fail(): this {
+    this.run({ $case: "FailDeployment", value: FailDeployment.create({ DeploymentID: this.deployment(this.job).ID }) });
+    return this.#settled();
+  }
+
+  /** Everything turns healthy. As with the deployment's watcher, only news of its own allocations is evaluated. */
+  turnHealthy(): this {
+    const news = this.live(this.job).filter(({ isHealthy }) => isHealthy === undefined);
+    for (const allocation of news) this.report(allocation, "running", {}, true);
+    if (news.some(({ DeploymentID }) => DeploymentID === this.deployment(this.job).ID)) this.evaluate(this.job);
+    return this.#settled();
+  }
+
+  /** Lets the rollout succeed here and in all other regions. */
+  finish(): this {
+    for (let rounds = 0; this.status !== "successful"; rounds++) {
+      if (rounds > 100) throw new Error(`the deployment hangs: ${JSON.stringify(this.deployment(this.job))}`);
+      this.now += 10 * SECOND;
+      this.promote(this.job);
+      this.takeTurn().move("paused", "running").turnHealthy().move("blocked", "successful");
+    }
+    return this;
+  }
+
+  #settled(): this {
+    this.settle();
+    return this;
+  }
+}

@@ -1,0 +1,84 @@
+// Keeps a deployment under way in step with counts that regional failover changes.
+import { groupUpdate, own } from "@steppe/model";
+import type { Deployment, DeploymentState, Job, TaskGroup } from "@steppe/proto";
+import type { State } from "../state.ts";
+import type { Step } from "../step.ts";
+import { type AllocationState, groupOf } from "../tables/allocations.ts";
+import type { JobState } from "../tables/jobs.ts";
+import { wantedCount } from "../wanted-count.ts";
+import { activeDeployment, amendGroups, deadlineFrom, decide } from "./deployment-course.ts";
+import { runningDescription } from "./deployments.ts";
+import { createEvaluation } from "./evaluations.ts";
+
+/** Also refuses plans made for the previous counts, which might complete the deployment. */
+export function followCounts(state: State, step: Step, job: JobState): void {
+  const entry = activeDeployment(state, job);
+  if (entry === undefined) return;
+  adjustTargets(state, step, job);
+  decide(state, step, entry, {});
+}
+
+/** Extra instances on an older version report no health to the deployment, so it needs an evaluation to go on. */
+export function followPlacements(state: State, step: Step, job: JobState): void {
+  if (adjustTargets(state, step, job)?.Status === "running") createEvaluation(state, step, job.job, "region-failover");
+}
+
+type Targets = Pick<DeploymentState, "DesiredTotal" | "DesiredCanaries">;
+
+/** Returns the deployment if it changed. */
+function adjustTargets(state: State, step: Step, job: JobState): Deployment | undefined {
+  const entry = activeDeployment(state, job);
+  if (entry === undefined) return undefined;
+  const counted = [...job.allocations].filter((it) => isCounted(it, entry.deployment));
+  const byGroup = Map.groupBy(counted, ({ TaskGroup }) => TaskGroup);
+  const changed = new Map<string, Targets>();
+  for (const group of job.job.TaskGroups) {
+    const before = own(entry.deployment.TaskGroups, group.Name);
+    if (before === undefined) continue;
+    const after = { ...before, ...targetsOf(state, job.job, group, entry.deployment, byGroup.get(group.Name) ?? []) };
+    if (after.DesiredTotal !== before.DesiredTotal || after.DesiredCanaries !== before.DesiredCanaries) {
+      changed.set(group.Name, after);
+    }
+  }
+  if (changed.size === 0) return undefined;
+  amendGroups(state, step, entry, changed, (group, targets) => ({
+    ...targets,
+    RequireProgressBy: group.RequireProgressBy === 0 ? 0 : deadlineFrom(group, step.time),
+  }));
+  if (entry.deployment.Status === "running") {
+    state.putDeployment(step, { ...entry.deployment, StatusDescription: runningDescription(entry.deployment) });
+  }
+  return entry.deployment;
+}
+
+function targetsOf(
+  state: State,
+  job: Job,
+  group: TaskGroup,
+  { ID, Status }: Deployment,
+  allocations: readonly AllocationState[],
+): Partial<Targets> {
+  const wanted = wantedCount(state, job, group);
+  if (wanted === 0) return { DesiredTotal: 0, DesiredCanaries: 0 };
+  const updated = allocations.filter(({ DeploymentID }) => DeploymentID === ID).length;
+  // Its turn is over, and it updates nothing more.
+  if (Status === "blocked" || Status === "unblocking") return { DesiredTotal: Math.min(wanted, updated) };
+  // Extra instances count once they are placed: a lack of room for them is no fault of the version.
+  const total = Math.min(wanted, Math.max(group.Count ?? 1, allocations.length));
+  const updatedEarlier = allocations.filter(({ Job }) => Job.Version === job.Version).length - updated;
+  const DesiredTotal = Math.max(0, total - updatedEarlier);
+  // A group that ran nothing needed no canaries until now.
+  const needsCanaries = updated === 0 && !job.Stable && allocations.some((it) => needsReplacing(it, job, group));
+  return needsCanaries ? { DesiredTotal, DesiredCanaries: group.Update?.Canary ?? 0 } : { DesiredTotal };
+}
+
+/** Live, or a failure that the deployment has yet to replace. */
+function isCounted(allocation: AllocationState, { ID }: Deployment): boolean {
+  if (allocation.isCanary || allocation.DesiredStatus !== "run") return false;
+  return allocation.holdsName || (allocation.DeploymentID === ID && allocation.ClientStatus === "failed");
+}
+
+function needsReplacing({ Job }: AllocationState, job: Job, group: TaskGroup): boolean {
+  const before = groupOf(Job, group.Name);
+  return before === undefined || groupUpdate(before, group, Job, job) === "destructive";
+}
