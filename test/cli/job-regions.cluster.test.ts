@@ -65,6 +65,13 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
     await untilView(`job/${type}/regions`, (it) => it.Status === Status && it.Total === Total);
   });
 
+  test("a change in one region is shown as a difference", async () => {
+    await call("PUT", at("us", "jobs"), { Job: service("scaled", inRegions("us", "eu")) });
+    await untilView("job/scaled/regions", (it) => it.Regions[1].Job?.DeploymentStatus === "successful");
+    await steppe("job scale -region eu -detach scaled 3");
+    expect(await steppe("status scaled")).toMatch(/\/5 running.*eu differs.*eu: was scaled in this region alone/s);
+  });
+
   test("a refusal is shown with its reason, also by a region that does not owe the job", async () => {
     await call("PUT", at("us", "namespace/shop"), { Name: "shop" });
     await call("PUT", at("us", "jobs"), { Job: service("cart", { ...inRegions("us", "eu"), Namespace: "shop" }) });
@@ -98,6 +105,8 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
     expect((await steppe("job stop -region eu -queue 10m local system")).match(/Queued Write ID/g)).toHaveLength(2);
     expect(await steppe("job stop -queue 25h web")).toContain("up to 24h");
     expect(await steppe("status system")).toMatch(/eu: queued write .*jobs.deregister/);
+    await call("PUT", at("us", "jobs"), { Job: service("moving", inRegions("us", "eu")) });
+    expect(await steppe("job revert -detach moving 0")).toMatch(/Job Warnings:.*reverted in region "us" alone/s);
     expect(await steppe("job stop -global -purge -detach web")).toContain('region "eu" did not stop the job yet');
     expect(await steppe("status web")).toContain("eu: purge from us is undelivered");
     cluster.heal();

@@ -12,9 +12,6 @@ import { formatSpan } from "../output/time.ts";
 /** Names the agent in errors. Notes about incomplete lists go to standard error, so that scripts can parse the list. */
 export function agentTransport(address: string, options: RequestOptions): Transport {
   const send = nodeTransport(options);
-  // A command makes many requests, and names missing and copied regions once.
-  let reported = "";
-  let reportedCopies = "";
   return async (request) => {
     const response = await send(request).catch((cause: Error) => {
       if (cause === request.upload?.errored) throw cause;
@@ -22,16 +19,19 @@ export function agentTransport(address: string, options: RequestOptions): Transp
     });
     if (response.status >= 400) return response;
     const missing = missingRegions(response).join(", ");
-    if (missing !== "" && missing !== reported) {
-      process.stderr.write(`No answer of region ${missing}\n`);
-      reported = missing;
-    }
+    if (missing !== "") noteOnce(`No answer of region ${missing}`);
     const copied = copiedRegions(response).join(", ");
-    if (copied !== "" && copied !== reportedCopies) {
-      process.stderr.write(`Region ${copied} is read from a copy, ${formatSpan(lastContactMs(response) / 1000)} old\n`);
-      reportedCopies = copied;
-    }
+    const age = formatSpan(lastContactMs(response) / 1000);
+    if (copied !== "") noteOnce(`Region ${copied} is read from a copy`, `, ${age} old`);
     if (nextToken(response) !== "") process.stderr.write(`Next page token: ${nextToken(response)}\n`);
     return response;
   };
+}
+
+/** A command makes many requests, and `status` makes them over two connections. */
+const noted = new Set<string>();
+
+function noteOnce(text: string, detail = ""): void {
+  if (!noted.has(text)) process.stderr.write(`${text}${detail}\n`);
+  noted.add(text);
 }

@@ -40,7 +40,7 @@ export async function gatherParts(
       // An older version lacks the method, but this one can run it on the region's log.
       const copied = await askCopy(region, { ...asked, MaxStale: CURRENT_COPY_AGE }, brief);
       if (copied !== undefined) return copied;
-      throw new SteppeError("no-path-to-region", "it may run an older version, and there is no current copy of it");
+      throw new SteppeError("no-path-to-region", "it may run an older version, and no current copy of it can be read");
     }
   });
   const answered = found.answers.map(({ region, answer }) => partsOf(region, "reachable", "", answer));

@@ -62,6 +62,11 @@ test("a misspelt region leaves the job below its total", async () => {
   expect(await viewOf({ us: part() })).toMatchObject({ Status: "degraded", eu: { Contact: "unknown" } });
 });
 
+test("a batch job stays complete once a region has collected it", async () => {
+  const us = JobPart.create({ ...part(), Job: { Status: "dead" }, Groups: [] });
+  expect(await viewOf({ us, eu: JobPart.create({ ID: "web", Rollout: 1 }) })).toMatchObject({ Status: "complete" });
+});
+
 test("spare instances of one group do not make up for another", async () => {
   const Groups = [...part({ Healthy: 4 }).Groups, ...part({ Name: "db", Healthy: 0 }).Groups];
   expect(await viewOf({ us: part({}, { Groups }), eu: part() })).toMatchObject({ Status: "degraded", Healthy: 6 });

@@ -64,7 +64,7 @@ function rowOf(source: RegionParts, job: JobParts): Row {
   const reported = part?.Groups ?? [];
   const isReachable = source.Contact === "reachable";
   // A region that is behind is measured by what the newest registration asks of it.
-  const isCurrent = part?.Job !== undefined && part.Rollout === job.newest.Rollout;
+  const isCurrent = part?.Rollout === job.newest.Rollout;
   const declared = job.newest.StoppedGlobally ? [] : (named?.Counts ?? []);
   const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
   const groups = own.map(({ Name, Own }) => {
@@ -90,8 +90,9 @@ function rowOf(source: RegionParts, job: JobParts): Row {
 }
 
 function differences(part: Part | undefined, isNamed: boolean, newest: Part): string[] {
-  if (part?.Job === undefined) return newest.StoppedGlobally ? [] : ["does not have the job"];
-  if (newest.StoppedGlobally) return part.Job.Status === "stopped" ? [] : ["has not stopped the job"];
+  if (newest.StoppedGlobally) return part?.Job && part.Job.Status !== "stopped" ? ["has not stopped the job"] : [];
+  if (part?.Job === undefined)
+    return [part?.Rollout === newest.Rollout ? "has purged or garbage collected the job" : "does not have the job"];
   if (!isNamed) return ["runs the job, which no longer names it"];
   return part.Rollout < newest.Rollout ? ["has an older registration"] : part.Differences;
 }
@@ -109,7 +110,8 @@ function undelivered(to: RegionParts, rollout: number, { all }: JobParts): Undel
 }
 
 function statusOf(rows: readonly Row[], { newest }: JobParts): string {
-  const allAre = (...statuses: string[]) => rows.every(({ region }) => statuses.includes(region.Job?.Status ?? ""));
+  const allAre = (...statuses: string[]) =>
+    rows.every(({ region: { Job, Own } }) => (Job ? statuses.includes(Job.Status) : Own === 0));
   if (newest.StoppedGlobally || allAre("stopped")) return "stopped";
   if (isShort(rows)) return isShort(rows.filter((it) => it.region.Contact !== "unreadable")) ? "degraded" : "unknown";
   return allAre("dead", "stopped") ? "complete" : "healthy";

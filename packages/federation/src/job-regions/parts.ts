@@ -4,6 +4,7 @@ import { refusalOf } from "@steppe/control";
 import { failoverPolicyOf, own, regionsOf } from "@steppe/model";
 import { type GroupReport, JobPart, type RegionalJob, UndeliveredWrite } from "@steppe/proto";
 import { type JobKey, type JobView, jobKey, type StateView } from "@steppe/state";
+import { localDifferences } from "../converge.ts";
 import { ownCounts } from "../failover/counts.ts";
 import { jobReportOf } from "../failover/report.ts";
 
@@ -12,11 +13,12 @@ interface JobName {
   readonly ID: string;
 }
 
-/** The jobs here that came from a multiregion registration, and those with writes for other regions. */
+/** The jobs that came from a multiregion registration, purged ones too, and those with writes for other regions. */
 export function jobsWithParts(view: StateView): JobName[] {
   const names = new Map<JobKey, JobName>();
   const add = (Namespace: string, ID: string) => names.set(jobKey(Namespace, ID), { Namespace, ID });
   for (const { job, rollout } of view.jobs.byKey.values()) if (rollout !== 0) add(job.Namespace, job.ID);
+  for (const key of view.registrations.keys()) add(key.slice(0, key.indexOf("/")), key.slice(key.indexOf("/") + 1));
   for (const { Namespace, JobID } of view.owed.byJob.values()) add(Namespace, JobID);
   for (const { Namespace, ID } of queuedJobWrites(view)) add(Namespace, ID);
   return [...names.values()];
@@ -27,8 +29,10 @@ export function jobParts(view: StateView, names: readonly JobName[]): JobPart[] 
   return names.map(({ Namespace, ID }) => {
     const key = jobKey(Namespace, ID);
     const entry = view.jobs.byKey.get(key);
-    const newest = view.owed.byJob.get(key);
-    const Rollout = Math.max(entry?.rollout ?? 0, newest?.Rollout ?? 0);
+    const registration = view.registrations.get(key);
+    // Below the log version that stores registrations, only an undelivered one is known.
+    const newest = registration?.Write ?? view.owed.byJob.get(key);
+    const Rollout = Math.max(entry?.rollout ?? 0, registration?.Rollout ?? 0, newest?.Rollout ?? 0);
     return JobPart.create({
       Namespace,
       ID,
@@ -56,6 +60,7 @@ function describeJob(view: StateView, entry: JobView): Partial<JobPart> {
     })),
     Groups: job.Type === "service" || job.Stop ? Groups : Groups.map((group) => withWorkLeft(entry, group)),
     Covers: view.failovers.get(entry.key)?.Covers ?? [],
+    Differences: localDifferences(view, entry),
   };
 }
 
