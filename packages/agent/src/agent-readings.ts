@@ -4,7 +4,7 @@ import { freemem, totalmem } from "node:os";
 import type { NodeAgent } from "@steppe/client";
 import type { BrokerStats } from "@steppe/control";
 import type { GaugeRow, GaugeTable } from "@steppe/http";
-import { type Clock, own, setOwn } from "@steppe/model";
+import { type Clock, knownRegions, own, setOwn } from "@steppe/model";
 import { describeRival } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
 import type { Reading } from "./agent-information.ts";
@@ -64,12 +64,13 @@ export function readings(server: Server | undefined, client: NodeAgent | undefin
   ];
 }
 
-function serverReadings({ opened, leadership, duties, workers, keys }: Server): Reading[] {
+function serverReadings({ opened, directory, leadership, duties, workers, keys }: Server): Reading[] {
   const { Writable = true, UnreadableVariables = [] } = keys?.monitor.status() ?? {};
   const { view, watches, log } = opened.replica;
   return [
     ...brokerReadings(duties.duties.brokerStats()),
     ...stateReadings(view),
+    ...failoverReadings(view, knownRegions([directory.self()])),
     ...workers.all.map((worker, n) => ({
       name: "steppe.worker.processed",
       value: worker.stats().processed,
@@ -148,5 +149,22 @@ function clientReadings(client: NodeAgent): Reading[] {
     { name: "nomad.client.host.memory.total", value: totalmem(), labels },
     { name: "nomad.client.host.memory.free", value: freemem(), labels },
     { name: "steppe.client.updates.unacknowledged", value: unacknowledged, labels },
+  ];
+}
+
+/** The label is `peer`, because `region=*` labels every figure with the region that reports it. */
+function failoverReadings({ regions, failovers }: StateView, known: readonly string[]): Reading[] {
+  const decisions = [...failovers.values()];
+  const extras = decisions.flatMap(({ Extra }) => Extra.map(({ Count }) => Count));
+  const above = (counts: number[]) => counts.reduce((sum, count) => sum + Math.max(count, 0), 0);
+  const covering = (peer: string) => decisions.filter(({ Covers }) => Covers.some((it) => it.Region === peer)).length;
+  return [
+    ...known.flatMap((peer) => [
+      { name: "steppe.region.unreachable", value: regions.get(peer)?.Unreachable ? 1 : 0, labels: { peer } },
+      { name: "steppe.failover.jobs", value: covering(peer), labels: { peer } },
+    ]),
+    { name: "steppe.region.draining", value: [...regions.values()].some(({ Draining }) => Draining) ? 1 : 0 },
+    { name: "steppe.failover.instances_taken_over", value: above(extras) },
+    { name: "steppe.failover.instances_drained", value: above(extras.map((count) => -count)) },
   ];
 }

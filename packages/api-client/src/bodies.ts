@@ -29,6 +29,7 @@ export type Job = Json<proto.Job>;
 export type JobDiff = Json<proto.JobDiff>;
 export type JobListStub = Json<proto.JobListStub>;
 export type JobRegion = Json<proto.JobRegion>;
+export type RegionStatus = Json<proto.RegionStatus>;
 export type JobRegions = Json<proto.JobRegions>;
 export type JobSubmission = Json<proto.JobSubmission>;
 export type JobSummary = Json<proto.JobSummary>;

@@ -116,6 +116,7 @@ export interface Routes {
   "PUT /v1/acl/replication/resume": json.AclReplicationStatus;
 
   "GET /v1/agent/members": { ServerName: string; ServerRegion: string; Members: json.Member[] };
+  "PUT /v1/agent/force-leave": unknown;
   "GET /v1/agent/self": { stats: Record<string, Record<string, string>> };
   "GET /v1/metrics": { Gauges: { Name: string; Value: number }[] };
   "GET /v1/regions": string[];
@@ -126,6 +127,11 @@ export interface Routes {
   "PUT /v1/operator/keyring/reset": { Key: json.Json<proto.RootKeyMeta> };
   "GET /v1/operator/raft/configuration": json.RegionLog;
   "GET /v1/operator/regions": { Name: string; Reachable: boolean }[];
+  "GET /v1/operator/regions/status": json.RegionStatus[];
+  "GET /v1/operator/region/{id}": json.RegionStatus;
+  "PUT /v1/operator/region/{id}/drain": unknown;
+  "PUT /v1/operator/region/{id}/undrain": unknown;
+  "PUT /v1/operator/region/{id}/fail": unknown;
   "DELETE /v1/operator/region/{id}": unknown;
   "PUT /v1/operator/snapshot": { Index: number; Warnings?: string };
   "PUT /v1/system/gc": unknown;

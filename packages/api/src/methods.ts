@@ -14,6 +14,7 @@ import { jobLaunches } from "./resources/job-launches.ts";
 import { jobReads } from "./resources/job-reads.ts";
 import { jobRegions } from "./resources/job-regions.ts";
 import { jobRegistration } from "./resources/job-registration.ts";
+import { jobRoom } from "./resources/job-room.ts";
 import { jobScaling } from "./resources/job-scaling.ts";
 import { jobVersions } from "./resources/job-versions.ts";
 import { keyring } from "./resources/keyring.ts";
@@ -22,6 +23,7 @@ import { namespaces } from "./resources/namespaces.ts";
 import { nodePools } from "./resources/node-pools.ts";
 import { nodes } from "./resources/nodes.ts";
 import { operator } from "./resources/operator.ts";
+import { regionOperations } from "./resources/regions.ts";
 import { scaling } from "./resources/scaling.ts";
 import { search } from "./resources/search.ts";
 import { services } from "./resources/service-registrations.ts";
@@ -37,12 +39,12 @@ const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Servic
   evaluations,
   events,
   federation,
-  jobs: { ...jobReads, ...jobRegions, ...jobRegistration, ...jobLaunches, ...jobVersions, ...jobScaling },
+  jobs: { ...jobReads, ...jobRegions, ...jobRegistration, ...jobLaunches, ...jobVersions, ...jobScaling, ...jobRoom },
   keyring,
   namespaces,
   nodePools,
   nodes,
-  operator,
+  operator: { ...operator, ...regionOperations },
   scaling,
   search,
   serverCalls,

@@ -11,9 +11,11 @@ export { readCopy, readRegionOrCopy } from "./copies/read-copy.ts";
 export { RegionCopy } from "./copies/region-copy.ts";
 export { federationDuties } from "./duties.ts";
 export { apportion } from "./failover/apportion.ts";
-export { ownCounts, weightOf } from "./failover/counts.ts";
+export { countsOf, ownCounts, weightOf } from "./failover/counts.ts";
 export { decideFailover } from "./failover/decide.ts";
+export { type FailoverPlan, planFailover } from "./failover/plan.ts";
 export { failoverJobs, type IsHeard, jobReportOf, regionReportOf } from "./failover/report.ts";
+export { failoverWarnings, regionStatusOf } from "./failover/status.ts";
 export { type Ask, askRegions, metaOf, type RegionAnswer, type RegionsAsked } from "./fan-out/ask-regions.ts";
 export { eventsOfAllRegions } from "./fan-out/events.ts";
 export { listAllRegions } from "./fan-out/lists.ts";
@@ -24,3 +26,4 @@ export { asReceived, createJobRollouts, type JobRollouts } from "./job-rollouts.
 export { Queued, type QueueParts, sendOrQueue } from "./queue/enqueue.ts";
 export { sendWrite } from "./queue/send.ts";
 export type { MethodContract } from "./remote-call.ts";
+export { isUnreachable } from "./remote-call.ts";

@@ -15,6 +15,7 @@ import type { AllocationView, Changes, StateView } from "@steppe/state";
 import type { EntryEvents } from "@steppe/watch";
 import { fullAllocation, shownAuthMethod, shownEvaluation, shownNode, variableStub } from "../lists/stubs.ts";
 import { type EventTopicName, eventTypes } from "./event-types.ts";
+import { failoverEvents } from "./failover-events.ts";
 
 /** An allocation as an entry left it, with the node it was on. */
 interface AllocationThen {
@@ -32,7 +33,9 @@ interface VariableThen {
  * texts are made when somebody reads them. Allocations are copied, as they alone are changed in place.
  */
 export function deriveEvents(entry: Entry, changes: Changes, view: StateView): EntryEvents | undefined {
+  const failover = failoverEvents(changes);
   const size =
+    failover.length +
     changes.jobs.size +
     changes.evaluations.size +
     changes.allocations.size +
@@ -72,6 +75,7 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
     removedRegistrations,
     variables,
     acl: changes.acl,
+    failover,
   });
 }
 
@@ -88,6 +92,7 @@ interface Changed {
   readonly removedRegistrations: readonly ServiceRegistration[];
   readonly variables: readonly VariableThen[];
   readonly acl: Changes["acl"];
+  readonly failover: readonly Event[];
 }
 
 /** Apart, so that what is kept for readers does not keep all else that is known of an entry. */
@@ -115,6 +120,7 @@ function laterEvents(
         ...changed.removedRegistrations.map((it) => serviceEvent(index, "ServiceDeregistration", it)),
         ...changed.variables.map((it) => variableEvent(index, it)),
         ...changed.acl.flatMap((it) => aclEvents(index, it.isRemoved ? "Deleted" : "Upserted", it.objects)),
+        ...changed.failover,
       ];
       return made;
     },

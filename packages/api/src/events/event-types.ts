@@ -20,6 +20,7 @@ const BY_COMMAND: { readonly [Case in Kind["$case"]]?: string } = {
   UpdateNodeEligibility: "NodeDrain",
   UpdateNodeDrain: "NodeDrain",
   CompleteDrains: "NodeDrain",
+  SetFailovers: "EvaluationUpdated",
   EvaluateNode: "EvaluationUpdated",
   MigrateAllocations: "AllocationUpdateDesiredStatus",
   UpdateAllocations: "AllocationUpdated",

@@ -25,9 +25,9 @@ export function planBody(reply: JobPlanResponse): HttpReply["body"] {
   return isLong(reply.Diff) ? diffPieces(reply.Diff, (Diff) => planJson({ ...reply, Diff })) : planJson(reply);
 }
 
-/** The API shows warnings as one text. */
+/** Nomad shows warnings as one text, and knows no failover. */
 function planJson(reply: JobPlanResponse): string {
-  const text = toJson("JobPlanResponse", { ...reply, Warnings: [] });
+  const text = toJson("JobPlanResponse", { ...reply, Warnings: [] }).replace(',"Failover":null', "");
   return text.replace('"Warnings":null', () => `"Warnings":${JSON.stringify(warningsText(reply.Warnings))}`);
 }
 

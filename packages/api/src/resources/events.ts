@@ -17,6 +17,8 @@ const TOPICS: Readonly<Record<string, readonly [Scope, ...string[]]>> = {
   Allocation: ["namespace", "read-job"],
   Deployment: ["namespace", "read-job"],
   Service: ["namespace", "read-job"],
+  Failover: ["namespace", "read-job"],
+  Region: ["operator", "read"],
   Node: ["node", "read"],
   Operator: ["operator", "read"],
 };

@@ -1,6 +1,6 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
-import { asReceived } from "@steppe/federation";
 
+import { asReceived } from "@steppe/federation";
 import { canonicalizing, fromJson, multiError, namesRegions, SteppeError, validating } from "@steppe/model";
 import {
   type Job,
@@ -19,6 +19,7 @@ import { admitJob, keptSource, warningsOf } from "../jobs/admit.ts";
 import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
+import { failoverPlan, participationWarnings } from "./job-room.ts";
 
 export const BY_JOB = { subject: ({ JobID }: { readonly JobID: string }) => JobID };
 
@@ -38,7 +39,8 @@ export const jobRegistration = {
       reply: (response, _, { regionWarnings = [] }: Submission) =>
         registerJson(withWarnings(response, [...regionWarnings, ...response.Warnings])),
     },
-    async handle(request, call, { view, clock, rollouts, jobLimits }) {
+    async handle(request, call, region) {
+      const { view, clock, rollouts, jobLimits } = region;
       const { Write, Job: given } = request;
       refuseIfRejecting(view, call);
       const job = rollouts.here(specified(given));
@@ -58,7 +60,7 @@ export const jobRegistration = {
       if (!namesRegions(job)) return withWarnings(await call.write("RegisterJob", Register), warnings);
       const named = { ...specified(given), Namespace: job.Namespace };
       const { outcome, late } = await rollouts.register(Write, call, Register, named);
-      return withWarnings(outcome, [...warnings, ...late]);
+      return withWarnings(outcome, [...warnings, ...late, ...(await participationWarnings(job, call, region))]);
     },
   },
 
@@ -95,12 +97,15 @@ export const jobRegistration = {
       request: (http) => readSubmission(http, "JobPlanRequest", checkPlanned),
       reply: planBody,
     },
-    async handle({ Write, Job: given, Diff }, call, { view, clock, random, reader, rollouts, jobLimits }) {
+    async handle({ Write, Job: given, Diff }, call, region) {
+      const { view, clock, random, reader, rollouts, jobLimits } = region;
       const job = rollouts.here(specified(given));
       const Warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
       // As fresh as any read: of the state that a registration would meet.
       const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
-      return { ...(Diff ? await withDiff(planned, clock) : planned.response), Warnings };
+      const response = Diff ? await withDiff(planned, clock) : planned.response;
+      const failover = await failoverPlan({ ...specified(given), Namespace: job.Namespace }, call, region);
+      return { ...response, ...failover, Warnings: [...Warnings, ...failover.Warnings] };
     },
   },
 

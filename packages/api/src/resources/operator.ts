@@ -22,7 +22,7 @@ const RAFT_PROTOCOL = "3";
 const IF_UNCHANGED = "Only where this is the ModifyIndex.";
 const CAS = { CheckIndex: ["cas", hasParam, IF_UNCHANGED], ModifyIndex: ["cas", casParam, IF_UNCHANGED] } as const;
 
-export const operator: Methods<"operator"> = {
+export const operator = {
   getSchedulerConfiguration: {
     kind: "read",
     summary: "Read the scheduler configuration",
@@ -152,7 +152,7 @@ export const operator: Methods<"operator"> = {
       return call.write("ReleaseLease", { Term: lease.Term, Successor });
     },
   },
-};
+} satisfies Partial<Methods<"operator">>;
 
 function casParam({ cas = "0" }: Params): number {
   if (/^\d+$/.test(cas) && Number(cas) < 2 ** 64) return Number(cas);

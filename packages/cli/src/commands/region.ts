@@ -1,17 +1,110 @@
-import { apiCommand } from "../api/connection.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { ignoreApiError, type RegionStatus } from "@steppe/api-client";
+import { formatDuration, SECOND } from "@steppe/model/time";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
+import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
-import { print, table } from "../output/print.ts";
+import { facts, print, printSection, table, tableOf } from "../output/print.ts";
+
+const POLL_MS = 500;
+const NAMES_MAX = 10;
 
 export const list = apiCommand({
   usage: "region list [options]",
   description: "Lists all known regions, including those that are stopped or cannot be reached.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    const regions = await api.call("GET /v1/operator/regions");
+    // The plain list needs no token, and older agents have it too.
+    const regions: readonly { Name: string; Reachable: boolean; Status?: string }[] =
+      (await api.call("GET /v1/operator/regions/status").catch(ignoreApiError)) ??
+      (await api.call("GET /v1/operator/regions"));
     if (await printFormatted(flags, regions)) return 0;
-    const rows = regions.map(({ Name, Reachable }) => [Name, Reachable ? "reachable" : "missing"]);
+    const rows = regions.map(({ Name, Reachable, Status }) => [Name, Status ?? (Reachable ? "reachable" : "missing")]);
     print(table(["Name", "Status"], rows));
+    return 0;
+  },
+});
+
+export const status = apiCommand({
+  usage: "region status [options] REGION",
+  description: "Shows who cannot reach a region, and which of its jobs the others have taken over.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names }) {
+    const region = await api.call("GET /v1/operator/region/{id}", { id: onlyRegion(names) });
+    if (await printFormatted(flags, region)) return 0;
+    const { Name, Status, Majority, Problem, Reachable } = region;
+    const votes = (region.Votes ?? []).map((it) => `${it.Region} (${formatDuration(it.For - (it.For % SECOND))})`);
+    print(
+      facts([
+        ["Name", Name],
+        ["Status", Status],
+        ["Unreachable From", votes.join(", ") || "none"],
+        ["Majority", `${Majority} regions`],
+      ]),
+    );
+    if (Problem !== "") print(`\nIt cannot take part in failover: ${Problem}.`);
+    if (Status === "missing") print(`\nNo majority calls it lost. If it is, run: steppe region fail ${Name}`);
+    if (!region.Jobs) return 0;
+    const jobs = tableOf(region.Jobs, [
+      ["ID", (it) => it.ID],
+      ["Namespace", (it) => it.Namespace],
+      ["Instances", (it) => it.Placed, Reachable],
+      ["Covered By", (it) => it.CoveredBy?.join(", ")],
+      ["No Room In", (it) => it.Blocked?.join(", ")],
+    ]);
+    printSection("Jobs With Failover", jobs);
+    return 0;
+  },
+});
+
+export const drain = apiCommand({
+  usage: "region drain [options] REGION",
+  description: `Moves the jobs that ask for failover to their other regions. An instance stops only once its replacement
+  is healthy. The drain lasts until \`steppe region undrain\`, also if this command is interrupted.`,
+  flags: { detach: flag.switch("Return at once, without waiting until the region is drained.") },
+  async run({ api, flags, names }) {
+    const id = onlyRegion(names);
+    const before = await api.call("GET /v1/operator/region/{id}", { id });
+    await api.call("PUT /v1/operator/region/{id}/drain", { id });
+    print(`Draining region "${id}"`);
+    await printStayingJobs(api, before);
+    for (let shown = ""; !flags.detach; await sleep(POLL_MS)) {
+      const region = await api.call("GET /v1/operator/region/{id}", { id, region: id });
+      if (region.Status === "drained") {
+        print(`Region "${id}" is drained`);
+        break;
+      }
+      if (region.Status !== "draining") throw new Error(`the drain did not finish: region "${id}" is ${region.Status}`);
+      const progress = drainProgress(region);
+      if (progress !== shown) print(progress);
+      shown = progress;
+    }
+    return 0;
+  },
+});
+
+export const undrain = apiCommand({
+  usage: "region undrain [options] REGION",
+  description: "Ends a drain. The region starts its instances again, and the others then fail back.",
+  flags: {},
+  async run({ api, names }) {
+    const id = onlyRegion(names);
+    await api.call("PUT /v1/operator/region/{id}/undrain", { id });
+    print(`Region "${id}" is no longer draining`);
+    return 0;
+  },
+});
+
+export const fail = apiCommand({
+  usage: "region fail [options] REGION",
+  description: `Declares an unreachable region lost, so that the others take over its work at once and without a majority.
+  This ends when it answers again. If it is only cut off, its instances keep running meanwhile.`,
+  flags: {},
+  async run({ api, names }) {
+    const id = onlyRegion(names);
+    await api.call("PUT /v1/operator/region/{id}/fail", { id });
+    print(`Region "${id}" counts as lost until it answers again`);
     return 0;
   },
 });
@@ -22,10 +115,37 @@ export const remove = apiCommand({
   It is added again if one of its servers returns.`,
   flags: {},
   async run({ api, names }) {
-    const [name] = names;
-    if (name === undefined || names.length > 1) throw new UsageError("exactly one REGION is needed");
-    await api.call("DELETE /v1/operator/region/{id}", { id: name });
-    print(`Removed region "${name}"`);
+    const id = onlyRegion(names);
+    await api.call("DELETE /v1/operator/region/{id}", { id });
+    print(`Removed region "${id}"`);
     return 0;
   },
 });
+
+function onlyRegion([name, ...more]: readonly string[]): string {
+  if (!name || more.length > 0) throw new UsageError("exactly one REGION is needed");
+  return name;
+}
+
+async function printStayingJobs(api: Api, { Name, Jobs }: RegionStatus): Promise<void> {
+  const all = await api.with({ region: Name, namespace: "*" }).call("GET /v1/jobs").catch(ignoreApiError);
+  const moving = new Set(Jobs?.map(({ Namespace, ID }) => `${Namespace}/${ID}`));
+  const staying = (all ?? []).filter((it) => it.Status !== "dead" && !moving.has(`${it.Namespace}/${it.ID}`));
+  if (staying.length > 0) print(`These jobs have no failover, and stay: ${someOf(staying)}`);
+}
+
+function drainProgress({ Jobs }: RegionStatus): string {
+  const left = (Jobs ?? []).filter(({ Placed }) => Placed > 0);
+  const full = left.filter((it) => it.CoveredBy && it.Blocked?.length === it.CoveredBy.length);
+  const uncovered = left.filter((it) => !it.CoveredBy);
+  return [
+    `Instances left: ${left.reduce((sum, { Placed }) => sum + Placed, 0)}`,
+    ...(uncovered.length > 0 ? [`waiting for another region to take over ${someOf(uncovered)}`] : []),
+    ...(full.length > 0 ? [`no other region has room for ${someOf(full)}`] : []),
+  ].join("; ");
+}
+
+function someOf(jobs: readonly { readonly ID: string }[]): string {
+  const names = jobs.slice(0, NAMES_MAX).map(({ ID }) => JSON.stringify(ID));
+  return names.join(", ") + (jobs.length > NAMES_MAX ? ` and ${jobs.length - NAMES_MAX} more` : "");
+}

@@ -1,5 +1,6 @@
 import type { Member } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
+import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print, tableOf } from "../output/print.ts";
@@ -38,6 +39,20 @@ export const members = apiCommand({
       ],
     ]);
     print(listed);
+    return 0;
+  },
+});
+
+export const forceLeave = apiCommand({
+  usage: "server force-leave [options] NAME",
+  description: "Marks a failed server as left. It joins again if it returns.",
+  flags: { prune: flag.switch("Also remove it from the list of members.") },
+  async run({ api, flags, names: [node, ...more] }) {
+    if (node === undefined || more.length > 0) throw new UsageError("exactly one NAME is needed");
+    const member = (await api.call("GET /v1/agent/members")).Members.find(({ Name }) => Name === node);
+    if (member === undefined) throw new Error(`no server is named "${node}"; \`steppe server members\` lists them`);
+    if (member.Status === "alive") throw new Error(`server "${node}" is alive; stop it first`);
+    await api.call("PUT /v1/agent/force-leave", { query: { node, prune: flags.prune } });
     return 0;
   },
 });

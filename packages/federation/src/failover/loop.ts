@@ -18,7 +18,7 @@ import { declaredCounts, ownCounts } from "./counts.ts";
 import type { decideFailover } from "./decide.ts";
 import { PolledPeer } from "./peers.ts";
 import { failoverJobs, jobReportOf } from "./report.ts";
-import type { Outlook } from "./votes.ts";
+import { majorityOf, type Outlook } from "./votes.ts";
 
 const ROUND_MS = 500;
 /** A region without such jobs only votes. */
@@ -85,7 +85,7 @@ function* contactChanges(
 
 function changedDecisions(needs: FailoverNeeds, peers: Outlook["peers"], jobs: readonly JobView[]): JobFailover[] {
   const { region, view, clock } = needs;
-  const majority = Math.floor((peers.size + 1) / 2) + 1;
+  const majority = majorityOf(peers.size + 1);
   const outlook: Outlook = { region, now: clock.wallNs(), records: view.regions, peers, majority };
   // With those that have a decision and no longer ask for failover.
   const decided = [...view.failovers.keys()].flatMap((key) => view.jobs.byKey.get(key) ?? []);

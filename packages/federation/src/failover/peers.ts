@@ -7,6 +7,12 @@ import { isUnreachable } from "../remote-call.ts";
 /** An answer that takes longer counts as none. The vote then dates from when the question was asked. */
 const ASK_TIMEOUT_MS = 3_000;
 
+export const PROBLEMS = {
+  logVersion: "its log version is not raised yet",
+  token: "it refuses this region's replication token",
+  noReport: "it gives no report, and may run an older version",
+} as const;
+
 /** A job in another region, as last reported. */
 export interface PeerJob {
   readonly report: JobReport;
@@ -62,7 +68,7 @@ export class PolledPeer implements Peer {
       const request = { Query: QueryOptions.create({ AllowStale: true }), JobsDigest: this.report?.JobsDigest ?? "" };
       const report = await this.#ask(request, { signal, timeoutMs: ASK_TIMEOUT_MS });
       this.#take(report);
-      const Problem = report.LogVersion < FAILOVER_LOG_VERSION ? "its log version is not raised yet" : "";
+      const Problem = report.LogVersion < FAILOVER_LOG_VERSION ? PROBLEMS.logVersion : "";
       this.contact = { Unreachable: false, Since, Problem };
     } catch (error) {
       this.report = undefined;
@@ -103,5 +109,5 @@ export function isDraining(report: RegionReport | undefined): boolean {
 /** The region answered, so it is not lost; but it can neither vote nor take over. */
 function problemOf(error: unknown): string {
   const isDenied = error instanceof SteppeError && error.code === "permission-denied";
-  return isDenied ? "it refuses this region's replication token" : "it gives no report, as an older version does not";
+  return isDenied ? PROBLEMS.token : PROBLEMS.noReport;
 }

@@ -48,3 +48,7 @@ export function unreachableForMs({ now, records, peers, majority }: Outlook, reg
   }
   return votes.sort((a, b) => b - a)[majority - 1];
 }
+
+export function majorityOf(regions: number): number {
+  return Math.floor(regions / 2) + 1;
+}

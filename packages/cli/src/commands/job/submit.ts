@@ -111,6 +111,7 @@ function describe(answer: JobPlan, path: string, verbose: boolean): void {
   const failures = failuresByGroup(answer);
   if (failures.length === 0) print(styled("green", "- All tasks successfully allocated."));
   else print(`${styled("yellow", "- WARNING: Failed to place all allocations.")}\n  ${failures.join("\n  ")}`);
+  if (answer.Failover) print([`\n${styled("bold", "Failover dry-run:")}`, ...answer.Failover].join("\n- "));
   if (answer.Warnings) print(`\n${styled("yellow", "Job Warnings:")}\n${answer.Warnings}`);
   const index = answer.JobModifyIndex;
   const again = `steppe job run -check-index ${index} ${path}`;

@@ -1,0 +1,139 @@
+// What operators see of regions, and their commands about failover.
+
+import { isUnreachable, regionReportOf, regionStatusOf } from "@steppe/federation";
+import { type Call, quote, SteppeError, toJson } from "@steppe/model";
+import {
+  type DrainRegionRequest,
+  type IndexResponse,
+  type RegionReport,
+  RegionReportRequest,
+  StatusRequest,
+  UpdateRegion,
+} from "@steppe/proto";
+import { FAILOVER_LOG_VERSION } from "@steppe/state";
+import { on } from "../access/rules.ts";
+import type { WriteCall } from "../calls.ts";
+import type { HttpRequest } from "../http/exchange.ts";
+import { fields, returning, rows } from "../http/replies.ts";
+import { resolveRegion, writeOptions } from "../http/target.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
+
+/** The longest that a region which has just gone dark delays an answer. */
+const REPORT_TIMEOUT_MS = 2_000;
+const missingId = "missing region name";
+
+export const regionOperations = {
+  regions: {
+    kind: "read",
+    summary: "List the known regions with their failover status",
+    access: on("operator", "read"),
+    merged: false,
+    fromCopy: false,
+    http: [
+      { route: "GET /v1/operator/regions/status", reply: rows("Regions", "RegionStatus") },
+      {
+        route: "GET /v1/operator/region/{id}",
+        summary: "Read a region's failover status, with its jobs",
+        id: "Name",
+        missingId,
+        reply: returning("RegionStatus", ({ Regions }) => toJson("RegionStatus", Regions[0] ?? {})),
+      },
+    ],
+    async handle({ Name }, call, here) {
+      const { Meta } = await call.readTables(["failover"], () => ({}));
+      const known = here.regions.known();
+      const asked = Name === "" ? known : [knownRegion(Name, here)];
+      const answers = await Promise.all(known.map(async (name) => [name, await reportOf(name, call, here)] as const));
+      const reports = new Map(answers.flatMap(([name, report]) => (report ? [[name, report]] : [])));
+      const Regions = asked.map((name) => {
+        const status = regionStatusOf(name, reports, {
+          known,
+          record: here.view.regions.get(name),
+          isReachable: here.isReachable(name),
+        });
+        const Jobs = Name === "" ? [] : status.Jobs.filter((it) => call.allows("namespace", it.Namespace, "read-job"));
+        return { ...status, Jobs };
+      });
+      return { Regions, Meta };
+    },
+  },
+
+  drainRegion: {
+    kind: "write",
+    summary: "Move the jobs with failover out of a region",
+    access: on("operator", "write"),
+    queueable: false,
+    authoritative: false,
+    http: [
+      { route: "PUT|POST /v1/operator/region/{id}/drain", missingId, request: drain(true), reply: fields("Index") },
+      {
+        route: "PUT|POST /v1/operator/region/{id}/undrain",
+        summary: "End a region's drain",
+        missingId,
+        request: drain(false),
+        reply: fields("Index"),
+      },
+    ],
+    handle: ({ Draining }, call, { config }) => record(call, { Region: config.region, Draining }),
+  },
+
+  failRegion: {
+    kind: "write",
+    summary: "Declare an unreachable region lost, until it answers again",
+    access: on("operator", "write"),
+    queueable: false,
+    authoritative: false,
+    http: { route: "PUT|POST /v1/operator/region/{id}/fail", id: "Name", missingId, reply: fields("Index") },
+    async handle({ Name }, call, here) {
+      const probe = StatusRequest.create({ Region: knownRegion(Name, here) });
+      const brief = { signal: call.signal, timeoutMs: REPORT_TIMEOUT_MS };
+      const isGone =
+        here.view.regions.get(Name)?.Unreachable ||
+        (await here.allRegions.services.status.leader(probe, brief).then(() => false, isUnreachable));
+      if (!isGone) throw new SteppeError("invalid", `region ${quote(Name)} answers; drain it to move its work`);
+      return await record(call, { Region: Name, Unreachable: true, Failed: true });
+    },
+  },
+} satisfies Partial<Methods<"operator">>;
+
+/** A region records its own drain, so the request goes there, whatever `?region=` says. */
+function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
+  return (http) => {
+    // To the router, these two mean other regions than one of that name.
+    const isAlias =
+      http.id === "*" ||
+      (http.id === "global" && http.needs.region !== "global" && resolveRegion(http.needs, http.id) === "");
+    if (isAlias) throw notFound(http.id);
+    return { Write: { ...writeOptions(http), Region: http.id }, Draining };
+  };
+}
+
+async function record(call: WriteCall, update: Partial<UpdateRegion>): Promise<IndexResponse> {
+  await call.catchUp();
+  if (call.view.logVersion < FAILOVER_LOG_VERSION) {
+    const when = "seconds after its first start, or once all regions are upgraded";
+    throw new SteppeError("refused", `the region has not raised its log version yet, which it does ${when}`);
+  }
+  return await call.write("UpdateRegion", UpdateRegion.create(update));
+}
+
+function knownRegion(name: string, { regions }: Region): string {
+  if (!regions.knows(name)) throw notFound(name);
+  return name;
+}
+
+function notFound(name: string): SteppeError {
+  return new SteppeError("not-found", `region ${quote(name)} not found`);
+}
+
+/** Undefined for a region that gives none. Its record here says why. */
+async function reportOf(name: string, { signal }: Call, here: Region): Promise<RegionReport | undefined> {
+  const { config, view, clock } = here;
+  if (name === config.region) return regionReportOf(view, clock.wallNs(), here.isHeard, "");
+  if (view.regions.get(name)?.Unreachable) return undefined;
+  const { federation } = here.forward(name, config.acl.replicationToken);
+  return await federation
+    .report(RegionReportRequest.create(), { signal, timeoutMs: REPORT_TIMEOUT_MS })
+    .catch(() => undefined);
+}

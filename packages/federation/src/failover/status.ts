@@ -1,0 +1,76 @@
+// What operators are told of regions, from the reports of all that answer.
+
+import { knownRegions, quote, regionsOf } from "@steppe/model";
+import {
+  type Job,
+  type Member,
+  RegionJobStatus,
+  type RegionRecord,
+  type RegionReport,
+  type RegionStatus,
+} from "@steppe/proto";
+import { FAILOVER_LOG_VERSION, jobKey, type StateView } from "@steppe/state";
+import { isDraining, PROBLEMS } from "./peers.ts";
+import { majorityOf } from "./votes.ts";
+
+export function regionStatusOf(
+  Name: string,
+  reports: ReadonlyMap<string, RegionReport>,
+  here: { readonly known: readonly string[]; readonly record: RegionRecord | undefined; readonly isReachable: boolean },
+): RegionStatus {
+  const against = [...reports].flatMap(([Region, { Regions, Now }]) =>
+    Regions.filter((it) => it.Region === Name && it.Unreachable).map((it) => ({ ...it, Region, For: Now - it.Since })),
+  );
+  const Majority = majorityOf(here.known.length);
+  const Reachable = here.isReachable && !here.record?.Unreachable;
+  const Jobs = jobsOf(Name, reports);
+  const statuses: [string, boolean][] = [
+    ["failed", against.some(({ Failed }) => Failed)],
+    ["lost", against.length >= Majority],
+    ["missing", !Reachable],
+    [Jobs.some(({ Placed }) => Placed > 0) ? "draining" : "drained", isDraining(reports.get(Name))],
+  ];
+  const [Status = "reachable"] = statuses.find(([, holds]) => holds) ?? [];
+  const Votes = against.map(({ Region, For }) => ({ Region, For }));
+  return { Name, Reachable, Status, Problem: here.record?.Problem ?? "", Votes, Majority, Jobs };
+}
+
+/** The region's own jobs, and those that others cover for it. */
+function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): RegionJobStatus[] {
+  const jobs = new Map<string, RegionJobStatus>();
+  for (const [region, { Jobs }] of reports) {
+    for (const { Namespace, JobID: ID, Covers, Groups, Stopped } of Jobs) {
+      if (Stopped || (region !== name && !Covers.includes(name))) continue;
+      const job = jobs.get(jobKey(Namespace, ID)) ?? RegionJobStatus.create({ Namespace, ID });
+      jobs.set(jobKey(Namespace, ID), job);
+      if (region === name) job.Placed = Groups.reduce((sum, { Placed }) => sum + Placed, 0);
+      else job.CoveredBy.push(region);
+      if (region !== name && Groups.some(({ Blocked }) => Blocked)) job.Blocked.push(region);
+    }
+  }
+  return [...jobs.values()];
+}
+
+/** Why a job's failover would not work as it asks, from what this server knows without asking anybody. */
+export function failoverWarnings(job: Job, view: StateView, members: readonly Member[]): string[] {
+  const known = knownRegions(members);
+  const isOlder = (it: Member) => it.Status === "alive" && Number(it.Tags.log_version ?? 1) < FAILOVER_LOG_VERSION;
+  const older = [...new Set(members.filter(isOlder).map(({ Region }) => Region))];
+  const whyNot = (name: string) => {
+    if (!known.includes(name)) return "no region of this name is known";
+    if (older.includes(name)) return "it runs an older version";
+    const problem = view.regions.get(name)?.Problem;
+    const isHeldBack = view.logVersion < FAILOVER_LOG_VERSION || problem === PROBLEMS.logVersion;
+    if (isHeldBack && older.length > 0) return `its log version is raised only once ${older.join(", ")} is upgraded`;
+    return problem === PROBLEMS.token ? problem : undefined;
+  };
+  const warnings = regionsOf(job).flatMap((name) => {
+    const reason = whyNot(name);
+    return reason === undefined ? [] : `region ${quote(name)} cannot take part in failover: ${reason}`;
+  });
+  if (known.length !== 2) return warnings;
+  return [
+    ...warnings,
+    "of two regions neither is a majority: work leaves an unreachable one only by `steppe region fail`",
+  ];
+}
