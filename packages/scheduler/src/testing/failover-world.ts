@@ -16,7 +16,8 @@ export class FailoverWorld extends World {
     for (const group of this.job.TaskGroups) {
       group.Count = count;
       Object.assign(group.Update ?? {}, update);
-      Object.assign(group.ReschedulePolicy ?? {}, { Delay: 5 * SECOND, DelayFunction: "constant", Unlimited: true });
+      const policy = { Attempts: 0, Interval: 0, Delay: 5 * SECOND, DelayFunction: "constant", Unlimited: true };
+      Object.assign(group.ReschedulePolicy ?? {}, policy);
     }
   }
 
