@@ -80,7 +80,7 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
     reader: createReader(replica, clock, () => random.fraction()),
     callers: new Callers(view, clock, parts.keys?.identities),
     events: createEvents(replica, clock, parts.store),
-    rollouts: createJobRollouts(view, writer, config.region, asServer),
+    rollouts: createJobRollouts(view, writer, config.region, asServer, (name) => regions.knows(name)),
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },
     queuesFor: (name) => parts.keepsWrites() && regions.knows(name),

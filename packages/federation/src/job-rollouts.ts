@@ -36,7 +36,13 @@ export interface JobRollouts {
   takeStop(write: WriteOptions | undefined, call: Call, owed: OwedCopies | undefined): Promise<JobRegisterResponse>;
 }
 
-export function createJobRollouts(view: StateView, writer: Writer, region: string, route: RouteTo): JobRollouts {
+export function createJobRollouts(
+  view: StateView,
+  writer: Writer,
+  region: string,
+  route: RouteTo,
+  isKnown: (region: string) => boolean,
+): JobRollouts {
   /** Resolves with a warning for each region that did not take it. */
   async function handOutAll(given: OwedCopies, Rollout: number, call: Call): Promise<string[]> {
     const owed = { ...given, Rollout };
@@ -48,7 +54,8 @@ export function createJobRollouts(view: StateView, writer: Writer, region: strin
       try {
         return void (await handOut(owed, name, route, timeoutMs));
       } catch (error) {
-        if (!isRefusal(error)) return `${notYet} as soon as it can be reached`;
+        const when = isKnown(name) ? "as soon as it can be reached" : "if it joins: no region of this name is known";
+        if (!isRefusal(error)) return `${notYet} ${when}`;
         return `region "${name}" refused to ${verb} the job, and is asked again until it does: ${error.message}`;
       }
     };

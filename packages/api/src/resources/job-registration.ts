@@ -1,7 +1,15 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
 
 import { asReceived } from "@steppe/federation";
-import { canonicalizing, fromJson, multiError, namesRegions, SteppeError, validating } from "@steppe/model";
+import {
+  canonicalizing,
+  fromJson,
+  knownRegions,
+  multiError,
+  namesRegions,
+  SteppeError,
+  validating,
+} from "@steppe/model";
 import {
   type Job,
   type JobRegisterRequest,
@@ -242,10 +250,9 @@ function contradiction({ needs }: HttpRequest, job: Job, region: string): string
   return [`job names region "${job.Region}" but was registered in region "${region}", as the request asked`];
 }
 
-/** Those that cannot be reached too: the region that is asked sees to it that they stop the job. */
+/** Those that are stopped or cannot be reached too: the region that is asked sees to it that they stop the job. */
 function otherRegions(http: HttpRequest): string[] {
-  const members = http.needs.members().filter(({ Status }) => Status !== "left");
-  const known = new Set([...http.needs.regions(), ...members.map(({ Region }) => Region)]);
+  const known = new Set([...http.needs.regions(), ...knownRegions(http.needs.members())]);
   known.delete(targetOf(http).Region || http.needs.region);
   return [...known].sort();
 }

@@ -161,14 +161,16 @@ describe("deregister everywhere", () => {
 
   it("global, a region that cannot be reached: is owed the stop too, and named in the answer", async () => {
     const members = [
+      // The moon was removed; venus is only stopped.
+      Member.create({ Region: "us", Tags: { regions: "eu=1&mars=1&moon=2&us=1&venus=1" } }),
       Member.create({ Region: "mars", Status: "failed" }),
-      Member.create({ Region: "us" }),
       Member.create({ Region: "moon", Status: "left" }),
+      Member.create({ Region: "venus", Status: "left" }),
     ];
     const deregister = async () => ({ ...REGISTERED, Warnings: ["mars is late"] });
     const { app, calls } = createWorld({ answers: { jobs: { deregister } }, others: ["eu"], members });
     const reply = await app.inject({ method: "DELETE", url: "/v1/job/web?global=true" });
     expect(reply.json()).toMatchObject({ Warnings: "1 warning:\n\n* mars is late" });
-    expect(calls).toMatchObject([{ region: "", request: { Regions: ["eu", "mars"] } }]);
+    expect(calls).toMatchObject([{ region: "", request: { Regions: ["eu", "mars", "venus"] } }]);
   });
 });
