@@ -71,3 +71,14 @@ test("a revert in one region is shown as a difference", () => {
   ledger.run({ $case: "RevertJob", value: { ...names, JobVersion: 0 } });
   expect(differences()).toEqual(["was reverted or changed in this region alone"]);
 });
+
+test("a region does not spread a registration that it has reverted or stopped", () => {
+  const [us, eu] = [region(), region()];
+  for (const it of [us, eu]) {
+    it.register(NOW - 1e9);
+    it.register(NOW, 60);
+  }
+  us.ledger.run({ $case: "RevertJob", value: { ...names, JobVersion: 0 } });
+  eu.ledger.run({ $case: "DeregisterJob", value: DeregisterJob.create(names) });
+  expect([us.lacked("eu", region()), eu.lacked("us", region())]).toEqual([[], []]);
+});

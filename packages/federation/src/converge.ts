@@ -52,6 +52,10 @@ export function lackedBy(region: string, { Rollouts }: RolloutsResponse, view: S
   const there = new Map(Rollouts.map(({ Key, Rollout }) => [Key, Rollout]));
   return [...view.registrations].flatMap(([key, { Write, Rollout }]) => {
     if (Write === undefined || (there.get(key) ?? 0) >= Rollout) return [];
+    // What was stopped or rolled back here must not start elsewhere on this region's word.
+    const entry = view.jobs.byKey.get(key);
+    const change = Write.Job && entry && localChange(entry);
+    if (change === "stopped" || change === "reverted or changed") return [];
     // A stop goes only where the multiregion job is. Elsewhere, a job of that ID is somebody else's.
     const isConcerned = Write.Job === undefined ? there.has(key) : regionsOf(Write.Job).includes(region);
     return isConcerned && !view.owed.byJob.get(key)?.Regions.includes(region) ? Write : [];
@@ -60,12 +64,19 @@ export function lackedBy(region: string, { Rollouts }: RolloutsResponse, view: S
 
 /** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
 export function localDifferences(view: StateView, entry: JobView): string[] {
+  const change = localChange(entry);
+  const isGlobalStop = change === "stopped" && view.registrations.get(entry.key)?.Write?.Job === undefined;
+  return change === undefined || isGlobalStop ? [] : [`was ${change} in this region alone`];
+}
+
+function localChange(entry: JobView): "stopped" | "scaled" | "changed" | "reverted or changed" | undefined {
   const { job, rolloutVersion } = entry;
-  if (entry.rollout === 0 || job.Version === rolloutVersion) return [];
-  if (job.Stop) return view.registrations.get(entry.key)?.Write?.Job ? ["was stopped in this region alone"] : [];
+  if (entry.rollout === 0 || job.Version === rolloutVersion) return undefined;
+  if (job.Stop) return "stopped";
   const registered = entry.version(rolloutVersion);
-  if (registered !== undefined && !specChanged(registered, job)) return [];
+  // Many changes, such as an autoscaler's, have pushed it out of the history.
+  if (registered === undefined) return "changed";
+  if (!specChanged(registered, job)) return undefined;
   const uncounted = (it: Job) => ({ ...it, TaskGroups: it.TaskGroups.map((group) => ({ ...group, Count: 0 })) });
-  const isScaled = registered !== undefined && !specChanged(uncounted(registered), uncounted(job));
-  return [`was ${isScaled ? "scaled" : "reverted or changed"} in this region alone`];
+  return specChanged(uncounted(registered), uncounted(job)) ? "reverted or changed" : "scaled";
 }
