@@ -12,7 +12,13 @@ export { LeaderDuties, type LeaderNeeds, type LeaderOptions } from "./leader.ts"
 export type { LeaseNeeds, LeaseOptions } from "./lease/needs.ts";
 export { Leadership, type OnGain } from "./lease.ts";
 export { handOut } from "./multiregion/hand-out.ts";
-export { ROLLOUT_TIMING, type RolloutTiming, type RouteTo, type WriteSender } from "./multiregion/needs.ts";
+export {
+  type RegionStanding,
+  ROLLOUT_TIMING,
+  type RolloutTiming,
+  type RouteTo,
+  type WriteSender,
+} from "./multiregion/needs.ts";
 export {
   deliverEarlierCopies,
   isBehindQueuedWrite,

@@ -11,7 +11,13 @@ import { HEARTBEAT_TIMING, type HeartbeatTiming } from "./heartbeat/decide.ts";
 import { runHeartbeats } from "./heartbeat/loop.ts";
 import { coordinateRollouts } from "./multiregion/coordinate.ts";
 import { deliverOwed } from "./multiregion/delivery.ts";
-import { ROLLOUT_TIMING, type RolloutTiming, type RouteTo, type WriteSender } from "./multiregion/needs.ts";
+import {
+  type RegionStanding,
+  ROLLOUT_TIMING,
+  type RolloutTiming,
+  type RouteTo,
+  type WriteSender,
+} from "./multiregion/needs.ts";
 import { cronTicks } from "./periodic/cron.ts";
 import { PeriodicLauncher } from "./periodic/loop.ts";
 import type { OnApplied, Propose } from "./region-log.ts";
@@ -30,6 +36,8 @@ export interface LeaderNeeds {
   readonly route?: RouteTo;
   /** Needs `route`. */
   readonly writes?: WriteSender;
+  /** Absent: every region is known. */
+  readonly standingOf?: (region: string) => RegionStanding;
   /** Own region; needed with `route`. */
   readonly region?: string;
 }

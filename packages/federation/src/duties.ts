@@ -1,4 +1,4 @@
-import type { Clock, Logger, Random } from "@steppe/model";
+import { type Clock, isKnownVersion, type Logger, parseRegionVersions, type Random } from "@steppe/model";
 import { type FederationDuties, type Membership, proposeTo, type Replica, type ServerSettings } from "@steppe/server";
 import { runAclDuties } from "./authoritative/duties.ts";
 import { runConvergence } from "./converge.ts";
@@ -21,6 +21,11 @@ export function federationDuties(parts: DutyParts, replica: Replica, membership:
   const route = (name: string) => membership.forward(name, acl.replicationToken);
   return {
     route,
+    standingOf(name) {
+      const version = parseRegionVersions(membership.self.Tags.regions).get(name);
+      if (version === undefined) return "unknown";
+      return isKnownVersion(version) ? "known" : "removed";
+    },
     sendWrite: (owed, call) => sendWrite(owed, route, view, call),
     async run(term, signal) {
       const needs = { ...parts, region, view, route, propose: proposeTo(replica) };

@@ -7,6 +7,7 @@ import {
   LeaderDuties,
   Leadership,
   type Propose,
+  type RegionStanding,
 } from "@steppe/control";
 import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model";
 import type { OwedWrite } from "@steppe/proto";
@@ -26,6 +27,7 @@ import { keepSnapshots, type SnapshotKeeper } from "./snapshots/snapshots.ts";
 export interface FederationDuties {
   /** The services of another region, called with this server's own token. */
   route(region: string): RegionServices;
+  standingOf(region: string): RegionStanding;
   sendWrite(owed: OwedWrite, call: Call): Promise<void>;
   /** Runs for as long as this server leads. */
   run(term: number, signal: AbortSignal): Promise<void>;
@@ -135,6 +137,7 @@ function leaderDuties(parts: DutyParts): ServerDuties {
       propose: admittingProposer(proposeTo(replica), { config, view: replica.view }, logger),
       onApplied: onAppliedOf(replica),
       route: federation.route,
+      standingOf: federation.standingOf,
       region: config.region,
       writes: { regions, isEnabled: keepsWrites, send: federation.sendWrite },
     },

@@ -208,9 +208,12 @@ export const jobReads = {
     merged: false,
     fromCopy: false,
     http: false,
-    handle({ JobID }, call) {
+    handle({ JobID, Others: keys }, call) {
       const id = jobKey(call.namespace, JobID);
-      return call.read({ kind: "job", id }, (view) => foundAt(view, "jobs", view.index, rolloutStatus(view, id)));
+      return call.read({ kind: "job", id }, (view) => {
+        const Others = keys.map((Key) => ({ Key, ...rolloutStatus(view, Key) }));
+        return foundAt(view, "jobs", view.index, { ...rolloutStatus(view, id), Others });
+      });
     },
   },
 } satisfies Partial<Methods<"jobs">>;

@@ -1,21 +1,31 @@
-import { regionsOf } from "@steppe/model";
-import { type Deployment, type Job, type JobRolloutResponse, QueryOptions } from "@steppe/proto";
-import { runningDescription } from "@steppe/state";
+import { pause, regionsOf } from "@steppe/model";
+import type { Deployment } from "@steppe/proto";
+import { FAILOVER_LOG_VERSION, type JobKey, type JobView, runningDescription } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
-import {
-  AFTER_BATCH,
-  decideRollout,
-  explainRefusals,
-  explainSkipped,
-  holdFor,
-  lostInTurn,
-  type Part,
-  partOf,
-  type RolloutStep,
-} from "./decide.ts";
-import type { RolloutNeeds, RolloutTiming } from "./needs.ts";
+import { AFTER_BATCH, type Part, partOf, type RolloutStep } from "./decide.ts";
+import type { RegionStanding, RolloutNeeds, RolloutTiming } from "./needs.ts";
+import { nextStep, type Peer } from "./next-step.ts";
 import { batchOutcome } from "./own-part.ts";
+import { Absences, askProgress, type Progress } from "./progress.ts";
 import { refusalOf } from "./refusals.ts";
+
+/** What this leader remembers of a deployment's other regions. */
+interface Memory {
+  readonly lastSeen: Map<string, Progress>;
+  /** Those that answer, and lack the registration. */
+  readonly lacking: Absences;
+}
+
+/** An open deployment, as it was before the other regions were asked. */
+interface Rollout extends Memory {
+  readonly deployment: Deployment;
+  readonly entry: JobView;
+}
+
+interface Answer {
+  readonly standing: RegionStanding;
+  readonly jobs?: ReadonlyMap<JobKey, Progress> | undefined;
+}
 
 /**
  * Moves this region's part of rollouts that go over several regions, during one term. It reads how far
@@ -30,15 +40,12 @@ export async function coordinateRollouts(
 ): Promise<void> {
   const { view, clock, onApplied } = needs;
   const alarm = new Alarm();
-  const open = new Set<string>();
-  /** By deployment: what each region last said of which registration. */
-  const lastSeen = new Map<string, Map<string, JobRolloutResponse>>();
+  const absences = () => new Absences(timing.awayMs, () => clock.monotonicMs());
+  const silent = absences();
+  const open = new Map<string, Memory>();
   const follow = (id: string, { IsMultiregion }: Deployment) => {
-    if (IsMultiregion && view.deployments.get(id)?.active) open.add(id);
-    else {
-      open.delete(id);
-      lastSeen.delete(id);
-    }
+    if (!IsMultiregion || !view.deployments.get(id)?.active) open.delete(id);
+    else if (!open.has(id)) open.set(id, { lastSeen: new Map(), lacking: absences() });
   };
   for (const [id, { deployment }] of view.deployments.byId) follow(id, deployment);
   const unsubscribe = onApplied(({ changes }) => {
@@ -46,81 +53,77 @@ export async function coordinateRollouts(
       follow(id, deployment);
       if (deployment.IsMultiregion) alarm.ring();
     }
+    // A region may return while no rollout asks it anything.
+    for (const [name, { after }] of changes.regions) if (!after?.Unreachable) silent.end(name);
   });
-  const absences = new Absences(timing.awayMs, () => clock.monotonicMs());
   while (!signal.aborted) {
-    await Promise.all([...open].map((id) => advance(id)));
-    await alarm.wait(clock, open.size === 0 ? Number.POSITIVE_INFINITY : timing.lookMs, signal);
+    await advanceAll();
+    // A round costs in proportion to the open deployments, so with many, changes must not start one round each.
+    const restMs = Math.min(open.size, timing.lookMs);
+    if (restMs > 1) await pause(clock, restMs, signal);
+    await alarm.wait(clock, open.size === 0 ? Number.POSITIVE_INFINITY : timing.lookMs - restMs, signal);
   }
   unsubscribe();
 
-  async function advance(id: string): Promise<void> {
-    const found = rolloutOf(needs, id);
-    if (found === undefined) return;
-    const { deployment, entry } = found;
-    const { job, rollout } = entry;
-    const outcome = deployment.Status === "running" ? batchOutcome(view, entry) : undefined;
-    if (outcome !== undefined) return await write(deployment, AFTER_BATCH[outcome]);
-    const names = regionsOf(job);
-    const own = names.indexOf(needs.region);
-    const answers = lastSeen.get(id) ?? new Map<string, JobRolloutResponse>();
-    lastSeen.set(id, answers);
-    const seen = await Promise.all(names.map((name, at) => (at === own ? "over" : look(name, job, rollout, answers))));
-    const copy = { Namespace: job.Namespace, JobID: job.ID, Rollout: rollout };
-    const refusals = names.map((name) => refusalOf(view, copy, name));
-    // A region that keeps refusing the job is not skipped like one that is away.
-    const parts = seen.map((part, at) => (part === "away" && refusals[at] !== undefined ? "failed" : part));
-    if (signal.aborted) return;
-    const now = view.deployments.get(id)?.deployment;
-    if (now === undefined || now.Status !== deployment.Status) return;
-    const { MaxParallel = 0, OnFailure = "" } = job.Multiregion?.Strategy ?? {};
-    const step = decideRollout({
-      status: now.Status,
-      maxParallel: MaxParallel,
-      onFailure: OnFailure,
-      before: parts.slice(0, own),
-      after: parts.slice(own + 1),
-    });
-    const regions = names.map((name, at) => ({
-      name,
-      part: parts[at],
-      last: answers.get(name),
-      record: view.regions.get(name),
-    }));
-    const holder = MaxParallel > 0 && now.Status === "pending" ? lostInTurn(regions.slice(0, own), rollout) : undefined;
-    if (holder !== undefined && step.kind !== "fail") return await write(now, holdFor(holder, now));
-    const skipped = names.filter((_, at) => parts[at] === "away");
-    await write(
-      now,
-      explainRefusals(
-        explainSkipped(step, skipped),
-        now,
-        refusals.flatMap((it) => it ?? []),
-      ),
-    );
+  async function advanceAll(): Promise<void> {
+    const rollouts = [...open].flatMap(([id, memory]) => rolloutOf(needs, id, memory) ?? []);
+    const entries = rollouts.map(({ entry }) => entry);
+    const names = new Set(entries.flatMap(({ job }) => regionsOf(job)));
+    names.delete(needs.region);
+    const answers = new Map([...names].map((name) => [name, ask(name, entries)]));
+    await Promise.all(rollouts.map((rollout) => advance(rollout, answers)));
   }
 
-  async function look(
-    name: string,
-    { Namespace, ID }: Job,
-    rollout: number,
-    answers: Map<string, JobRolloutResponse>,
-  ): Promise<Part> {
-    try {
-      const call = { signal, timeoutMs: LOOK_TIMEOUT_MS };
-      const query = { ...QUERY, Region: name, Namespace };
-      const there = await needs.route(name).jobs.rollout({ Query: query, JobID: ID }, call);
-      answers.set(name, there);
-      absences.end(name);
-      const key = `${name} ${Namespace}/${ID} ${rollout}`;
-      if (there.Rollout < rollout) return absences.at(key);
-      absences.end(key);
-      return there.Rollout > rollout ? "over" : partOf(there.Status);
-    } catch (error) {
-      if (!signal.aborted)
-        needs.logger.debug({ err: error, region: name, job: ID }, "a region of a rollout did not answer");
-      return absences.at(name);
-    }
+  async function ask(name: string, entries: readonly JobView[]): Promise<Answer> {
+    const standing = needs.standingOf?.(name) ?? "known";
+    if (standing === "removed") return { standing };
+    const named = entries.filter(({ job }) => regionsOf(job).includes(name));
+    const jobs = await askProgress(needs, name, named, signal);
+    if (jobs !== undefined) silent.end(name);
+    return { standing, jobs };
+  }
+
+  async function advance(rollout: Rollout, answers: ReadonlyMap<string, Promise<Answer>>): Promise<void> {
+    const {
+      entry,
+      deployment: { ID, Status },
+    } = rollout;
+    const outcome = Status === "running" ? batchOutcome(view, entry) : undefined;
+    if (outcome !== undefined) return await write(rollout.deployment, AFTER_BATCH[outcome]);
+    const { job, key } = entry;
+    const names = regionsOf(job);
+    const own = names.indexOf(needs.region);
+    const peers = await Promise.all(
+      names.flatMap((name) => answers.get(name)?.then((it) => peerOf(name, it, rollout)) ?? []),
+    );
+    const deployment = view.deployments.get(ID)?.deployment;
+    if (signal.aborted || deployment?.Status !== Status) return;
+    const step = nextStep({
+      deployment,
+      strategy: job.Multiregion?.Strategy,
+      origin: view.registrations.get(key)?.Write?.Job?.Region,
+      submitTime: job.SubmitTime,
+      release: view.logVersion >= FAILOVER_LOG_VERSION ? "unblock" : "resume",
+      before: peers.slice(0, own),
+      after: peers.slice(own),
+    });
+    await write(deployment, step);
+  }
+
+  function peerOf(name: string, { standing, jobs }: Answer, { entry, lastSeen, lacking }: Rollout): Peer {
+    const there = jobs?.get(entry.key);
+    const record = view.regions.get(name);
+    const isSilent = there === undefined || there.Rollout < entry.rollout;
+    if (!isSilent) lacking.end(name);
+    if (there?.Rollout === entry.rollout) lastSeen.set(name, there);
+    const part = (): Part => {
+      if (there === undefined) return standing === "removed" || record?.Failed ? "away" : silent.at(name);
+      if (isSilent) return lacking.at(name);
+      return there.Rollout > entry.rollout ? "over" : partOf(there.Status);
+    };
+    const copy = { Namespace: entry.job.Namespace, JobID: entry.job.ID, Rollout: entry.rollout };
+    const refusal = isSilent && standing !== "removed" ? refusalOf(view, copy, name)?.StatusDescription : undefined;
+    return { name, standing, part: part(), isSilent, last: lastSeen.get(name), record, refusal };
   }
 
   async function write(deployment: Deployment, step: RolloutStep): Promise<void> {
@@ -145,36 +148,10 @@ export async function coordinateRollouts(
   }
 }
 
-function rolloutOf({ view }: RolloutNeeds, id: string) {
+function rolloutOf({ view }: RolloutNeeds, id: string, memory: Memory): Rollout | undefined {
   const deployment = view.deployments.get(id)?.deployment;
   const entry = deployment && view.jobs.get(deployment.Namespace, deployment.JobID);
   if (deployment === undefined || entry === undefined || entry.rolloutVersion !== deployment.JobVersion)
     return undefined;
-  return { deployment, entry };
+  return { ...memory, deployment, entry };
 }
-
-/** Since when something is missing, by name. */
-class Absences {
-  readonly #since: Map<string, number> = new Map();
-  readonly #awayMs: number;
-  readonly #nowMs: () => number;
-
-  constructor(awayMs: number, nowMs: () => number) {
-    this.#awayMs = awayMs;
-    this.#nowMs = nowMs;
-  }
-
-  /** For a while it may come back at any moment. */
-  at(name: string): Part {
-    const since = this.#since.get(name) ?? this.#nowMs();
-    this.#since.set(name, since);
-    return this.#nowMs() - since >= this.#awayMs ? "away" : "waiting";
-  }
-
-  end(name: string): void {
-    this.#since.delete(name);
-  }
-}
-
-const QUERY = QueryOptions.create();
-const LOOK_TIMEOUT_MS = 2_000;

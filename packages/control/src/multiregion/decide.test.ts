@@ -1,6 +1,5 @@
-import { RegionRecord } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
-import { decideRollout, lostInTurn, type Part, partOf } from "./decide.ts";
+import { decideRollout, type Part, partOf } from "./decide.ts";
 
 interface Given {
   readonly status: string;
@@ -61,23 +60,4 @@ describe("a rollout over regions decides", () => {
     }
     expect(statuses).toEqual(["successful", "successful", "successful"]);
   });
-});
-
-const ROLLOUT = 100e9;
-const gone = (Status?: string, lostAt = 0, name = "us") => ({
-  name,
-  part: "away" as const,
-  last: Status === undefined ? undefined : { Rollout: ROLLOUT, Status },
-  record: RegionRecord.create({ Unreachable: true, Since: lostAt }),
-});
-
-test.each([
-  ["last seen in its turn", [gone("running")], "us"],
-  ["after it proved the version", [gone("blocked")], undefined],
-  ["after another one did", [gone("blocked", 0, "ap"), gone("running")], undefined],
-  ["behind a standby, which proves nothing", [gone("none", 0, "ap"), gone("running")], "us"],
-  ["before the registration", [gone(undefined, ROLLOUT - 5e9)], undefined],
-  ["after it, as a new leader finds", [gone(undefined, ROLLOUT + 5e9)], "us"],
-])("a region that is lost %s", (_, before, holder) => {
-  expect(lostInTurn(before, ROLLOUT)).toBe(holder);
 });

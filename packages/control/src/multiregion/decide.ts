@@ -1,5 +1,4 @@
-import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
-import type { Deployment, JobRolloutResponse, QueuedWrite, RegionRecord } from "@steppe/proto";
+import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
 
 /**
  * How far another region is with the same rollout:
@@ -67,57 +66,6 @@ export function decideRollout({ status, maxParallel, onFailure, before, after }:
     default:
       return WAIT;
   }
-}
-
-/** A region is noticed to be gone a moment after it went. */
-const NOTICED_WITHIN = 2 * SECOND;
-
-interface EarlierRegion {
-  readonly name: string;
-  readonly part: Part | undefined;
-  /** Its last answer to this leader. */
-  readonly last: Pick<JobRolloutResponse, "Rollout" | "Status"> | undefined;
-  readonly record: RegionRecord | undefined;
-}
-
-/**
- * The region that went away while it tried a version that no region has proved. That version may be why it went, so
- * the others do not skip it. A new leader has not seen it try, and goes by whether it was lost after the registration.
- */
-export function lostInTurn(before: readonly EarlierRegion[], rollout: number): string | undefined {
-  const lastPart = ({ last }: EarlierRegion) => (last?.Rollout === rollout ? partOf(last.Status) : undefined);
-  if (before.some((it) => lastPart(it) === "done")) return undefined;
-  const wasInTurn = (it: EarlierRegion) =>
-    it.last === undefined
-      ? it.record?.Unreachable === true && it.record.Since > rollout + NOTICED_WITHIN
-      : lastPart(it) === "running" || lastPart(it) === "waiting";
-  return before.find((it) => it.part === "away" && wasInTurn(it))?.name;
-}
-
-export function holdFor(region: string, { StatusDescription }: Deployment): RolloutStep {
-  const remedy = "unblock the deployment to go on, or register another version";
-  const description = `${DEPLOYMENT_DESCRIPTIONS.held}: region "${region}" was lost during its turn; ${remedy}`;
-  return description === StatusDescription ? WAIT : { kind: "move", status: "pending", description };
-}
-
-/** A deployment that ends without some of its regions says so. */
-export function explainSkipped(step: RolloutStep, skipped: readonly string[]): RolloutStep {
-  if (step.kind !== "move" || step.status !== "successful") return step;
-  const notes = skipped.map((name) => `; region "${name}" is unreachable or unknown, and was skipped`);
-  return { ...step, description: step.description + notes.join("") };
-}
-
-/** Adds to a deployment that fails or stays blocked why other regions refused its job. */
-export function explainRefusals(
-  step: RolloutStep,
-  deployment: Deployment,
-  refusals: readonly QueuedWrite[],
-): RolloutStep {
-  const reasons = refusals.map((it) => `; region "${it.Region}" refused the job: ${it.StatusDescription}`).join("");
-  if (step.kind === "fail") return { ...step, description: step.description + reasons };
-  if (step.kind !== "wait" || deployment.Status !== "blocked") return step;
-  const description = DEPLOYMENT_DESCRIPTIONS.blocked + reasons;
-  return description === deployment.StatusDescription ? step : { kind: "move", status: "blocked", description };
 }
 
 /** What the status that a region tells of a rollout makes of it for the others. */

@@ -28,14 +28,21 @@ export async function deliverOwed(
 ): Promise<void> {
   const { view, clock, onApplied } = needs;
   const alarm = new Alarm();
-  const unsubscribe = onApplied(({ changes }) => {
-    if (changes.jobs.size > 0 && view.owed.byJob.size > 0) alarm.ring();
-    if (changes.tables.has("queued-writes") || changes.tables.has("failover")) alarm.ring();
-  });
   /** By line, or by copy: when it is tried next, after a failure. */
   const later = new Map<string, Attempt>();
   const busy = new Set<string>();
   let reachable: readonly string[] = [];
+  let isIdle = true;
+  const retryNow = (region: string) => {
+    for (const key of later.keys()) if (key.endsWith(` of ${region}`)) later.delete(key);
+  };
+  const unsubscribe = onApplied(({ changes }) => {
+    // A short cut ends before the member list shows it.
+    for (const [region, { after }] of changes.regions) if (!after?.Unreachable) retryNow(region);
+    // Otherwise the next pass is at most `retryMs` away, and one for each change would be quadratic.
+    if (isIdle && view.owed.byJob.size > 0) alarm.ring();
+    if (changes.tables.has("queued-writes") || changes.regions.size > 0) alarm.ring();
+  });
 
   const postpone = (key: string, err: unknown) => {
     const delayMs = Math.min((later.get(key)?.delayMs ?? timing.retryMs / 2) * 2, timing.retryMaxMs);
@@ -46,8 +53,9 @@ export async function deliverOwed(
   const give = async (line: string, all: readonly HandOver[]) => {
     busy.add(line);
     try {
-      for (const handOver of all) {
-        await handOver();
+      const width = line.startsWith("jobs") ? COPIES_AT_ONCE : 1;
+      for (let at = 0; at < all.length; at += width) {
+        await Promise.all(all.slice(at, at + width).map((handOver) => handOver()));
         later.delete(line);
       }
     } catch (error) {
@@ -76,16 +84,16 @@ export async function deliverOwed(
     const before = reachable;
     reachable = needs.writes?.regions() ?? [];
     // Callers may be waiting behind the writes of a region that is back.
-    for (const region of reachable.filter((it) => !before.includes(it))) {
-      for (const line of ["writes", "jobs"]) later.delete(`${line} of ${region}`);
-    }
+    for (const region of reachable) if (!before.includes(region)) retryNow(region);
     // One reading for the whole pass: a line that fell due halfway would start without its first writes.
     const nowMs = clock.monotonicMs();
     const isDue = (key: string) => (later.get(key)?.atMs ?? 0) <= nowMs;
     const due = new Map<string, HandOver[]>();
     const add = (line: string, handOver: HandOver) => {
       if (busy.has(line) || !isDue(line)) return;
-      due.set(line, [...(due.get(line) ?? []), handOver]);
+      const all = due.get(line) ?? [];
+      all.push(handOver);
+      due.set(line, all);
     };
     for (const owed of view.owed.byJob.values()) {
       if (owed.Rollout / 1e6 + timing.handOverMs > clock.wallNs() / 1e6) continue;
@@ -104,8 +112,8 @@ export async function deliverOwed(
     }
     for (const [line, all] of due) void give(line, all);
     for (const [key, { atMs }] of later) if (atMs + timing.retryMaxMs < nowMs) later.delete(key);
-    const waitsMs = view.owed.byJob.size + open.length === 0 ? Number.POSITIVE_INFINITY : timing.retryMs;
-    await alarm.wait(clock, waitsMs, signal);
+    isIdle = view.owed.byJob.size + open.length === 0;
+    await alarm.wait(clock, isIdle ? Number.POSITIVE_INFINITY : timing.retryMs, signal);
   }
   unsubscribe();
 }
@@ -115,3 +123,5 @@ function copyKey(owed: OwedCopies, region: string): string {
 }
 
 const CALL_MS = 5_000;
+/** Copies of different jobs need no order, and those that arrive together share log entries. */
+const COPIES_AT_ONCE = 32;

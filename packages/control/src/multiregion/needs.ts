@@ -6,6 +6,9 @@ import type { OnApplied, Propose } from "../region-log.ts";
 /** The services of another region. Of one that is unknown or cannot be reached every call rejects. */
 export type RouteTo = (region: string) => Pick<RegionServices, "jobs">;
 
+/** `unknown`: never heard of, as when its name is misspelt. */
+export type RegionStanding = "known" | "removed" | "unknown";
+
 /** Writes that this region keeps for others. */
 export interface WriteSender {
   /** Whether all servers of this region know queued writes. Absent: they do. */
@@ -22,13 +25,18 @@ export interface WriteSender {
 export interface RolloutNeeds {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly view: Pick<StateView, "deployments" | "evaluations" | "jobs" | "owed" | "queuedWrites" | "regions">;
+  readonly view: Pick<
+    StateView,
+    "deployments" | "evaluations" | "jobs" | "owed" | "queuedWrites" | "regions" | "registrations" | "logVersion"
+  >;
   /** Writes SettleCopies, QueueWrite, MoveQueuedWrite, MoveDeployment and FailDeployment, and nothing else. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
   readonly route: RouteTo;
   /** Absent: none are sent. */
   readonly writes?: WriteSender;
+  /** Absent: every region is known. */
+  readonly standingOf?: (region: string) => RegionStanding;
   /** Own region. */
   readonly region: string;
 }

@@ -47,6 +47,7 @@ async function world(health: (region: string, version: string | undefined) => bo
     const rollout = async (): Promise<JobRolloutResponse> => ({
       ...rolloutStatus(of(name).client.view, "default/web"),
       Meta: undefined,
+      Others: [],
     });
     return { jobs: { takeCopy, rollout } } as unknown as RegionServices;
   };

@@ -1,0 +1,78 @@
+import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
+import { Deployment, RegionRecord } from "@steppe/proto";
+import { expect, test } from "vitest";
+import { partOf } from "./decide.ts";
+import { lostInTurn, nextStep, type Peer, type Situation } from "./next-step.ts";
+
+const SUBMITTED = 100e9;
+
+const heard = (name: string, Status: string, Idle = false): Peer => ({
+  name,
+  standing: "known",
+  part: partOf(Status),
+  isSilent: false,
+  last: { Rollout: 1, Status, Idle },
+  record: undefined,
+  refusal: undefined,
+});
+const gone = (peer: Peer, Since = 0): Peer => ({
+  ...peer,
+  part: "away",
+  isSilent: true,
+  record: RegionRecord.create({ Unreachable: true, Since }),
+});
+const inTurn = gone(heard("us", "running"));
+const unseen = (lostAt: number): Peer => ({ ...gone(inTurn, lostAt), last: undefined });
+const situation = (given: Partial<Situation>): Situation => ({
+  deployment: Deployment.create({ Status: "pending" }),
+  strategy: { MaxParallel: 1, OnFailure: "" },
+  origin: "eu",
+  submitTime: SUBMITTED,
+  release: "unblock",
+  before: [],
+  after: [],
+  ...given,
+});
+
+test.each<[string, Partial<Situation>, string[]]>([
+  ["last seen in its turn", { before: [inTurn] }, ["us"]],
+  ["in its turn, though the job names it later", { after: [inTurn] }, ["us"]],
+  ["before its turn", { before: [heard("ap", "running"), gone(heard("us", "pending"))] }, []],
+  ["after it proved the version", { before: [gone(heard("us", "blocked"))] }, []],
+  ["after another one did", { before: [gone(heard("ap", "blocked")), inTurn] }, []],
+  ["after a later one did", { before: [inTurn], after: [heard("ap", "successful")] }, []],
+  ["behind a region with count 0", { before: [gone(heard("ap", "none", true)), inTurn] }, ["us"]],
+  ["behind a standby, which proves nothing", { before: [heard("ap", "blocked", true), inTurn] }, ["us"]],
+  ["before the registration", { before: [unseen(SUBMITTED - 5e9)] }, []],
+  ["after it, as a new leader finds", { before: [unseen(SUBMITTED + 5e9)] }, ["us"]],
+  ["right after it took the registration", { before: [unseen(SUBMITTED)], origin: "us" }, ["us"]],
+  ["and removed", { before: [{ ...inTurn, standing: "removed" }] }, []],
+])("a region that is lost %s", (_, given, holders) => {
+  expect(lostInTurn(situation(given)).map(({ name }) => name)).toEqual(holders);
+});
+
+test("a hold outlasts the leader, and ends when the region answers", () => {
+  const step = nextStep(situation({ before: [inTurn] }));
+  const StatusDescription = step.kind === "move" ? step.description : "";
+  expect(StatusDescription).toContain('region "us" was lost during its turn');
+  const deployment = Deployment.create({ Status: "pending", StatusDescription });
+  expect(nextStep(situation({ deployment, before: [unseen(0)] }))).toEqual({ kind: "wait" });
+  expect(nextStep(situation({ deployment, before: [heard("us", "running")] }))).toMatchObject({
+    description: DEPLOYMENT_DESCRIPTIONS.pendingForPeer,
+  });
+});
+
+test("a lost region keeps only its own slot of max_parallel", () => {
+  const strategy = { MaxParallel: 2, OnFailure: "" };
+  expect(nextStep(situation({ strategy, before: [inTurn] }))).toMatchObject({ status: "running" });
+});
+
+test.each([
+  ["is lost", inTurn, "blocked"],
+  ["gave the version up", heard("us", "cancelled"), "blocked"],
+  ["proved the version", heard("us", "blocked"), "unblocking"],
+  ["runs nothing either", heard("us", "blocked", true), "unblocking"],
+])("a standby whose peer %s", (_, peer, status) => {
+  const deployment = Deployment.create({ Status: "blocked", TaskGroups: { web: {} } });
+  expect(nextStep(situation({ deployment, after: [peer] }))).toMatchObject({ status });
+});
