@@ -1,6 +1,7 @@
 // npm run sim: simulates regions under faults, seed after seed.
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { failoverPlanOf } from "./failover/plan.ts";
 import { runSeeds, type SeedOutcome } from "./pool.ts";
 import { reportFailure, summary } from "./report.ts";
 import { planOf, run } from "./run.ts";
@@ -15,6 +16,7 @@ Options:
   --seeds N     run N seeds (default 100)
   --first N     the first of them (default 1)
   --seed N      run this seed alone, twice, and show that both runs are the same
+  --failover    simulate regional failover, in three or five regions
   --trace       with --seed: print all that happened
   --threads N   seeds at one time (default: one a processor)
   --help        this text
@@ -27,11 +29,14 @@ const { values } = parseArgs({
     seeds: { type: "string" },
     first: { type: "string" },
     seed: { type: "string" },
+    failover: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
     threads: { type: "string" },
     help: { type: "boolean", default: false },
   },
 });
+
+const drawPlan = values.failover ? failoverPlanOf : planOf;
 
 if (values.help) process.stdout.write(HELP);
 else if (values.seed !== undefined) process.exitCode = await replay(whole("--seed", values.seed), values.trace);
@@ -48,7 +53,7 @@ function whole(option: string, text: string): number {
 }
 
 async function replay(seed: number, trace: boolean): Promise<number> {
-  const plan = planOf(seed);
+  const plan = drawPlan(seed);
   const result = await run(plan, { verbose: trace });
   if (trace) say(result.trace.join("\n"));
   const again = await run(plan, { verbose: trace });
@@ -81,7 +86,7 @@ async function runMany(first: number, count: number, threads: number): Promise<n
     say(report);
   };
   await runSeeds(
-    Array.from({ length: count }, (_, n) => first + n),
+    Array.from({ length: count }, (_, n) => drawPlan(first + n)),
     threads,
     done,
     stop.signal,

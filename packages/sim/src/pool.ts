@@ -1,6 +1,7 @@
 // Many seeds over threads.
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
+import type { Plan } from "./run.ts";
 
 export interface SeedOutcome {
   readonly seed: number;
@@ -11,14 +12,14 @@ export interface SeedOutcome {
   readonly operations: number;
 }
 
-/** Runs the seeds, each in one of `threads` threads; calls `done` after each, in the order in which they end. */
+/** Runs the plans, each in one of `threads` threads; calls `done` after each, in the order in which they end. */
 export async function runSeeds(
-  seeds: readonly number[],
+  plans: readonly Plan[],
   threads: number,
   done: (outcome: SeedOutcome) => void,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<void> {
-  const left = [...seeds];
+  const left = [...plans];
   const workers = Array.from({ length: Math.min(threads, left.length) }, () => runThread(left, done, signal));
   await Promise.all(workers);
 }
@@ -30,14 +31,14 @@ export async function runSeeds(
 const SEEDS_A_THREAD = 40;
 
 /** Takes seeds until none is left, a new thread after every so many. */
-async function runThread(left: number[], done: (outcome: SeedOutcome) => void, signal: AbortSignal): Promise<void> {
+async function runThread(left: Plan[], done: (outcome: SeedOutcome) => void, signal: AbortSignal): Promise<void> {
   while (left.length > 0 && !signal.aborted) {
     const worker = new Worker(new URL("./pool-thread.ts", import.meta.url));
     try {
       for (let n = 0; n < SEEDS_A_THREAD; n++) {
-        const seed = signal.aborted ? undefined : left.shift();
-        if (seed === undefined) break;
-        worker.postMessage(seed);
+        const plan = signal.aborted ? undefined : left.shift();
+        if (plan === undefined) break;
+        worker.postMessage(plan);
         const [outcome] = (await once(worker, "message")) as [SeedOutcome];
         done(outcome);
       }

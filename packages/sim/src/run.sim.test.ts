@@ -20,7 +20,7 @@ test(`simulator: ${SEEDS} seeds, find nothing wrong`, { timeout: 1_200_000 }, as
   const reports: string[] = [];
   let operations = 0;
   await runSeeds(
-    Array.from({ length: SEEDS }, (_, n) => n + 1),
+    Array.from({ length: SEEDS }, (_, n) => planOf(n + 1)),
     2,
     (outcome) => {
       operations += outcome.operations;

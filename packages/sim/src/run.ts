@@ -1,6 +1,8 @@
 /** One run: a world, its faults and its clients follow from the seed; the judges tell what was wrong. */
 
 import { judge, unserved, unsettled } from "./checks/end.ts";
+import type { Scenario } from "./failover/plan.ts";
+import { playFailover } from "./failover/play.ts";
 import { drawFaults, type Fault, Faults } from "./faults/faults.ts";
 import { drawUpgrades } from "./faults/upgrades.ts";
 import { seededRandom } from "./kernel/random.ts";
@@ -15,6 +17,8 @@ export interface Plan {
   /** Faults and clients end then. */
   readonly calmMs: number;
   readonly faults: readonly Fault[];
+  /** Replaces the usual clients and their checks. */
+  readonly failover?: Scenario;
 }
 
 export interface RunResult {
@@ -34,6 +38,8 @@ export interface RunResult {
   readonly copiesBehindAtMs: readonly number[];
   readonly trace: readonly string[];
 }
+
+export type Played = Pick<RunResult, "operations" | "copiesBehindAtMs">;
 
 export interface RunOptions {
   readonly parts?: Parts;
@@ -83,14 +89,36 @@ export function planOf(seed: number): Plan {
 export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunOptions = {}): Promise<RunResult> {
   const world = new World({ ...plan.world, parts, verbose });
   const faults = new Faults(world, plan.faults);
-  const workload = new Workload(world);
   const { kernel } = world;
-  const hasFailed = () => world.failures.length > 0;
   // A process of Node ends on these.
   const unhandled = (error: unknown) =>
     world.fail("unhandled rejection", error instanceof Error ? (error.stack ?? "") : String(error));
   process.on("unhandledRejection", unhandled);
   world.start();
+  const played = plan.failover
+    ? await playFailover(world, faults, plan.failover, plan.calmMs)
+    : await playWorkload(world, faults, plan);
+  for (const { life } of world.machines) life?.end();
+  process.off("unhandledRejection", unhandled);
+  return {
+    failures: world.failures,
+    digest: kernel.digest,
+    events: kernel.events,
+    tookMs: kernel.nowMs,
+    entries: world.regions.reduce((sum, { logs }) => sum + (logs.newest?.lastIndex ?? 0), 0),
+    ...played,
+    blockingAnswers: world.blocking.judged,
+    launches: world.regions.reduce((sum, { witness }) => sum + witness.launches.length, 0),
+    terms: world.regions.reduce((sum, { witness }) => sum + (witness.state.lease?.Term ?? 0), 0),
+    rebuilds: world.regions.reduce((sum, { witness }) => sum + witness.rebuilds, 0),
+    trace: world.trace,
+  };
+}
+
+async function playWorkload(world: World, faults: Faults, plan: Plan): Promise<Played> {
+  const { kernel } = world;
+  const workload = new Workload(world);
+  const hasFailed = () => world.failures.length > 0;
   const followers = startFollowers(world);
   kernel.at(500, "clients begin", () => workload.start(plan.calmMs));
   await kernel.runUntil(plan.calmMs, hasFailed);
@@ -108,20 +136,6 @@ export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: R
   }
   if (!hasFailed()) judge(world, workload, calmMs);
   if (!hasFailed()) for (const follower of followers) follower.judge();
-  for (const { life } of [...world.machines, ...followers]) life?.end();
-  process.off("unhandledRejection", unhandled);
-  return {
-    failures: world.failures,
-    digest: kernel.digest,
-    events: kernel.events,
-    tookMs: kernel.nowMs,
-    entries: world.regions.reduce((sum, { logs }) => sum + (logs.newest?.lastIndex ?? 0), 0),
-    operations: workload.history.length,
-    blockingAnswers: world.blocking.judged,
-    launches: world.regions.reduce((sum, { witness }) => sum + witness.launches.length, 0),
-    terms: world.regions.reduce((sum, { witness }) => sum + (witness.state.lease?.Term ?? 0), 0),
-    rebuilds: world.regions.reduce((sum, { witness }) => sum + witness.rebuilds, 0),
-    copiesBehindAtMs: followers.map(({ behindAtMs }) => behindAtMs),
-    trace: world.trace,
-  };
+  for (const { life } of followers) life?.end();
+  return { operations: workload.history.length, copiesBehindAtMs: followers.map(({ behindAtMs }) => behindAtMs) };
 }

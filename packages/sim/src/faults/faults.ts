@@ -26,6 +26,8 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   /** From the log and the bus only. */
   | { readonly kind: "cut-from-nats"; readonly machine: string; readonly way: "out" | "in" | "both" }
   | { readonly kind: "regions-apart"; readonly region: string; readonly way: "out" | "in" | "both" }
+  /** Between two regions only. */
+  | { readonly kind: "link-cut"; readonly region: string; readonly other: string; readonly way: "out" | "in" | "both" }
   /** What was not synced is gone, or something else. */
   | { readonly kind: "power-loss"; readonly machine: string }
   /** All servers of a region at once. */
@@ -290,6 +292,10 @@ export class Faults {
         const inside = (place: string) => regionOf(place) === fault.region;
         const cut = ways(fault.way, inside);
         return network.cut((from, to) => inside(from) !== inside(to) && cut(from, to));
+      }
+      case "link-cut": {
+        const cut = ways(fault.way, (place) => regionOf(place) === fault.region);
+        return network.cut((from, to) => cut(from, to) && [from, to].some((it) => regionOf(it) === fault.other));
       }
       case "power-loss":
         return void this.#server(fault.machine).losePower(fault.forMs);

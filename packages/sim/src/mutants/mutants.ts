@@ -1,5 +1,6 @@
 /** Deliberate bugs, each in the place of a real part, and the check that is to find it. */
 import type { Clock } from "@steppe/model";
+import { failoverPlanOf } from "../failover/plan.ts";
 import type { Fault } from "../faults/faults.ts";
 import type { Life } from "../kernel/life.ts";
 import { type Plan, planOf } from "../run.ts";
@@ -14,6 +15,7 @@ import {
   skipDeduplication,
 } from "./apply.ts";
 import { boast, neverSync, overlookLoss } from "./disks.ts";
+import { drainAtOnce, failBackAtOnce, needNoMajority, neverFailBack, takeOverNothing } from "./failover.ts";
 import { admitOldVersions, believeAnyNode, blankRecords, forgetEvaluations, renameRetries } from "./log.ts";
 import { acknowledgeEarly, loseAssignments, serveStale } from "./services.ts";
 
@@ -109,6 +111,8 @@ function slowLease(real: Clock, life: Life): Clock {
   return { ...real, monotonicMs: () => real.monotonicMs() * 0.4 };
 }
 
+const only = (episode: Parameters<typeof failoverPlanOf>[1]) => (seed: number) => failoverPlanOf(seed, episode);
+
 export const MUTANTS: readonly Mutant[] = [
   mutant("a repeat is taken for a new request", ["exactly once", "linearizable"], { apply: skipDeduplication }),
   mutant("fencing is ignored", ["lease"], { apply: ignoreFencing }, leadersCutOff),
@@ -142,4 +146,14 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant("an old server reads on past the first key", ["secrets"], { log: admitOldVersions }, oldServerReturns),
   mutant("a lost log is not noticed", ["digest", "exactly once", "linearizable"], { log: overlookLoss }, logLost),
+  mutant("failover needs no majority", ["takeover"], { decideFailover: needNoMajority }, only("bad link")),
+  mutant(
+    "failback comes before health",
+    ["failback"],
+    { decideFailover: failBackAtOnce },
+    only("return without nodes"),
+  ),
+  mutant("failback never comes", ["own count"], { decideFailover: neverFailBack }, only("isolate")),
+  mutant("failover starts no instance", ["total"], { decideFailover: takeOverNothing }, only("crash")),
+  mutant("a region drain stops instances first", ["stop"], { decideFailover: drainAtOnce }, only("drain")),
 ];

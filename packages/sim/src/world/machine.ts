@@ -240,6 +240,7 @@ export class ServerMachine extends Machine {
         signal,
         lost,
         apply,
+        decideFailover: world.parts.decideFailover,
         openRegion: open,
         channels: world.grpc.channels(life),
         listen: (served) => listen(world.parts.serve(served, life)),

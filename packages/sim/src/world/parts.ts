@@ -1,3 +1,4 @@
+import { decideFailover } from "@steppe/federation";
 import type { RegionBus, RegionLog } from "@steppe/log";
 import type { Clock, Files } from "@steppe/model";
 import type { Implementations } from "@steppe/regions";
@@ -11,6 +12,7 @@ import type { LogEnd } from "../log/log-end.ts";
  */
 export interface Parts {
   readonly apply: typeof apply;
+  readonly decideFailover: typeof decideFailover;
   clock(real: Clock, life: Life): Clock;
   log(real: LogEnd, life: Life): RegionLog;
   /** Of servers that keep a journal. */
@@ -23,6 +25,7 @@ export interface Parts {
 
 export const REAL_PARTS: Parts = {
   apply,
+  decideFailover,
   clock: (real) => real,
   log: (real) => real,
   files: (real) => real,

@@ -1,0 +1,11 @@
+import { expect, test } from "vitest";
+import { run } from "../run.ts";
+import { failoverPlanOf } from "./plan.ts";
+
+/** `npm run sim -- --failover` runs more. */
+const SEEDS = [1, 2, 5, 8, 9, 10];
+
+test.each(SEEDS)("simulator: regional failover keeps its promises in seed %i", { timeout: 300_000 }, async (seed) => {
+  const { failures } = await run(failoverPlanOf(seed));
+  expect(failures).toEqual([]);
+});
