@@ -6,7 +6,7 @@ source scripts/steps.sh
 
 export STEPPE_SEED="${STEPPE_SEED:-$((RANDOM * 32768 + RANDOM))}"
 echo "To repeat this run: STEPPE_SEED=$STEPPE_SEED npm run test:release"
-step scripts/install-test-programs.sh
+step scripts/install-test-programs.sh traefik=3.7.1
 
 # The run is long, so it goes on after a failure and reports them all.
 failed=0
@@ -15,6 +15,7 @@ attempt() { step "$@" || failed=1; }
 attempt env STEPPE_FUZZ_RUNS=20000 npm run test:unit
 attempt env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
 attempt npm run sim -- --seeds 300 --first "$STEPPE_SEED"
+attempt npm run sim -- --failover --seeds 200 --first "$STEPPE_SEED"
 attempt vitest run --project release
 attempt scripts/isolated.sh npm run test:slow
 for release in 5c748c9 cb24cca; do
