@@ -21,10 +21,11 @@ export const jobRoom = {
     merged: false,
     fromCopy: false,
     http: false,
-    async handle({ Job: given, Extra }, call, { view, clock, random, reader, rollouts, jobLimits }) {
+    async handle({ Job: given, Extra }, call, { config, view, clock, random, reader, rollouts, jobLimits }) {
       if (given === undefined) throw new SteppeError("invalid", "Job must be specified");
       const job = rollouts.here({ ...given, Namespace: call.namespace });
       await call.catchUp();
+      if (view.regions.get(config.region)?.Draining) throw new SteppeError("refused", "it is draining");
       await inSlices(admitJob(job, undefined, view, jobLimits), clock);
       const extra = countsOf(Extra);
       for (const group of job.TaskGroups) {

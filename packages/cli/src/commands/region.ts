@@ -136,6 +136,7 @@ async function printStayingJobs(api: Api, { Name, Jobs }: RegionStatus): Promise
 
 function drainProgress({ Jobs }: RegionStatus): string {
   const left = (Jobs ?? []).filter(({ Placed }) => Placed > 0);
+  if (left.length === 0) return "Waiting for jobs that this token may not read";
   const full = left.filter((it) => it.CoveredBy && it.Blocked?.length === it.CoveredBy.length);
   const uncovered = left.filter((it) => !it.CoveredBy);
   return [
