@@ -73,10 +73,20 @@ test("output of a task of another region, and a terminal beside it", async () =>
   await page.context().close();
 });
 
+/** Copies are made at low priority, so they lag on a busy machine. */
+async function copiedFromEu(job: string): Promise<void> {
+  await until(`us has copied the allocations of ${job}`, async () => {
+    const path = `/v1/job/${job}/allocations?region=eu&max_stale=1h`;
+    const { headers, body } = await stage.cluster.region("us").request<Json[]>("GET", path);
+    return "steppe-copied-regions" in headers && body.length > 0 && body.every((it) => it.ClientStatus === "running");
+  });
+}
+
 test("a region that is cut off, is shown as it was, and comes back when the links are healed", async () => {
   const page = await stage.open("us");
   const eu = card(page, "Region eu");
   await eu.getByText("in reach").waitFor();
+  await copiedFromEu("hello-again");
   await eu.getByRole("button", { name: "Cut off" }).click();
   await eu.getByText("cannot be reached").waitFor();
   await eu.getByText(/Shown as it was/).waitFor();
@@ -85,11 +95,81 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   await page.getByRole("img", { name: /eu and us: cut/ }).waitFor();
   await card(page, "Faults").getByText("All 6 running allocations ran on.").waitFor({ timeout: 60_000 });
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
-  await page.getByText("eu cannot be reached, and is missing here").waitFor();
+  await page.getByText(/eu cannot be reached, and is shown from a copy of \d/).waitFor();
+  await page.getByRole("row", { name: /^hello eu unknown 0\s?\/3/ }).waitFor();
   await page.getByRole("link", { name: "Regions" }).click();
   await page.getByRole("button", { name: "Heal all links" }).click();
   await eu.getByText("in reach").waitFor({ timeout: 60_000 });
   await page.close();
+});
+
+const regionRow = (page: Page, name: RegExp) => card(page, "Regions").getByRole("row", { name }).waitFor();
+const health = (page: Page, text: string) => page.locator("main > .title").getByText(text, { exact: true }).waitFor();
+
+async function confirm(page: Page, name: string): Promise<void> {
+  await page.getByRole("button", { name, exact: true }).click();
+  await page.getByRole("button", { name: "Yes" }).click();
+}
+
+/** One instance in eu, with us as its standby. The delay is long, so that the job stays degraded until eu is failed. */
+async function openFailoverJob(id: string): Promise<Page> {
+  const job = {
+    Meta: { steppe_failover_after: "1h", steppe_failback_after: "1s", steppe_failover_standby: "us" },
+    Multiregion: { Regions: ["eu", "us"].map((Name) => ({ Name, Count: 1 })) },
+  };
+  const Job = mockTaskJob(id, { count: 0, job, group: { Update: { MinHealthyTime: 1e6 } } });
+  await call("PUT", `${stage.cluster.region("us").http}/v1/jobs`, { Job });
+  const page = await stage.open("us", `#/jobs/${id}@default?region=us`);
+  await regionRow(page, /^eu running 1 1 1 0/);
+  await health(page, "healthy");
+  await health(page, "us standby");
+  return page;
+}
+
+test("a job is degraded, taken over and failed back, and a page opened after the cut shows the copy", async () => {
+  const page = await openFailoverJob("shop");
+  await copiedFromEu("shop");
+  await stage.cluster.apply("cut eu");
+  await health(page, "degraded");
+  await regionRow(page, /^eu unreachable – 1 1 0/);
+
+  const late = await stage.open("us", "#/jobs?search=shop");
+  await late.getByRole("row", { name: /^shop us degraded/ }).waitFor();
+  await late
+    .getByRole("row", { name: /^shop eu degraded/ })
+    .getByRole("link")
+    .click();
+  await card(late, "Allocations").getByRole("cell", { name: "unknown" }).waitFor();
+  await late.getByText(/eu cannot be reached, and is shown from a copy of \d/).waitFor();
+  await late.getByRole("link", { name: "Regions" }).click();
+  await card(late, "Region eu")
+    .getByText(/Shown as it was \d/)
+    .waitFor();
+  await confirm(late, "Fail eu");
+  await card(late, "Region eu").getByText("An operator declared it lost").waitFor();
+  await late.close();
+
+  await regionRow(page, /^us covering 1 1 0 1/);
+  await page.getByText("us: took over 1 for eu (failed").waitFor();
+  await health(page, "healthy");
+  await stage.cluster.apply("heal");
+  await regionRow(page, /^us standby 0 0 0 0/);
+  await regionRow(page, /^eu running 1 1 1 0/);
+  await page.close();
+});
+
+test("a region is drained and undrained, and its job stays healthy", { tags: ["slow"] }, async () => {
+  const page = await openFailoverJob("cart");
+  await card(page, "Regions").getByRole("link", { name: "eu" }).click();
+  const regions = await stage.open("us");
+  await confirm(regions, "Drain eu");
+  await card(regions, "Region eu").getByText("drained").waitFor();
+  await health(page, "eu drained");
+  await health(page, "healthy");
+  await card(page, "Groups").getByText("0/0").waitFor();
+  await confirm(regions, "Undrain eu");
+  await regionRow(page, /^us standby 0 0 0 0/);
+  await Promise.all([page.close(), regions.close()]);
 });
 
 test("Restart all, restarts one allocation at a time", async () => {

@@ -50,6 +50,15 @@ await using stage = await startStage({ regions, servers: 2, clients: 2 });
 await mkdir(FOLDER, { recursive: true });
 const { cluster } = stage;
 for (const region of cluster.regions) await fill(region);
+const [shop] = demoJob("shop").TaskGroups;
+await cluster.region("us").request("PUT", "/v1/jobs", {
+  Job: {
+    ...demoJob("shop"),
+    TaskGroups: [{ ...shop, Count: 0 }],
+    Meta: { steppe_failover_after: "2s" },
+    Multiregion: { Regions: regions.map((Name) => ({ Name, Count: 2 })) },
+  },
+});
 const eu = cluster.region("eu");
 const [allocation] = await until("web runs in eu", async () => {
   const { body } = await eu.request<{ ID: string; NodeID: string; ClientStatus: string }[]>(
@@ -100,6 +109,10 @@ await shoot(page, "regions-cut", undefined, "cannot be reached", 1500);
 // For the README.
 await page.setViewportSize({ width: 1160, height: 800 });
 await shoot(page, "readme", undefined, "cannot be reached");
+await shoot(page, "job-failover", "#/jobs/shop@default?region=us", "took over");
+for (const name of ["jobs", "clients", "topology", "evaluations", "services", "variables"]) {
+  await shoot(page, `${name}-cut`, `#/${name}?region=ap`, "shown from a copy");
+}
 for (const [name, options] of [
   ["dark", { colorScheme: "dark" }],
   ["phone", { viewport: { width: 390, height: 844 } }],

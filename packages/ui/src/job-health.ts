@@ -1,4 +1,4 @@
-import type { JobStatus } from "@steppe/api-client";
+import type { JobRegion, JobStatus } from "@steppe/api-client";
 
 /** How a job is, in one word: what its status `running` does not tell. */
 export function healthOf({
@@ -23,4 +23,22 @@ export function healthOf({
   if (ofVersion === 0 && GroupCountSum > 0) return allocations.length === 0 ? "pending" : "failed";
   const wanted = Type === "system" ? 0 : GroupCountSum;
   return ofVersion < wanted ? "degraded" : "healthy";
+}
+
+/** Combines the health of one region's part with the job's status over all regions. */
+export function healthOverRegions(own: string, { Contact, Wanted, TakenOver }: JobRegion, overall: string): string {
+  if (Contact !== "reachable" || TakenOver > 0) return overall;
+  if (["stopped", "failed", "waiting"].includes(own)) return own;
+  return Wanted === 0 || ["degraded", "unknown"].includes(overall) ? overall : own;
+}
+
+/** Undefined for a region that just runs its own count. */
+export function roleOf(region: JobRegion): string | undefined {
+  if (region.Contact !== "reachable") return region.Contact;
+  if (region.Undelivered?.some(({ Status }) => Status === "refused")) return "refused";
+  if (region.Differences?.length) return "differs";
+  if (region.Job?.Status === "stopped") return undefined;
+  if (region.Draining) return region.Running > 0 ? "draining" : "drained";
+  if (region.TakenOver > 0) return "covering";
+  return region.Standby ? "standby" : undefined;
 }

@@ -1,7 +1,9 @@
 // One event stream for all that a page shows. Browsers keep six connections to a host, for all tabs together: so each tab
 // has one, and none while it is hidden.
+
 import { signal } from "@preact/signals";
 import { readLines } from "@steppe/api-client";
+import { darkRegions, isDark } from "./read.ts";
 import { api, token } from "./request.ts";
 
 export interface Follower {
@@ -35,6 +37,7 @@ export const unanswered = signal<ReadonlyMap<string, string>>(new Map());
 export const isLive = signal<boolean | undefined>(undefined);
 
 const AGAIN_MS = 2000;
+const DARK_POLL_MS = 5000;
 const followers = new Set<Follower>();
 let asked = "";
 let stream = new AbortController();
@@ -48,6 +51,12 @@ export function follow(follower: Follower): () => void {
     queueMicrotask(adjust);
   };
 }
+
+// The stream can miss an outage that a read has met, and then announces no return either.
+setInterval(() => {
+  if (document.hidden || darkRegions.value.size === 0) return;
+  for (const { region, changed } of followers) if (region === undefined || isDark(region)) changed();
+}, DARK_POLL_MS);
 
 document.addEventListener("visibilitychange", adjust);
 token.subscribe(() => {

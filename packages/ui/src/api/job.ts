@@ -1,6 +1,8 @@
 // Writes about one job.
+
 import type { Allocation, Job, JobSubmission } from "@steppe/api-client";
 import type { JobName } from "../address.ts";
+import { readBody } from "./read.ts";
 import { api } from "./request.ts";
 
 /** Undefined where only the job itself is known. */
@@ -9,7 +11,7 @@ export async function submissionOf(
   version: number,
   signal?: AbortSignal,
 ): Promise<JobSubmission | undefined> {
-  return await api.call("GET /v1/job/{id}/submission", { ...name, query: { version }, signal }).catch(() => undefined);
+  return await readBody("GET /v1/job/{id}/submission", { ...name, query: { version }, signal }).catch(() => undefined);
 }
 
 /** As it was, with the source and the variables that were given. */

@@ -1,6 +1,14 @@
 // The page's API client and its token.
 import { signal } from "@preact/signals";
-import { ApiClient, ApiError, fetchTransport, readText, type Transport } from "@steppe/api-client";
+import {
+  ApiClient,
+  ApiError,
+  type Connection,
+  fetchTransport,
+  readText,
+  type Transport,
+  tokenHeader,
+} from "@steppe/api-client";
 
 const TOKEN = "steppe-token";
 
@@ -16,23 +24,25 @@ export function useToken(secret: string): void {
   token.value = secret;
 }
 
-const transport: Transport = async (request) => {
-  const response = await fetchTransport(request).catch((error: unknown) => {
-    throw request.signal?.aborted ? error : new ApiError(0, "This agent does not answer.");
-  });
+const send: Transport = (request) =>
+  fetchTransport({ ...request, headers: { ...request.headers, ...tokenHeader(token.value) } }).catch(
+    (error: unknown) => {
+      throw request.signal?.aborted ? error : new ApiError(0, "This agent does not answer.");
+    },
+  );
+
+const sendOrAskForToken: Transport = async (request) => {
+  const response = await send(request);
   if (response.status !== 403) return response;
   refused.value = await readText(response.body);
   throw new ApiError(403, refused.value);
 };
 
-export const api = new ApiClient({
-  transport,
-  // Relative, because a proxy may serve both the page and the API from a subfolder.
-  baseUrl: "..",
-  get token() {
-    return token.value;
-  },
-});
+// Relative, because a proxy may serve both the page and the API from a subfolder.
+export const api = new ApiClient({ transport: sendOrAskForToken, baseUrl: ".." });
+
+/** For reads that a page can do without: a refusal does not ask for a token. */
+export const quietApi = new ApiClient<Connection>({ ...api.connection, transport: send });
 
 /** What stands for all regions. */
 export const EVERYWHERE = "*";

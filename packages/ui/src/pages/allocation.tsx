@@ -1,10 +1,12 @@
 import type { Allocation as AllocationFields, Route } from "@steppe/api-client";
 import { address, to, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
+import { isDark, readBody, statusIn } from "../api/read.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
+import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { later } from "../parts/later.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -26,10 +28,10 @@ export function Allocation() {
   const region = query.get("region") || about.value.Region;
   const loaded = useLoaded(
     `allocation ${region} ${id}`,
-    (signal) => api.call("GET /v1/allocation/{id}", { id, region, signal }),
+    (signal) => readBody("GET /v1/allocation/{id}", { id, region, signal }),
     { region, topics: [eventTopic("Allocation", id)] },
   );
-  const { value } = loaded;
+  const value = loaded.value && { ...loaded.value, ClientStatus: statusIn(region, loaded.value.ClientStatus) };
   const tasks = Object.keys(value?.TaskStates ?? {});
   const tab = second === "fs" ? "files" : third === "logs" ? `logs of ${second}` : "overview";
   const tabs = [
@@ -45,6 +47,7 @@ export function Allocation() {
         {value && <Buttons region={region} allocation={value} reload={loaded.reload} />}
       </div>
       <Problem of={loaded} what="the allocation" />
+      <Copied region={region} />
       <Tabs label="Parts of the allocation" tabs={tabs.map((it) => ({ ...it, isHere: it.name === tab }))} />
       {value && tab === "overview" && <Overview region={region} allocation={value} />}
       {value && third === "logs" && <TaskLogs key={second} region={region} allocation={id} task={second} />}
@@ -95,7 +98,7 @@ function Overview({ region, allocation }: PartProps) {
             Region: region,
             Node: <a href={to(["clients", NodeID], { region })}>{NodeName}</a>,
             Made: <Ago ns={allocation.CreateTime} />,
-            Why: allocation.DesiredDescription || allocation.ClientDescription,
+            Why: allocation.DesiredDescription || (isDark(region) ? "" : allocation.ClientDescription),
             "In place of": link(allocation.PreviousAllocation),
             "Replaced by": link(allocation.NextAllocation),
             "Evicted for": link(allocation.PreemptedByAllocation),
@@ -115,7 +118,8 @@ function Overview({ region, allocation }: PartProps) {
 function Task({ region, allocation: { ID, TaskStates }, task }: PartProps & { readonly task: string }) {
   const state = new Map(Object.entries(TaskStates ?? {})).get(task);
   if (state === undefined) return null;
-  const { State, Failed, Restarts, Events } = state;
+  const { Failed, Restarts, Events } = state;
+  const State = statusIn(region, state.State);
   return (
     <section class="card" aria-label={`Task ${task}`}>
       <div class="title">

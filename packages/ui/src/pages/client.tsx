@@ -2,12 +2,14 @@ import { useSignal } from "@preact/signals";
 import type { Node } from "@steppe/api-client";
 import { address } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
+import { isDark, readBody, statusIn } from "../api/read.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { filterOf } from "../filter.ts";
 import { Action } from "../parts/action.tsx";
 import { AllocationList } from "../parts/allocation-list.tsx";
+import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { later } from "../parts/later.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -25,18 +27,19 @@ export function Client() {
   const region = query.get("region") || about.value.Region;
   const loaded = useLoaded(
     `client ${region} ${id}`,
-    (signal) => api.call("GET /v1/node/{id}", { id, region, signal }),
+    (signal) => readBody("GET /v1/node/{id}", { id, region, signal }),
     { region, topics: [eventTopic("Node", id)] },
   );
-  const { value: node } = loaded;
+  const node = loaded.value && { ...loaded.value, Status: statusIn(region, loaded.value.Status) };
   return (
     <>
       <div class="title">
         <h1>{node?.Name ?? id.slice(0, 8)}</h1>
         {node && <NodeState node={{ ...node, Drain: node.DrainStrategy !== null }} />}
-        {node && <Buttons region={region} node={node} reload={loaded.reload} />}
+        {node && !isDark(region) && <Buttons region={region} node={node} reload={loaded.reload} />}
       </div>
       <Problem of={loaded} what="the client" />
+      <Copied region={region} />
       {node && <About region={region} node={node} />}
       {node?.Status === "ready" && <Plots of="node" id={id} region={region} />}
       <section class="card" aria-labelledby="allocations">

@@ -1,10 +1,12 @@
 import type { NodeListStub } from "@steppe/api-client";
 import { address, choose, to } from "../address.ts";
-import { api, EVERYWHERE } from "../api/request.ts";
+import { read, statusIn } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { Badge } from "../parts/badge.tsx";
 import { Choice } from "../parts/choice.tsx";
+import { Copied } from "../parts/copied.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -22,7 +24,7 @@ export function Clients() {
   const options = { filter, per_page: 50, next_token: pages.token };
   const loaded = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => api.reply("GET /v1/nodes", { region: region || EVERYWHERE, query: options, signal }),
+    (signal) => read("GET /v1/nodes", { region: region || EVERYWHERE, query: options, signal }),
     { region: region || undefined, topics: ["Node"] },
   );
   const { body = [], nextToken = "", missing } = loaded.value ?? {};
@@ -43,6 +45,7 @@ export function Clients() {
       <section class="card" aria-label="Clients">
         <Problem of={loaded} what="the clients" />
         <Missing regions={missing} />
+        <Copied region={region || EVERYWHERE} />
         {loaded.value && body.length === 0 && <p class="faint">None.</p>}
         {body.length > 0 && (
           <Table heads={["Client", "Region", "State", "Datacenter", "Pool", "Class", "Drivers"]}>
@@ -54,7 +57,7 @@ export function Clients() {
                 </td>
                 <td>{node.Region ?? region}</td>
                 <td>
-                  <NodeState node={node} />
+                  <NodeState node={{ ...node, Status: statusIn(node.Region ?? region, node.Status) }} />
                 </td>
                 <td>{node.Datacenter}</td>
                 <td>{node.NodePool}</td>

@@ -1,9 +1,11 @@
 import { address, choose, toJob } from "../address.ts";
-import { api, EVERYWHERE } from "../api/request.ts";
+import { read } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { Badge } from "../parts/badge.tsx";
 import { Choice } from "../parts/choice.tsx";
+import { Copied } from "../parts/copied.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -37,7 +39,7 @@ export function Evaluations() {
   const options = { namespace: "*", filter, per_page: 25, next_token: pages.token, reverse: true };
   const loaded = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => api.reply("GET /v1/evaluations", { region: region || EVERYWHERE, query: options, signal }),
+    (signal) => read("GET /v1/evaluations", { region: region || EVERYWHERE, query: options, signal }),
     { region: region || undefined, topics: ["Evaluation"] },
   );
   const { body = [], nextToken = "", missing } = loaded.value ?? {};
@@ -57,6 +59,7 @@ export function Evaluations() {
       <section class="card" aria-label="Evaluations">
         <Problem of={loaded} what="the evaluations" />
         <Missing regions={missing} />
+        <Copied region={region || EVERYWHERE} />
         {loaded.value && body.length === 0 && <p class="faint">None.</p>}
         {body.length > 0 && (
           <Table heads={["Evaluation", "Job", "Region", "Status", "Cause", "When", "What came of it"]}>

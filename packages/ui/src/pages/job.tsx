@@ -1,15 +1,23 @@
 import { useSignal } from "@preact/signals";
-import type { Deployment, Evaluation, Job as JobFields, JobStatus } from "@steppe/api-client";
+import {
+  ApiError,
+  type Deployment,
+  type Evaluation,
+  type Job as JobFields,
+  type JobRegions,
+  type JobStatus,
+} from "@steppe/api-client";
 import { address, type JobName, readJobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { dispatch, restartAllocation, startAgain, stop } from "../api/job.ts";
-import { api } from "../api/request.ts";
-import { useLoaded } from "../api/use-loaded.ts";
+import { isDark, readBody } from "../api/read.ts";
+import { api, quietApi } from "../api/request.ts";
+import { type Loaded, useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
-import { healthOf } from "../job-health.ts";
 import { Action } from "../parts/action.tsx";
-import { Badge } from "../parts/badge.tsx";
+import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
+import { JobHealth } from "../parts/job-health.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
@@ -17,6 +25,7 @@ import { Waiting } from "../parts/waiting.tsx";
 import { about } from "../regions.ts";
 import { JobAllocations } from "./job/allocations.tsx";
 import { Groups } from "./job/groups.tsx";
+import { RegionsOfJob } from "./job/regions.tsx";
 import { Rollout } from "./job/rollout.tsx";
 import { Versions } from "./job/versions.tsx";
 import { JobList } from "./jobs.tsx";
@@ -44,14 +53,21 @@ export function Job() {
     topics: ["Job", "Allocation", "Deployment", "Evaluation"].map((topic) => eventTopic(topic, id)),
   });
   const { value } = loaded;
+  // A region that lacks the job, or has no copy here, may still be one of its regions.
+  const isMultiregion = Boolean(value?.job.Multiregion ?? loaded.error);
+  const overall = useRegions(name, isMultiregion);
+  const isHealthKnown = !isMultiregion || overall.value !== undefined;
   return (
     <>
       <div class="title">
         <h1>{value?.job.Name ?? id}</h1>
-        {value && <Badge status={healthOf(value.status)} />}
+        {value && isHealthKnown && (
+          <JobHealth region={region} status={value.status} overall={overall.value ?? undefined} />
+        )}
         {value && <Buttons name={name} value={value} reload={loaded.reload} />}
       </div>
       <Problem of={loaded} what="the job" />
+      <Copied region={region} />
       <Tabs
         label="Parts of the job"
         tabs={["overview", ...TABS].map((it) => ({
@@ -60,9 +76,28 @@ export function Job() {
           isHere: it === (tab || "overview"),
         }))}
       />
+      {overall.error && !loaded.error && <Problem of={overall} what="the regions" />}
+      {overall.value && !TABS.includes(tab) && <RegionsOfJob name={name} job={overall.value} />}
       {value && <Part tab={tab} name={name} value={value} reload={loaded.reload} />}
     </>
   );
+}
+
+/** Null for a job of one region. It polls, because no event announces check results or deliveries. */
+function useRegions({ namespace, id }: JobName, isWanted: boolean): Loaded<JobRegions | null> {
+  return useLoaded(
+    `regions ${namespace} ${id} ${isWanted}`,
+    async (signal) =>
+      isWanted
+        ? await quietApi.call("GET /v1/job/{id}/regions", { namespace, id, signal }).catch(nullIfNotFound)
+        : null,
+    isWanted ? { topics: [eventTopic("Job", id), eventTopic("Allocation", id)], everyMs: 2000 } : {},
+  );
+}
+
+function nullIfNotFound(error: unknown): null {
+  if (error instanceof ApiError && error.status === 404) return null;
+  throw error;
 }
 
 async function load(name: JobName, signal: AbortSignal): Promise<LoadedJob> {
@@ -70,10 +105,10 @@ async function load(name: JobName, signal: AbortSignal): Promise<LoadedJob> {
   const options = { ...name, signal };
   const filter = `JobID == ${JSON.stringify(id)} and Status == "blocked"`;
   const [job, [status], deployment, [blocked]] = await Promise.all([
-    api.call("GET /v1/job/{id}", options),
-    api.call("POST /v1/jobs/statuses", { ...options, body: { Jobs: [{ ID: id, Namespace: namespace }] } }),
-    api.call("GET /v1/job/{id}/deployment", options),
-    api.call("GET /v1/evaluations", { region, signal, query: { namespace, filter, per_page: 1 } }),
+    readBody("GET /v1/job/{id}", options),
+    readBody("POST /v1/jobs/statuses", { ...options, body: { Jobs: [{ ID: id, Namespace: namespace }] } }),
+    readBody("GET /v1/job/{id}/deployment", options),
+    readBody("GET /v1/evaluations", { region, signal, query: { namespace, filter, per_page: 1 } }),
   ]);
   if (status === undefined) throw new Error("The job is gone.");
   return { job, status, deployment, blocked };
@@ -183,6 +218,7 @@ function Buttons({ name, value: { job, status }, reload }: Omit<PartProps, "tab"
     await what();
     reload();
   };
+  if (isDark(name.region)) return <span class="faint">read-only</span>;
   const running = (status.Allocs ?? []).filter(({ ClientStatus }) => ClientStatus === "running");
   const restart = async () => {
     // One after the other, so that not all are away at once.

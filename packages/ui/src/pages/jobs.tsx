@@ -1,12 +1,13 @@
-import type { JobStatus } from "@steppe/api-client";
+import { ignoreApiError, type JobRegions, type JobStatus } from "@steppe/api-client";
 import { address, choose, to, toJob } from "../address.ts";
-import { api, EVERYWHERE } from "../api/request.ts";
+import { read, statusIn } from "../api/read.ts";
+import { EVERYWHERE, quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
-import { healthOf } from "../job-health.ts";
 import { AllocationBar, countBy } from "../parts/allocation-bar.tsx";
-import { Badge } from "../parts/badge.tsx";
 import { Choice } from "../parts/choice.tsx";
+import { Copied } from "../parts/copied.tsx";
+import { JobHealth } from "../parts/job-health.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -58,21 +59,34 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
   const query = { namespace: "*", per_page: PER_PAGE, filter, next_token: pages.token, include_children: withChildren };
   const jobs = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => api.reply("GET /v1/jobs/statuses", { region, query, signal }),
-    { region, topics: ["Job", "Allocation", "Deployment"] },
+    async (signal) => {
+      const [list, multiregion] = await Promise.all([
+        read("GET /v1/jobs/statuses", { region, query, signal }),
+        quietApi.call("GET /v1/jobs/regions", { namespace: "*", signal }).catch(ignoreApiError),
+      ]);
+      return { ...list, multiregion };
+    },
+    // Health also depends on other regions and on check results.
+    { region, topics: ["Job", "Allocation", "Deployment"], everyMs: 5000 },
   );
-  const { body = [], nextToken = "", missing } = jobs.value ?? {};
+  const { body = [], nextToken = "", missing, multiregion } = jobs.value ?? {};
   return (
     <section class="card" aria-label="Jobs">
       <Problem of={jobs} what="the jobs" />
       <Missing regions={missing} />
+      {!withChildren && <Copied region={region} />}
       {jobs.value !== undefined && body.length === 0 && (
         <p class="faint">{filter === "" ? "No jobs yet." : "No such jobs."}</p>
       )}
       {body.length > 0 && (
         <Table heads={["Job", "Region", "State", "Allocations", "Type", ">Version", "Submitted"]}>
           {body.map((job) => (
-            <JobRow key={`${job.Region} ${job.Namespace} ${job.ID}`} region={job.Region ?? region} job={job} />
+            <JobRow
+              key={`${job.Region} ${job.Namespace} ${job.ID}`}
+              region={job.Region ?? region}
+              job={job}
+              overall={multiregion?.find(({ Namespace, ID }) => Namespace === job.Namespace && ID === job.ID)}
+            />
           ))}
         </Table>
       )}
@@ -81,7 +95,13 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
   );
 }
 
-function JobRow({ region, job }: { readonly region: string; readonly job: JobStatus }) {
+interface JobRowProps {
+  readonly region: string;
+  readonly job: JobStatus;
+  readonly overall: JobRegions | undefined;
+}
+
+function JobRow({ region, job, overall }: JobRowProps) {
   const { ID, Name, Namespace, Type, Version, SubmitTime, Allocs, GroupCountSum, ChildStatuses } = job;
   return (
     <tr>
@@ -91,11 +111,14 @@ function JobRow({ region, job }: { readonly region: string; readonly job: JobSta
       </td>
       <td>{region}</td>
       <td>
-        <Badge status={healthOf(job)} />
+        <JobHealth region={region} status={job} overall={overall} />
       </td>
       <td>
         {ChildStatuses === null ? (
-          <AllocationBar counts={countBy(Allocs ?? [], ({ ClientStatus }) => ClientStatus)} wanted={GroupCountSum} />
+          <AllocationBar
+            counts={countBy(Allocs ?? [], ({ ClientStatus }) => statusIn(region, ClientStatus))}
+            wanted={GroupCountSum}
+          />
         ) : (
           <span class="faint">{ChildStatuses.length} launched</span>
         )}

@@ -1,6 +1,6 @@
 import { useEffect } from "preact/hooks";
 import { cluster, followFaults } from "../api/faults.ts";
-import { api } from "../api/request.ts";
+import { api, quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
 import { regions } from "../regions.ts";
@@ -19,6 +19,9 @@ export function Regions() {
     topics: [],
     everyMs: 2000,
   });
+  const statuses = useLoaded("statuses", (signal) => quietApi.call("GET /v1/operator/regions/status", { signal }), {
+    everyMs: 2000,
+  });
   useEffect(() => {
     const over = new AbortController();
     followFaults(over.signal);
@@ -35,7 +38,15 @@ export function Regions() {
       <Problem of={members} what="the servers" />
       <div class="cards">
         {sorted.map((name) => (
-          <RegionCard key={name} name={name} members={known.filter(({ Tags }) => Tags.region === name)} />
+          <RegionCard
+            key={name}
+            name={name}
+            members={known.filter(({ Tags }) => Tags.region === name)}
+            status={
+              sorted.length > 1 && !statuses.error ? statuses.value?.find(({ Name }) => Name === name) : undefined
+            }
+            reload={statuses.reload}
+          />
         ))}
       </div>
       <div class="beside">

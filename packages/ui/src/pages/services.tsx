@@ -1,6 +1,8 @@
 import { address, to, toJob } from "../address.ts";
-import { api, EVERYWHERE } from "../api/request.ts";
+import { isDark, read } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { Copied } from "../parts/copied.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
@@ -13,10 +15,14 @@ export function Services() {
   return <List />;
 }
 
+function regionText(region: string): string {
+  return isDark(region) ? `${region} (unreachable)` : region;
+}
+
 function List() {
   const loaded = useLoaded(
     "services",
-    (signal) => api.reply("GET /v1/services", { region: EVERYWHERE, namespace: "*", signal }),
+    (signal) => read("GET /v1/services", { region: EVERYWHERE, namespace: "*", signal }),
     { topics: ["Service"] },
   );
   const { body = [], missing } = loaded.value ?? {};
@@ -28,6 +34,7 @@ function List() {
       <section class="card" aria-label="Services">
         <Problem of={loaded} what="the services" />
         <Missing regions={missing} />
+        <Copied />
         {loaded.value && rows.length === 0 && <p class="faint">No job offers one.</p>}
         {rows.length > 0 && (
           <Table heads={["Service", "Namespace", "Regions", "Tags"]}>
@@ -39,7 +46,7 @@ function List() {
                     <a href={to(["services", ServiceName], { namespace: Namespace })}>{ServiceName}</a>
                   </td>
                   <td>{Namespace}</td>
-                  <td>{places.map(({ Region }) => Region).join(", ")}</td>
+                  <td>{places.map(({ Region = "" }) => regionText(Region)).join(", ")}</td>
                   <td>{[...new Set(places.flatMap(({ Tags }) => Tags ?? []))].join(", ")}</td>
                 </tr>
               );
@@ -54,7 +61,7 @@ function List() {
 function Places({ name, namespace }: { readonly name: string; readonly namespace: string }) {
   const loaded = useLoaded(
     `service ${namespace} ${name}`,
-    (signal) => api.reply("GET /v1/service/{id}", { id: name, region: EVERYWHERE, namespace, signal }),
+    (signal) => read("GET /v1/service/{id}", { id: name, region: EVERYWHERE, namespace, signal }),
     { topics: ["Service"] },
   );
   const { body = [], missing } = loaded.value ?? {};
@@ -64,6 +71,7 @@ function Places({ name, namespace }: { readonly name: string; readonly namespace
       <section class="card" aria-label="Places">
         <Problem of={loaded} what="the service" />
         <Missing regions={missing} />
+        <Copied />
         <Table heads={["Address", "Region", "Job", "Allocation", "Tags"]}>
           {body.map(({ ID, Region = "", Address, Port, JobID, AllocID, Tags }) => (
             <tr key={`${Region} ${ID}`}>
@@ -72,7 +80,7 @@ function Places({ name, namespace }: { readonly name: string; readonly namespace
                   {Address}:{Port}
                 </code>
               </td>
-              <td>{Region}</td>
+              <td>{regionText(Region)}</td>
               <td>
                 <a href={toJob({ region: Region, namespace, id: JobID })}>{JobID}</a>
               </td>

@@ -1,10 +1,11 @@
 import { useSignal } from "@preact/signals";
 import type { AllocListStub, NodeListStub } from "@steppe/api-client";
 import { address, to } from "../address.ts";
-import { api } from "../api/request.ts";
+import { isDark, readBody, statusIn } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { toneOf } from "../parts/badge.tsx";
+import { Copied } from "../parts/copied.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
 import { about } from "../regions.ts";
@@ -37,6 +38,7 @@ export function Topology() {
         <RegionChoice names={names} value={region} one />
       </div>
       <Problem of={loaded} what="the nodes" />
+      <Copied region={region} />
       {[...datacenters].map(([name, own]) => {
         const all = own.flatMap(({ ID }) => placed.get(ID) ?? []);
         const memory = sum(own.map(memoryOf));
@@ -66,8 +68,8 @@ export function Topology() {
 async function load(region: string, signal: AbortSignal) {
   const filter = 'ClientStatus == "running" or ClientStatus == "pending"';
   const [nodes, allocations] = await Promise.all([
-    api.call("GET /v1/nodes", { region, signal, query: { resources: true, per_page: NODES_MAX } }),
-    api.call("GET /v1/allocations", {
+    readBody("GET /v1/nodes", { region, signal, query: { resources: true, per_page: NODES_MAX } }),
+    readBody("GET /v1/allocations", {
       region,
       signal,
       query: { namespace: "*", resources: true, task_states: false, filter },
@@ -108,6 +110,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
   const show = (name: string | undefined) => {
     job.value = name;
   };
+  const status = statusIn(region, node.Status);
   const bars = [
     { name: "memory", total: memoryOf(node), of: (it: Placed) => it.memory },
     { name: "CPU", total: node.NodeResources?.Cpu?.CpuShares ?? 0, of: (it: Placed) => it.cpu },
@@ -115,7 +118,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
   return (
     <div class="node">
       <a href={to(["clients", node.ID], { region })}>{node.Name}</a>{" "}
-      <span class={`dot ${toneOf(node.Status)}`} title={node.Status} />
+      <span class={`dot ${toneOf(status)}`} title={status} />
       {bars.map(({ name, total, of }) => (
         <div
           key={name}
@@ -136,7 +139,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
                   onMouseLeave={() => show(undefined)}
                 >
                   <rect
-                    class={isChosen ? "on" : ""}
+                    class={isChosen && !isDark(region) ? "on" : ""}
                     x={x}
                     width={Math.max((of(it) * 100) / (total || 1) - 0.25, 0.4)}
                     height="14"

@@ -1,9 +1,11 @@
 import { useSignal } from "@preact/signals";
 import { ApiError } from "@steppe/api-client";
 import { address, choose, go, to } from "../address.ts";
+import { read } from "../api/read.ts";
 import { api, EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Action } from "../parts/action.tsx";
+import { Copied } from "../parts/copied.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -30,7 +32,7 @@ function List({ region }: { readonly region: string }) {
   const query = { namespace: "*", prefix, per_page: 50, next_token: pages.token };
   const loaded = useLoaded(
     `${key} ${pages.token}`,
-    (signal) => api.reply("GET /v1/vars", { region: region || EVERYWHERE, query, signal }),
+    (signal) => read("GET /v1/vars", { region: region || EVERYWHERE, query, signal }),
     { everyMs: 10_000 },
   );
   const { body = [], nextToken = "", missing } = loaded.value ?? {};
@@ -49,6 +51,7 @@ function List({ region }: { readonly region: string }) {
       <section class="card" aria-label="Variables">
         <Problem of={loaded} what="the variables" />
         <Missing regions={missing} />
+        <Copied region={region || EVERYWHERE} />
         {loaded.value && body.length === 0 && <p class="faint">None.</p>}
         {body.length > 0 && (
           <Table heads={["Path", "Region", "Namespace", "Changed"]}>

@@ -1,6 +1,6 @@
 import type { AllocListStub } from "@steppe/api-client";
 import { to } from "../address.ts";
-import { api } from "../api/request.ts";
+import { read, statusIn } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Badge } from "./badge.tsx";
 import { PageButtons, usePages } from "./pages.tsx";
@@ -23,11 +23,10 @@ export function AllocationList({ region, namespace, filter, topic, withJob = fal
   const key = `allocations ${region} ${namespace} ${filter}`;
   const pages = usePages(key);
   const query = { namespace, filter, per_page: PER_PAGE, next_token: pages.token, reverse: true };
-  const list = useLoaded(
-    `${key} ${pages.token}`,
-    (signal) => api.reply("GET /v1/allocations", { region, query, signal }),
-    { region, topics: [topic] },
-  );
+  const list = useLoaded(`${key} ${pages.token}`, (signal) => read("GET /v1/allocations", { region, query, signal }), {
+    region,
+    topics: [topic],
+  });
   const { body = [], nextToken = "" } = list.value ?? {};
   const heads = ["Allocation", withJob ? "Job" : "Group", "State", "Tasks", "Node", ">Version", "Changed", ""];
   return (
@@ -56,7 +55,8 @@ function Row({ region, allocation, withJob }: RowProps) {
   const { ID, Name, JobID, TaskGroup, ClientStatus, DesiredStatus, TaskStates, NodeID, NodeName } = allocation;
   const tasks = Object.entries(TaskStates ?? {});
   const [first] = tasks;
-  const isEnding = ClientStatus === "running" && DesiredStatus !== "run";
+  const status = statusIn(region, ClientStatus);
+  const isEnding = status === "running" && DesiredStatus !== "run";
   return (
     <tr>
       <td>
@@ -66,7 +66,7 @@ function Row({ region, allocation, withJob }: RowProps) {
         <span class="faint">{/\[(\d+)\]$/.exec(Name)?.[0]}</span>
       </td>
       <td>{withJob ? JobID : TaskGroup}</td>
-      <td>{isEnding ? <Badge status="pending">stopping</Badge> : <Badge status={ClientStatus} />}</td>
+      <td>{isEnding ? <Badge status="pending">stopping</Badge> : <Badge status={status} />}</td>
       <td>
         {tasks.map(([task, { Restarts, Failed }]) => (
           <div key={task}>

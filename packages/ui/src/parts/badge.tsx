@@ -4,11 +4,21 @@ export type Tone = "good" | "busy" | "warn" | "bad" | "off";
 
 const TONES: ReadonlyMap<string, Tone> = new Map([
   ...["running", "ready", "healthy", "alive", "successful", "success", "eligible"].map((it) => [it, "good"] as const),
-  ...["pending", "deploying", "starting", "initializing", "draining"].map((it) => [it, "busy"] as const),
-  ...["blocked", "paused", "frozen", "degraded", "recovering", "ineligible", "unknown", "queued"].map(
-    (it) => [it, "warn"] as const,
-  ),
-  ...["failed", "killed", "crashed", "lost", "down", "failure", "dark", "disconnected"].map(
+  ...["pending", "deploying", "starting", "initializing", "draining", "covering"].map((it) => [it, "busy"] as const),
+  ...[
+    "blocked",
+    "paused",
+    "frozen",
+    "degraded",
+    "recovering",
+    "ineligible",
+    "unknown",
+    "queued",
+    "differs",
+    "missing",
+    "unreadable",
+  ].map((it) => [it, "warn"] as const),
+  ...["failed", "killed", "crashed", "lost", "down", "failure", "dark", "disconnected", "unreachable", "refused"].map(
     (it) => [it, "bad"] as const,
   ),
 ]);

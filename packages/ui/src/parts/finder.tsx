@@ -4,8 +4,10 @@ import { useSignal } from "@preact/signals";
 import type { FuzzyMatches } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import { to, toJob } from "../address.ts";
-import { api, EVERYWHERE } from "../api/request.ts";
+import { readBody } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { Copied } from "./copied.tsx";
 import { Problem } from "./problem.tsx";
 import { Search } from "./search.tsx";
 
@@ -64,11 +66,12 @@ export function Finder() {
 function Matches({ text, onChosen }: { readonly text: string; readonly onChosen: () => void }) {
   const loaded = useLoaded(`find ${text}`, async (signal) => {
     const body = { Text: text, Context: "all", Namespace: "*" };
-    return matchesOf(await api.call("POST /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal }));
+    return matchesOf(await readBody("POST /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal }));
   });
   return (
     <>
       <Problem of={loaded} what="what matches" />
+      <Copied />
       {loaded.value?.length === 0 && <p class="faint">Nothing is called so.</p>}
       <ul>
         {(loaded.value ?? []).slice(0, SHOWN).map(({ kind, name, region, href }) => (

@@ -6,8 +6,8 @@ import { about, regions } from "../regions.ts";
 /** Sorted; those that cannot be reached too. The own one is known at once. */
 export function useRegionNames(): readonly string[] {
   const { value } = useLoaded("region names", async (signal) => {
-    const { Members } = await api.call("GET /v1/agent/members", { signal });
-    return Members.filter(({ Status }) => Status !== "left").map(({ Tags }) => Tags.region);
+    const known = await api.call("GET /v1/operator/regions", { signal });
+    return known.map(({ Name }) => Name);
   });
   return [...new Set([about.value.Region, ...(value ?? regions.value.keys())])].sort();
 }

@@ -1,5 +1,6 @@
 import type { Allocation } from "@steppe/api-client";
 import { eventTopic } from "../../api/changes.ts";
+import { readBody } from "../../api/read.ts";
 import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { Badge } from "../../parts/badge.tsx";
@@ -39,7 +40,7 @@ export function Services({ region, allocation: { ID, ClientStatus } }: ServicesP
     `services ${ID} ${ClientStatus}`,
     async (signal) => {
       const [services, checks] = await Promise.all([
-        api.call("GET /v1/allocation/{id}/services", { id: ID, region, signal }),
+        readBody("GET /v1/allocation/{id}/services", { id: ID, region, signal }),
         ClientStatus === "running"
           ? api.call("GET /v1/client/allocation/{id}/checks", { id: ID, region, signal })
           : undefined,

@@ -1,6 +1,7 @@
 import type { Job, JobStatus } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
 import { scale } from "../../api/job.ts";
+import { isDark, statusIn } from "../../api/read.ts";
 import { Action } from "../../parts/action.tsx";
 import { AllocationBar, countBy } from "../../parts/allocation-bar.tsx";
 import { Table } from "../../parts/table.tsx";
@@ -12,9 +13,16 @@ interface GroupsProps {
   readonly reload: () => void;
 }
 
+/** Undefined unless failover has changed the counts. The API gives only their sum, so of several groups, what is placed. */
+function failoverCount({ TaskGroups }: Job, { GroupCountSum, Allocs }: JobStatus, group: string): number | undefined {
+  if (TaskGroups?.reduce((sum, { Count }) => sum + (Count ?? 1), 0) === GroupCountSum) return undefined;
+  if (TaskGroups?.length === 1) return GroupCountSum;
+  return (Allocs ?? []).filter((it) => it.Group === group && ["running", "pending"].includes(it.ClientStatus)).length;
+}
+
 /** What runs of each group, with a step more or less of it. */
 export function Groups({ name, job, status, reload }: GroupsProps) {
-  const canScale = !job.Stop && (job.Type === "service" || job.Type === "batch");
+  const canScale = !job.Stop && !isDark(name.region) && (job.Type === "service" || job.Type === "batch");
   return (
     <section class="card" aria-labelledby="groups">
       <h2 id="groups">Groups</h2>
@@ -38,8 +46,8 @@ export function Groups({ name, job, status, reload }: GroupsProps) {
               </td>
               <td>
                 <AllocationBar
-                  counts={countBy(own, ({ ClientStatus }) => ClientStatus)}
-                  wanted={job.Stop ? 0 : count}
+                  counts={countBy(own, ({ ClientStatus }) => statusIn(name.region, ClientStatus))}
+                  wanted={job.Stop ? 0 : (failoverCount(job, status, Name) ?? count)}
                 />
               </td>
               <td class="right">

@@ -1,5 +1,6 @@
 import type { Deployment } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
+import { isDark, statusIn } from "../../api/read.ts";
 import { api } from "../../api/request.ts";
 import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
@@ -18,7 +19,7 @@ interface RolloutProps {
 export function Rollout({ name, deployment, reload }: RolloutProps) {
   const { ID, JobVersion, Status, StatusDescription, CreateTime, TaskGroups } = deployment;
   const groups = Object.entries(TaskGroups);
-  const isActive = ACTIVE.includes(Status);
+  const isActive = ACTIVE.includes(Status) && !isDark(name.region);
   const waits = groups.some(([, { DesiredCanaries, Promoted }]) => DesiredCanaries > 0 && !Promoted);
   const write =
     (action: "promote" | "pause" | "fail", more: object = {}) =>
@@ -30,7 +31,7 @@ export function Rollout({ name, deployment, reload }: RolloutProps) {
     <section class="card" aria-labelledby="rollout">
       <div class="title">
         <h2 id="rollout">Rollout of version {JobVersion}</h2>
-        <Badge status={Status} />
+        <Badge status={statusIn(name.region, Status)} />
         {isActive && (
           <span class="buttons">
             {waits && (

@@ -1,7 +1,7 @@
 import type { JobName } from "../../address.ts";
 import { eventTopic } from "../../api/changes.ts";
 import { revert } from "../../api/job.ts";
-import { api } from "../../api/request.ts";
+import { readBody } from "../../api/read.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
 import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
@@ -15,7 +15,7 @@ export function Versions({ name, current }: { readonly name: JobName; readonly c
   const loaded = useLoaded(
     `versions ${region} ${namespace} ${id}`,
     (signal) =>
-      api.call("GET /v1/job/{id}/versions", { id: name.id, region, query: { namespace, diffs: true }, signal }),
+      readBody("GET /v1/job/{id}/versions", { id: name.id, region, query: { namespace, diffs: true }, signal }),
     { region, topics: [eventTopic("Job", id)] },
   );
   const { Versions = [], Diffs } = loaded.value ?? {};

@@ -1,4 +1,4 @@
-import { ApiError, type Member } from "@steppe/api-client";
+import { ApiError, ignoreApiError, type Member, type RegionStatus } from "@steppe/api-client";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { api } from "../../api/request.ts";
@@ -6,6 +6,8 @@ import { useLoaded } from "../../api/use-loaded.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
+import { summaryFromCopy } from "./copied-summary.ts";
+import { Failover } from "./failover.tsx";
 import { RegionControls } from "./region-controls.tsx";
 
 /** A frozen server keeps its connections open, and would be "in reach" for ever. */
@@ -14,13 +16,16 @@ const ANSWER_TIMEOUT_MS = 10_000;
 interface RegionCardProps {
   readonly name: string;
   readonly members: readonly Member[];
+  /** Undefined for the only region, or if the token may not read it. */
+  readonly status: RegionStatus | undefined;
+  readonly reload: () => void;
 }
 
 /** One region as it is now, or as it was when it was last heard of. */
-export function RegionCard({ name, members }: RegionCardProps) {
+export function RegionCard({ name, members, status, reload }: RegionCardProps) {
   useLoaded(`region ${name}`, (signal) => learn(name, signal), { topics: ["Node"], region: name, everyMs: 2000 });
   const { seen, failure = unanswered.value.get(name) } = regions.value.get(name) ?? {};
-  const isDark = failure !== undefined;
+  const isDark = failure !== undefined || status?.Reachable === false;
   return (
     <section class={`card region ${isDark ? "dark" : ""}`} aria-label={`Region ${name}`}>
       <header>
@@ -41,8 +46,9 @@ export function RegionCard({ name, members }: RegionCardProps) {
           )}
         </p>
       )}
-      {seen && <Numbers seen={seen} name={name} />}
-      <Servers members={members} leader={seen?.summary.Leader} />
+      {seen && <Numbers seen={seen} name={name} isDark={isDark} />}
+      <Servers members={members} leader={isDark ? undefined : seen?.summary.Leader} />
+      {status && <Failover status={status} reload={reload} />}
       <RegionControls name={name} />
     </section>
   );
@@ -61,12 +67,21 @@ async function learn(name: string, signal: AbortSignal): Promise<void> {
     ]);
     note(name, { seen: { summary, log, atMs: Date.now() }, failure: undefined });
   } catch (error) {
-    if (!signal.aborted) note(name, { failure: error instanceof Error ? error.message : String(error) });
-    throw error;
+    if (signal.aborted) return;
+    const failure = error instanceof Error ? error.message : String(error);
+    note(name, { failure });
+    const seen = await summaryFromCopy(name, regions.value.get(name)?.seen?.atMs ?? 0, signal).catch(ignoreApiError);
+    if (seen !== undefined) note(name, { seen, failure });
   }
 }
 
-function Numbers({ name, seen: { summary, log } }: { readonly name: string; readonly seen: Seen }) {
+interface NumbersProps {
+  readonly name: string;
+  readonly seen: Seen;
+  readonly isDark: boolean;
+}
+
+function Numbers({ name, seen: { summary, log }, isDark }: NumbersProps) {
   const { Jobs, Nodes, Allocations, Index } = summary;
   const of = (counts: Readonly<Record<string, number>>) => new Map(Object.entries(counts));
   const [jobs, nodes, allocations] = [of(Jobs), of(Nodes), of(Allocations)];
@@ -77,7 +92,11 @@ function Numbers({ name, seen: { summary, log } }: { readonly name: string; read
   return (
     <>
       <dl class="numbers">
-        <Count value={jobs.get("running") ?? 0} what="jobs run" href={to(["jobs"], { region: name })} />
+        <Count
+          value={jobs.get("running") ?? 0}
+          what={isDark ? "jobs ran" : "jobs run"}
+          href={to(["jobs"], { region: name })}
+        />
         <Count value={allocations.get("running") ?? 0} what="allocations" href={to(["jobs"], { region: name })} />
         <Count value={nodes.get("ready") ?? 0} what="nodes" href={to(["clients"], { region: name })} />
       </dl>
@@ -86,7 +105,7 @@ function Numbers({ name, seen: { summary, log } }: { readonly name: string; read
         {broken > 0 && <Badge status="failed">{broken} failed or lost</Badge>}{" "}
         {down > 0 && <Badge status="down">{down} nodes away</Badge>}
       </p>
-      <p class="faint">
+      <p class="faint" hidden={isDark}>
         Log at {Index.toLocaleString("en")}
         {replicas.length > 0 && `, ${replicas.filter(({ Offline }) => !Offline).length} of ${replicas.length} copies`}
       </p>

@@ -1,0 +1,95 @@
+import type { JobRegion, JobRegions } from "@steppe/api-client";
+import { type JobName, toJob } from "../../address.ts";
+import { roleOf } from "../../job-health.ts";
+import { Badge } from "../../parts/badge.tsx";
+import { Table } from "../../parts/table.tsx";
+import { Ago, durationText } from "../../parts/times.tsx";
+
+const HEADS = ["Region", "State", ">Running", ">Wanted", ">Own", ">Taken over", ">Version", "Rollout"];
+
+/** A multiregion job in each of its regions. */
+export function RegionsOfJob({ name, job }: { readonly name: JobName; readonly job: JobRegions }) {
+  const { Running, Healthy, Total, Failover, Regions } = job;
+  return (
+    <section class="card" aria-labelledby="regions">
+      <div class="title">
+        <h2 id="regions">Regions</h2>
+        <span>
+          {Running} of {Total} running{Healthy < Running && `, ${Running - Healthy} not healthy`}
+        </span>
+        <span class="faint">failover is {Failover ? "on" : "off"}</span>
+      </div>
+      <Table heads={HEADS}>
+        {Regions?.map((region) => (
+          <Row key={region.Region} name={name} region={region} />
+        ))}
+      </Table>
+      <ul class="notes">
+        {Regions?.map((region) => (
+          <Notes key={region.Region} region={region} />
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function Row({ name, region }: { readonly name: JobName; readonly region: JobRegion }) {
+  const { Region, Contact, Job, Running, Healthy, Wanted, Own, TakenOver } = region;
+  const state = Healthy < Wanted ? "degraded" : (Job?.Status ?? "absent");
+  return (
+    <tr>
+      <td>{Job && Region !== name.region ? <a href={toJob({ ...name, region: Region })}>{Region}</a> : Region}</td>
+      <td>
+        <Badge status={roleOf(region) ?? state} />
+      </td>
+      <td class="right">{Contact === "reachable" ? Running : "–"}</td>
+      <td class="right">{Wanted}</td>
+      <td class="right">{Own}</td>
+      <td class="right">{TakenOver}</td>
+      <td class="right">{Job?.Version ?? "–"}</td>
+      <td>{(Contact === "reachable" && Job?.DeploymentStatus) || "–"}</td>
+    </tr>
+  );
+}
+
+function Notes({ region }: { readonly region: JobRegion }) {
+  const { Region, TakenOver, Covers, Undelivered } = region;
+  const subject = <strong>{Region}:</strong>;
+  return (
+    <>
+      {TakenOver > 0 && (
+        <li>
+          {subject} took over {TakenOver}
+          {Covers?.map((it, n) => (
+            <span key={it.Region}>
+              {n > 0 && " and"} for {it.Region} ({it.Reason}, <Ago ns={it.Since} />)
+            </span>
+          ))}
+        </li>
+      )}
+      {[...warningsOf(region)].map((text) => (
+        <li key={text} class="warn">
+          {subject} {text}
+        </li>
+      ))}
+      {Undelivered?.map(({ Kind, From, Status, Reason, Since, QueuedWriteID }) => (
+        <li key={`${From} ${Kind} ${QueuedWriteID}`} class={Status === "refused" ? "bad" : "warn"}>
+          {subject} {QueuedWriteID && "queued write "}
+          {Kind} from {From} (<Ago ns={Since} />) is {Status === "waiting" ? "undelivered" : Status}
+          {Reason && `: ${Reason}`}
+        </li>
+      ))}
+    </>
+  );
+}
+
+function* warningsOf(region: JobRegion): Generator<string> {
+  const { Contact, CopyAge, Job } = region;
+  if (typeof CopyAge === "number") {
+    const then = Contact === "reachable" ? "" : `, when ${region.LastRunning} ran there`;
+    yield `shown from a copy of ${durationText(CopyAge / 1e6)} ago${then}`;
+  } else if (Contact !== "reachable") yield region.ContactDescription;
+  if (region.Blocked) yield "cannot place all that is wanted";
+  if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
+  yield* region.Differences ?? [];
+}

@@ -1,0 +1,63 @@
+import type { RegionStatus } from "@steppe/api-client";
+import { api } from "../../api/request.ts";
+import { Action } from "../../parts/action.tsx";
+import { Badge } from "../../parts/badge.tsx";
+import { durationText } from "../../parts/times.tsx";
+
+const MEANINGS: ReadonlyMap<string, string> = new Map([
+  ["draining", "Jobs with failover are moving to other regions."],
+  ["drained", "No job with failover runs here."],
+  ["missing", "No majority has lost it, so its work stays."],
+  ["lost", "Other regions take over its jobs with failover."],
+  ["failed", "An operator declared it lost, until it answers again."],
+]);
+
+interface FailoverProps {
+  readonly status: RegionStatus;
+  readonly reload: () => void;
+}
+
+/** A region's failover status, and the operator's command that applies to it. */
+export function Failover({ status, reload }: FailoverProps) {
+  const { Name, Status, Problem, Votes } = status;
+  const votes = Votes?.map(({ Region, For }) => `${Region} for ${durationText(For / 1e6)}`).join(", ");
+  const command = commandFor(status);
+  return (
+    <>
+      {MEANINGS.has(Status) && (
+        <p>
+          <Badge status={Status} /> {MEANINGS.get(Status)}
+        </p>
+      )}
+      {votes && <p class="faint">Unreachable from {votes}.</p>}
+      {Problem && <p class="warn">Takes no part in failover: {Problem}</p>}
+      {command && (
+        // The key withdraws an open question when another command takes its place.
+        <Action
+          key={command.verb}
+          confirm={command.question}
+          run={() => api.call(`PUT /v1/operator/region/{id}/${command.verb}`, { id: Name }).then(reload)}
+        >
+          {command.label} {Name}
+        </Action>
+      )}
+    </>
+  );
+}
+
+interface Command {
+  readonly verb: "drain" | "undrain" | "fail";
+  readonly label: string;
+  readonly question: string;
+}
+
+function commandFor({ Name, Status, Reachable }: RegionStatus): Command | undefined {
+  if (Status === "failed") return undefined;
+  if (!Reachable) {
+    const question = `Declare ${Name} lost? If it is only cut off, its instances will run twice.`;
+    return { verb: "fail", label: "Fail", question };
+  }
+  return Status === "draining" || Status === "drained"
+    ? { verb: "undrain", label: "Undrain", question: `Move jobs with failover back to ${Name}?` }
+    : { verb: "drain", label: "Drain", question: `Move all jobs with failover out of ${Name}?` };
+}

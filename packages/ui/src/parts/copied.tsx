@@ -1,0 +1,20 @@
+import { darkRegions } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
+import { Ago } from "./times.tsx";
+
+/** Says that a region is shown from a copy, and how old that is. By default it covers all regions. */
+export function Copied({ region = EVERYWHERE }: { readonly region?: string }) {
+  return (
+    <>
+      {[...darkRegions.value].map(
+        ([name, copyMs]) =>
+          copyMs !== undefined &&
+          [EVERYWHERE, name].includes(region) && (
+            <p key={name} class="notice">
+              {name} cannot be reached, and is shown from a copy of <Ago ms={copyMs} />. What runs there now is unknown.
+            </p>
+          ),
+      )}
+    </>
+  );
+}
