@@ -86,8 +86,18 @@ async function manyJobs(): Promise<ChaosResult> {
   return await runChaos(cluster, {
     durationMs: 2_000,
     steps: ["crash eu -at 1s"],
-    checks: [{ atMs: 1_000, withinMs: PATIENCE_MS, running: JOBS * TOTAL }],
+    checks: [{ atMs: 1_000, withinMs: PATIENCE_MS, run: () => allRunWithoutEu(cluster) }],
   });
+}
+
+/** Job by job, since one job's surplus must not hide another's lack. */
+async function allRunWithoutEu(cluster: Cluster): Promise<boolean> {
+  const running = new Map<string, number>();
+  for (const name of ["us", "ap"]) {
+    const { body } = await cluster.region(name).requestDirect<Json[]>("GET", "/v1/jobs");
+    for (const { ID, JobSummary } of body) running.set(ID, (running.get(ID) ?? 0) + JobSummary.Summary.group.Running);
+  }
+  return [...running.values()].filter((count) => count >= TOTAL).length === JOBS;
 }
 
 async function registerFrom(cluster: Cluster, first: number): Promise<void> {

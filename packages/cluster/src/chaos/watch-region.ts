@@ -6,6 +6,8 @@ import { callServer, readRegion } from "./servers.ts";
 import { type ChaosTarget, onAnyServer } from "./target.ts";
 
 const POLL_MS = 500;
+/** Listing thousands of allocations twice a second would slow the recovery that is being watched. */
+const PAUSE_PER_ALLOCATION_MS = 1;
 
 /** The timeline grows until the run is over. */
 export function watchRegion({ target, signal, now }: RunContext, name: string): RegionTimeline {
@@ -17,7 +19,8 @@ export function watchRegion({ target, signal, now }: RunContext, name: string): 
       const last = samples.at(-1);
       const hasChanged = leader !== last?.leader || allocations !== last.allocations;
       if (hasChanged && !signal.aborted) samples.push({ atMs, leader, allocations });
-      await sleep(POLL_MS, undefined, { ref: false });
+      const pauseMs = allocations === "unknown" ? 0 : allocations * PAUSE_PER_ALLOCATION_MS;
+      await sleep(Math.max(POLL_MS, pauseMs), undefined, { ref: false });
     }
   };
   void watch();
