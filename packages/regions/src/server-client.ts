@@ -1,4 +1,5 @@
 import { type Call, SteppeError } from "@steppe/model";
+import { blockingMs, queryOf } from "./blocking.ts";
 import type { Channels } from "./channels.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
 import {
@@ -8,7 +9,7 @@ import {
   REGION_DEFINITIONS,
   type RegionServices,
 } from "./region-services.ts";
-import { firstThatStreams } from "./stream-call.ts";
+import { firstThatStreams, isCutOff } from "./stream-call.ts";
 import { TransportFailure } from "./transport-failure.ts";
 
 /**
@@ -53,17 +54,20 @@ function callFirst(
   channels: Channels,
 ): AnyMethod {
   return async (request: object, call: Call) => {
+    const options = { signal: call.signal, timeoutMs: call.timeoutMs + blockingMs(queryOf(request)) };
     let last: unknown;
+    let refusal: SteppeError | undefined;
     for (const address of addresses()) {
       try {
-        return await channels.to(address, region).unary(method, request, call);
+        return await channels.to(address, region).unary(method, request, options);
       } catch (error) {
-        if (!(error instanceof TransportFailure)) throw error;
-        if (error.reached && "Write" in request) throw unknownOutcome(error);
+        if (isCutOff(error) && !("Write" in request)) refusal = error;
+        else if (!(error instanceof TransportFailure)) throw error;
+        else if (error.reached && "Write" in request) throw unknownOutcome(error);
         last = error;
       }
     }
-    throw new SteppeError("no-leader", "No known servers answer", { cause: last });
+    throw refusal ?? new SteppeError("no-leader", "No known servers answer", { cause: last });
   };
 }
 

@@ -1,0 +1,40 @@
+import { type Call, SteppeError } from "@steppe/model";
+import { JobGetRequest, JobGetResponse } from "@steppe/proto";
+import { createStepClock } from "@steppe/runtime/internal";
+import { afterEach, expect, test } from "vitest";
+import { createServerClient } from "./server-client.ts";
+import { Cleanup, call, connect, deferred, serve, services } from "./testing/world.ts";
+
+const cleanup = new Cleanup();
+afterEach(() => cleanup.run());
+
+test("a node agent's blocking read: the wait comes on top of the time for its work, at both ends", async () => {
+  const clock = createStepClock();
+  const [entered, held] = [deferred<number>(), deferred()];
+  const get = async (_: JobGetRequest, { timeoutMs }: Call) => {
+    entered.resolve(timeoutMs);
+    await held.promise;
+    return JobGetResponse.create({ Meta: { Index: 8 } });
+  };
+  const { port } = await serve(cleanup, { region: services({ "jobs.get": get }) });
+  const client = createServerClient(() => [`127.0.0.1:${port}`], "eu", connect(cleanup, clock));
+  const request = JobGetRequest.create({ JobID: "web", Query: { MinQueryIndex: 7, MaxQueryTime: 60e9 } });
+  const response = client.jobs.get(request, call({ timeoutMs: 5_000 }));
+
+  expect(await entered.promise).toBe(5_000);
+  await clock.advance(59_000);
+  held.resolve();
+  expect(await response).toMatchObject({ Meta: { Index: 8 } });
+});
+
+test("a node agent's read: passes over a server that is cut off, and has its refusal if all are", async () => {
+  const serving = async (get: () => Promise<object>) =>
+    `127.0.0.1:${(await serve(cleanup, { region: services({ "jobs.get": get }) })).port}`;
+  const cutOff = await serving(() => Promise.reject(new SteppeError("no-quorum", "cut off")));
+  const well = await serving(async () => JobGetResponse.create({ Meta: { Index: 8 } }));
+  const read = (...addresses: string[]) =>
+    createServerClient(() => addresses, "eu", connect(cleanup)).jobs.get(JobGetRequest.create(), call());
+
+  expect(await read(cutOff, well)).toMatchObject({ Meta: { Index: 8 } });
+  await expect(read(cutOff)).rejects.toMatchObject({ code: "no-quorum" });
+});
