@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("6: 7f5a3e4c707b");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("7: 68a658b147d4");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("3: aeea1374c114");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("4: f06229f36ae7");
 });
 
 test("snapshot files", async () => {

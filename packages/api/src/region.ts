@@ -52,6 +52,8 @@ export interface ApiParts {
   keepsWrites(): boolean;
   /** gRPC addresses of the region's live servers. */
   peers(): string[];
+  /** Orders other regions by their round-trip times from this server. */
+  nearestFirst(regions: readonly string[]): string[];
 }
 
 /** This region, as handlers and the pipeline use it. */
@@ -61,6 +63,8 @@ export interface Region extends ApiParts, GuardParts, QueueParts {
   readonly rollouts: JobRollouts;
   readonly jobLimits: JobLimits;
   readonly allRegions: RegionsAsked;
+  /** Whether another region is known not to answer, so that nobody need wait for it. */
+  isDark(region: string): boolean;
   /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
   runQueued(method: string, request: Uint8Array, options: WriteOptions, call: Call): Promise<unknown>;
 }
@@ -73,6 +77,7 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
   const isAuthoritative = config.acl.enabled && config.acl.authoritativeRegion === config.region;
   const writer = isAuthoritative ? recordingRevisions(admitting, view, config.region, random) : admitting;
   const asServer = (name: string) => parts.forward(name, config.acl.replicationToken);
+  const isReachable = (name: string) => regions.reachable().includes(name);
   return {
     ...parts,
     view,
@@ -84,7 +89,8 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },
     queuesFor: (name) => parts.keepsWrites() && regions.knows(name),
-    isReachable: (name) => regions.reachable().includes(name),
+    isReachable,
+    isDark: (name) => name !== config.region && (!isReachable(name) || !!view.regions.get(name)?.Unreachable),
     catchUp: upToDate,
     asServer,
     runQueued,

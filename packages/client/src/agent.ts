@@ -360,8 +360,8 @@ class Agent implements NodeAgent {
   #local(): Map<string, LocalAllocation> {
     const local = new Map<string, LocalAllocation>();
     for (const [id, runner] of this.#runners) {
-      const { assigned, terminal, clientStatus } = runner;
-      local.set(id, { id, index: assigned.AllocModifyIndex, terminal, clientStatus });
+      const { assigned, terminal, clientStatus, failingChecks } = runner;
+      local.set(id, { id, index: assigned.AllocModifyIndex, terminal, clientStatus, failingChecks });
     }
     return local;
   }

@@ -48,3 +48,11 @@ test("assignments: a change that says unknown, of what runs here: told again", (
   const unknown = message({ Allocations: [assignedTo(job, 0, { ClientStatus: "unknown", AllocModifyIndex: 11 })] });
   expect(decideChanges(unknown, local()).tell).toEqual([one]);
 });
+
+test("assignments: the servers know other check results than there are here: told again", () => {
+  const FailingChecks = { Services: ["/web/http"], Unhealthy: true };
+  const knowing = (fields = {}) => message({ Allocations: [assignedTo(job, 0, fields)] });
+  expect(decideChanges(knowing(), local({ failingChecks: FailingChecks })).tell).toEqual([one]);
+  expect(decideChanges(knowing({ FailingChecks }), local()).tell).toEqual([one]);
+  expect(decideChanges(knowing({ FailingChecks }), local({ failingChecks: { ...FailingChecks } })).tell).toEqual([]);
+});

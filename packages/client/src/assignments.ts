@@ -1,5 +1,6 @@
 // What is to be done about the allocations that the servers assign. Pure.
-import type { AssignedAllocation, NodeAllocations } from "@steppe/proto";
+import { sameMessage } from "@steppe/model";
+import type { AssignedAllocation, FailingChecks, NodeAllocations } from "@steppe/proto";
 import { isTerminal } from "./runner/client-status.ts";
 
 /** What runs, or ran, here. */
@@ -9,6 +10,7 @@ export interface LocalAllocation {
   readonly index: number;
   readonly terminal: boolean;
   readonly clientStatus: string;
+  readonly failingChecks?: FailingChecks | undefined;
 }
 
 export interface Changes {
@@ -37,7 +39,9 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
     }
     // Unknown to the servers: they had given the node up for a time, and wait to hear of it.
     const isAsked = (message.Full && !isTerminal(assigned.ClientStatus)) || assigned.ClientStatus === "unknown";
-    if (isAsked && here.clientStatus !== assigned.ClientStatus) tell.push(here.id);
+    const checksDiffer =
+      run && !here.terminal && !sameMessage("FailingChecks", here.failingChecks, assigned.FailingChecks);
+    if ((isAsked && here.clientStatus !== assigned.ClientStatus) || checksDiffer) tell.push(here.id);
     if (here.terminal || assigned.AllocModifyIndex < here.index) continue;
     if (!run) stop.push(assigned);
     else if (assigned.AllocModifyIndex > here.index) update.push(assigned);

@@ -19,6 +19,7 @@ export { failoverWarnings, regionStatusOf } from "./failover/status.ts";
 export { type Ask, askRegions, metaOf, type RegionAnswer, type RegionsAsked } from "./fan-out/ask-regions.ts";
 export { eventsOfAllRegions } from "./fan-out/events.ts";
 export { listAllRegions } from "./fan-out/lists.ts";
+export { askNearest } from "./fan-out/nearest.ts";
 export { gatherParts, type PartSources } from "./job-regions/gather.ts";
 export { joinParts } from "./job-regions/join.ts";
 export { jobParts, jobsWithParts } from "./job-regions/parts.ts";

@@ -5,7 +5,6 @@ import {
   type Binding,
   type Bindings,
   type HttpReply,
-  hasParam,
   indexHeader,
   METHODS,
   type Method,
@@ -91,12 +90,11 @@ type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
 function withOverride(usual: Route): Route {
   const other = BOUND.find(({ binding, route }) => binding.overrides && route === usual.route);
   if (other === undefined) return usual;
-  const names = Object.keys(other.binding.otherParams ?? {});
   return {
     ...usual,
     summary: `${usual.summary}. ${other.summary}`,
     params: { ...usual.params, ...other.params },
-    handle: (http) => (names.some((name) => hasParam(http.params, name)) ? other : usual).handle(http),
+    handle: (http) => (other.binding.overrides?.(http.params) ? other : usual).handle(http),
   };
 }
 

@@ -2,6 +2,7 @@ export { own, setOwn } from "@steppe/proto";
 export { isReportedIds, packReports, type Report, reportedIds } from "./allocation-reports.ts";
 export { formatByteSize, parseByteSize } from "./byte-size.ts";
 export { type CanonicalDefaults, canonicalizeJob, canonicalizing } from "./canonicalize/job.ts";
+export { checkedService } from "./checked-service.ts";
 export {
   type ClaimAsk,
   claimAskOf,

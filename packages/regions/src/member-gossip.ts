@@ -13,6 +13,7 @@ import { ALIVE, type Directory, LEFT, type RegionServer } from "./directory.ts";
 import { grpcMethods } from "./grpc-definition.ts";
 import { describeRival, followDifferentLogs } from "./member-logs.ts";
 import type { MembershipService } from "./region-services.ts";
+import { RoundTrips } from "./round-trips.ts";
 import { TransportFailure } from "./transport-failure.ts";
 
 const GRPC_PORT = 4647;
@@ -26,6 +27,8 @@ const { exchange: EXCHANGE } = grpcMethods(MembershipDefinition);
 export interface MemberGossip {
   /** Answers other servers. The answer's first member is the answering server. */
   readonly service: Pick<MembershipService, "exchange">;
+  /** Orders other regions by the time that their exchanges take. */
+  nearestFirst(regions: readonly string[]): string[];
   /** Rounds until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
   /** One round; resolves when all asked have answered or failed. */
@@ -58,6 +61,7 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
         return { Members: directory.heardOf(clock.monotonicMs()) };
       },
     },
+    nearestFirst: (regions) => rounds.roundTrips.nearestFirst(regions),
     round: () => rounds.round(ASK_TIMEOUT_MS),
     join: (addresses) => rounds.join(addresses, ASK_TIMEOUT_MS),
     async run(signal) {
@@ -85,6 +89,7 @@ interface Target {
 }
 
 class Rounds {
+  readonly roundTrips: RoundTrips = new RoundTrips();
   #options: MemberGossipOptions;
   #join: string[];
   /** The member that answered at a join address. */
@@ -190,6 +195,7 @@ class Rounds {
     try {
       const channel = channels.to(address, region);
       const { Members } = await channel.unary(EXCHANGE, request, { signal: NEVER, timeoutMs });
+      if (region !== undefined) this.roundTrips.record(region, clock.monotonicMs() - nowMs);
       this.#learn(address, server, credible(Members, channel.names, directory.self()));
       return true;
     } catch (error) {

@@ -58,6 +58,8 @@ export class Changes {
   readonly summaries: Set<JobKey> = new Set();
   /** By namespace and name. */
   readonly services: Set<string> = new Set();
+  /** The services of which an instance began or ceased to pass its checks. */
+  readonly serviceChecks: Set<string> = new Set();
   /** By ID, those that came or changed. */
   readonly registrations: Map<string, ServiceRegistration> = new Map();
   /** By ID, as they were. */
@@ -93,6 +95,7 @@ export class Changes {
   readonly regions: Map<string, Change<RegionRecord>> = new Map();
   readonly failovers: Map<JobKey, Change<JobFailover>> = new Map();
   lease = false;
+  logVersion = false;
   schedulerConfiguration = false;
 
   constructor(index: number) {

@@ -228,12 +228,16 @@ class Restore {
     this.#state.jobs.add(job);
   }
 
-  /** When others of the service were last taken back is not kept; it was no later than any service was. */
+  /**
+   * When others of the service were last taken back is not kept; it was no later than any service was. Likewise, its
+   * checks changed no later than any allocation did.
+   */
   #service(registration: ServiceRegistration): void {
     const { services, indexes } = this.#state;
     services.put(registration);
     const key = serviceKey(registration.Namespace, registration.ServiceName);
     services.changedAt.set(key, Math.max(services.changedAt.get(key) ?? 0, indexes.deletedAt("services")));
+    services.checkedAt.set(key, indexes.changedAt("allocations"));
   }
 
   /** Millions of claims name the few addresses that their nodes have. */
@@ -269,6 +273,7 @@ class Restore {
     allocation.amend({
       DesiredDescription: texts.of(record.DesiredDescription),
       NetworkStatus: record.NetworkStatus,
+      FailingChecks: record.FailingChecks,
       PreviousAllocation: record.PreviousAllocation,
       NextAllocation: record.NextAllocation,
       FollowupEvalID: record.FollowupEvalID,

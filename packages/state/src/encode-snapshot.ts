@@ -31,8 +31,10 @@ class MetricNumbers {
   }
 }
 
-/** The newest format. Format 1 is written until the log version is raised, so that older replicas can load it. */
-export const SNAPSHOT_FORMAT = 3;
+/** The newest format. An earlier one is written until the log version is raised, so that older replicas can load it. */
+export const SNAPSHOT_FORMAT = 4;
+/** By log version, the format that its replicas read. */
+const EARLIER_FORMATS: Readonly<Record<number, number>> = { 0: 1, 5: 2, 6: 3 };
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
 
@@ -115,7 +117,7 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
 function header(state: State): SnapshotHeader {
   return {
     ...SnapshotHeader.create(),
-    Format: state.logVersion === 0 ? 1 : state.logVersion === 5 ? 2 : SNAPSHOT_FORMAT,
+    Format: EARLIER_FORMATS[state.logVersion] ?? SNAPSHOT_FORMAT,
     LogVersion: state.logVersion,
     TableDigests: tableDigests(state),
     Index: state.index,
@@ -188,6 +190,7 @@ function allocationRecord(allocation: AllocationState, metric: number, placedJob
     TaskStates: allocation.TaskStates,
     DeploymentStatus: allocation.DeploymentStatus,
     NetworkStatus: allocation.NetworkStatus,
+    FailingChecks: allocation.FailingChecks,
     PreviousAllocation: allocation.PreviousAllocation,
     NextAllocation: allocation.NextAllocation,
     FollowupEvalID: allocation.FollowupEvalID,

@@ -6,14 +6,17 @@ import { done, type Step } from "./step.ts";
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/upgrades.md lists the versions.
  */
-export const LOG_VERSION = 6;
+export const LOG_VERSION = 7;
 
-/** Added failover, the registrations of multiregion jobs, and the results of checks. */
+/** Added failover, and the registrations of multiregion jobs. */
 export const FAILOVER_LOG_VERSION = 6;
+/** Added the results of checks. */
+export const CHECKS_LOG_VERSION = 7;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {
   refuseNewerLog(Version);
+  step.changes.logVersion = true;
   state.logVersion = Math.max(state.logVersion, Version);
   return done(step);
 }

@@ -40,7 +40,7 @@ import { NodePoolTable } from "./tables/node-pools.ts";
 import { isUsable, NodeTable } from "./tables/nodes.ts";
 import { OutcomeTable, REMEMBER_LONG_NS } from "./tables/outcomes.ts";
 import { OwedCopiesTable } from "./tables/owed-copies.ts";
-import { offersServices, servicesOf } from "./tables/registrations.ts";
+import { failingServicesOf, NO_SERVICES, offersServices, servicesOf } from "./tables/registrations.ts";
 import { RootKeyTable } from "./tables/root-keys.ts";
 import { ServiceTable, serviceKey } from "./tables/services.ts";
 import { SharedParts } from "./tables/shared-parts.ts";
@@ -235,6 +235,7 @@ export class State {
     const askBefore = allocation.Ask;
     const statusBefore = allocation.ClientStatus;
     const offeredBefore = this.#offered(allocation);
+    const failingBefore = failingServicesOf(this, allocation);
     change(allocation);
     allocation.modifiedAt(step.moment);
     if (byServer) allocation.AllocModifyIndex = step.index;
@@ -243,6 +244,7 @@ export class State {
     if (job !== undefined && namedBefore !== allocation.holdsName) this.#name(job, allocation, namedBefore ? -1 : 1);
     if (job !== undefined) this.#countChange(step, job, allocation, statusBefore);
     this.#settleServices(step, allocation, offeredBefore);
+    this.#settleChecks(step, failingBefore, failingServicesOf(this, allocation));
     this.#allocationChanged(step, job, allocation, byServer);
   }
 
@@ -284,6 +286,16 @@ export class State {
     for (const id of before.keys()) {
       const known = after.has(id) ? undefined : this.services.byId.get(id);
       if (known !== undefined) this.removeService(step, known);
+    }
+  }
+
+  /** Checks move no index of a registration, so that lookups which do not ask about them are not woken. */
+  #settleChecks(step: Step, before: typeof NO_SERVICES, after: typeof NO_SERVICES): void {
+    if (before === after) return;
+    for (const [id, { Namespace, ServiceName }] of [...before, ...after]) {
+      if (before.has(id) && after.has(id)) continue;
+      this.services.checkedAt.set(serviceKey(Namespace, ServiceName), step.index);
+      step.changes.serviceChecks.add(serviceKey(Namespace, ServiceName));
     }
   }
 
@@ -536,8 +548,6 @@ export class State {
     if (after !== undefined) children[after] += 1;
   }
 }
-
-const NO_SERVICES: ReadonlyMap<string, ServiceRegistration> = new Map();
 
 /** The indexes aside, which what follows from an allocation does not have. */
 function same(offered: ServiceRegistration, before: ServiceRegistration | undefined): boolean {

@@ -73,6 +73,8 @@ export interface StateView {
     readonly byAllocation: ReadonlyMap<string, ReadonlyMap<string, ServiceRegistration>>;
     /** By service: the index at which a registration of it last came, changed or went. */
     readonly changedAt: ReadonlyMap<ServiceKey, number>;
+    /** By service: the index at which an instance of it last began or ceased to pass its checks. */
+    readonly checkedAt: ReadonlyMap<ServiceKey, number>;
   };
   readonly owed: {
     readonly byJob: ReadonlyMap<JobKey, OwedCopies>;

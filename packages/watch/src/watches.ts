@@ -13,6 +13,7 @@ export type WatchKind =
   | "job-deployments"
   | "job-scale"
   | "service"
+  | "passing-service"
   | "job-statuses"
   | "deployment"
   | "deployment-allocations"
@@ -95,6 +96,7 @@ export class Watches {
     for (const jobs of [changes.jobs, changes.summaries, changes.jobScaling]) this.#wakeAll("job-scale", jobs);
     if (changes.tables.has("summaries") || changes.tables.has("deployments")) this.#wake("job-statuses", "");
     this.#wakeAll("service", changes.services);
+    for (const services of [changes.services, changes.serviceChecks]) this.#wakeAll("passing-service", services);
     this.#wakeAll("deployment", changes.deployments.keys());
     this.#wakeAll("evaluation", changes.evaluations.keys());
     this.#wakeAll("node", changes.nodes);

@@ -91,6 +91,7 @@ export function createServed(
     feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
     forward,
     peers,
+    nearestFirst: gossip.nearestFirst,
     regions: {
       knows: directory.knows,
       servers: (name) => directory.servers(name, clock.monotonicMs()),

@@ -1,8 +1,9 @@
 import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
 import { createFeed } from "@steppe/federation";
 import { createLocalBus, type RegionBus } from "@steppe/log";
-import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
-import type { RegionServices } from "@steppe/regions";
+import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import { QueryOptions } from "@steppe/proto";
+import { mapRegionServices, type RegionServices } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
 import {
   createWriter,
@@ -38,7 +39,7 @@ export interface RegionOptions {
   readonly keyring?: boolean;
   /** Default "global". */
   readonly name?: string;
-  /** The other regions by name; undefined for one that cannot be reached. */
+  /** The other regions by name, nearest first; undefined for one that cannot be reached. */
   readonly others?: ReadonlyMap<string, RegionServices | undefined>;
 }
 
@@ -80,8 +81,9 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     resetIndex: async () => 0,
     isHeard: () => true,
     keepsWrites: () => true,
-    forward: (name) => others.get(name) ?? services,
+    forward: (name, token) => withToken(others.get(name) ?? services, token),
     peers: () => ["127.0.0.1:4647"],
+    nearestFirst: (names) => [...others.keys()].filter((name) => names.includes(name)),
     regions: {
       known,
       knows: (name) => known().includes(name),
@@ -95,6 +97,17 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     await replica.close();
   };
   return { keys, config, log, replica, writer, api, services, close };
+}
+
+/** As a server forwards the reads that it makes for itself. */
+function withToken(services: RegionServices, AuthToken: string | undefined): RegionServices {
+  if (AuthToken === undefined) return services;
+  const send = (service: keyof RegionServices, name: string) => (request: { Query?: object }, call: Call) =>
+    Reflect.get(services[service], name)(
+      { ...request, Query: { ...QueryOptions.create(request.Query), AuthToken } },
+      call,
+    );
+  return mapRegionServices(send, send);
 }
 
 /** A folder for keys that is gone with its test. */

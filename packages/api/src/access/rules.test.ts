@@ -105,6 +105,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   services: {
     list: READ_JOB,
     get: READ_JOB,
+    nearest: READ_JOB,
     ofJob: READ_JOB,
     ofAllocation: READ_JOB,
     deregister: inDefault("delete-service-registration"),

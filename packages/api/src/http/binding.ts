@@ -14,8 +14,8 @@ export interface Binding<Request, Response> {
   readonly params?: { readonly [Field in keyof Request]?: Param<Request[Field]> };
   /** Descriptions of the parameters that `request` or `reply` read themselves. */
   readonly otherParams?: Readonly<Record<string, string>>;
-  /** Takes the route over from another method, for requests that have one of the `otherParams`. */
-  readonly overrides?: true;
+  /** Whether it takes a request over from the other method that has this route. */
+  overrides?(params: Params): boolean;
   /** The message in a write's body. Unless `request` is given, it is the request. */
   readonly body?: string;
   /** Reads the fields that nothing above covers. */

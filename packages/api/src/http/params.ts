@@ -75,6 +75,14 @@ export function isTrueParam(params: Params, name: string): boolean {
   return own(params, name) === "true";
 }
 
+/** A parameter of a read that is on when it has no value, as `?stale` is. */
+export function switchParam(params: Params, name: string): boolean {
+  const text = own(params, name);
+  const value = text === undefined ? false : text === "" || parseBool(text);
+  if (value !== undefined) return value;
+  throw new SteppeError("invalid", `Expect \`true\` or \`false\` for \`${name}\` query string parameter`);
+}
+
 /** A bool parameter of a write. Absent or empty is false; the API answers 500 to a bad one. */
 export function boolParam(params: Params, name: string): boolean {
   const text = own(params, name) ?? "";

@@ -1,7 +1,7 @@
 import { MINUTE, parseDuration, quote, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
 import { givenToken } from "./paging-token.ts";
-import { type Params, parseBool } from "./params.ts";
+import { type Params, switchParam } from "./params.ts";
 
 const MAX_UINT64 = 2 ** 64;
 const MAX_INT32 = 2 ** 31 - 1;
@@ -15,7 +15,7 @@ export type ReadOptions = Omit<QueryOptions, "Region" | "Namespace" | "AuthToken
 export function queryOptions(params: Params): ReadOptions {
   // In this order: Nomad reports a bad wait before a bad index.
   const isConsistent = params.consistent !== undefined;
-  const stale = isStale(params);
+  const stale = switchParam(params, "stale");
   const wait = waitOf(params);
   const index = indexOf(params);
   const maxStale = maxStaleOf(params);
@@ -33,15 +33,6 @@ export function queryOptions(params: Params): ReadOptions {
     Forwarded: false,
     MaxStale: isConsistent ? 0 : maxStale,
   };
-}
-
-function isStale(params: Params): boolean {
-  const text = params.stale;
-  if (text === undefined) return false;
-  if (text === "") return true;
-  const value = parseBool(text);
-  if (value !== undefined) return value;
-  throw new SteppeError("invalid", "Expect `true` or `false` for `stale` query string parameter");
 }
 
 /** Nanoseconds; 0 = the default, which negative times mean as well. */

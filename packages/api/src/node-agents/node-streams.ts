@@ -22,6 +22,13 @@ export class NodeStream {
     this.#wake();
   }
 
+  /** Shows the agent what is known of its allocations' checks, so that it reports what is not. */
+  showChecks(nodeId: string): void {
+    for (const allocation of this.#view.nodes.allocationsOf(nodeId)) {
+      if (!allocation.terminal && hasChecks(allocation)) this.change(allocation);
+    }
+  }
+
   remove(allocation: AllocationView): void {
     this.#changed.delete(allocation);
     this.#removed.set(allocation.ID, allocation.NoShutdownDelay);
@@ -118,7 +125,13 @@ function assigned(allocation: AllocationView): AssignedAllocation {
     DeploymentStatus: allocation.DeploymentStatus,
     Claims: allocation.Claims,
     NoShutdownDelay: allocation.NoShutdownDelay,
+    FailingChecks: allocation.FailingChecks,
   };
+}
+
+function hasChecks({ Job, TaskGroup }: AllocationView): boolean {
+  const { Services = [], Tasks = [] } = Job.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
+  return [...Services, ...Tasks.flatMap((task) => task.Services)].some(({ Checks }) => Checks.length > 0);
 }
 
 /** Which stream serves which node; fed with every applied entry. */
@@ -141,5 +154,7 @@ export class NodeStreams {
       if (allocation.AllocModifyIndex === changes.index) this.#byNode.get(allocation.NodeID)?.change(allocation);
     }
     for (const allocation of changes.removedAllocations) this.#byNode.get(allocation.NodeID)?.remove(allocation);
+    // Below `CHECKS_LOG_VERSION`, the results that agents reported were dropped.
+    if (changes.logVersion) for (const [nodeId, stream] of this.#byNode) stream.showChecks(nodeId);
   }
 }

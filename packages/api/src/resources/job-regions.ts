@@ -55,13 +55,13 @@ export const jobRegions = {
 
 /** Each region is asked with the caller's token. An empty `JobID` means all jobs. */
 async function readAll(JobID: string, call: ReadCall, here: Region): Promise<JobRegionsListResponse> {
-  const { config, copies, callers, allRegions, view } = here;
+  const { config, copies, callers, allRegions, isDark } = here;
   const requestFor = (Region: string, query: QueryOptions) => ({ JobID, Query: { ...query, Region } });
   const callerAccess = async () =>
     config.acl.enabled ? (await callers.identify(call.query.AuthToken)).access : undefined;
   const sources: PartSources = {
     regions: allRegions,
-    isDark: (name) => name !== config.region && (!here.isReachable(name) || !!view.regions.get(name)?.Unreachable),
+    isDark,
     ask(name, query, held) {
       const { jobs } = name === config.region ? allRegions.services : here.forward(name);
       return jobs.parts(requestFor(name, query), held);

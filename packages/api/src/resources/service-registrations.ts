@@ -1,21 +1,32 @@
 // Services of the provider `nomad`.
 
-import { orderBy, SteppeError } from "@steppe/model";
-import type { ServiceRegistration, ServiceRegistrationsResponse, ServiceStub } from "@steppe/proto";
+import { askNearest } from "@steppe/federation";
+import { orderBy, type RegionServices, SteppeError } from "@steppe/model";
+import type {
+  QueryOptions,
+  ServiceGetRequest,
+  ServiceRegistration,
+  ServiceRegistrationsResponse,
+  ServiceStub,
+} from "@steppe/proto";
 import { foundAt, inNamespace } from "@steppe/server";
-import { jobKey, type StateView, serviceKey } from "@steppe/state";
+import { failingServicesOf, jobKey, type StateView, serviceKey } from "@steppe/state";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
-import { textParam } from "../http/params.ts";
+import type { ReadCall } from "../calls.ts";
+import type { Param } from "../http/binding.ts";
+import { switchParam, textParam } from "../http/params.ts";
 import { ifFound, noBody, rows } from "../http/replies.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import { withPublishedAddress } from "../node-agents/published-address.ts";
+import type { Region } from "../region.ts";
 
 /** Tasks find the services of others without any policy. */
 const readServices: AccessRule<ApiRequest> = (access, request, view) =>
   access.workload === undefined ? may("read-job")(access, request, view) : undefined;
 
 const REGISTRATIONS = rows<ServiceRegistrationsResponse>("Registrations", "ServiceRegistration");
+const CHOOSE: Param<string> = ["choose", textParam, "`<number>|<key>`: so many of them, the same for the same key."];
 
 export const services: Methods<"services"> = {
   list: {
@@ -49,22 +60,61 @@ export const services: Methods<"services"> = {
     http: {
       route: "GET /v1/service/{id}",
       id: "ServiceName",
-      params: { Choose: ["choose", textParam, "`<number>|<key>`: so many of them, the same for the same key."] },
+      params: { Choose: CHOOSE, Passing: ["passing", switchParam, "Only instances whose checks all pass."] },
       reply: REGISTRATIONS,
     },
-    async handle({ ServiceName, Choose }, call) {
+    async handle(request, call) {
+      const { ServiceName, Choose, Passing } = request;
       if (ServiceName === "") throw new SteppeError("invalid", "missing service name");
       const choice = Choose === "" ? undefined : choiceOf(Choose);
-      // Tasks are on the nodes' network, where the host's loopback address would be their own.
-      const isOfTemplate = call.query.AuthToken.startsWith("alloc:");
       const id = serviceKey(call.namespace, ServiceName);
-      const { Registrations, Meta } = await call.list({ kind: "service", id }, (view, page) => {
-        const index = view.services.changedAt.get(id);
-        const stored = [...(view.services.byService.get(id)?.values() ?? [])];
-        const value = page(isOfTemplate ? stored : stored.map((it) => withPublishedAddress(view, it)));
-        return { changedAt: index ?? 0, index: index ?? view.indexes.changedAt("services"), value };
-      });
+      const { Registrations, Meta } = await call.list(
+        { kind: Passing ? "passing-service" : "service", id },
+        (view, page) => {
+          const { byService, changedAt, checkedAt } = view.services;
+          const stored = [...(byService.get(id)?.values() ?? [])].filter((it) => !Passing || isPassing(view, it));
+          const value = page(isForTemplate(request) ? stored : stored.map((it) => withPublishedAddress(view, it)));
+          const index = Math.max(changedAt.get(id) ?? 0, (Passing && checkedAt.get(id)) || 0);
+          return { changedAt: index, index: index || view.indexes.changedAt("services"), value };
+        },
+      );
       return { Registrations: choice === undefined ? Registrations : chosen(Registrations, choice), Meta, Found: true };
+    },
+  },
+
+  nearest: {
+    kind: "read",
+    summary: "With `nearest`, list the passing ones of the nearest region that has any",
+    access: readServices,
+    merged: false,
+    fromCopy: false,
+    http: {
+      route: "GET /v1/service/{id}",
+      overrides: (params) => switchParam(params, "nearest"),
+      id: "ServiceName",
+      params: { Choose: CHOOSE },
+      otherParams: { nearest: "This region's passing instances, or else those of the nearest region that has any." },
+      reply: REGISTRATIONS,
+    },
+    async handle(request, call, here) {
+      if (call.query.PerPage > 0 || call.query.NextToken !== "") {
+        throw new SteppeError("invalid", "nearest cannot be paged; use choose to get fewer instances");
+      }
+      const { region, answer, Meta } = await askNearest(
+        {
+          ...here.allRegions,
+          region: here.config.region,
+          nearestFirst: here.nearestFirst,
+          isDark: here.isDark,
+          ask: (Region, query, held) =>
+            servicesFor(Region, call, here).get(passingIn(request, { ...query, Region }), held),
+          hasAny: ({ Registrations }: ServiceRegistrationsResponse) => Registrations.length > 0,
+        },
+        call.query,
+        call,
+      );
+      const OfRows = answer.Registrations.map(() => region);
+      return { ...answer, Meta: { ...Meta, Regions: { Missing: [], Copied: [], ...Meta.Regions, OfRows } } };
     },
   },
 
@@ -123,6 +173,31 @@ export const services: Methods<"services"> = {
     },
   },
 };
+
+function isPassing(view: StateView, { ID, AllocID }: ServiceRegistration): boolean {
+  return !failingServicesOf(view, view.allocations.get(AllocID)).has(ID);
+}
+
+/** Tasks are on the nodes' network, where the host's loopback address would be their own. */
+function isForTemplate({ ForTemplate, Query }: ServiceGetRequest): boolean {
+  return ForTemplate ?? Query?.AuthToken.startsWith("alloc:") ?? false;
+}
+
+function passingIn(request: ServiceGetRequest, Query: QueryOptions): ServiceGetRequest {
+  return { ...request, Query, Passing: true, ForTemplate: isForTemplate(request) };
+}
+
+/**
+ * Other regions are asked with the caller's token. They do not know this region's tasks, so for a task, and in its own
+ * namespace only, this server asks with its replication token.
+ */
+function servicesFor(region: string, call: ReadCall, here: Region): RegionServices["services"] {
+  const { config, callers, view } = here;
+  if (region === config.region) return here.allRegions.services.services;
+  const task = config.acl.enabled ? callers.of(call.query.AuthToken).access.workload : undefined;
+  const isOwnNamespace = task !== undefined && view.allocations.get(task.allocId)?.Namespace === call.namespace;
+  return here.forward(region, isOwnNamespace ? config.acl.replicationToken : undefined).services;
+}
 
 function registrationsOf(view: StateView, allocationId: string): ServiceRegistration[] {
   return [...(view.services.byAllocation.get(allocationId)?.values() ?? [])].map((it) =>

@@ -131,12 +131,12 @@ export const variables: Methods<"variables"> = {
     authoritative: false,
     http: {
       route: "PUT|POST /v1/var/{id}",
-      overrides: true,
+      overrides: (params) => lockOperations(params).length > 0,
       otherParams: { "lock-acquire": "Acquire the lock.", "lock-renew": "Renew it.", "lock-release": "Release it." },
       missingId,
       params: CAS,
       async request(http) {
-        const asked = ["acquire", "renew", "release"].filter((it) => hasParam(http.params, `lock-${it}`));
+        const asked = lockOperations(http.params);
         if (asked.length > 1) throw new SteppeError("invalid", "multiple lock operations");
         return { Variable: { ...(await variableOf(http)), Path: http.id }, Operation: asked[0] ?? "" };
       },
@@ -239,4 +239,8 @@ function casOf(text: string): number {
   if (/^\d+$/.test(text) && Number(text) < 2 ** 64) return Number(text);
   const cause = `strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`;
   throw new SteppeError("invalid", `can not parse cas: ${cause}`);
+}
+
+function lockOperations(params: Params): string[] {
+  return ["acquire", "renew", "release"].filter((it) => hasParam(params, `lock-${it}`));
 }

@@ -28,14 +28,25 @@ export const list = apiCommand({
 export const info = apiCommand({
   usage: "service info [options] SERVICE",
   description: "Tells where a service is offered, and by whom. With -region '*': in all regions.",
-  flags: { verbose: flag.switch("Whole IDs."), ...PAGE_FLAGS, ...FORMAT_FLAGS },
+  flags: {
+    passing: flag.switch("Only instances whose checks all pass."),
+    nearest: flag.switch("Only the passing instances of the nearest region that has any."),
+    verbose: flag.switch("Whole IDs."),
+    ...PAGE_FLAGS,
+    ...FORMAT_FLAGS,
+  },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("SERVICE is needed");
-    const places = await api.call("GET /v1/service/{id}", { id: name, query: pageQuery(flags) });
+    const { passing, nearest } = flags;
+    const places = await api.call("GET /v1/service/{id}", {
+      id: name,
+      query: { ...pageQuery(flags), passing, nearest },
+    });
     if (await printFormatted(flags, places)) return 0;
+    if (places.length === 0 && (passing || nearest)) throw new Error(`service "${name}" has no passing instance`);
     if (places.length === 0) throw new Error(`nobody offers a service "${name}"`);
     const listed = tableOf(places, [
-      ["Region", (it) => it.Region, api.connection.region === "*"],
+      ["Region", (it) => it.Region, api.connection.region === "*" || nearest],
       ["Job ID", (it) => it.JobID],
       ["Address", (it) => `${it.Address}:${it.Port}`],
       ["Tags", (it) => `[${(it.Tags ?? []).join(",")}]`],

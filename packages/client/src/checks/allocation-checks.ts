@@ -3,8 +3,11 @@
 // 1. A check is asked for the first time when its task starts; what it answered before that start is forgotten.
 // 2. One answer at a time: the next interval begins when the answer is there.
 // 3. Failures in a row, once the grace after the start is over, lead to one restart; then they count again.
+// 4. Until a check's first answer, its service keeps the standing that it had. So a task that starts gets no traffic
+//    before it passes, and neither an update in place nor a restart of the agent takes a healthy one out.
 import { createHash } from "node:crypto";
 import { type Clock, pause } from "@steppe/model";
+import type { FailingChecks } from "@steppe/proto";
 import type { CheckPlan, RestartOnFailure } from "./check-plan.ts";
 import type { Answer, Probe } from "./probe.ts";
 
@@ -51,6 +54,8 @@ const PENDING_OUTPUT = "nomad: waiting to run";
 export class AllocationChecks {
   readonly #parts: AllocationChecksParts;
   readonly #watched = new Map<string, Watched>();
+  /** What the servers are told, as of the last `follow`. Undefined while all pass. */
+  failing: FailingChecks | undefined;
 
   constructor(parts: AllocationChecksParts) {
     this.#parts = parts;
@@ -74,6 +79,12 @@ export class AllocationChecks {
       if (runs(plan.task)) watched.begin();
       else watched.pause();
     }
+    const failing = [...this.#watched.values()].filter(({ isAwaited, plan, result }) =>
+      isAwaited ? this.failing?.Services.includes(plan.serviceKey) : result.Status !== "success",
+    );
+    const Services = [...new Set(failing.map(({ plan }) => plan.serviceKey))];
+    const Unhealthy = failing.some(({ plan }) => plan.mode === "healthiness");
+    this.failing = Services.length === 0 ? undefined : { Services, Unhealthy };
   }
 
   results(): Record<string, CheckResult> {
@@ -103,6 +114,11 @@ class Watched {
     this.#parts = parts;
     this.#id = createHash("sha256").update(`${parts.allocId} ${plan.key}`).digest("hex").slice(0, 32);
     this.result = this.#told("pending", PENDING_OUTPUT, 0);
+  }
+
+  /** Its task runs, and its first answer is still to come. */
+  get isAwaited(): boolean {
+    return this.#asking !== undefined && this.result.Status === "pending";
   }
 
   begin(): void {
@@ -140,10 +156,10 @@ class Watched {
   }
 
   #tell(ok: boolean, output: string, statusCode: number): void {
-    const before = this.passingSinceNs;
-    this.passingSinceNs = ok ? (before ?? this.#parts.clock.wallNs()) : undefined;
+    const before = this.result.Status;
+    this.passingSinceNs = ok ? (this.passingSinceNs ?? this.#parts.clock.wallNs()) : undefined;
     this.result = this.#told(ok ? "success" : "failure", output, statusCode);
-    if (this.passingSinceNs !== before) this.#parts.changed();
+    if (this.result.Status !== before) this.#parts.changed();
   }
 
   #restart({ task }: RestartOnFailure): void {

@@ -1,5 +1,5 @@
 // The checks that a group asks its node to make. Pure.
-import { type GivenPort, givenPorts } from "@steppe/model";
+import { checkedService, type GivenPort, givenPorts } from "@steppe/model";
 import type { AssignedAllocation, Node, Service, ServiceCheck, TaskGroup } from "@steppe/proto";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
 
@@ -40,6 +40,8 @@ export interface CheckPlan {
   readonly key: string;
   readonly check: string;
   readonly service: string;
+  /** The service as servers know it. */
+  readonly serviceKey: string;
   /** The task whose service it is; empty for the group's own. */
   readonly task: string;
   /** Failing, it keeps a rollout waiting (`healthiness`) or does not (`readiness`). */
@@ -102,6 +104,7 @@ function planOf(placed: PlacedService, check: ServiceCheck): CheckPlan {
   const plan = {
     check: fill(check.Name),
     service: fill(service.Name),
+    serviceKey: checkedService(task, service),
     task,
     mode: check.OnUpdate === "ignore" ? ("readiness" as const) : ("healthiness" as const),
     question: questionOf(check, check.TaskName || service.TaskName || task, addressOf(placed, check), fill),

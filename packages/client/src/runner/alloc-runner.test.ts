@@ -342,3 +342,62 @@ test("checks: of a task that is stopped, are asked no more and wait to run", asy
   await clock.advance(10_000);
   expect(Object.values(runner.checks())).toMatchObject([{ Status: "pending", Output: "nomad: waiting to run" }]);
 });
+
+const WEB_FAILS = { Services: ["main/web/8080"], Unhealthy: true };
+const failingWhileRunning = () =>
+  reported.filter(({ ClientStatus }) => ClientStatus === "running").map(({ FailingChecks }) => FailingChecks);
+
+test("checks: servers are told of a service from its start until it passes, and when it fails again", async () => {
+  const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]));
+  expect(failingWhileRunning()).not.toContain(undefined);
+  const refused = answer;
+  for (const [next, told] of [
+    [passes, undefined],
+    [refused, WEB_FAILS],
+  ] as const) {
+    answer = next;
+    await clock.advance(1000);
+    expect(reported.at(-1)?.FailingChecks).toEqual(told);
+  }
+  void runner.stop();
+  await clock.advance(10_000);
+  expect(reported.at(-1)).toMatchObject({ ClientStatus: "complete", FailingChecks: undefined });
+});
+
+test("checks: failing with on_update ignore, take the service out but leave the allocation healthy", async () => {
+  await run(jobOf([{ Config: { run_for: "1h" } }], {}, { Services: [http({ OnUpdate: "ignore" })] }));
+  expect(reported.at(-1)?.FailingChecks).toEqual({ Services: ["/web/8080"], Unhealthy: false });
+});
+
+test("checks: an update in place keeps a passing service in, and one that drops a failing check lets it in", async () => {
+  const jobWith = (service: Service) => jobOf([{ Config: { run_for: "1h" }, Services: [service] }]);
+  const refused = answer;
+  answer = passes;
+  const runner = await run(jobWith(http()));
+  reported = [];
+  runner.update(runner.assigned, jobWith(http({ Path: "/other" })));
+  expect(runner.failingChecks).toBeUndefined();
+  await clock.advance(0);
+  expect(failingWhileRunning()).toEqual([undefined]);
+
+  answer = refused;
+  await clock.advance(1000);
+  expect(reported.at(-1)?.FailingChecks).toEqual(WEB_FAILS);
+  runner.update(runner.assigned, jobWith({ ...http(), Checks: [] }));
+  expect(reported.at(-1)?.FailingChecks).toBeUndefined();
+});
+
+test.each([
+  ["passing", true, undefined],
+  ["failing", false, WEB_FAILS],
+])("checks: a restart of the agent leaves a %s service as it was", async (_, ok, told) => {
+  answer = { ...answer, ok };
+  const job = jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]);
+  (await run(job)).detach();
+  reported = [];
+  const [stored] = new AllocationStore(dir, silent).readAll(silent);
+  if (stored === undefined) throw new Error("nothing was stored");
+  await runnerOf(job).resume(stored.snapshot);
+  await clock.advance(0);
+  expect(failingWhileRunning()).toEqual([told, told]);
+});

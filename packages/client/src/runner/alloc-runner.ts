@@ -5,11 +5,12 @@
 // 3. What is needed to take the allocation up again is on disk before `report` is called. If the disk refuses it, a
 //    new allocation fails; one that runs goes on, and is written as soon as it can be.
 
-import { type Clock, coreSpeed, type Logger, own, type Random, setOwn } from "@steppe/model";
+import { type Clock, coreSpeed, type Logger, own, type Random, sameMessage, setOwn } from "@steppe/model";
 import {
   AllocationUpdate,
   AllocNetworkStatus,
   type AssignedAllocation,
+  type FailingChecks,
   type Job,
   type Node,
   type Task,
@@ -205,6 +206,7 @@ export class AllocRunner {
   async resume(snapshot: AllocationSnapshot): Promise<void> {
     this.#storedJob = this.#job;
     this.#health.restore(snapshot.deployment);
+    this.#checks.failing = snapshot.failingChecks;
     this.#receivedNs = snapshot.receivedNs ?? this.#receivedNs;
     this.#settling = true;
     for (const [name, runner] of this.#tasks) {
@@ -220,6 +222,7 @@ export class AllocRunner {
   /** The allocation as another version of its job wants it, with the same tasks: they run on. */
   update(assigned: AssignedAllocation, job: Job): void {
     const isNewDeployment = assigned.DeploymentID !== this.#assigned.DeploymentID;
+    const failedBefore = this.failingChecks;
     this.#assigned = assigned;
     if (isNewDeployment) this.#health.startOver();
     if (job !== this.#job) {
@@ -231,7 +234,7 @@ export class AllocRunner {
       if (!this.#stopping) this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
     }
     // The new deployment waits to hear how it fares, though its tasks run on.
-    if (isNewDeployment) this.#settle();
+    if (isNewDeployment || !sameMessage("FailingChecks", failedBefore, this.failingChecks)) this.#settle();
   }
 
   /** Until `proceed`, tasks that wait to start go on waiting. */
@@ -298,6 +301,10 @@ export class AllocRunner {
     return this.#checks.results();
   }
 
+  get failingChecks(): FailingChecks | undefined {
+    return this.terminal ? undefined : this.#checks.failing;
+  }
+
   /** Leaves the tasks as they are. */
   detach(): void {
     this.#detached = true;
@@ -321,7 +328,7 @@ export class AllocRunner {
     const { DeploymentID } = this.#assigned;
     const ClientDescription = this.#runLimit.isExceeded && status === "complete" ? RUN_TOO_LONG : description;
     const fields = { ID: this.id, ClientStatus: status, ClientDescription, DeploymentID };
-    const update = AllocationUpdate.create(fields);
+    const update = AllocationUpdate.create({ ...fields, FailingChecks: this.failingChecks });
     for (const [name, task] of this.#tasks) setOwn(update.TaskStates, name, task.state);
     if (this.#health.verdict !== undefined) update.DeploymentStatus = this.#health.verdict;
     if (this.#network.status !== undefined) update.NetworkStatus = AllocNetworkStatus.create(this.#network.status);
@@ -450,7 +457,7 @@ export class AllocRunner {
 
   #snapshot(): AllocationSnapshot {
     const tasks = Object.fromEntries([...this.#tasks].map(([name, task]) => [name, task.snapshot()]));
-    const base = { assigned: this.#assigned, tasks, receivedNs: this.#receivedNs };
+    const base = { assigned: this.#assigned, tasks, receivedNs: this.#receivedNs, failingChecks: this.failingChecks };
     return this.#health.verdict === undefined ? base : { ...base, deployment: this.#health.verdict };
   }
 

@@ -15,7 +15,7 @@ import { uptime } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import type { Logger } from "@steppe/model";
-import { type AllocDeploymentStatus, AssignedAllocation, Job, type TaskGroup } from "@steppe/proto";
+import { type AllocDeploymentStatus, AssignedAllocation, type FailingChecks, Job, type TaskGroup } from "@steppe/proto";
 import { readIfThere } from "../durable-files.ts";
 import type { TaskSnapshot } from "./task-runner.ts";
 
@@ -25,6 +25,7 @@ export interface AllocationSnapshot {
   readonly deployment?: AllocDeploymentStatus;
   /** Wall time at which this node was given it, nanoseconds; older agents did not keep it. */
   readonly receivedNs?: number;
+  readonly failingChecks?: FailingChecks | undefined;
 }
 
 export interface StoredAllocation {

@@ -64,16 +64,23 @@ interface Service {
   readonly Port: bigint;
 }
 
-/** `[tag.]name[@region]`, or so many of them by a key: `nomadService 2 "key" "name"`. */
+/** `[tag.]name[@region][|passing or |nearest]`, or so many of them by a key: `nomadService 2 "key" "name"`. */
 function nomadService(queries: Queries, ask: Ask, args: readonly unknown[]): Service[] {
   if (args.length !== 1 && args.length !== 3)
     throw new Error("expected arguments <service> or <count> <key> <service>");
   const choose = args.length === 3 ? `${wholeOf(args[0])}|${textOf(args[1])}` : "";
-  const { tag, name, at } = serviceName(textOf(args.at(-1)));
-  const found = ask(queries.service(name, at, choose)) ?? [];
+  const [service = "", ...filters] = textOf(args.at(-1)).split("|");
+  const { tag, name, at } = serviceName(service);
+  const options = filters.length === 0 ? { choose } : { choose, tag, only: filterOf(filters.join("|").trim()) };
+  const found = ask(queries.service(name, at, options)) ?? [];
   return found
     .filter((it) => tag === "" || it.Tags.includes(tag))
     .map((it) => ({ Node: it.NodeID, ...sharedFields(it) }));
+}
+
+function filterOf(text: string): "passing" | "nearest" {
+  if (text === "passing" || text === "nearest") return text;
+  throw new Error(`unknown service filter ${JSON.stringify(text)}: use "passing", or "nearest", which includes it`);
 }
 
 export function sharedFields(it: ServiceRegistration) {

@@ -2,6 +2,7 @@
 import type { RegionServices } from "@steppe/model";
 import {
   QueryOptions,
+  ServiceGetRequest,
   type ServiceRegistration,
   type ServiceStub,
   type Variable,
@@ -17,6 +18,15 @@ export interface ReadContext {
   readonly namespace: string;
   /** Shows the servers for which allocation is read. */
   readonly token: string;
+}
+
+export interface ServiceOptions {
+  /** `<number>|<key>`: so many of them, the same ones for the same key. */
+  readonly choose?: string;
+  /** The instances whose checks pass: in the region, or in the nearest region that has any. */
+  readonly only?: "passing" | "nearest";
+  /** Applied by the server, so before `choose` and `nearest`. */
+  readonly tag?: string;
 }
 
 /** Nanoseconds that a server holds a query without news. */
@@ -53,13 +63,15 @@ export class Queries {
     });
   }
 
-  /** `choose`: `<number>|<key>`, so many of them, the same ones for the same key; empty: all. */
-  service(name: string, region: string, choose = ""): Query<readonly ServiceRegistration[]> {
+  service(name: string, region: string, options: ServiceOptions = {}): Query<readonly ServiceRegistration[]> {
+    const { choose = "", only, tag = "" } = options;
     const place = { namespace: this.#namespace, region };
-    const shown = choose === "" ? name : `${name}:${choose}`;
+    const shown = `${tag && `${tag}.`}${name}${choose && `:${choose}`}${only ? `|${only}` : ""}`;
+    const Filter = tag && `Tags contains ${JSON.stringify(tag)}`;
     return this.#query(`nomad.service(${describe(shown, place)})`, place, async (Query, call) => {
-      const request = { Query, ServiceName: name, Choose: choose };
-      const { Registrations, Meta } = await this.#reads.services.get(request, call);
+      const request = ServiceGetRequest.create({ ServiceName: name, Choose: choose, Passing: only !== undefined });
+      const read = this.#reads.services[only === "nearest" ? "nearest" : "get"];
+      const { Registrations, Meta } = await read({ ...request, Query: { ...Query, Filter } }, call);
       return { value: Registrations, Meta };
     });
   }

@@ -19,7 +19,7 @@ export function regionAsConsul(queries: Queries, ask: Ask): ConsulData {
   };
 }
 
-/** `[tag.]name[@datacenter][~near][|filter]`. What Steppe registers runs, so every filter but its opposite takes it. */
+/** `[tag.]name[@datacenter][~near][|filter]`. The filter is ignored, and all instances that run are found. */
 function serviceNamed(queries: Queries, ask: Ask, text: string): FoundService[] {
   const { tag, name, at } = serviceName(text.replace(/[~|].*$/, ""));
   const found = ask(queries.service(name, "")) ?? [];

@@ -156,6 +156,7 @@ describe("before the start", () => {
 
   test.each([
     ["mistake in it", { EmbeddedTmpl: "{{ if }}" }, "Template failed: template: line 1: missing value for if"],
+    ["service filter", { EmbeddedTmpl: '{{ nomadService "db|any" }}' }, 'unknown service filter "any": use "passing"'],
     ["Vault", { EmbeddedTmpl: '{{ secret "x" }}' }, "needs Vault"],
     ["forbidden function", { EmbeddedTmpl: '{{ plugin "rm" }}' }, "function is disabled"],
     ["line that is no variable", { EmbeddedTmpl: "A=1\nnothing", Envvars: true }, "line 2 is not KEY=value"],

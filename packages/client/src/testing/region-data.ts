@@ -87,6 +87,7 @@ export function createRegionData(): RegionData {
           ...(await answer(Query, signal)),
           Services: registrations.map(({ Namespace, ServiceName, Tags }) => ({ Namespace, ServiceName, Tags })),
         }),
+        nearest: unused,
         ofJob: unused,
         ofAllocation: unused,
         deregister: unused,

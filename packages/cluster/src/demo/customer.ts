@@ -42,7 +42,7 @@ export class Customer implements AsyncDisposable {
   }
 
   async #requestThrough(api: string): Promise<boolean> {
-    const lookup = { id: "shop", query: { passing: true, nearest: true } };
+    const lookup = { id: "shop", query: { nearest: true } };
     const instances = await apiAt(api, undefined, TIMEOUT_MS).call("GET /v1/service/{id}", lookup);
     const instance = instances[this.answered % instances.length];
     if (instance === undefined) return false;

@@ -78,6 +78,7 @@ function isPlaced({ terminal, isCanary, ClientStatus }: AllocationView): boolean
 
 /** While a deployment judges an allocation, its verdict is awaited. */
 function isHealthy(view: StateView, allocation: AllocationView): boolean {
+  if (allocation.FailingChecks?.Unhealthy) return false;
   return allocation.isHealthy ?? view.deployments.get(allocation.DeploymentID)?.active !== true;
 }
 

@@ -44,19 +44,35 @@ const LOOK_MS = 1_000;
 const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "permission-denied"]);
 
 /** Answers at once, or with MinQueryIndex as soon as the state of all regions is another one than that stands for. */
-export async function askRegions<Answer extends Answered>(
+export function askRegions<Answer extends Answered>(
   regions: RegionsAsked,
   query: QueryOptions,
   call: Call,
   ask: Ask<Answer>,
 ): Promise<Answers<Answer>> {
-  const { clock } = regions;
+  return blockOn<Answers<Answer>>(regions.clock, query, {
+    look: (asked) => askOnce(regions, asked, call, ask),
+    indexOf,
+    changed: (found, asked) => changed(regions, found, asked, call, ask),
+  });
+}
+
+export interface ReadOfRegions<Found> {
+  /** `query` does not block. */
+  look(query: QueryOptions): Promise<Found>;
+  indexOf(found: Found): number;
+  /** Resolves when it is worth looking again, at the latest after the wait of `query`. */
+  changed(found: Found, query: QueryOptions): Promise<void>;
+}
+
+/** A blocking query whose index may also fall. */
+export async function blockOn<Found>(clock: Clock, query: QueryOptions, read: ReadOfRegions<Found>): Promise<Found> {
   const untilMs = clock.monotonicMs() + (query.MaxQueryTime / MILLISECOND || WAIT_DEFAULT_MS);
   for (;;) {
-    const found = await askOnce(regions, { ...query, MinQueryIndex: 0 }, call, ask);
+    const found = await read.look({ ...query, MinQueryIndex: 0 });
     const leftMs = untilMs - clock.monotonicMs();
-    if (query.MinQueryIndex === 0 || query.MinQueryIndex !== indexOf(found) || leftMs <= 0) return found;
-    await changed(regions, found, { ...query, MaxQueryTime: Math.ceil(leftMs) * MILLISECOND }, call, ask);
+    if (query.MinQueryIndex === 0 || query.MinQueryIndex !== read.indexOf(found) || leftMs <= 0) return found;
+    await read.changed(found, { ...query, MaxQueryTime: Math.ceil(leftMs) * MILLISECOND });
   }
 }
 
@@ -106,37 +122,50 @@ async function askOnce<Answer>(
 }
 
 /** Resolves when a region's part of the answer has changed, can no longer be had, can be had again, or is new. */
-async function changed<Answer extends Answered>(
+function changed<Answer extends Answered>(
   regions: RegionsAsked,
   { answers, missing }: Answers<Answer>,
   query: QueryOptions,
   call: Call,
   ask: Ask<Answer>,
 ): Promise<void> {
-  const { clock } = regions;
+  return firstChange(regions.clock, answers, query, call, ask, (pause, held) => {
+    // Only an answer tells: a region's servers may be reachable while they have no log.
+    const answersAgain = async (region: string) =>
+      regions.reachable().includes(region) &&
+      (await ask(region, { ...query, MinQueryIndex: 0 }, held).then(
+        () => true,
+        () => false,
+      ));
+    const back = async ({ Region }: MissingRegion) => {
+      do await pause();
+      while (!(await answersAgain(Region)));
+    };
+    const joined = async () => {
+      const asked = [...answers.map(({ region }) => region), ...missing.map(({ Region }) => Region)];
+      do await pause();
+      while (regions.known().every((region) => asked.includes(region)));
+    };
+    return [...missing.map(back), joined()];
+  });
+}
+
+/** Resolves when one of the answers has changed or can no longer be had, or when one of `otherWaits` resolves. */
+export async function firstChange<Answer extends Answered>(
+  clock: Clock,
+  answers: readonly RegionAnswer<Answer>[],
+  query: QueryOptions,
+  call: Call,
+  ask: Ask<Answer>,
+  otherWaits: (pause: () => Promise<void>, held: Call) => Promise<void>[],
+): Promise<void> {
   const done = new AbortController();
   const held: Call = { signal: AbortSignal.any([call.signal, done.signal]), timeoutMs: call.timeoutMs };
   const pause = () => clock.after(LOOK_MS, held.signal);
   const waits = answers.map(({ region, answer }) =>
     ask(region, { ...query, MinQueryIndex: answer.Meta?.Index ?? 0 }, held).then(() => undefined, pause),
   );
-  // Only an answer tells: a region's servers may be reachable while they have no log.
-  const answersAgain = async (region: string) =>
-    regions.reachable().includes(region) &&
-    (await ask(region, { ...query, MinQueryIndex: 0 }, held).then(
-      () => true,
-      () => false,
-    ));
-  const back = async ({ Region }: MissingRegion) => {
-    do await pause();
-    while (!(await answersAgain(Region)));
-  };
-  const joined = async () => {
-    const asked = [...answers.map(({ region }) => region), ...missing.map(({ Region }) => Region)];
-    do await pause();
-    while (regions.known().every((region) => asked.includes(region)));
-  };
-  waits.push(...missing.map(back), joined());
+  waits.push(...otherWaits(pause, held));
   // Those that lose the race end by the signal.
   for (const wait of waits) wait.catch(() => undefined);
   try {

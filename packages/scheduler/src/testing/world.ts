@@ -92,7 +92,14 @@ export class World {
   /** `healthy` is what the node says for the deployment that the allocation is part of. */
   report(allocation: AllocationView, status: string, tasks: Record<string, TaskState> = {}, healthy?: boolean): void {
     const { ID, DeploymentID } = allocation;
-    const update = { ID, ClientStatus: status, ClientDescription: "", TaskStates: tasks, NetworkStatus: undefined };
+    const update = {
+      ID,
+      ClientStatus: status,
+      ClientDescription: "",
+      TaskStates: tasks,
+      NetworkStatus: undefined,
+      FailingChecks: undefined,
+    };
     const health = { Healthy: healthy, Timestamp: this.now, Canary: false, ModifyIndex: 0 };
     const DeploymentStatus = healthy === undefined ? undefined : health;
     const value = { Updates: [{ ...update, DeploymentStatus, DeploymentID }] };

@@ -1,5 +1,6 @@
 import { reportedIds } from "@steppe/model";
 import type { AllocationUpdate, Outcome, ReportAllocations, StopAllocation, UpdateAllocations } from "@steppe/proto";
+import { CHECKS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -90,11 +91,15 @@ function isNews(allocation: AllocationState, update: AllocationUpdate): boolean 
   return !(ended && (update.ClientStatus === "pending" || update.ClientStatus === "running"));
 }
 
-function take({ texts }: State, allocation: AllocationState, update: AllocationUpdate, tasks: PackedTasks): void {
+function take(state: State, allocation: AllocationState, update: AllocationUpdate, tasks: PackedTasks): void {
+  const { texts, logVersion } = state;
+  const { FailingChecks } = update;
   allocation.ClientStatus = texts.of(update.ClientStatus);
   allocation.ClientDescription = texts.of(update.ClientDescription);
   allocation.report(tasks);
   if (update.NetworkStatus !== undefined) allocation.amend({ NetworkStatus: update.NetworkStatus });
+  if (FailingChecks !== allocation.FailingChecks && logVersion >= CHECKS_LOG_VERSION)
+    allocation.amend({ FailingChecks });
 }
 
 /**

@@ -4,6 +4,7 @@ import type {
   AllocMetric,
   AllocNetworkStatus,
   Claims,
+  FailingChecks,
   Job,
   RescheduleTracker,
   TaskGroup,
@@ -25,6 +26,7 @@ export interface Ask {
 export interface Course {
   readonly DesiredDescription: string;
   readonly NetworkStatus: AllocNetworkStatus | undefined;
+  readonly FailingChecks: FailingChecks | undefined;
   readonly PreviousAllocation: string;
   readonly NextAllocation: string;
   readonly FollowupEvalID: string;
@@ -46,6 +48,7 @@ export interface Course {
 const UNEVENTFUL: Course = Object.freeze({
   DesiredDescription: "",
   NetworkStatus: undefined,
+  FailingChecks: undefined,
   PreviousAllocation: "",
   NextAllocation: "",
   FollowupEvalID: "",
@@ -231,6 +234,10 @@ export class AllocationState {
 
   get NetworkStatus(): AllocNetworkStatus | undefined {
     return this.#course.NetworkStatus;
+  }
+
+  get FailingChecks(): FailingChecks | undefined {
+    return this.#course.FailingChecks;
   }
 
   get PreviousAllocation(): string {

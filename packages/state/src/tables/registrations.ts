@@ -1,10 +1,10 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
 // Which services of the provider `nomad` an allocation offers. They follow from the state alone: what runs, where,
 // and what its job says. So no node agent has to report them, and none can forget to take one back.
-import { type GivenPort, givenPorts, own, resolveTarget } from "@steppe/model";
+import { checkedService, type GivenPort, givenPorts, own, resolveTarget } from "@steppe/model";
 import { type Node, type Service, ServiceRegistration, type TaskGroup } from "@steppe/proto";
-import type { AllocationState } from "../tables/allocations.ts";
-import { groupOf } from "../tables/allocations.ts";
+import type { AllocationView, StateView } from "../view.ts";
+import { groupOf } from "./allocations.ts";
 
 /** Whether allocations of the group ever offer one: nearly none do, and they pay nothing. */
 export function offersServices({ Services, Tasks }: TaskGroup): boolean {
@@ -16,7 +16,11 @@ export function offersServices({ Services, Tasks }: TaskGroup): boolean {
 const isOurs = ({ Provider }: Service): boolean => Provider === "nomad";
 
 /** Those of an allocation as it is now, by ID: of its group while it runs, of a task while that runs. */
-export function servicesOf(allocation: AllocationState, node: Node | undefined): Map<string, ServiceRegistration> {
+export function servicesOf(
+  allocation: AllocationView,
+  node: Node | undefined,
+  where: (task: string, service: Service) => boolean = () => true,
+): Map<string, ServiceRegistration> {
   const found = new Map<string, ServiceRegistration>();
   const group = groupOf(allocation.Job, allocation.TaskGroup);
   if (group === undefined || !offersServices(group)) return found;
@@ -29,12 +33,24 @@ export function servicesOf(allocation: AllocationState, node: Node | undefined):
     const made = registrationOf(service, owner, { allocation, node, port });
     found.set(made.ID, made);
   };
-  for (const service of group.Services) add(service, `group-${group.Name}`, service.TaskName);
+  for (const service of group.Services) if (where("", service)) add(service, `group-${group.Name}`, service.TaskName);
   for (const task of group.Tasks) {
     if (task.Services.length === 0 || own(allocation.TaskStates, task.Name)?.State !== "running") continue;
-    for (const service of task.Services) add(service, task.Name, task.Name);
+    for (const service of task.Services) if (where(task.Name, service)) add(service, task.Name, task.Name);
   }
   return found;
+}
+
+export const NO_SERVICES: ReadonlyMap<string, ServiceRegistration> = new Map();
+
+/** Those of `servicesOf` with a check that fails, or has not passed yet. */
+export function failingServicesOf(
+  { nodes }: Pick<StateView, "nodes">,
+  allocation: AllocationView | undefined,
+): ReadonlyMap<string, ServiceRegistration> {
+  const failing = allocation?.FailingChecks?.Services;
+  if (allocation === undefined || failing === undefined) return NO_SERVICES;
+  return servicesOf(allocation, nodes.get(allocation.NodeID), (task, it) => failing.includes(checkedService(task, it)));
 }
 
 /** By task, empty for the group's network, and label; of several with one label the first. */
@@ -44,7 +60,7 @@ function portsByTask(ports: readonly GivenPort[]): Map<string, Map<string, Given
 }
 
 interface Place {
-  readonly allocation: AllocationState;
+  readonly allocation: AllocationView;
   readonly node: Node;
   /** The one that the service names. */
   readonly port: GivenPort | undefined;

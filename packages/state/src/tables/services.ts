@@ -15,6 +15,8 @@ export class ServiceTable {
 
   /** By service: the index at which a registration of it last came, changed or went. */
   readonly changedAt: Map<ServiceKey, number> = new Map();
+  /** By service: the index at which an instance of it last began or ceased to pass its checks. */
+  readonly checkedAt: Map<ServiceKey, number> = new Map();
 
   put(registration: ServiceRegistration): void {
     const { ID, Namespace, ServiceName, AllocID, ModifyIndex } = registration;

@@ -1,0 +1,224 @@
+// Lookups of passing instances, and of the nearest region that has any, over three regions in this process.
+import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
+import { mockJob, mockNode } from "@steppe/model/internal";
+import { AllocationUpdate, RegisterJob, Service, ServiceCheck } from "@steppe/proto";
+import type { RegionServices } from "@steppe/regions";
+import { decodeSnapshot, encodeSnapshot, failingServicesOf, LOG_VERSION } from "@steppe/state";
+import { planFor } from "@steppe/state/internal";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { NodeStream, NodeStreams } from "../node-agents/node-streams.ts";
+
+let us: HttpRegion;
+let eu: HttpRegion;
+let ap: HttpRegion;
+let others: Map<string, RegionServices | undefined>;
+
+/** Two running instances of the services `shop` and `admin`, tagged with their region. */
+async function openRegion(name: string, Version = LOG_VERSION, options = {}): Promise<HttpRegion> {
+  const region = await openHttpRegion({ name, ...options });
+  await region.run({ $case: "RaiseLogVersion", value: { Version } });
+  await region.run({ $case: "RegisterNode", value: { Node: mockNode({ ID: "n1" }) } });
+  const Job = mockJob({ ID: "web" });
+  for (const group of Job.TaskGroups) {
+    group.Count = 2;
+    const fields = { Provider: "nomad", Tags: [name], Checks: [ServiceCheck.create({ Type: "tcp" })] };
+    group.Services = ["shop", "admin"].map((Name) => Service.create({ ...fields, Name }));
+  }
+  const { EvalID } = await region.run({ $case: "RegisterJob", value: RegisterJob.create({ Job }) });
+  let minted = 0;
+  const ledger = { state: region.replica.state, id: () => `00000000-0000-4000-8000-00000000000${minted++}` };
+  await region.run({
+    $case: "ApplyPlan",
+    value: planFor(ledger, EvalID, "web", "web", [
+      [0, "n1"],
+      [1, "n1"],
+    ]),
+  });
+  await failing(region, [], []);
+  return region;
+}
+
+/** Reports, for each instance, the services that fail. */
+function failing(region: HttpRegion, ...names: string[][]) {
+  const Updates = [...region.replica.view.allocations.byId.keys()].map((ID, n) => {
+    const Services = names[n]?.map((name) => `/${name}/`) ?? [];
+    const FailingChecks = Services.length === 0 ? undefined : { Services, Unhealthy: true };
+    return AllocationUpdate.create({ ID, ClientStatus: "running", FailingChecks });
+  });
+  return region.run({ $case: "UpdateAllocations", value: { Updates } });
+}
+
+const failAll = (region: HttpRegion) => failing(region, ["shop"], ["shop"]);
+
+async function lookUp(query: string, region = us) {
+  const { status, text, json, headers } = await region.call("GET", `/v1/service/shop?${query}`);
+  const regions = json?.map((it: { Tags: string[] }) => it.Tags[0]).join(" ");
+  return { status, text, json, regions, index: headers["x-nomad-index"], missing: headers["steppe-missing-regions"] };
+}
+
+/** Starts a blocking lookup, and returns once it waits in that region. */
+async function blocked(query: string, where = us) {
+  const { index } = await lookUp(query);
+  const before = where.replica.watches.waiting;
+  const answer = lookUp(`${query}&index=${index}&wait=5m`);
+  await expect.poll(() => where.replica.watches.waiting).toBeGreaterThan(before);
+  return { answer };
+}
+
+beforeEach(async () => {
+  [eu, ap] = [await openRegion("eu"), await openRegion("ap")];
+  others = new Map([
+    ["eu", eu.services],
+    ["ap", ap.services],
+  ]);
+  us = await openRegion("us", LOG_VERSION, { others });
+});
+
+afterEach(() => Promise.all([us, eu, ap].map((region) => region.close())));
+
+describe("passing", () => {
+  test("leaves out the instances in which that service fails, before it chooses", async () => {
+    await failing(us, ["shop"], ["admin"]);
+    const { json } = await lookUp("passing");
+    expect(json).toMatchObject([{ AllocID: [...us.replica.view.allocations.byId.keys()][1] }]);
+    for (const key of "abcdef") expect((await lookUp(`passing=true&choose=1|${key}`)).json).toEqual(json);
+    expect((await lookUp("passing&region=*")).regions).toBe("ap eu ap eu us");
+  });
+
+  test("a lookup without it answers as before, and is not woken by checks", async () => {
+    const before = await lookUp("");
+    const { answer } = await blocked("passing=false");
+    await failAll(us);
+    expect(await lookUp("")).toEqual(before);
+    expect(us.replica.watches.waiting).toBe(1);
+    await us.call("DELETE", "/v1/job/web?purge=true");
+    expect((await answer).json).toEqual([]);
+  });
+
+  test("a blocking lookup wakes when an instance fails or recovers, and not for another service", async () => {
+    const first = await blocked("passing");
+    await failing(us, ["admin"], []);
+    const { Index } = await failing(us, ["admin", "shop"], []);
+    expect(await first.answer).toMatchObject({ regions: "us", index: String(Index) });
+    const second = await blocked("passing");
+    await failing(us, [], []);
+    expect((await second.answer).regions).toBe("us us");
+  });
+
+  test("a snapshot keeps the results, and their index does not go back", async () => {
+    const { Index } = await failing(us, ["shop"], []);
+    const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(us.replica.state)]));
+    expect([...restored.allocations.byId.values()].map((it) => failingServicesOf(restored, it).size)).toEqual([1, 0]);
+    expect(restored.services.checkedAt.get("default/shop")).toBe(Index);
+  });
+
+  test("a region whose older replicas would drop results keeps none", async () => {
+    const older = await openRegion("older", 6);
+    await failAll(older);
+    expect((await lookUp("passing", older)).regions).toBe("older older");
+    await older.close();
+  });
+
+  test("once the log version is raised, nodes are shown that their results were dropped", async () => {
+    const older = await openRegion("older", 6);
+    const [streams, stream] = [new NodeStreams(), new NodeStream(older.replica.view)];
+    streams.add(["n1"], stream);
+    older.replica.applier.onDurable(({ changes }) => streams.publish(changes));
+    const messages = stream.messages(["n1"], new AbortController().signal);
+    await messages.next();
+    await failAll(older);
+    await older.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
+    const unknown = { FailingChecks: undefined };
+    expect((await messages.next()).value).toMatchObject({ Allocations: [unknown, unknown] });
+    await older.close();
+  });
+
+  test("failing checks make a multiregion job's instance unhealthy", async () => {
+    await failing(us, ["shop"], []);
+    const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+    const { Parts } = await us.services.jobs.parts({ JobID: "web", Query: undefined }, call);
+    expect(Parts[0]?.Groups).toMatchObject([{ Running: 2, Healthy: 1, Current: 1 }]);
+  });
+});
+
+describe("nearest", () => {
+  test("is this region while one instance passes, and asks no other", async () => {
+    const asked = vi.spyOn(eu.services.services, "get");
+    await failing(us, ["shop"], []);
+    expect((await lookUp("nearest")).json).toMatchObject([{ Region: "us", Tags: ["us"] }]);
+    expect(asked).not.toHaveBeenCalled();
+  });
+
+  test("goes on by distance, past regions that fail or are unreachable", async () => {
+    await failAll(us);
+    expect((await lookUp("nearest")).json).toMatchObject([{ Region: "eu" }, { Region: "eu" }]);
+    await failAll(eu);
+    expect(await lookUp("nearest")).toMatchObject({ regions: "ap ap", missing: undefined });
+    others.set("eu", undefined);
+    expect(await lookUp("nearest")).toMatchObject({ regions: "ap ap", missing: "eu" });
+    await failAll(ap);
+    expect(await lookUp("nearest")).toMatchObject({ status: 200, json: [], missing: "eu" });
+  });
+
+  test("applies the filter before it picks the region, and chooses after", async () => {
+    expect((await lookUp(`nearest&choose=1|a&filter=${encodeURIComponent('"ap" in Tags')}`)).regions).toBe("ap");
+  });
+
+  test("a blocking lookup follows the instances away and back, though the regions' indexes are equal", async () => {
+    const steps: [() => unknown, HttpRegion, string][] = [
+      [() => failAll(us), us, "eu eu"],
+      [() => failing(eu, ["shop"], []), eu, "eu"],
+      [() => others.set("eu", undefined), eu, "ap ap"],
+      [() => others.set("eu", eu.services), ap, "eu"],
+      [() => failing(us, [], ["shop"]), eu, "us"],
+    ];
+    for (const [change, where, regions] of steps) {
+      const { answer } = await blocked("nearest", where);
+      await change();
+      expect((await answer).regions).toBe(regions);
+    }
+    await expect.poll(() => [us, eu, ap].map((it) => it.replica.watches.waiting)).toEqual([0, 0, 0]);
+  });
+
+  test("a blocking lookup that finds none wakes for the first anywhere, or ends after its wait", async () => {
+    await Promise.all([us, eu, ap].map(failAll));
+    const { index } = await lookUp("nearest");
+    expect(await lookUp(`nearest&index=${index}&wait=1ms`)).toMatchObject({ json: [], index });
+    const { answer } = await blocked("nearest", ap);
+    await failing(ap, [], []);
+    expect((await answer).regions).toBe("ap ap");
+  });
+
+  test("for a task, asks other regions with the replication token, in the task's namespace only", async () => {
+    const guarded = await openRegion("guarded", LOG_VERSION, { others, acl: true });
+    const [allocation] = guarded.replica.view.allocations.byId.keys();
+    const token = `alloc:${allocation}/web:${guarded.replica.view.nodes.get("n1")?.SecretID}`;
+    const asked = vi.spyOn(eu.services.services, "get");
+    await failAll(guarded);
+    for (const namespace of ["default", "other"]) {
+      await guarded.call("GET", `/v1/service/shop?nearest&namespace=${namespace}`, undefined, {
+        "X-Nomad-Token": token,
+      });
+    }
+    expect(asked.mock.calls.map(([{ Query, ForTemplate }]) => [Query?.AuthToken, ForTemplate])).toEqual([
+      [guarded.config.acl.replicationToken, true],
+      [token, true],
+    ]);
+    await guarded.close();
+  });
+
+  test("can be turned off by its value", async () => {
+    await failAll(us);
+    expect((await lookUp("nearest=false")).regions).toBe("us us");
+  });
+});
+
+test.each([
+  ["passing=maybe", "Expect `true` or `false` for `passing` query string parameter"],
+  ["nearest=eu", "Expect `true` or `false` for `nearest` query string parameter"],
+  ["nearest&per_page=1", "nearest cannot be paged; use choose to get fewer instances"],
+  ["nearest&choose=x", "Parameter for choose must be in form '<number>|<key>'"],
+  ["nearest&region=*", 'region "*" is for lists, search and events; name one region for all else'],
+])("%s is refused", async (query, text) => {
+  expect(await lookUp(query)).toMatchObject({ status: 400, text });
+});
