@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the programs that the gate and the release tests run, where they are missing. Needs root on Debian, and
-# micromamba for those that Debian does not have.
+# micromamba for those that Debian does not have. Arguments name further conda-forge packages.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 PATH="$PWD/node_modules/.bin:$PATH:/usr/sbin"
@@ -20,7 +20,7 @@ if [ ${#packages[@]} -gt 0 ]; then
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${packages[@]}" >/dev/null
 fi
 
-for package in nomad=1.11.3 vault consul; do
+for package in nomad=1.11.3 vault consul "$@"; do
   program="${package%=*}"
   has "$program" && continue
   prefix="${XDG_CACHE_HOME:-$HOME/.cache}/steppe/test-programs/${package/=/-}"

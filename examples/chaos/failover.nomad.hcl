@@ -18,6 +18,9 @@ job "shop" {
   group "web" {
     count = 0 # each region's count
 
+    # Load balancers get this long to drop an instance before it stops.
+    shutdown_delay = "3s"
+
     network {
       port "http" {}
     }

@@ -1,10 +1,10 @@
 // How long after `crash eu` the total count runs again, beyond what the jobs themselves ask to wait.
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ChaosResult, Cluster, describeResult, runChaos, until } from "@steppe/cluster";
 import type { Json } from "../kit/api.ts";
-import { EXAMPLES, steppeIn } from "../kit/chaos-command.ts";
+import { EXAMPLES, steppeIn, TRAEFIK_SCENARIO } from "../kit/chaos-command.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 import { simulateNodes } from "../kit/simulate-nodes.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";
@@ -46,6 +46,21 @@ export const failover: Scenario = {
   },
 };
 
+export const traefik: Scenario = {
+  name: "traefik",
+  summary: "requests that fail through real Traefik during a region drain, a crash and their failbacks",
+  async run() {
+    const samples: { readonly ok: boolean }[] = [];
+    for (let round = 0; round < ROUNDS; round++) {
+      const { probes } = await chaosRun([TRAEFIK_SCENARIO]);
+      samples.push(...probes.flatMap((probe) => probe.samples));
+    }
+    const failed = samples.filter(({ ok }) => !ok);
+    const row = [`${ROUNDS} runs of examples/traefik`, String(samples.length), String(failed.length), "0"];
+    return [{ title: "Through Traefik", columns: ["what", "requests", "failed", "target"], rows: [row] }];
+  },
+};
+
 function secondsBeyond(result: ChaosResult): number {
   const [crashedAtMs, heldAtMs] = [result.faults[0]?.startMs, result.expectations[0]?.heldAtMs];
   if (result.verdict !== "passed" || crashedAtMs === undefined || heldAtMs === undefined) {
@@ -54,20 +69,17 @@ function secondsBeyond(result: ChaosResult): number {
   return (heldAtMs - crashedAtMs) / 1000 - AFTER_SECONDS;
 }
 
-async function oneJob(): Promise<ChaosResult> {
-  const folder = await mkdtemp(join(tmpdir(), "steppe-bench-"));
-  await writeFile(join(folder, "crash.hcl"), ONE_JOB);
-  const flags = [
-    "-job",
-    join(EXAMPLES, "failover.nomad.hcl"),
-    "-fault",
-    "crash eu -at 3s",
-    "-report",
-    join(folder, "out"),
-  ];
-  const { code, stdout, stderr } = await steppeIn(folder, ["chaos", "run", "crash.hcl", "-json", ...flags]);
-  if (code !== 0) throw new Error(stderr);
-  await rm(folder, { recursive: true });
+function oneJob(): Promise<ChaosResult> {
+  const flags = ["-job", join(EXAMPLES, "failover.nomad.hcl"), "-fault", "crash eu -at 3s"];
+  return chaosRun(["crash.hcl", ...flags], { "crash.hcl": ONE_JOB });
+}
+
+/** `steppe chaos run` in a folder with these files. A violated expectation is a result too. */
+async function chaosRun(args: readonly string[], files: Record<string, string> = {}): Promise<ChaosResult> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), "steppe-bench-"));
+  for (const [name, text] of Object.entries(files)) await writeFile(join(folder.path, name), text);
+  const { code, stdout, stderr } = await steppeIn(folder.path, ["chaos", "run", ...args, "-json", "-report", "out"]);
+  if (code !== 0 && code !== 3) throw new Error(stderr);
   return JSON.parse(stdout);
 }
 

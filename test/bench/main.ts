@@ -9,7 +9,7 @@ import { cluster } from "./cluster.ts";
 import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
-import { failover } from "./failover.ts";
+import { failover, traefik } from "./failover.ts";
 import { forward } from "./forward.ts";
 import { memory } from "./memory.ts";
 import { c1m, c2m } from "./million.ts";
@@ -49,6 +49,7 @@ const SCENARIOS: readonly Scenario[] = [
   access,
   copies,
   failover,
+  traefik,
   containerTimes,
   page,
   ...PACKAGE_SCRIPTS,

@@ -6,6 +6,7 @@ import { text } from "node:stream/consumers";
 import { steppeCommand } from "@steppe/cluster/internal";
 
 export const EXAMPLES = join(import.meta.dirname, "../../examples/chaos");
+export const TRAEFIK_SCENARIO = join(EXAMPLES, "../traefik/scenario.hcl");
 const SHOP_FILE = join(EXAMPLES, "shop.nomad.hcl");
 export const SHOP: readonly string[] = ["-job", SHOP_FILE, "-probe", "service:shop/health"];
 export const ONLY_IN_EU: readonly string[] = ["-var", 'regions=["eu"]'];

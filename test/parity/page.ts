@@ -49,7 +49,7 @@ ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
   first by \`alloc stop\`.
 - Plans of periodic and parameterized jobs show one launch.
 - System jobs update by deployments: \`canary\` is a percentage of nodes, and \`stagger\` has no effect.
-- Services are listed while they run, failing or not; check results stay on the node.
+- Services are listed while they run, failing or not, unless a lookup [asks for passing ones](traffic.md).
 `;
 }
 
