@@ -3,6 +3,7 @@ import { Cluster } from "@steppe/cluster";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, eventually } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { startSteppe } from "../kit/steppe.ts";
 
 const WAIT = { timeout: 60_000, interval: 200 };
 const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6, HealthyDeadline: 300e9, ProgressDeadline: 600e9 };
@@ -108,7 +109,8 @@ describe("two regions", { tags: ["slow"], timeout: 240_000 }, () => {
       await expectDeployment("eu", id, 1, "pending", 'region "us" was lost during its turn');
 
     const { ID } = await get("eu", "job/unblocked/deployment");
-    await call("PUT", url("eu", `deployment/unblock/${ID}`), { DeploymentID: ID });
+    await (await startSteppe(["deployment", "unblock", "-detach", ID], { NOMAD_ADDR: cluster.region("eu").http }))
+      .ended;
     await expectDeployment("eu", "unblocked", 1, "running");
 
     await expect.poll(() => call("DELETE", url("eu", "operator/region/us")), WAIT).toMatchObject({ status: 200 });

@@ -1,7 +1,8 @@
-// Links between the pages, and to files of the tree, lead somewhere.
+// Links between the pages, and to files of the tree, lead somewhere; the commands that pages name exist.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { expect, test } from "vitest";
+import { COMMANDS, findCommand } from "../../packages/cli/src/commands.ts";
 import { configurationPage } from "../../scripts/configuration-page.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -29,6 +30,13 @@ test.each(pages.filter((page) => page.endsWith(".md")).map((page) => [relative(R
     return !existsSync(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
   });
   expect(broken).toEqual([]);
+
+  const named = [...readFileSync(page, "utf8").matchAll(/(?:`|^|^\$ )steppe((?: [a-z][a-z-]*)+)/gm)];
+  const isGroup = (words: string) => words === "help" || Object.keys(COMMANDS).some((it) => it.startsWith(`${words} `));
+  const unknown = named
+    .map(([, words = ""]) => words.trim())
+    .filter((it) => !findCommand(it.split(" ")) && !isGroup(it));
+  expect(unknown).toEqual([]);
 });
 
 test("docs/configuration.md has every option of the agent's files (npm run docs writes it)", () => {

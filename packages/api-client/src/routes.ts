@@ -42,6 +42,7 @@ export interface Routes {
   "PUT /v1/deployment/fail/{id}": Evaluated;
   "PUT /v1/deployment/pause/{id}": Evaluated;
   "PUT /v1/deployment/promote/{id}": Evaluated;
+  "PUT /v1/deployment/unblock/{id}": Evaluated;
 
   "GET /v1/allocations": Rows<json.AllocListStub>;
   "GET /v1/allocation/{id}": json.Allocation;

@@ -87,6 +87,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "deployment fail": lazy("End a deployment as failed", deployment, "fail"),
   "deployment pause": lazy("Hold a deployment", deployment, "pause"),
   "deployment resume": lazy("Go on with a deployment", deployment, "resume"),
+  "deployment unblock": lazy("Unblock a region's deployment of a multiregion job", deployment, "unblock"),
   "eval status": lazy("Tell what an evaluation came to", evaluate, "status"),
   "eval list": lazy("List evaluations", evaluate, "list"),
   "var put": lazy("Write a variable", variable, "put"),

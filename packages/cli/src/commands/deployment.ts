@@ -105,6 +105,16 @@ export const resume = queueableCommand({
   },
 });
 
+export const unblock = queueableCommand({
+  usage: "deployment unblock [options] DEPLOYMENT",
+  description: `Unblocks one region's deployment of a multiregion job: one that waits for a lost region starts, and one
+  that is blocked by another region's failure ends as successful.`,
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names }) {
+    return await changeDeployment(api, await findDeployment(api, names[0]), "unblock", {}, flags);
+  },
+});
+
 async function findDeployment(api: Api, name: string | undefined): Promise<Deployment> {
   if (name === undefined) throw new UsageError("DEPLOYMENT is needed");
   // An ID says where it is.
@@ -116,7 +126,7 @@ async function findDeployment(api: Api, name: string | undefined): Promise<Deplo
 export async function changeDeployment(
   api: Api,
   { ID, Namespace }: Pick<Deployment, "ID" | "Namespace">,
-  change: "promote" | "fail" | "pause",
+  change: "promote" | "fail" | "pause" | "unblock",
   fields: object,
   { detach, verbose }: Flags<typeof MONITOR_FLAGS>,
 ): Promise<number> {
