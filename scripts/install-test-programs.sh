@@ -6,19 +6,7 @@ cd "$(dirname "$0")/.."
 PATH="$PWD/node_modules/.bin:$PATH:/usr/sbin"
 has() { command -v "$1" >/dev/null; }
 
-packages=()
-# PROGRAM:PACKAGE, or one name for both.
-for entry in nats-server chromium ip:iproute2 iptables busybox:busybox-static dockerd:docker.io prometheus \
-  /usr/lib/cni/bridge:containernetworking-plugins java:default-jre-headless git curl python3 bzip2 xz:xz-utils zstd \
-  lsof ps:procps; do
-  has "${entry%:*}" || packages+=("${entry#*:}")
-done
-docker compose version >/dev/null 2>&1 || has docker-compose || packages+=(docker-compose)
-if [ ${#packages[@]} -gt 0 ]; then
-  echo "installing Debian packages: ${packages[*]}" >&2
-  apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${packages[@]}" >/dev/null
-fi
+scripts/install-debian-packages.sh
 
 for package in nomad=1.11.3 vault consul "$@"; do
   program="${package%=*}"

@@ -3,8 +3,9 @@ import { oldServerReturns } from "./mutants/mutants.ts";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
 
-/** `npm run sim` runs more. */
-const SEEDS = 50;
+/** `npm test` runs the first ten, and `npm run sim` any. */
+const FIRST_SEED = 11;
+const SEEDS = 40;
 
 test("simulator: one seed run twice, does the same to the last event", { timeout: 300_000 }, async () => {
   const plan = planOf(4);
@@ -20,7 +21,7 @@ test(`simulator: ${SEEDS} seeds, find nothing wrong`, { timeout: 1_200_000 }, as
   const reports: string[] = [];
   let operations = 0;
   await runSeeds(
-    Array.from({ length: SEEDS }, (_, n) => planOf(n + 1)),
+    Array.from({ length: SEEDS }, (_, n) => planOf(FIRST_SEED + n)),
     2,
     (outcome) => {
       operations += outcome.operations;

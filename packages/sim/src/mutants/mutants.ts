@@ -113,21 +113,41 @@ function slowLease(real: Clock, life: Life): Clock {
 
 const only = (episode: Parameters<typeof failoverPlanOf>[1]) => (seed: number) => failoverPlanOf(seed, episode);
 
+/** Begins at the seed that last caught a mutant. Later ones are still tried once a change has moved it. */
+function from(first: number, plan = planOf): (seed: number) => Plan {
+  return (seed) => plan(first + seed - 1);
+}
+
 export const MUTANTS: readonly Mutant[] = [
-  mutant("a repeat is taken for a new request", ["exactly once", "linearizable"], { apply: skipDeduplication }),
+  mutant(
+    "a repeat is taken for a new request",
+    ["exactly once", "linearizable"],
+    { apply: skipDeduplication },
+    from(7),
+  ),
   mutant("fencing is ignored", ["lease"], { apply: ignoreFencing }, leadersCutOff),
   mutant("plans are not checked", ["scheduler"], { apply: dropPlanCheck }, racingWorkers),
   mutant("a write is acknowledged before it is appended", ["exactly once", "linearizable", "index"], {
     serve: acknowledgeEarly,
   }),
-  mutant("a blocked evaluation is forgotten", ["settled"], { apply: forgetBlocked }),
-  mutant("a consistent read is stale", ["linearizable"], { serve: serveStale }),
+  mutant("a blocked evaluation is forgotten", ["settled"], { apply: forgetBlocked }, from(3)),
+  mutant("a consistent read is stale", ["linearizable"], { serve: serveStale }, from(6)),
   // Workers that go on asking one that leads no more are given nothing.
   mutant("a leader's own clock does not end its lease", ["lease", "settled"], { clock: slowLease }, leadersCutOff),
-  mutant("any NATS node is believed where the log ends", ["linearizable"], { log: believeAnyNode }, leadingNodeCutOff),
+  mutant(
+    "any NATS node is believed where the log ends",
+    ["linearizable"],
+    { log: believeAnyNode },
+    from(6, leadingNodeCutOff),
+  ),
   mutant("a periodic launch records no tick", ["periodic"], { apply: forgetTick }),
   mutant("a wake-up of blocking queries is lost", ["blocking"], { apply: loseWakeUp }),
-  mutant("an entry is sent again under new request IDs", ["exactly once", "linearizable"], { log: renameRetries }),
+  mutant(
+    "an entry is sent again under new request IDs",
+    ["exactly once", "linearizable"],
+    { log: renameRetries },
+    from(17),
+  ),
   mutant("a snapshot leaves a table out", ["digest", "fatal"], { log: forgetEvaluations }, startedFromSnapshot),
   mutant("a replica applies other bytes than the log's", ["digest", "fatal"], { log: blankRecords }),
   mutant("a plan's placements are lost", ["settled"], { apply: losePlacements }),
