@@ -115,6 +115,14 @@ test.each<[string, World, number]>([
   ["eu is healthy on an older version", euBack({ rollout: 1, job: { healthyForMs: 99_000 } }), 3],
   ["ap has failed back first", euBack({ job: { healthyForMs: 29_000 } }, { covers: [] }), 3],
   ["eu has been healthy for long enough", euBack({ job: { healthyForMs: 30_000 } }), 2],
+  [
+    "eu has only just returned, and takes a share of ap's drain",
+    {
+      us: { covers: ["eu", "ap"], runs: 6 },
+      others: { eu: { runs: 3, job: { healthyForMs: 1_000 } }, ap: { draining: true, runs: 0 } },
+    },
+    6,
+  ],
   ["eu drains", { others: { eu: { draining: true } } }, 3],
   ["draining, while the others start", draining(2, { runs: 3, group: { Healthy: 2 } }), 2],
   ["draining, and one of them is healthy", draining(2, { runs: 3 }, full), 1],

@@ -110,9 +110,10 @@ function extraOf(
   }));
   const shares = apportion(sum(down.map(countOf)), takers);
 
-  // A region may be about to stop what it runs beyond its share, so that is not relied on.
+  // Not relied on: what a region runs beyond its share, which it may be about to stop, and a region that is still
+  // covered, which may be flapping.
   const healthyElsewhere = up.map((it) => {
-    const group = it.name === outlook.region ? undefined : groupOf(it);
+    const group = it.name === outlook.region || it.cover ? undefined : groupOf(it);
     const extra = group === undefined ? 0 : Math.min(group.Healthy, group.Wanted) - group.Own;
     return Math.min(Math.max(extra, 0), shares.get(it.name) ?? 0);
   });
