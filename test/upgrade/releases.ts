@@ -1,8 +1,8 @@
 // Released versions as commands, built from this repository's history.
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 export const RELEASES = ["5c748c9", "cb24cca"] as const;
 
@@ -18,12 +18,19 @@ export function releaseCommand(commit: string): string {
 function build(commit: string): string {
   // Outside the repository, so that a release cannot resolve a package of this checkout.
   const folder = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "steppe/releases", commit);
-  const stamp = join(folder, ".built");
-  if (existsSync(stamp)) return folder;
-  mkdirSync(folder, { recursive: true });
+  if (existsSync(join(folder, ".built"))) return folder;
+  // Test files that start together each build in a folder of their own, and the first to finish wins.
+  mkdirSync(dirname(folder), { recursive: true });
+  const unfinished = mkdtempSync(`${folder}.`);
   const input = execFileSync("git", ["-C", ROOT, "archive", commit], { maxBuffer: 2 ** 30 });
-  execFileSync("tar", ["-x", "-C", folder], { input });
-  execFileSync(process.execPath, ["scripts/setup.js", "--without-nats"], { cwd: folder, stdio: "inherit" });
-  writeFileSync(stamp, "");
+  execFileSync("tar", ["-x", "-C", unfinished], { input });
+  execFileSync(process.execPath, ["scripts/setup.js", "--without-nats"], { cwd: unfinished, stdio: "inherit" });
+  writeFileSync(join(unfinished, ".built"), "");
+  try {
+    renameSync(unfinished, folder);
+  } catch (error) {
+    if (!existsSync(join(folder, ".built"))) throw error;
+    rmSync(unfinished, { recursive: true });
+  }
   return folder;
 }

@@ -2,6 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type NatsServer, startNats } from "@steppe/log/internal";
+import { SNAPSHOT_FORMAT } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { eventually } from "../kit/api.ts";
 import type { Process } from "../kit/process.ts";
@@ -106,7 +107,7 @@ describe.each(RELEASES)("from %s", (release) => {
 
     await expectExit(await site.spawn("b", old, config), "this version does not know");
     await saveSnapshot(site.http("a"));
-    await expectExit(await site.spawn("empty", old, config), "snapshot has format 2");
+    await expectExit(await site.spawn("empty", old, config), `snapshot has format ${SNAPSHOT_FORMAT}`);
 
     const b = await site.start("b", CURRENT, config);
     await readBack(site.http("b"), written);
