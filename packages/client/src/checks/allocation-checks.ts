@@ -62,7 +62,7 @@ export class AllocationChecks {
   }
 
   get isEmpty(): boolean {
-    return this.#watched.size === 0;
+    return this.#watched.size === 0 && this.failing === undefined;
   }
 
   /** To be called whenever the job or a task's state changes. */
