@@ -1,7 +1,9 @@
 // Regional failover on real servers, node agents and task processes, which are counted by the operating system.
-import { Cluster, Controls } from "@steppe/cluster";
+import { join } from "node:path";
+import { Cluster, Controls, describeResult, runChaos } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import type { Json } from "../kit/api.ts";
+import { EXAMPLES } from "../kit/chaos-command.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 
 const REGIONS = ["us", "eu", "ap"];
@@ -74,4 +76,10 @@ test("a crash is reported, and taken over (3 regions of 3 servers)", { tags: ["s
   expect(lines).toContain('Job "web" asks for failover, so instances may move after this report.');
   expect(await tasksOutsideEu(cluster)).toEqual(expect.arrayContaining(original));
   await expect(cluster.apply("drain eu")).rejects.toThrow("cannot drain eu: none of its servers can take a write");
+});
+
+test("the example of failover, failback and a drain passes", { tags: ["slow"], timeout: 240_000 }, async () => {
+  await using cluster = await Cluster.start({ regions: REGIONS });
+  const result = await runChaos(cluster, join(EXAMPLES, "failover.hcl"));
+  expect(result.verdict, describeResult(result)).toBe("passed");
 });
