@@ -39,7 +39,7 @@ export {
   REGION_DEFINITIONS,
   type RegionServices,
 } from "./region-services.ts";
-export { type RegionView, type Route, routeRequest } from "./route.ts";
+export { noPathToRegion, type RegionView, type Route, routeRequest } from "./route.ts";
 export { createServerClient } from "./server-client.ts";
 export {
   askHeld,

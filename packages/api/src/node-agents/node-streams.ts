@@ -1,5 +1,5 @@
 import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
-import type { AllocationView, Changes, StateView } from "@steppe/state";
+import { type AllocationView, type Changes, groupOf, type StateView } from "@steppe/state";
 
 /** Allocations a message: keeps one message well under the size limit of gRPC. */
 const BATCH_MAX = 1000;
@@ -130,7 +130,7 @@ function assigned(allocation: AllocationView): AssignedAllocation {
 }
 
 function hasChecks({ Job, TaskGroup }: AllocationView): boolean {
-  const { Services = [], Tasks = [] } = Job.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
+  const { Services = [], Tasks = [] } = groupOf(Job, TaskGroup) ?? {};
   return [...Services, ...Tasks.flatMap((task) => task.Services)].some(({ Checks }) => Checks.length > 0);
 }
 

@@ -5,7 +5,7 @@
 //    exactly when something changed. Any other index than today's is answered at once: also when a region came or went.
 import { type Call, type Clock, MILLISECOND, MINUTE, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
-import type { RegionServices } from "@steppe/regions";
+import { noPathToRegion, type RegionServices } from "@steppe/regions";
 
 export interface RegionsAsked {
   /** All that are known, also those that cannot be reached, in order. */
@@ -39,6 +39,8 @@ export type Ask<Answer> = (region: string, query: QueryOptions, call: Call) => P
 const WAIT_DEFAULT_MS = (5 * MINUTE) / MILLISECOND;
 /** How soon the return of a region ends the wait, and how soon one that failed meanwhile is asked again. */
 const LOOK_MS = 1_000;
+/** The longest that a region which has just gone dark delays an answer that can do without it. */
+const BRIEF_MS = 2_000;
 
 /** What a region says that another one may still answer: anything else is wrong with the request itself. */
 const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "permission-denied"]);
@@ -74,6 +76,14 @@ export async function blockOn<Found>(clock: Clock, query: QueryOptions, read: Re
     if (query.MinQueryIndex === 0 || query.MinQueryIndex !== read.indexOf(found) || leftMs <= 0) return found;
     await read.changed(found, { ...query, MaxQueryTime: Math.ceil(leftMs) * MILLISECOND });
   }
+}
+
+/** Waits only a short time for a region, and not at all for one that is dark. */
+export function briefly<Answer>(isDark: (region: string) => boolean, ask: Ask<Answer>): Ask<Answer> {
+  return async (region, query, { signal, timeoutMs }) => {
+    if (isDark(region)) throw noPathToRegion();
+    return await ask(region, query, { signal, timeoutMs: Math.min(timeoutMs, BRIEF_MS) });
+  };
 }
 
 /** What is told beside an answer of all regions. */

@@ -9,13 +9,12 @@ import {
   type Answers,
   type Ask,
   blockOn,
+  briefly,
   firstChange,
   metaOf,
   type RegionAnswer,
 } from "./ask-regions.ts";
 
-/** The longest that a region which has just gone dark delays the answer of a farther one. */
-const ASK_TIMEOUT_MS = 2_000;
 /** The last three digits of an index number the region. */
 const REGIONS_MAX = 1_000;
 
@@ -62,13 +61,9 @@ async function search<Answer>(read: NearestRead<Answer>, query: QueryOptions, ca
   if (read.hasAny(own.answer)) return found;
 
   found.candidates = candidatesOf(read);
-  const brief = { signal: call.signal, timeoutMs: Math.min(call.timeoutMs, ASK_TIMEOUT_MS) };
-  const ask = async (region: string) => {
-    if (read.isDark(region)) throw new SteppeError("no-path-to-region", "No path to region");
-    return await read.ask(region, query, brief);
-  };
+  const ask = briefly(read.isDark, read.ask);
   // All at once, so that the waits for silent regions do not add up.
-  const asked = othersOf(read).map((region) => ({ region, settled: Promise.allSettled([ask(region)]) }));
+  const asked = othersOf(read).map((region) => ({ region, settled: Promise.allSettled([ask(region, query, call)]) }));
   for (const { region, settled } of asked) {
     const [result] = await settled;
     if (result.status === "rejected") {

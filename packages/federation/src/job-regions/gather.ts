@@ -2,12 +2,10 @@
 
 import { type Call, SECOND, SteppeError } from "@steppe/model";
 import type { JobPartsResponse, QueryMeta, QueryOptions } from "@steppe/proto";
-import { type Ask, askRegions, metaOf, type RegionsAsked } from "../fan-out/ask-regions.ts";
+import { type Ask, askRegions, briefly, metaOf, type RegionsAsked } from "../fan-out/ask-regions.ts";
 import { isUnreachable } from "../remote-call.ts";
 import type { RegionParts } from "./join.ts";
 
-/** The longest that a region which has just gone dark delays the view. */
-const ASK_TIMEOUT_MS = 2_000;
 /** The copy of a reachable region stands in for its answer up to this age. */
 const CURRENT_COPY_AGE = 30 * SECOND;
 
@@ -27,10 +25,7 @@ export async function gatherParts(
   call: Call,
 ): Promise<{ readonly parts: RegionParts[]; readonly Meta: QueryMeta }> {
   const unreadable = new Set<string>();
-  const found = await askRegions(regions, query, call, async (region, asked, { signal, timeoutMs }) => {
-    const brief = { signal, timeoutMs: Math.min(timeoutMs, ASK_TIMEOUT_MS) };
-    unreadable.delete(region);
-    if (isDark(region)) throw new SteppeError("no-path-to-region", "No path to region");
+  const askRegionOrCopy = briefly(isDark, async (region, asked, brief) => {
     try {
       return await ask(region, asked, brief);
     } catch (error) {
@@ -42,6 +37,10 @@ export async function gatherParts(
       if (copied !== undefined) return copied;
       throw new SteppeError("no-path-to-region", "it may run an older version, and no current copy of it can be read");
     }
+  });
+  const found = await askRegions(regions, query, call, (region, asked, held) => {
+    unreadable.delete(region);
+    return askRegionOrCopy(region, asked, held);
   });
   const answered = found.answers.map(({ region, answer }) => partsOf(region, "reachable", "", answer));
   const missing = found.missing.map(async ({ Region, Reason }) => {

@@ -3,6 +3,7 @@
 import { deliverEarlierCopies, pendingWrites, pendingWritesOn, type RouteTo, type WriteTarget } from "@steppe/control";
 import { type Call, type Clock, DAY, type Random, SteppeError } from "@steppe/model";
 import { type OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
+import { noPathToRegion } from "@steppe/regions";
 import type { Writer } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import { isUnreachable, type RemoteCall } from "../remote-call.ts";
@@ -91,7 +92,7 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
 async function awaitTurn(target: WriteTarget, { view, clock, isReachable }: QueueParts, call: Call): Promise<void> {
   const untilMs = clock.monotonicMs() + Math.min(call.timeoutMs, TURN_TIMEOUT_MS);
   while (pendingWritesOn(view, target).length > 0) {
-    if (!isReachable(target.Region)) throw new SteppeError("no-path-to-region", "No path to region");
+    if (!isReachable(target.Region)) throw noPathToRegion();
     if (clock.monotonicMs() >= untilMs) {
       const problem = `an earlier write on "${target.Subject}" is still queued for region "${target.Region}"`;
       throw new SteppeError("refused", `${problem}; try again, or pass queue=DURATION to go behind it`);
