@@ -25,11 +25,18 @@ async function runWeb(cluster: Cluster, after: string): Promise<void> {
 
 /** Resolves with the lowest total that was seen on the way. */
 async function untilLive(cluster: Cluster, wanted: readonly number[]): Promise<number> {
+  const countIn = async (at: number) => (await cluster.liveAllocations(REGIONS[at] ?? "")).length;
+  const live = await Promise.all(wanted.map((_, at) => countIn(at)));
+  // Regions that shrink are counted first: the other way round, an instance that moves in between would be missed.
+  const growth = wanted.map((count, at) => ({ at, by: count - (live[at] ?? 0) })).sort((a, b) => a.by - b.by);
   let fewest = Infinity;
   const count = async () => {
-    const live = await Promise.all(REGIONS.map((name) => cluster.liveAllocations(name)));
-    fewest = Math.min(fewest, live.flat().length);
-    return live.map(({ length }) => length);
+    for (const { at } of growth) live[at] = await countIn(at);
+    fewest = Math.min(
+      fewest,
+      live.reduce((sum, it) => sum + it),
+    );
+    return live;
   };
   await expect.poll(count, { timeout: 60_000 }).toEqual(wanted);
   return fewest;

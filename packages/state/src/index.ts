@@ -8,7 +8,7 @@ export { blanks } from "./commands/root-keys.ts";
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
-export { FAILOVER_LOG_VERSION, LOG_VERSION } from "./log-version.ts";
+export { DRAIN_ID_LOG_VERSION, FAILOVER_LOG_VERSION, LOG_VERSION } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";
 export { State } from "./state.ts";

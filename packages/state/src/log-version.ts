@@ -12,6 +12,8 @@ export const LOG_VERSION = 7;
 export const FAILOVER_LOG_VERSION = 6;
 /** Added the results of checks. */
 export const CHECKS_LOG_VERSION = 7;
+/** Added `CoveredRegion.Drain`. */
+export const DRAIN_ID_LOG_VERSION = 7;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -8,6 +8,7 @@ import { decideFailover } from "./decide.ts";
 import type { Peer, PeerJob } from "./peers.ts";
 
 const NOW = 1_000 * SECOND;
+const COVERED_SINCE = 1;
 
 /** Another region as us sees it. By default it is heard, runs its own count, and covers what us does. */
 interface Seen {
@@ -20,6 +21,8 @@ interface Seen {
   group?: Partial<GroupReport>;
   job?: Partial<PeerJob>;
   rollout?: number;
+  /** The drain of us that it has heard of. */
+  drain?: number;
 }
 
 interface World {
@@ -43,9 +46,10 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       RegionRecord.create({ Region, Unreachable: true, Since: NOW - seconds * SECOND, Failed: Region === us.failed }),
     ),
   ];
-  const report = (name: string, { runs = ownOf(name), covers = us.covers ?? [], group, rollout = 2 }: Seen) => {
+  const report = (name: string, seen: Seen) => {
+    const { runs = ownOf(name), covers = us.covers ?? [], group, rollout = 2, drain = COVERED_SINCE } = seen;
     const Groups = [{ Name: "web", Own: ownOf(name), Wanted: runs, Placed: runs, Healthy: runs, ...group }];
-    return JobReport.create({ Rollout: rollout, Covers: covers, Groups });
+    return JobReport.create({ Rollout: rollout, Covers: covers, Groups, Drains: { us: drain } });
   };
   const peer = (name: string, seen: Seen = {}): Peer => ({
     report: seen.silent ? undefined : RegionReport.create({ Now: NOW, Regions: records(name, seen) }),
@@ -69,7 +73,7 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       here: report("us", us),
       counts: new Map(names.map((name) => [name, new Map([["web", ownOf(name)]])])),
       before: {
-        Covers: (us.covers ?? []).map((Region) => ({ Region, Reason: "unreachable", Since: 0 })),
+        Covers: (us.covers ?? []).map((Region) => ({ Region, Reason: "unreachable", Since: COVERED_SINCE, Drain: 0 })),
         Extra: [{ Name: "web", Count: (us.runs ?? ownOf("us")) - ownOf("us") }],
       },
     },
@@ -127,6 +131,8 @@ test.each<[string, World, number]>([
   ["draining, while the others start", draining(2, { runs: 3, group: { Healthy: 2 } }), 2],
   ["draining, and one of them is healthy", draining(2, { runs: 3 }, full), 1],
   ["draining, and both are", draining(2, { runs: 3 }), 0],
+  ["draining, while the others still cover an earlier loss", draining(2, { runs: 3, drain: 0 }), 2],
+  ["draining, while the others still cover an earlier drain", draining(2, { runs: 3, drain: -1 }), 2],
   ["drained, and a task elsewhere restarts", draining(0, { runs: 3, group: { Healthy: 2 } }), 0],
   ["drained, and one link is bad", draining(0, { runs: 3 }, { runs: 3, ...silent }), 0],
   ["drained, and the others lose their room", draining(0, full), 2],

@@ -5,10 +5,11 @@
 // 2. The counts of covered regions that are not healthy are divided among the job's other regions.
 // 3. Another region is trusted with its share only while it is heard, covers the same regions and has room. Otherwise
 //    it counts with what it has placed, and the rest goes to the others.
-// 4. A count goes down only as far as healthy instances elsewhere make up for it.
+// 4. A count goes down only as far as healthy instances elsewhere make up for it. A draining region counts only those
+//    that were decided for this drain.
 // 5. A region that hears no majority changes nothing.
 
-import { type FailoverPolicy, regionsOf, SECOND } from "@steppe/model";
+import { type FailoverPolicy, own, regionsOf, SECOND } from "@steppe/model";
 import type { CoveredRegion, GroupReport, Job, JobFailover, JobReport } from "@steppe/proto";
 import { jobKey } from "@steppe/state";
 import { apportion } from "./apportion.ts";
@@ -63,21 +64,26 @@ interface Standing {
 /** Rule 1. */
 function standingOf(outlook: Outlook, { job, policy, here, before }: FailoverCase, name: string): Standing {
   const covered = before.Covers.find(({ Region }) => Region === name);
-  const coverFor = (Reason: string) => ({ Region: name, Reason, Since: covered?.Since ?? outlook.now });
+  const Since = covered?.Since ?? outlook.now;
+  const coverFor = (Reason: string, Drain: number) => ({ Region: name, Reason, Since, Drain });
   if (name === outlook.region) {
     const isDown = outlook.records.get(name)?.Draining ?? false;
-    return { name, cover: isDown ? coverFor("draining") : undefined, isDown, isHeard: true, report: here };
+    return { name, cover: isDown ? coverFor("draining", Since) : undefined, isDown, isHeard: true, report: here };
   }
   const peer = outlook.peers.get(name);
   const there = peer?.job(jobKey(job.Namespace, job.ID));
   const known = { name, isHeard: peer?.report !== undefined, report: there?.report };
   const reason = whyLost(outlook, name, there, policy);
-  if (reason !== undefined) return { ...known, cover: coverFor(reason), isDown: true };
+  if (reason !== undefined) return { ...known, cover: coverFor(reason, drainIn(known.report, name)), isDown: true };
   const healthyForMs = there !== undefined && there.report.Rollout >= here.Rollout ? there.healthyForMs : undefined;
   if (covered === undefined || (healthyForMs ?? -1) >= policy.failbackMs)
     return { ...known, cover: undefined, isDown: false };
   // A region that was removed will not return. One that only this region cannot reach may be healthy.
   return { ...known, cover: covered, isDown: peer === undefined || (known.isHeard && healthyForMs === undefined) };
+}
+
+function drainIn(report: JobReport | undefined, region: string): number {
+  return (report && own(report.Drains, region)) ?? 0;
 }
 
 function whyLost(
@@ -110,10 +116,13 @@ function extraOf(
   }));
   const shares = apportion(sum(down.map(countOf)), takers);
 
-  // Not relied on: what a region runs beyond its share, which it may be about to stop, and a region that is still
-  // covered, which may be flapping.
+  // Not relied on: what a region runs beyond its share, which it may be about to stop; a region that is still covered,
+  // which may be flapping; and one that has not heard of this drain, which may be failing back from an earlier loss.
+  const drain = down.find(({ name }) => name === outlook.region)?.cover?.Drain;
+  const isReliable = ({ name, cover, report }: Standing) =>
+    name !== outlook.region && !cover && (drain === undefined || drainIn(report, outlook.region) === drain);
   const healthyElsewhere = up.map((it) => {
-    const group = it.name === outlook.region || it.cover ? undefined : groupOf(it);
+    const group = isReliable(it) ? groupOf(it) : undefined;
     const extra = group === undefined ? 0 : Math.min(group.Healthy, group.Wanted) - group.Own;
     return Math.min(Math.max(extra, 0), shares.get(it.name) ?? 0);
   });

@@ -13,7 +13,7 @@ import {
 } from "@steppe/model";
 import { type Command, JobFailover, type ScaledRegion, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { FAILOVER_LOG_VERSION, type JobView, type StateView } from "@steppe/state";
+import { DRAIN_ID_LOG_VERSION, FAILOVER_LOG_VERSION, type JobView, type StateView } from "@steppe/state";
 import { declaredCounts, ownCounts } from "./counts.ts";
 import type { decideFailover } from "./decide.ts";
 import { PolledPeer } from "./peers.ts";
@@ -98,6 +98,7 @@ function changedDecisions(needs: FailoverNeeds, peers: Outlook["peers"], jobs: r
     const counts = new Map(regionsOf(job).map((name) => [name, ownCounts(view, entry, name)]));
     const decision = needs.decide(outlook, { job, policy, here: jobReportOf(view, entry), counts, before });
     const after = { ...none, ...decision, Scaled: scaledRegions(view, entry, peers, before) };
+    if (view.logVersion < DRAIN_ID_LOG_VERSION) after.Covers = after.Covers.map((it) => ({ ...it, Drain: 0 }));
     return sameMessage("JobFailover", before, after) ? [] : after;
   });
 }

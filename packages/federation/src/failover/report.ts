@@ -61,14 +61,16 @@ export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = 
     Own > 0 &&
     Placed === 0 &&
     (!view.nodes.usable.includes(1) || placementFailure(view, job, Name)?.NodesExhausted === 0);
+  const covers = view.failovers.get(entry.key)?.Covers ?? [];
   return {
     Namespace: job.Namespace,
     JobID: job.ID,
     Rollout: entry.rollout,
     Stopped: job.Stop,
     NoNodes: Groups.some(hasNoNode),
-    Covers: view.failovers.get(entry.key)?.Covers.map(({ Region }) => Region) ?? [],
+    Covers: covers.map(({ Region }) => Region),
     Groups,
+    Drains: Object.fromEntries(covers.flatMap(({ Region, Drain }) => (Drain === 0 ? [] : [[Region, Drain]]))),
   };
 }
 
