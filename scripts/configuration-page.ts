@@ -21,7 +21,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
 
   "ports.http": ["HTTP API. 0: the system chooses.", `${DEFAULTS.httpPort}`],
   "ports.rpc": ["gRPC.", `${DEFAULTS.rpcPort}`],
-  "addresses.http": ["Address to listen on for HTTP.", "`bind_addr`"],
+  "addresses.http": ["Addresses to listen on for HTTP, divided by spaces.", "`bind_addr`"],
   "addresses.rpc": ["Address to listen on for gRPC.", "`bind_addr`"],
   "advertise.http": ["`host` or `host:port` that others are told.", "what it listens on"],
   "advertise.rpc": ["The same for gRPC.", "what it listens on"],
@@ -118,6 +118,20 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.max_dynamic_port": ["Last port given to tasks.", `${client.dynamicPortMax}`],
   "client.cni_path": ["Folders of CNI plugins, divided by colons ([networks](drivers.md#networks)).", client.cniPath],
   "client.cni_config_dir": ["Where groups' `cni/NAME` are described.", client.cniConfigDir],
+  "client.host_volumes_dir": ["Where [dynamic host volumes](volumes.md) are made.", "`<data_dir>/host_volumes`"],
+  "client.host_volume_plugin_dir": ["Programs that make them.", "`<data_dir>/host_volume_plugins`"],
+  "client.common_plugin_dir": ["Its `secrets/` has providers for `secret` blocks.", "`<data_dir>/common_plugins`"],
+  "client.artifact.set_environment_variables":
+    "Variables of the agent that downloads get, divided by commas: `HTTPS_PROXY`, `SSL_CERT_FILE` and the like.",
+  "client.artifact.decompression_file_count_limit": ["Files that an archive may hold; 0: any number.", "4096"],
+  "client.template.vault_retry.attempts": [
+    "Retries of a denied or missing secret before a task that waits for it fails; 0: no end.",
+    "12",
+  ],
+  "telemetry.publish_allocation_metrics": [
+    "Adds [each task's usage](metrics.md) to the metrics.",
+    "false; `-dev`: true",
+  ],
   "client.gc_max_allocs": ["Ended allocations kept on the node.", `${client.gcMaxAllocs}`],
   "client.gc_interval": ["Time between two looks at how full the disk is.", time(client.gcIntervalMs)],
   "client.gc_disk_usage_threshold": [

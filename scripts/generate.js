@@ -128,7 +128,8 @@ function schemaSource(set, sources) {
   for (const file of set.file.filter((it) => it.package === "steppe.v1")) {
     for (const message of file.messageType ?? []) {
       const entries = Object.fromEntries((message.nestedType ?? []).map((it) => [it.name, it]));
-      messages[message.name] = (message.field ?? []).map((field) => fieldSchema(field, entries));
+      const shown = (message.field ?? []).filter((field) => !field.options?.["[steppe.v1.hidden]"]);
+      messages[message.name] = shown.map((field) => fieldSchema(field, entries));
     }
   }
   const imports = sources.map((file) => {

@@ -168,7 +168,7 @@ async function artifact(
   const destination = { root, path: join(root, "local") };
   const request = { source: `${address}/app.gz`, options, headers: {}, mode: "any", destination, scratch, limits };
   // The deadline is kept by the parent of the fetching process. The other replies are not worth a process each.
-  await (fault?.[0].startsWith("slow") ? fetchApart(request, false, clock, signal) : fetchArtifact(request));
+  await (fault?.[0].startsWith("slow") ? fetchApart(request, {}, clock, signal) : fetchArtifact(request));
   return readFileSync(join(destination.path, "app"), "utf8");
 }
 
@@ -210,8 +210,8 @@ const CLIENTS: readonly Client[] = [
   ["Vault", "/v1/secret", (w) => vaultAt(w.address).list("secret", "t", w.signal)],
   ["Vault", "/v1/secret/a", (w) => vaultAt(w.address).read("secret/a", "t", w.signal)],
   ["Vault write", "/v1/secret/a", (w) => vaultAt(w.address).write("secret/a", {}, "t", w.signal), /empty: 2|: null/],
-  ["Consul", "/v1/kv/a", (w) => consulAt(w.address).key("a", "").fetch(0, w.signal)],
-  ["Consul", "/v1/catalog/services", (w) => consulAt(w.address).services("").fetch(0, w.signal)],
+  ["Consul", "/v1/kv/a", (w) => consulAt(w.address).key("a", {}).fetch(0, w.signal)],
+  ["Consul", "/v1/catalog/services", (w) => consulAt(w.address).services({}).fetch(0, w.signal)],
   [
     "Consul",
     "/v1/health/service/db",
@@ -224,7 +224,7 @@ const CLIENTS: readonly Client[] = [
   [
     "Docker load",
     "/images/load",
-    (w) => new Engine(w.address, {}).upload("/images/load", Readable.from(["tar"])),
+    async (w) => void (await new Engine(w.address, {}).upload("/images/load", Readable.from(["tar"]))),
     ANY_BODY,
   ],
   ["Docker", "/containers/t-a/exec", exec],
@@ -254,7 +254,7 @@ test.for(CLIENTS)(
     world.fault = undefined;
     expect(await call(world)).toEqual(good);
     expect(region.errors).toEqual([]);
-    expect(world.requests.includes(REDIRECT_TARGET)).toBe(service === "artifact");
+    expect(world.requests.includes(REDIRECT_TARGET)).toBe(/artifact|login|HTTP check/.test(service));
   },
 );
 
@@ -277,7 +277,7 @@ const keepVaultToken: Loop = async ({ address, clock, dir, signal }) => {
 };
 
 const followKey: Loop = async ({ address, clock, signal }) => {
-  const query = consulAt(address).key("a", "");
+  const query = consulAt(address).key("a", {});
   const answers = new Answers({ changed: () => {}, clock, random: seededRandom(), logger: silent });
   signal.addEventListener("abort", () => answers.close());
   answers.follow(new Map([[query.name, query]]), false);
@@ -353,7 +353,7 @@ test.for(LOOPS)("%s, %s: the loop acts on no bad reply, and recovers", async ([,
 
 test.each([200, 404])("Consul: status %i without an index is not taken for a missing key", async (status) => {
   using server = await serve((_, response) => response.writeHead(status).end("[]"));
-  await expect(consulAt(server.address).key("a", "").fetch(0, new AbortController().signal)).rejects.toThrow(
+  await expect(consulAt(server.address).key("a", {}).fetch(0, new AbortController().signal)).rejects.toThrow(
     "X-Consul-Index",
   );
 });

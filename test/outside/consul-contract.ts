@@ -24,13 +24,13 @@ export function consulContract(consul: () => ConsulUnderTest): void {
   });
 
   test("Consul: refuses an unknown token", async () => {
-    await expect(consulAt(consul().address, "wrong").key("a", "").fetch(0, signal)).rejects.toMatchObject({
+    await expect(consulAt(consul().address, "wrong").key("a", {}).fetch(0, signal)).rejects.toMatchObject({
       status: 403,
     });
   });
 
   test("Consul: a query for a missing key has an index, from which it follows the key", async () => {
-    const query = api().key("late", "");
+    const query = api().key("late", {});
     const missing = await query.fetch(0, signal);
     const [found] = await Promise.all([query.fetch(missing.index, signal), consul().setKey("late", "é")]);
     expect([missing.value, found.value]).toEqual([undefined, "é"]);
@@ -40,11 +40,11 @@ export function consulContract(consul: () => ConsulUnderTest): void {
   test("Consul: keys below a prefix are sorted, and may be empty", async () => {
     await consul().setKey("app/b", "");
     await consul().setKey("app/a/x", "1");
-    expect((await api().keys("app/", "").fetch(0, signal)).value).toEqual([
+    expect((await api().keys("app/", {}).fetch(0, signal)).value).toEqual([
       { key: "app/a/x", value: "1" },
       { key: "app/b", value: "" },
     ]);
-    expect((await api().keys("none/", "").fetch(0, signal)).value).toEqual([]);
+    expect((await api().keys("none/", {}).fetch(0, signal)).value).toEqual([]);
   });
 
   test("Consul: a service is registered, found by its tag, given its check's status, and deregistered", async () => {
@@ -64,8 +64,8 @@ export function consulContract(consul: () => ConsulUnderTest): void {
     await expect.poll(status, patience).toBe("critical");
     expect(await tagged("v1")).toMatchObject([{ Service: { ID: "web-1", Service: "web", Port: 80, Meta } }]);
     expect(await tagged("v2")).toEqual([]);
-    expect((await api().services("").fetch(0, signal)).value).toMatchObject({ web: ["v1"] });
-    registry.report("script", true, "");
+    expect((await api().services({}).fetch(0, signal)).value).toMatchObject({ web: ["v1"] });
+    registry.report("script", "passing", "");
     await expect.poll(status, patience).toBe("passing");
     registry.offer("alloc", []);
     await expect.poll(() => tagged(""), patience).toEqual([]);

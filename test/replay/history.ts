@@ -307,7 +307,7 @@ function drain(it: Recorder): void {
   withNode(it, (NodeID) => {
     const spec = { Deadline: it.draw(3) * MINUTE, IgnoreSystemJobs: it.draw(2) === 0 };
     const DrainSpec = it.draw(3) === 0 ? undefined : spec;
-    const value = { NodeID, DrainSpec, MarkEligible: it.draw(2) === 0, Meta: { why: "history" } };
+    const value = { NodeID, DrainSpec, AccessorID: "", MarkEligible: it.draw(2) === 0, Meta: { why: "history" } };
     it.run({ $case: "UpdateNodeDrain", value });
   });
 }

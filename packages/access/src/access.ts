@@ -27,6 +27,8 @@ export interface Bearer {
   readonly workload?: Workload;
   /** Other regions do not know it: a local token, or the identity of a task. */
   readonly isLocal?: boolean;
+  /** Of its token. */
+  readonly accessorId?: string | undefined;
 }
 
 /**
@@ -40,12 +42,14 @@ export class Access {
   readonly isManagement: boolean;
   /** Undefined for people and programs outside. */
   readonly workload: Workload | undefined;
+  readonly accessorId: string | undefined;
   readonly #isLocal: boolean;
   readonly #grants = new Map<Scope, Grants>();
 
-  constructor(isManagement: boolean, rules: readonly Rule[], { workload, isLocal = false }: Bearer = {}) {
+  constructor(isManagement: boolean, rules: readonly Rule[], { workload, isLocal = false, accessorId }: Bearer = {}) {
     this.isManagement = isManagement;
     this.workload = workload;
+    this.accessorId = accessorId;
     this.#isLocal = isLocal;
     for (const rule of rules) this.#add(rule);
     for (const { globs } of this.#grants.values()) globs.sort(closestFirst);

@@ -1,3 +1,3 @@
 export { Access, denied } from "./access.ts";
 export type { Scope } from "./capabilities.ts";
-export { parseRules, type Rule, variableName } from "./rules.ts";
+export { describeRules, parseRules, type Rule, variableName } from "./rules.ts";

@@ -40,6 +40,32 @@ export function parseRules(text: string, { strict }: { readonly strict: boolean 
   return rules;
 }
 
+/** As Nomad's `RulesJSON`, which its web page reads. */
+export function describeRules(rules: readonly Rule[]): object {
+  const of = (scope: Scope) => rules.filter((it) => it.scope === scope);
+  const listed = <T>(items: T[]) => (items.length === 0 ? null : items);
+  const named = (it: Rule) => ({ Name: it.pattern, Policy: it.policy, Capabilities: it.capabilities });
+  const single = (scope: Scope) => of(scope).map(({ policy }) => ({ Policy: policy }))[0] ?? null;
+  const variablesIn = (namespace: string) => {
+    const prefix = variableName(namespace, "");
+    const inside = of("variables").filter(({ pattern }) => pattern.startsWith(prefix));
+    const Paths = listed(
+      inside.map((it) => ({ PathSpec: it.pattern.slice(prefix.length), Capabilities: it.capabilities })),
+    );
+    return Paths && { Paths };
+  };
+  return {
+    Namespaces: listed(of("namespace").map((it) => ({ ...named(it), Variables: variablesIn(it.pattern) }))),
+    NodePools: listed(of("node_pool").map(named)),
+    HostVolumes: listed(of("host_volume").map(named)),
+    Agent: single("agent"),
+    Node: single("node"),
+    Operator: single("operator"),
+    Quota: single("quota"),
+    Plugin: single("plugin"),
+  };
+}
+
 function parsed(text: string): ReturnType<typeof parseHcl> {
   try {
     return parseHcl(text, text.trimStart().startsWith("{") ? "rules.json" : "rules.hcl", { dialect: "hcl1" });

@@ -20,7 +20,7 @@ export interface ControlParts {
   client(): NodeAgent | undefined;
   readonly early: EarlyServers;
   reload(): Promise<void>;
-  metrics(): MetricsSnapshot;
+  metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
 }
 
 /** Servers that users name before there is a node agent to tell. */

@@ -4,7 +4,7 @@ import { type Clock, formatTime } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import type { Member } from "@steppe/proto";
 import type { Figures } from "@steppe/server";
-import type { AgentConfig } from "./config/index.ts";
+import { type AgentConfig, formatEndpoint } from "./config/index.ts";
 
 /** A figure of one part of the process, read when it is asked for. */
 export interface Reading {
@@ -23,7 +23,7 @@ export interface InformationSources {
   clientHealth(): { ok: boolean; message: string } | undefined;
   /** By section, as /v1/agent/self shows them. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
-  readings(): readonly Reading[];
+  readings(): Promise<readonly Reading[]>;
   jobGauges(): GaugeTable;
   readonly figures: Pick<Figures, "counters" | "samples">;
 }
@@ -43,29 +43,63 @@ export function agentInformation(sources: InformationSources): AgentInformation 
 
 function selfBody({ config, member, stats }: InformationSources): object {
   const { name, region, datacenter, dataDir, bindAddr, ports, logLevel, server, client, nats } = config;
+  const { addresses, advertise, acl, tls } = config;
   const own = member();
   return {
     config: {
       Name: name,
+      NodeName: name,
       Region: region,
       Datacenter: datacenter,
       DataDir: dataDir,
       BindAddr: bindAddr,
       LogLevel: logLevel.toUpperCase(),
+      LogJson: config.logJson,
       DevMode: config.dev,
+      EnableDebug: config.enableDebug,
       Ports: { HTTP: ports.http, RPC: ports.rpc },
-      Server: { Enabled: server.enabled, NumSchedulers: server.numSchedulers },
-      Client: { Enabled: client.enabled, NodeClass: client.nodeClass, NodePool: client.nodePool },
+      Addresses: { HTTP: [addresses.http, ...config.moreHttpAddresses].join(" "), RPC: addresses.rpc },
+      AdvertiseAddrs: { HTTP: formatEndpoint(advertise.http), RPC: formatEndpoint(advertise.rpc) },
+      Server: {
+        Enabled: server.enabled,
+        NumSchedulers: server.numSchedulers,
+        AuthoritativeRegion: acl.authoritativeRegion,
+      },
+      Client: {
+        Enabled: client.enabled,
+        NodeClass: client.nodeClass,
+        NodePool: client.nodePool,
+        Servers: client.servers,
+        Meta: client.meta,
+      },
+      TLSConfig: {
+        EnableHTTP: tls?.http ?? false,
+        EnableRPC: tls?.rpc ?? false,
+        VerifyHTTPSClient: tls?.verifyHttpsClient ?? false,
+      },
+      Telemetry: {
+        PrometheusMetrics: true,
+        PublishNodeMetrics: true,
+        PublishAllocationMetrics: config.publishesAllocationMetrics,
+      },
+      Consuls: config.consul ? [{ Name: "default", Addr: config.consul.address }] : [],
+      Vaults: config.vault ? [{ Name: "default", Enabled: true, Addr: config.vault.address }] : [],
       Nats: nats === undefined ? null : { Replicas: nats.replicas },
       Version: { Version: API_VERSION, VersionMetadata: `steppe-${STEPPE_VERSION}` },
-      ACL: { Enabled: false },
+      ACL: { Enabled: acl.enabled },
     },
     member: { Name: own.Name, Addr: own.Address, Port: own.GrpcPort, Status: own.Status, Tags: own.Tags },
     stats: { ...stats(), runtime: { version: process.version, arch: process.arch, kernel: process.platform } },
   };
 }
 
-function metricsBody({ clock, readings, jobGauges, config, figures }: InformationSources): MetricsSnapshot {
+async function metricsBody({
+  clock,
+  readings,
+  jobGauges,
+  config,
+  figures,
+}: InformationSources): Promise<MetricsSnapshot> {
   const { rss, heapUsed } = process.memoryUsage();
   const cpu = process.cpuUsage();
   const own: Reading[] = [
@@ -76,7 +110,7 @@ function metricsBody({ clock, readings, jobGauges, config, figures }: Informatio
     { name: "steppe.runtime.uptime_seconds", value: process.uptime() },
     { name: "steppe.runtime.event_loop_utilization", value: performance.eventLoopUtilization().utilization },
   ];
-  const gauges = [...own, ...readings()].map(
+  const gauges = [...own, ...(await readings())].map(
     ({ name, labels, value }): Gauge => ({ Name: name, Labels: { host: config.name, ...labels }, Value: value }),
   );
   const labels = { host: config.name };

@@ -1,10 +1,11 @@
 // What an agent's figures are read from, at the moment they are asked for.
 
-import { freemem, totalmem } from "node:os";
+import { logReplicas } from "@steppe/api";
 import type { NodeAgent } from "@steppe/client";
 import type { BrokerStats } from "@steppe/control";
-import type { GaugeRow, GaugeTable } from "@steppe/http";
-import { type Clock, knownRegions, own, setOwn } from "@steppe/model";
+import { type GaugeRow, type GaugeTable, regionHealth } from "@steppe/http";
+import { type Clock, formatDuration, knownRegions, own, setOwn } from "@steppe/model";
+import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
 import type { Reading } from "./agent-information.ts";
@@ -12,6 +13,7 @@ import type { Server } from "./server/server.ts";
 
 /** Without word from the log for so long, a server can take no writes. */
 const SILENCE_MAX_MS = 10_000;
+const REPLICAS_WAIT_MS = 500;
 
 export function serverHealth(server: Server | undefined, clock: Clock): { ok: boolean; message: string } {
   if (server === undefined) return { ok: false, message: "starting" };
@@ -32,6 +34,7 @@ export function serverHealth(server: Server | undefined, clock: Clock): { ok: bo
 export function stats(
   server: Server | undefined,
   client: NodeAgent | undefined,
+  clock: Clock,
 ): Record<string, Record<string, string>> {
   const sections: Record<string, Record<string, string>> = {};
   if (server !== undefined) {
@@ -44,23 +47,38 @@ export function stats(
       applied_index: String(view.index),
       blocking_queries: String(watches.waiting),
     };
+    // `nomad check` reads it.
+    sections.raft = { num_peers: String(ownRegion(server, clock).length - 1), applied_index: String(view.index) };
   }
   if (client !== undefined) {
-    const { server: talksTo, running, terminal, heartbeats } = client.stats();
+    const { server: talksTo, running, terminal, heartbeats, silentMs, heartbeatTtlMs } = client.stats();
     sections.client = {
       node_id: client.nodeId,
       known_servers: talksTo,
       num_allocations: String(running + terminal),
       heartbeats: String(heartbeats),
+      last_heartbeat: formatDuration(Math.round(silentMs) * 1e6),
+      heartbeat_ttl: formatDuration(Math.round(heartbeatTtlMs) * 1e6),
     };
   }
   return sections;
 }
 
-export function readings(server: Server | undefined, client: NodeAgent | undefined): Reading[] {
+function ownRegion({ directory }: Server, clock: Clock): Member[] {
+  return directory
+    .members(clock.monotonicMs())
+    .filter((it) => it.Region === directory.self().Region && it.Status !== "left");
+}
+
+export async function readings(
+  server: Server | undefined,
+  client: NodeAgent | undefined,
+  ofTasks: boolean,
+  clock: Clock,
+): Promise<Reading[]> {
   return [
-    ...(server === undefined ? [] : serverReadings(server)),
-    ...(client === undefined ? [] : clientReadings(client)),
+    ...(server === undefined ? [] : [...serverReadings(server), ...(await autopilotReadings(server, clock))]),
+    ...(client === undefined ? [] : await clientReadings(client, ofTasks)),
   ];
 }
 
@@ -89,6 +107,18 @@ function serverReadings({ opened, directory, leadership, duties, workers, keys }
   ];
 }
 
+/** Nothing while another server leads. A log that does not answer in time counts as unhealthy. */
+async function autopilotReadings(server: Server, clock: Clock): Promise<Reading[]> {
+  if (server.leadership.term === undefined) return [];
+  const { log, view } = server.opened.replica;
+  const replicas = await logReplicas(log, "", AbortSignal.timeout(REPLICAS_WAIT_MS)).catch(() => undefined);
+  const health = replicas && regionHealth(ownRegion(server, clock), replicas, view.autopilotConfiguration);
+  return [
+    { name: "nomad.nomad.autopilot.healthy", value: health?.isWhole ? 1 : 0 },
+    { name: "nomad.nomad.autopilot.failure_tolerance", value: health?.tolerance ?? 0 },
+  ];
+}
+
 /** Nothing while another server leads. */
 function brokerReadings(broker: BrokerStats | undefined): Reading[] {
   if (broker === undefined) return [];
@@ -102,6 +132,8 @@ function brokerReadings(broker: BrokerStats | undefined): Reading[] {
     { name: "nomad.nomad.broker.total_pending", value: broker.waiting },
     { name: "nomad.nomad.broker.total_waiting", value: broker.delayed },
     { name: "nomad.nomad.blocked_evals.total_blocked", value: broker.blocked },
+    // Plans wait in no queue of their own: each is checked as its log entry is applied.
+    { name: "nomad.nomad.plan.queue_depth", value: 0 },
     ...byType,
   ];
 }
@@ -139,17 +171,10 @@ export function jobGauges(server: Server | undefined, host: string): GaugeTable 
   return { Names: COUNTS.map((count) => `nomad.nomad.job_summary.${count.toLowerCase()}`), Rows: rows };
 }
 
-function clientReadings(client: NodeAgent): Reading[] {
-  const { running, terminal, unacknowledged } = client.stats();
-  const labels = { node_id: client.nodeId };
-  return [
-    { name: "nomad.client.allocations.running", value: running, labels },
-    { name: "nomad.client.allocations.terminal", value: terminal, labels },
-    { name: "nomad.client.uptime", value: process.uptime(), labels },
-    { name: "nomad.client.host.memory.total", value: totalmem(), labels },
-    { name: "nomad.client.host.memory.free", value: freemem(), labels },
-    { name: "steppe.client.updates.unacknowledged", value: unacknowledged, labels },
-  ];
+async function clientReadings(client: NodeAgent, ofTasks: boolean): Promise<Reading[]> {
+  const value = client.stats().unacknowledged;
+  const own = { name: "steppe.client.updates.unacknowledged", value, labels: { node_id: client.nodeId } };
+  return [...(await client.gauges(ofTasks)), own];
 }
 
 /** The label is `peer`, because `region=*` labels every figure with the region that reports it. */

@@ -1,7 +1,8 @@
 // An agent process: a server, a node agent, or both, behind one HTTP API.
 
+import { once } from "node:events";
 import { chmod, mkdir, mkdtemp } from "node:fs/promises";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createServer, type Server as NetServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type AgentAnswerer, type Api, accessOf, apiOver, servicesOf } from "@steppe/api";
@@ -89,6 +90,8 @@ interface Running {
   readonly regions: RegionOpener;
   readonly jobFiles: JobFileReader;
   httpPort: number;
+  /** For the addresses of the HTTP API beyond the first. */
+  readonly moreListeners: NetServer[];
   rpcListener?: GrpcListener;
   keeper?: ServerKeeper;
   copies?: Copies;
@@ -152,6 +155,7 @@ export async function startAgent(
     regions,
     jobFiles: new JobFileReader(config.region),
     httpPort: 0,
+    moreListeners: [],
   };
   const https = config.tls?.http && identity ? { identity, verifyClient: config.tls.verifyHttpsClient } : undefined;
   const onChange = (listener: (changed: ChangeableOptions) => void) => void listeners.push(listener);
@@ -180,6 +184,7 @@ export async function startAgent(
     const handedOver = running.keeper?.handOver();
     await running.client?.stop();
     await taskApi.close();
+    for (const listener of running.moreListeners) listener.close();
     await app.close();
     await handedOver;
     running.copies?.close();
@@ -204,6 +209,11 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
   const { config } = running;
   await app.listen({ host: config.addresses.http, port: config.ports.http });
   running.httpPort = (app.server.address() as AddressInfo).port;
+  for (const host of config.moreHttpAddresses) {
+    const listener = createServer({ noDelay: true }, (socket) => app.server.emit("connection", socket));
+    running.moreListeners.push(listener);
+    await once(listener.listen(running.httpPort, host), "listening");
+  }
   running.logger.info({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
   const port = config.advertise.http.port || running.httpPort;
   const http = formatEndpoint({ host: config.advertise.http.host, port });
@@ -285,8 +295,8 @@ function httpNeeds(running: Running): HttpNeeds {
         config.client.enabled
           ? { ok: running.client !== undefined, message: running.client ? "ok" : "starting" }
           : undefined,
-      stats: () => stats(server(), running.client),
-      readings: () => readings(server(), running.client),
+      stats: () => stats(server(), running.client, clock),
+      readings: () => readings(server(), running.client, config.publishesAllocationMetrics, clock),
       jobGauges: () => jobGauges(server(), config.name),
       figures: running.meter,
     }),

@@ -98,6 +98,7 @@ function clientParams(config: AgentConfig, servers: readonly string[], httpAddre
       inodesMax: client.gc.inodeUsageThreshold,
     },
     cni: client.cni,
+    ...client.forTasks,
     consul: config.consul,
     vault: config.vault,
   };

@@ -14,7 +14,7 @@ export async function hostFacts(agentId: string, dataDir: string): Promise<objec
       OS: `${platform()} ${release()} ${arch()} ${version()}`,
       Network: Object.entries(networkInterfaces()).map(([name, addresses = []]) => ({
         name,
-        address: addresses.map(({ cidr, address }) => cidr ?? address),
+        address: addresses.map(({ cidr, address }) => cidr ?? address).join(" "),
       })),
       ResolvConf: await textOf("/etc/resolv.conf"),
       Hosts: await textOf("/etc/hosts"),
@@ -31,8 +31,8 @@ async function textOf(file: string): Promise<string> {
 
 async function diskOf(path: string): Promise<object> {
   if (path === "") return {};
-  const { bsize, blocks, bavail } = await statfs(path);
+  const { bsize, blocks, bfree } = await statfs(path);
   return {
-    [path]: { DiskMB: Math.floor((bsize * blocks) / MIB), UsedMB: Math.floor((bsize * (blocks - bavail)) / MIB) },
+    [path]: { DiskMB: Math.floor((bsize * blocks) / MIB), UsedMB: Math.floor((bsize * (blocks - bfree)) / MIB) },
   };
 }

@@ -2,6 +2,7 @@ export { startAgent } from "./agent.ts";
 export { connectOverGrpc } from "./client.ts";
 export type { AgentConfig } from "./config/config.ts";
 export { devConfig, loadConfig } from "./config/load.ts";
+export type { ConfigOverrides } from "./config/overrides.ts";
 export { runAgent } from "./run-agent.ts";
 export { runSimulatedNodes } from "./run-simulated-nodes.ts";
 export { runWorker } from "./run-worker.ts";

@@ -3,7 +3,7 @@
 import type { Call, CallerAccess, Clock } from "@steppe/model";
 import { type Command, type Outcome, type QueryMeta, QueryOptions, type WriteOptions } from "@steppe/proto";
 import { foundIn, inNamespace, namespaceOf, type Reader, type Writer } from "@steppe/server";
-import type { StateView, TableName } from "@steppe/state";
+import { AUTHORS_LOG_VERSION, type StateView, type TableName } from "@steppe/state";
 import type { Found, WatchKey } from "@steppe/watch";
 import { FoundOnce } from "./lists/found-once.ts";
 import { createPager, type Page, type Pager, type Paging } from "./lists/paging.ts";
@@ -139,6 +139,11 @@ export class WriteCall extends ReadCall {
     super(...rest);
     this.#writer = writer;
     this.options = rest[1].Write;
+  }
+
+  /** The accessor of the caller's token, to be stored with what it changes; empty where that cannot be. */
+  get author(): string {
+    return this.view.logVersion >= AUTHORS_LOG_VERSION ? (this.access?.accessorId ?? "") : "";
   }
 
   /**

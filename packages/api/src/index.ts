@@ -17,4 +17,5 @@ export { createNodeAgents } from "./node-agents/node-agents.ts";
 export { NodeCalls, noPathToNode } from "./node-agents/node-calls.ts";
 export { NodeStreams } from "./node-agents/node-streams.ts";
 export { createPipeline } from "./pipeline.ts";
+export { logReplicas } from "./resources/operator.ts";
 export { type AgentAnswerer, createServerCalls } from "./server-calls.ts";

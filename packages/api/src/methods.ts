@@ -10,6 +10,7 @@ import { deployments } from "./resources/deployments.ts";
 import { evaluations } from "./resources/evaluations.ts";
 import { events } from "./resources/events.ts";
 import { federation } from "./resources/federation.ts";
+import { hostVolumes } from "./resources/host-volumes.ts";
 import { jobLaunches } from "./resources/job-launches.ts";
 import { jobReads } from "./resources/job-reads.ts";
 import { jobRegions } from "./resources/job-regions.ts";
@@ -39,6 +40,7 @@ const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Servic
   evaluations,
   events,
   federation,
+  hostVolumes,
   jobs: { ...jobReads, ...jobRegions, ...jobRegistration, ...jobLaunches, ...jobVersions, ...jobScaling, ...jobRoom },
   keyring,
   namespaces,

@@ -4,7 +4,7 @@
 // is the outbox's; the connection is the session's.
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Clock, type Logger, pause, type Random } from "@steppe/model";
+import { type Clock, coreSpeed, type Logger, pause, type Random } from "@steppe/model";
 import {
   AllocationUpdate,
   type AssignedAllocation,
@@ -32,7 +32,9 @@ import type { Connect } from "./needs.ts";
 import { CniNetworks } from "./networks/cni-networks.ts";
 import { hostNetworks } from "./networks/host-networks.ts";
 import { NodeMetadata } from "./node-metadata.ts";
+import { type NodeGauge, nodeGauges, taskGauges } from "./node-metrics.ts";
 import { NodeSession } from "./node-session.ts";
+import { HostMeter } from "./requests/host-stats.ts";
 import { createAnswerer, type NodeAccess } from "./requests/methods.ts";
 import { RequestServer } from "./requests/request-server.ts";
 import { AllocRunner, type AllocRunnerParts } from "./runner/alloc-runner.ts";
@@ -43,6 +45,7 @@ import { ServerPool } from "./server-pool.ts";
 import { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
 import type { RegionReads } from "./template/queries.ts";
 import { VaultApi } from "./vault/vault-api.ts";
+import { DynamicVolumes } from "./volumes/dynamic-volumes.ts";
 
 export interface AgentParts {
   readonly config: ClientConfig;
@@ -61,6 +64,9 @@ export interface AgentParts {
 export interface AgentStats {
   readonly server: string;
   readonly heartbeats: number;
+  /** Since a server last answered, and how long that may be. */
+  readonly silentMs: number;
+  readonly heartbeatTtlMs: number;
   /** Not terminal. */
   readonly running: number;
   readonly terminal: number;
@@ -77,6 +83,8 @@ export interface NodeAgent {
   /** `drain`: ends the tasks first. Otherwise they run on, unless the configuration says they are killed. */
   stop(options?: { readonly drain?: boolean }): Promise<void>;
   stats(): AgentStats;
+  /** `ofTasks`: also what each task uses. */
+  gauges(ofTasks: boolean): Promise<NodeGauge[]>;
   /** gRPC addresses of the servers it may talk to. */
   servers(): readonly string[];
   setServers(addresses: readonly string[]): void;
@@ -123,6 +131,8 @@ class Agent implements NodeAgent {
   readonly #requests: RequestServer;
   /** What users set of the node's metadata while it runs; null takes away what the configuration gives. */
   readonly #dynamicMeta: NodeMetadata;
+  readonly #volumes: DynamicVolumes;
+  readonly #hostMeter: HostMeter;
   readonly #closing = new AbortController();
   /** Files are removed one allocation after the other: others wait for the same disk. */
   #removals: Promise<void> = Promise.resolve();
@@ -142,6 +152,8 @@ class Agent implements NodeAgent {
     this.#pool = new ServerPool(this.#config.servers, parts.connect, clock, random);
     this.#dynamicMeta = new NodeMetadata(this.#config.stateDir, this.node.Meta);
     this.node.Meta = this.#dynamicMeta.effective();
+    this.#volumes = new DynamicVolumes(this.node, this.#config.stateDir, this.#config.volumeFolders, logger);
+    this.#hostMeter = new HostMeter(this.#config.allocDir, coreSpeed(this.node.NodeResources), clock);
     this.#requests = new RequestServer({
       identity: identityOf(this.node),
       pool: this.#pool,
@@ -161,6 +173,9 @@ class Agent implements NodeAgent {
       allocDir: this.#config.allocDir,
       hostEnv: this.#config.hostEnv,
       secretsTmpfs: this.#config.secretsTmpfs,
+      pluginDir: this.#config.pluginDir,
+      refusalsMax: this.#config.refusalsMax,
+      artifacts: this.#config.artifacts,
       networks: { own, cni: own && new CniNetworks(cni, own) },
       maxKillTimeoutMs: this.#config.maxKillTimeoutMs,
       drivers: createDrivers({
@@ -208,6 +223,7 @@ class Agent implements NodeAgent {
     if (networks.cni !== undefined) await noteCni(this.node, networks.cni);
     const { signal } = this.#closing;
     await Promise.all([
+      this.#volumes.restore(),
       watchDrivers(this.node, drivers.values(), hasNetworks, tellServers, clock, signal),
       watchNeighbours(this.node, { consul: consul?.api, vault }, tellServers, clock, signal),
     ]);
@@ -277,10 +293,20 @@ class Agent implements NodeAgent {
     return {
       server: this.#pool.current,
       heartbeats: this.#session?.heartbeats ?? 0,
+      silentMs: this.#session?.silentMs ?? 0,
+      heartbeatTtlMs: this.#session?.ttlMs ?? 0,
       running: all.length - terminal,
       terminal,
       unacknowledged: this.#outbox.size,
     };
+  }
+
+  async gauges(ofTasks: boolean): Promise<NodeGauge[]> {
+    const runners = [...this.#runners.values()];
+    const running = ofTasks ? runners.filter(({ terminal }) => !terminal) : [];
+    const [host, ...tasks] = await Promise.all([this.#hostMeter.read(), ...running.map(taskGauges)]);
+    const SchedulingEligibility = this.#session?.ineligible.includes(this.node.ID) ? "ineligible" : "eligible";
+    return [...nodeGauges({ ...this.node, Status: "ready", SchedulingEligibility }, host, runners), ...tasks.flat()];
   }
 
   async #lastWords(): Promise<void> {
@@ -406,8 +432,12 @@ class Agent implements NodeAgent {
 
   #access(): NodeAccess {
     return {
-      allocDir: this.#config.allocDir,
       clock: this.#parts.clock,
+      hostStats: () => this.#hostMeter.read(),
+      changeVolume: async (action, volume) => {
+        await this.#volumes.change(action, volume);
+        await this.#session?.refresh();
+      },
       ...(this.#parts.answer && { agent: this.#parts.answer }),
       find: (id) => this.#runners.get(id),
       collect: (id) => this.#collect(id),

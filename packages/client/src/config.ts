@@ -64,6 +64,20 @@ export interface ClientConfig {
   /** Default: none. */
   readonly consul?: ConsulConfig | undefined;
   readonly vault?: VaultConfig | undefined;
+  /** Holds `secrets/PROVIDER`; default `<dataDir>/common_plugins`. */
+  readonly pluginDir?: string;
+  /** Tries after which Vault's refusal of a secret fails a task that waits to start; 0: never. Default 12. */
+  readonly refusalsMax?: number | undefined;
+  readonly artifacts?: ArtifactConfig;
+  /** Of dynamic host volumes. Where empty: `<dataDir>/host_volumes` and `<dataDir>/host_volume_plugins`. */
+  readonly volumeFolders?: { readonly volumesDir: string; readonly pluginDir: string };
+}
+
+export interface ArtifactConfig {
+  /** Variables of the agent that fetches get too, such as those of a proxy. */
+  readonly environment: readonly string[];
+  /** In an archive; default 4096. */
+  readonly filesMax?: number | undefined;
 }
 
 export interface CniPlace {
@@ -116,7 +130,7 @@ const CONNECT_META = {
   "connect.proxy_concurrency": "1",
 };
 
-export const DRIVER_NAMES = ["docker", "exec", "java", "raw_exec", "mock_driver"] as const;
+export const DRIVER_NAMES = ["docker", "podman", "exec", "java", "raw_exec", "mock_driver"] as const;
 export type DriverName = (typeof DRIVER_NAMES)[number];
 
 export type CompiledConfig = Readonly<Omit<Required<ClientConfig>, "reserved">> & {
@@ -161,5 +175,12 @@ export function compileConfig(config: ClientConfig, hostname: string): CompiledC
     cni: config.cni ?? { path: "", configDir: "" },
     consul: config.consul,
     vault: config.vault,
+    pluginDir: config.pluginDir || join(config.dataDir, "common_plugins"),
+    volumeFolders: {
+      volumesDir: config.volumeFolders?.volumesDir || join(config.dataDir, "host_volumes"),
+      pluginDir: config.volumeFolders?.pluginDir || join(config.dataDir, "host_volume_plugins"),
+    },
+    refusalsMax: config.refusalsMax,
+    artifacts: config.artifacts ?? { environment: [] },
   };
 }

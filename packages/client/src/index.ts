@@ -8,6 +8,8 @@ export {
   type VaultConfig,
 } from "./config.ts";
 export { chooseDrivers, type DriverChoice } from "./drivers/choose-drivers.ts";
-export { excerpt, readBody, replyTo } from "./http-reply.ts";
+export { excerpt, readBody } from "./http-reply.ts";
+export { requestOutside } from "./http-request.ts";
 export type { Connect, NodeAgentServer } from "./needs.ts";
 export { type SimulatedNodes, type SimulatedStats, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";
+export { renderAddressTemplate } from "./template/functions/sockaddr.ts";

@@ -51,8 +51,8 @@ export function writeInside(root: string, path: string, content: string | Uint8A
   });
 }
 
-/** The file's text. Throws when it is outside of `root`, by its path or through a link, is no file, or is too large. */
-export function readInside(root: string, path: string, bytesMax: number): string {
+/** Throws when the file is outside of `root`, by its path or through a link, is no file, or is too large. */
+export function readInside(root: string, path: string, bytesMax: number): Buffer {
   // Not held up by a pipe that nobody writes to.
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
@@ -62,9 +62,26 @@ export function readInside(root: string, path: string, bytesMax: number): string
     const info = fstatSync(file);
     if (!info.isFile()) throw new Error(`${path} is not a file`);
     if (info.size > bytesMax) throw new Error(`${path} is larger than ${bytesMax} bytes`);
-    return readFileSync(file, "utf8");
+    return readFileSync(file);
   } finally {
     closeSync(file);
+  }
+}
+
+/** False, and nothing changes, unless the path is a file inside `root`. */
+export function makeExecutableInside(root: string, path: string): boolean {
+  if (!isInside(root, path)) return false;
+  let file: number | undefined;
+  try {
+    file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    const info = fstatSync(file);
+    if (!info.isFile() || !isInside(realpathSync(root), realpathSync(pinned(file, path)))) return false;
+    if ((info.mode & 0o555) !== 0o555) fchmodSync(file, (info.mode & 0o777) | 0o555);
+    return true;
+  } catch {
+    return false;
+  } finally {
+    if (file !== undefined) closeSync(file);
   }
 }
 

@@ -48,6 +48,8 @@ export class NodeSession {
   #lostIndex = 0;
   #heartbeats = 0;
   #heardMs: number;
+  /** As of the last heartbeat. */
+  ineligible: readonly string[] = [];
 
   /** `seenIndex`: the log index that an earlier life of the agent is known to have seen. */
   constructor(parts: NodeSessionParts, seenIndex = 0) {
@@ -60,6 +62,10 @@ export class NodeSession {
   /** Since a server last answered. */
   get silentMs(): number {
     return this.#parts.clock.monotonicMs() - this.#heardMs;
+  }
+
+  get ttlMs(): number {
+    return this.#ttlMs;
   }
 
   get heartbeats(): number {
@@ -124,6 +130,7 @@ export class NodeSession {
         async () => {
           const response = await pool.call(this.#closing.signal, (server, signal) => server.heartbeat(request, signal));
           this.#heartbeats += 1;
+          this.ineligible = response.IneligibleNodeIDs;
           this.#heard(response);
           await this.#registerAgain(response.UnknownNodeIDs);
           // Where all servers fail, the first that is well again has to hear of the nodes before they are missed.

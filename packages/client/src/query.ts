@@ -4,4 +4,9 @@ export interface Query<T = unknown> {
   readonly name: string;
   /** Resolves when it has changed after `index`, or some time has passed; 0: at once. */
   fetch(index: number, signal: AbortSignal): Promise<{ readonly index: number; readonly value: T }>;
+  /** Whether Vault revokes the value with the token that read it. */
+  endsWithToken?(value: T): boolean;
 }
+
+/** The service answered, and said no. Unlike an outage, that is not tried for ever before a task's start. */
+export class Refusal extends Error {}

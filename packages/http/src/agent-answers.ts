@@ -13,7 +13,7 @@ const METHODS: Readonly<Record<string, Method>> = {
     yield Buffer.from(JSON.stringify(await controls.host()));
   },
   "agent.metrics": async function* (controls) {
-    yield Buffer.from(JSON.stringify(controls.metrics()));
+    yield Buffer.from(JSON.stringify(await controls.metrics()));
   },
   "agent.cmdline": async function* (controls) {
     checkDebug(controls);

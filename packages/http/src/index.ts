@@ -19,3 +19,4 @@ export type {
   ServerControls,
 } from "./needs.ts";
 export type { ChangeableOptions, CorsOptions, HttpOptions } from "./options.ts";
+export { regionHealth } from "./routes/autopilot.ts";

@@ -46,7 +46,7 @@ export interface AgentInformation {
   /** Body of /v1/agent/self. */
   self(): object;
   health(): AgentHealth;
-  metrics(): MetricsSnapshot;
+  metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
 }
 
 /** What can be asked of this one process, and of no other. */
@@ -61,7 +61,7 @@ export interface AgentControls {
   /** The version of Steppe. */
   readonly version: string;
   /** What /v1/metrics tells. */
-  metrics(): MetricsSnapshot;
+  metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
   /** Body of /v1/agent/host. */
   host(): Promise<object>;
   /** Reads again what may change while the agent runs. */

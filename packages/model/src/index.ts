@@ -108,6 +108,7 @@ export {
   SECOND,
 } from "./time.ts";
 export { decodeUtf8 } from "./utf8.ts";
+export { validateConstraints } from "./validate/constraint.ts";
 export { metaProblems } from "./validate/environment.ts";
 export { idProblems, limitProblems, validateJob, validating } from "./validate/job.ts";
 export { DEFAULT_LIMITS, type ValidationLimits } from "./validate/limits.ts";

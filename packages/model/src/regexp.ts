@@ -7,6 +7,8 @@ export interface Regexp {
   matches(text: string): boolean;
   /** The first so many matches: the whole one and then each group, null where a group took no part. */
   find(text: string, limit: number): (string | null)[][];
+  /** What lies between the matches, in at most so many parts; below 0, all. */
+  split(text: string, limit: number): string[];
   /** By group, from the first one: its name, where it has one. */
   readonly names: readonly (string | undefined)[];
   /** `$1`, `$name` and `${name}` in the replacement stand for groups, `$$` for a dollar. */
@@ -20,6 +22,7 @@ export function compileRegexp(text: string): Regexp | { readonly error: string }
     return {
       matches: (candidate) => compiled.test(candidate),
       find: (text, limit) => findIn(compiled, text, limit),
+      split: (text, limit) => (limit === 0 ? [] : compiled.split(text, limit)),
       get names() {
         const names: (string | undefined)[] = Array(compiled.groupCount()).fill(undefined);
         for (const [name, group] of Object.entries(compiled.namedGroups())) names[group - 1] = name;

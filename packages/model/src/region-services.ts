@@ -6,6 +6,7 @@ import type {
   EvaluationsDefinition,
   EventsDefinition,
   FederationDefinition,
+  HostVolumesDefinition,
   JobsDefinition,
   KeyringDefinition,
   NamespacesDefinition,
@@ -31,6 +32,7 @@ export interface RegionServices {
   readonly allocations: Service<AllocationsDefinition>;
   readonly nodes: Service<NodesDefinition>;
   readonly namespaces: Service<NamespacesDefinition>;
+  readonly hostVolumes: Service<HostVolumesDefinition>;
   readonly nodePools: Service<NodePoolsDefinition>;
   readonly system: Service<SystemDefinition>;
   readonly variables: Service<VariablesDefinition>;

@@ -1,4 +1,5 @@
 export type { SchedulerContext } from "./context.ts";
+export { constraintCheck } from "./feasible/constraint.ts";
 export { VerdictCache } from "./feasible/verdict-cache.ts";
 export { splitPlan } from "./plan/split-plan.ts";
 export { schedule, scheduling } from "./schedule.ts";

@@ -94,8 +94,8 @@ describe("metrics", () => {
     const binpack = binPackScore(1 - 500 / 3_900, 1 - 256 / 7_936);
     const none = { "job-anti-affinity": 0, "node-reschedule-penalty": 0, "allocation-spread": 0 };
     expect(placements?.Metrics?.ScoreMetaData).toEqual([
-      { NodeID: id(1), Scores: { binpack, ...none, "node-affinity": 1 }, NormScore: (binpack + 1) / 2 },
-      { NodeID: id(0), Scores: { binpack, ...none, "node-affinity": 0 }, NormScore: binpack / 2 },
+      { NodeID: id(1), Scores: { binpack, ...none, "node-affinity": 1 }, NormScore: (binpack + 1) / 3 },
+      { NodeID: id(0), Scores: { binpack, ...none, "node-affinity": 0 }, NormScore: binpack / 3 },
     ]);
   });
 

@@ -2,7 +2,7 @@ import type { Steps } from "@steppe/model";
 import type { AllocMetric, Job } from "@steppe/proto";
 import { askOf, groupOf } from "@steppe/state";
 import type { Candidates } from "./candidates.ts";
-import { PerAllocVolumes, perAllocOf } from "./feasible/per-alloc-volumes.ts";
+import { VolumeRule } from "./feasible/volume-rule.ts";
 import type { Pass } from "./pass.ts";
 import { GroupPlacer } from "./place.ts";
 import type { Rows } from "./plan/rows.ts";
@@ -76,7 +76,7 @@ class GroupTurns {
   readonly #of: VersionOfGroup;
   readonly #placer: GroupPlacer;
   readonly #rows: Rows;
-  readonly #volumes: PerAllocVolumes | undefined;
+  readonly #volumes: VolumeRule | undefined;
   readonly #stopwatch: () => number;
   /** There is no node at all that it could be placed on: what explains one failure explains each. */
   readonly #hopeless: AllocMetric | undefined;
@@ -89,8 +89,7 @@ class GroupTurns {
     this.#of = of;
     this.#stopwatch = pass.stopwatch();
     const candidates = pass.candidates(of.group, of.version);
-    this.#volumes =
-      perAllocOf(of.group).length === 0 ? undefined : new PerAllocVolumes(of.group, candidates.slots, pass.view.nodes);
+    this.#volumes = VolumeRule.of(of.version ?? pass.job, of.group, candidates.slots, pass.view);
     this.#placer = createPlacer(pass, of, candidates, this.#volumes);
     this.#rows = pass.draft.rows(of.group, of.version);
     const metric = this.#explain();
@@ -131,7 +130,7 @@ function createPlacer(
   pass: Pass,
   { group, version, wanted, staying }: VersionOfGroup,
   candidates: Candidates,
-  volumes: PerAllocVolumes | undefined,
+  volumes: VolumeRule | undefined,
 ): GroupPlacer {
   // Those to be replaced occupy their place until they are.
   const slots = [...staying, ...replacedBy(wanted)].map(({ NodeID }) => pass.view.nodes.slot(NodeID));
@@ -158,13 +157,7 @@ function createPlacer(
 const NOWHERE = -1;
 
 /** The slot that was found. */
-function place(
-  pass: Pass,
-  placer: GroupPlacer,
-  rows: Rows,
-  wanted: Wanted,
-  volumes: PerAllocVolumes | undefined,
-): number {
+function place(pass: Pass, placer: GroupPlacer, rows: Rows, wanted: Wanted, volumes: VolumeRule | undefined): number {
   const { nameIndex, previous, tracker, stop, canary } = wanted;
   const before = bringsRoom(wanted) ? stop?.allocation : undefined;
   const slot = before === undefined ? -1 : pass.view.nodes.slot(before.NodeID);

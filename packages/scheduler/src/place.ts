@@ -302,9 +302,12 @@ export class GroupPlacer {
   #named(slot: number): Record<string, number> {
     const named = this.#score.named(slot);
     const spreads = this.#spreads;
-    if (spreads !== undefined) named[spreads.name] = spreads.term(spreads.classOf(slot));
+    if (spreads !== undefined) named[spreads.name] = shownBoost(spreads.term(spreads.classOf(slot)));
     return named;
   }
 }
+
+/** A target that is just met scores the smallest number above 0, so that it counts. */
+const shownBoost = (boost: number): number => (Math.abs(boost) < Number.EPSILON ? 0 : boost);
 
 const NO_VICTIMS: readonly AllocationView[] = [];

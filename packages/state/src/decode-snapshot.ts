@@ -274,6 +274,7 @@ class Restore {
       DesiredDescription: texts.of(record.DesiredDescription),
       NetworkStatus: record.NetworkStatus,
       FailingChecks: record.FailingChecks,
+      Services: record.Services,
       PreviousAllocation: record.PreviousAllocation,
       NextAllocation: record.NextAllocation,
       FollowupEvalID: record.FollowupEvalID,

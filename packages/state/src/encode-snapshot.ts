@@ -191,6 +191,7 @@ function allocationRecord(allocation: AllocationState, metric: number, placedJob
     DeploymentStatus: allocation.DeploymentStatus,
     NetworkStatus: allocation.NetworkStatus,
     FailingChecks: allocation.FailingChecks,
+    Services: [...allocation.Services],
     PreviousAllocation: allocation.PreviousAllocation,
     NextAllocation: allocation.NextAllocation,
     FollowupEvalID: allocation.FollowupEvalID,

@@ -8,7 +8,14 @@ export { blanks } from "./commands/root-keys.ts";
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
-export { DRAIN_ID_LOG_VERSION, FAILOVER_LOG_VERSION, LOG_VERSION } from "./log-version.ts";
+export {
+  AUTHORS_LOG_VERSION,
+  DRAIN_ID_LOG_VERSION,
+  FAILOVER_LOG_VERSION,
+  HOST_VOLUMES_LOG_VERSION,
+  LOG_VERSION,
+  SCALING_INDEX_LOG_VERSION,
+} from "./log-version.ts";
 export { withJob } from "./overlay.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";
 export { State } from "./state.ts";
@@ -17,6 +24,14 @@ export { AllocationState, type Ask, askOf, groupOf } from "./tables/allocations.
 export { isOpen } from "./tables/evaluations.ts";
 export { instanceKey } from "./tables/holdings.ts";
 export { HoldingsOverlay, type HoldingsView } from "./tables/holdings-overlay.ts";
+export {
+  dynamicVolume,
+  isSingleWriter,
+  requestsFor,
+  sourceOf,
+  volumeUserOf,
+  writersConflict,
+} from "./tables/host-volumes.ts";
 export { addressFor, type DynamicRange, type HostAddress, type NodeNetworks } from "./tables/node-networks.ts";
 export { capacityOf, isUsable } from "./tables/nodes.ts";
 export { failingServicesOf } from "./tables/registrations.ts";

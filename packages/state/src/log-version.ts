@@ -10,10 +10,14 @@ export const LOG_VERSION = 7;
 
 /** Added failover, and the registrations of multiregion jobs. */
 export const FAILOVER_LOG_VERSION = 6;
-/** Added the results of checks. */
+/** Added the results of checks, and services as their nodes resolve them. */
 export const CHECKS_LOG_VERSION = 7;
 /** Added `CoveredRegion.Drain`. */
 export const DRAIN_ID_LOG_VERSION = 7;
+export const HOST_VOLUMES_LOG_VERSION = 7;
+export const SCALING_INDEX_LOG_VERSION = 7;
+/** Added who registered a job or drained a node, a job's source in derived versions, and a scheduler setting. */
+export const AUTHORS_LOG_VERSION = 7;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -238,7 +238,10 @@ class Evaluation {
       if (this.#in.failsOnMissingKey) throw this.#fail(`map has no entry for key ${JSON.stringify(name)}`);
       return value instanceof GoMap ? value.zero : undefined;
     }
-    if (value === undefined || value === null) throw this.#fail(`nil data; no entry for key ${JSON.stringify(name)}`);
+    if (value === undefined || value === null) {
+      if (this.#in.failsOnMissingKey) throw this.#fail(`nil data; no entry for key ${JSON.stringify(name)}`);
+      return undefined;
+    }
     if (kindOf(value) === "struct" && Object.hasOwn(value, name)) return (value as Record<string, unknown>)[name];
     throw this.#fail(`can't evaluate field ${name} in ${kindOf(value)}`);
   }

@@ -1,7 +1,8 @@
 // Go's Sprintf, for the verbs that make sense in a template.
+import { bytesOf, goQuote } from "./bytes.ts";
 import { floatText, goString, kindOf } from "./value.ts";
 
-const VERB = /%([-+# 0]*)(\*|\d+)?(?:\.(\*|\d+)?)?(.)/gsu;
+const VERB = /%([-+# 0]*)(\*|\d+)?(?:\.(\*|\d+)?)?(?:\[(\d+)\])?(.)/gsu;
 const WIDTH_MAX = 1_000_000;
 
 interface Verb {
@@ -12,15 +13,24 @@ interface Verb {
 
 export function sprintf(format: string, args: readonly unknown[]): string {
   let next = 0;
-  const text = format.replace(VERB, (whole, flags: string, width?: string, precision?: string, letter = "") => {
-    if (letter === "%") return "%";
-    const number = (given: string | undefined) => (given === "*" ? Number(args[next++]) : given && Number(given));
-    const [wide, exact] = [number(width) || 0, number(precision)];
-    if (next >= args.length) return `%!${letter}(MISSING)`;
-    const verb = { flags, letter, precision: whole.includes(".") ? exact || 0 : undefined };
-    return padded(formatted(verb, args[next++]), flags, Math.min(Math.abs(wide), WIDTH_MAX), wide < 0);
-  });
-  if (next >= args.length) return text;
+  let isIndexed = false;
+  const text = format.replace(
+    VERB,
+    (whole, flags: string, width?: string, precision?: string, ...[index, letter = ""]: (string | undefined)[]) => {
+      if (letter === "%") return "%";
+      isIndexed ||= index !== undefined;
+      const number = (given: string | undefined) => (given === "*" ? Number(args[next++]) : given && Number(given));
+      const [wide, exact] = [number(width) || 0, number(precision)];
+      if (index !== undefined) {
+        if (Number(index) < 1 || Number(index) > args.length) return `%!${letter}(BADINDEX)`;
+        next = Number(index) - 1;
+      }
+      if (next >= args.length) return `%!${letter}(MISSING)`;
+      const verb = { flags, letter, precision: whole.includes(".") ? exact || 0 : undefined };
+      return padded(formatted(verb, args[next++]), flags, Math.min(Math.abs(wide), WIDTH_MAX), wide < 0);
+    },
+  );
+  if (isIndexed || next >= args.length) return text;
   const extra = args.slice(next).map((arg) => `${typeName(arg)}=${goString(arg)}`);
   return `${text}%!(EXTRA ${extra.join(", ")})`;
 }
@@ -31,7 +41,7 @@ function formatted({ flags, precision, letter }: Verb, value: unknown): string {
   const hash = flags.includes("#");
   switch (letter) {
     case "v":
-      return typeof value === "string" && hash ? JSON.stringify(value) : goString(value);
+      return typeof value === "string" && hash ? goQuote(value) : goString(value);
     case "T":
       return typeName(value);
     case "t":
@@ -44,8 +54,8 @@ function formatted({ flags, precision, letter }: Verb, value: unknown): string {
       break;
     case "q":
       if (typeof value === "bigint") return `'${String.fromCodePoint(Number(value))}'`;
-      if (Array.isArray(value)) return `[${value.map((it) => JSON.stringify(goString(it))).join(" ")}]`;
-      if (["string", "struct"].includes(kindOf(value))) return JSON.stringify(goString(value));
+      if (Array.isArray(value)) return `[${value.map((it) => goQuote(goString(it))).join(" ")}]`;
+      if (["string", "struct"].includes(kindOf(value))) return goQuote(goString(value));
       break;
     case "d":
       if (typeof value === "bigint") return signed(String(value));
@@ -85,7 +95,7 @@ function based(letter: keyof typeof BASES, hash: boolean, value: unknown): strin
     typeof value === "bigint"
       ? value.toString(base).replace(/^(-?)/, hash ? `$1${prefix}` : "$1")
       : typeof value === "string" && base === 16
-        ? (hash ? prefix : "") + Buffer.from(value).toString("hex")
+        ? (hash ? prefix : "") + bytesOf(value).toString("hex")
         : undefined;
   return letter === "X" ? digits?.toUpperCase() : digits;
 }
@@ -120,6 +130,6 @@ const TYPES = {
   func: "func",
 } as const;
 
-function typeName(value: unknown): string {
+export function typeName(value: unknown): string {
   return TYPES[kindOf(value)];
 }

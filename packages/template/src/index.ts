@@ -4,7 +4,9 @@
 //
 // It reaches nothing but the data and the functions it is given, and gives up on work without end. Functions of
 // consul-template are not here: the node agent adds them.
+
+export { bytesOf, goQuote, textOfBytes } from "./bytes.ts";
 export { type Functions, TemplateError } from "./errors.ts";
-export { sprintf } from "./format.ts";
+export { sprintf, typeName } from "./format.ts";
 export { parseTemplate, type Template, type TemplateOptions } from "./template.ts";
-export { compare, GoMap, goString, isEqual, isTrue, kindOf, STRING, sortedEntries } from "./value.ts";
+export { compare, floatText, GoMap, goString, isEqual, isTrue, kindOf, STRING, sortedEntries } from "./value.ts";

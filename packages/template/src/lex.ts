@@ -29,7 +29,8 @@ const NAME = "[\\p{L}_][\\p{L}\\p{N}_]*";
 const TOKENS: readonly (readonly [TokenKind, RegExp])[] = [
   ["string", /"(?:[^"\\\n]|\\.)*"|`[^`]*`/y],
   ["number", /'(?:[^'\\\n]|\\.[^'\n]*)'/y],
-  ["number", /[+-]?(?:0[xX][\da-fA-F_]+|0[oO][0-7_]+|0[bB][01_]+|(?:\d[\d_]*\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)/y],
+  ["number", /[+-]?0[xX][\da-fA-F_]*\.?[\da-fA-F_]*[pP][+-]?\d+/y],
+  ["number", /[+-]?(?:0[xX][\da-fA-F_]+|0[oO][0-7_]+|0[bB][01_]+|(?:\d[\d_]*\.?[\d_]*|\.\d[\d_]*)(?:[eE][+-]?\d+)?)/y],
   ["variable", new RegExp(`\\$(?:${NAME})?`, "uy")],
   ["field", new RegExp(`\\.${NAME}`, "uy")],
   ["word", new RegExp(NAME, "uy")],

@@ -1,6 +1,7 @@
 // Tokens to a tree. Names of functions and variables are looked up here, so that a mistake in a branch that is not
 // taken shows as well.
 import type { Command, Node, Operand, Pipe } from "./ast.ts";
+import { bytesOf, textOfBytes } from "./bytes.ts";
 import { TemplateError } from "./errors.ts";
 import { lex, type Token, type TokenKind } from "./lex.ts";
 
@@ -288,15 +289,17 @@ class Parser {
 
 function constantText({ text, line }: Token): string {
   if (text.startsWith("`")) return text.slice(1, -1).replaceAll("\r", "");
-  return unescaped(text.slice(1, -1), line);
+  // Here `\x` and octal escapes are bytes, of which several may make one character.
+  return textOfBytes(bytesOf(unescaped(text.slice(1, -1), line, (code) => textOfBytes(Buffer.of(code)))));
 }
 
-function unescaped(text: string, line: number): string {
+function unescaped(text: string, line: number, ofByte: (code: number) => string = String.fromCodePoint): string {
   return text.replace(
     /\\(?:x([\da-fA-F]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([0-7]{3})|(.))/gs,
     (whole, x?: string, u?: string, U?: string, octal?: string, one?: string) => {
-      if (octal !== undefined) return String.fromCodePoint(Number.parseInt(octal, 8));
-      const hex = x ?? u ?? U;
+      if (octal !== undefined) return ofByte(Number.parseInt(octal, 8));
+      if (x !== undefined) return ofByte(Number.parseInt(x, 16));
+      const hex = u ?? U;
       if (hex !== undefined) return String.fromCodePoint(Number.parseInt(hex, 16));
       if (one === "\\" || one === '"' || one === "'") return one;
       const known = ESCAPES[one ?? ""];
@@ -315,6 +318,9 @@ function constantNumber({ text, line }: Token): bigint | number {
   }
   const digits = text.replaceAll("_", "").replace(/^\+/, "");
   if (/^-?\d+$/.test(digits)) return /^-?0\d/.test(digits) ? BigInt(Number.parseInt(digits, 8)) : BigInt(digits);
+  const [, sign, whole, fraction = "", power] = /^(-?)0x([\da-f]*)\.?([\da-f]*)p(.+)$/i.exec(digits) ?? [];
+  if (power !== undefined)
+    return Number.parseInt(`${sign}${whole}${fraction}`, 16) * 2 ** (Number(power) - 4 * fraction.length);
   const prefixed = /^(-?)(0[xXoObB].+)$/.exec(digits);
   if (prefixed !== null) return BigInt(prefixed[2] ?? "") * (prefixed[1] === "-" ? -1n : 1n);
   const value = Number(digits);

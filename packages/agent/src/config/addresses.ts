@@ -23,8 +23,6 @@ export function parseEndpoint(text: string, defaultPort: number): Endpoint | und
 
 /** Why a text is no address, in words that follow the option's name. */
 export function describeBadAddress(text: string): string {
-  if (text.includes("{{"))
-    return `is a go-sockaddr template, which is not supported: write the address itself instead of ${text}`;
   if (text.includes("provider="))
     return `asks for cloud discovery, which is not supported: list the addresses instead of ${text}`;
   if (/\s/.test(text.trim())) return `must be one address, not ${JSON.stringify(text)}`;

@@ -1,4 +1,5 @@
 import { isAbsolute } from "node:path";
+import { renderAddressTemplate } from "@steppe/client";
 import type { Endpoint } from "@steppe/server";
 import { describeBadAddress, parseEndpoint } from "./addresses.ts";
 import { type Settings, settingError } from "./settings.ts";
@@ -51,7 +52,20 @@ export class Checks {
   }
 
   endpoint(path: string, value: string, defaultPort: number): Endpoint {
-    return parseEndpoint(value, defaultPort) ?? this.refuse(path, describeBadAddress(value));
+    const text = this.rendered(path, value);
+    return parseEndpoint(text, defaultPort) ?? this.refuse(path, describeBadAddress(text));
+  }
+
+  /** What an address template such as `{{ GetPrivateIP }}` gives on this machine; any other text as it is. */
+  rendered(path: string, value: string): string {
+    if (!value.includes("{{")) return value;
+    let text: string;
+    try {
+      text = renderAddressTemplate(value).trim();
+    } catch (error) {
+      return this.refuse(path, `is an address template that cannot be rendered: ${(error as Error).message}`);
+    }
+    return text === "" ? this.refuse(path, `gives no address on this machine: ${value}`) : text;
   }
 
   /** A host to listen on: an address without a port. */

@@ -35,7 +35,7 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
     memoryTotalMb: size("memory_total_mb"),
     diskTotalMb: size("disk_total_mb"),
     diskFreeMb: size("disk_free_mb"),
-    networkInterface: options.network_interface ?? "",
+    networkInterface: checks.rendered("client.network_interface", options.network_interface ?? ""),
     maxKillTimeoutMs: checks.durationMs(
       "client.max_kill_timeout",
       options.max_kill_timeout ?? base.maxKillTimeoutMs,
@@ -47,8 +47,21 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
       configDir: checks.absolute("client.cni_config_dir", options.cni_config_dir ?? base.cniConfigDir),
     },
     gc: gc(options, context.dev, checks),
+    forTasks: forTasks(options, checks),
     hostVolumes: hostVolumes(options, checks),
     hostNetworks: hostNetworks(options, checks),
+  };
+}
+
+function forTasks(options: ClientOptions, checks: Checks): ClientConfig["forTasks"] {
+  const folder = (name: "common_plugin_dir" | "host_volumes_dir" | "host_volume_plugin_dir") =>
+    options[name] === undefined ? "" : checks.absolute(`client.${name}`, options[name]);
+  const { set_environment_variables: names = "", decompression_file_count_limit: filesMax } = options.artifact ?? {};
+  return {
+    pluginDir: folder("common_plugin_dir"),
+    volumeFolders: { volumesDir: folder("host_volumes_dir"), pluginDir: folder("host_volume_plugin_dir") },
+    refusalsMax: options.template?.vault_retry?.attempts,
+    artifacts: { environment: names.split(",").map((it) => it.trim()), filesMax: filesMax === 0 ? Infinity : filesMax },
   };
 }
 

@@ -44,7 +44,8 @@ export function compileVaultIdentity({ vault }: FileOptions): VaultIdentity | un
 
 /** With `scheme` where none is written. */
 function address(path: string, text: string, scheme: string, checks: Checks): string {
-  const full = text.includes("://") ? text : `${scheme}://${text}`;
+  const rendered = checks.rendered(path, text);
+  const full = rendered.includes("://") ? rendered : `${scheme}://${rendered}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
   if (url !== undefined && /^https?:$/.test(url.protocol)) return full;
   return checks.refuse(path, `must be host:port or a URL of HTTP, not "${text}"`);

@@ -52,6 +52,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     dataDir,
     ...addresses,
     logLevel: options.log_level === undefined ? base.logLevel : logLevel(options.log_level, checks),
+    publishesAllocationMetrics: options.telemetry?.publish_allocation_metrics ?? dev,
     logJson: options.log_json ?? false,
     http: compileHttp(options, base.httpConnsPerClientMax, [name, addresses.advertise.http.host], checks),
     enableDebug: options.enable_debug ?? base.enableDebug,
@@ -83,18 +84,22 @@ function pluginBlocks({ plugin = {} }: FileOptions): Readonly<Record<string, Rea
   return Object.fromEntries(Object.entries(plugin).map(([name, { config = {} }]) => [name, config]));
 }
 
-type Listeners = Pick<AgentConfig, "bindAddr" | "ports" | "addresses" | "advertise">;
+type Listeners = Pick<AgentConfig, "bindAddr" | "ports" | "addresses" | "moreHttpAddresses" | "advertise">;
 
 function listeners(options: FileOptions, defaultBind: string, checks: Checks, machine: Machine): Listeners {
   const bindAddr = checks.host("bind_addr", options.bind_addr ?? defaultBind);
-  const listener = (name: "http" | "rpc", defaultPort: number) => {
+  const [firstHttp, ...moreHttp] = checks
+    .rendered("addresses.http", options.addresses?.http ?? bindAddr)
+    .trim()
+    .split(/\s+/);
+  const listener = (name: "http" | "rpc", defaultPort: number, host = bindAddr) => {
     const port = checks.between(`ports.${name}`, options.ports?.[name] ?? defaultPort, 0, 65_535);
-    const address = checks.host(`addresses.${name}`, options.addresses?.[name] ?? bindAddr);
+    const address = checks.host(`addresses.${name}`, host);
     const given = options.advertise?.[name] ?? advertisedHost(address, machine.interfaces);
     return { port, address, advertise: checks.endpoint(`advertise.${name}`, given, port) };
   };
-  const http = listener("http", DEFAULTS.httpPort);
-  const rpc = listener("rpc", DEFAULTS.rpcPort);
+  const http = listener("http", DEFAULTS.httpPort, firstHttp);
+  const rpc = listener("rpc", DEFAULTS.rpcPort, options.addresses?.rpc);
   if (http.port === rpc.port && http.port !== 0 && http.address === rpc.address) {
     checks.refuse("ports.rpc", `must differ from ports.http (${http.port})`);
   }
@@ -102,6 +107,9 @@ function listeners(options: FileOptions, defaultBind: string, checks: Checks, ma
     bindAddr,
     ports: { http: http.port, rpc: rpc.port },
     addresses: { http: http.address, rpc: rpc.address },
+    moreHttpAddresses: [...new Set(moreHttp.map((it) => checks.host("addresses.http", it)))].filter(
+      (it) => it !== http.address,
+    ),
     advertise: { http: http.advertise, rpc: rpc.advertise },
   };
 }

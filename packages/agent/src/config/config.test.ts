@@ -423,10 +423,7 @@ enable_debug = true`);
     ["server = 1", 'a.hcl:3:10: "server" is a block'],
     ["region {}", 'a.hcl:3:1: "region" is an option, not a block'],
     ['log_level = "loud"', "a.hcl:3:13: log_level must be one of trace, debug, info, warn, error, silent"],
-    [
-      'bind_addr = "{{ GetInterfaceIP \\"eth0\\" }}"',
-      "a.hcl:3:13: bind_addr is a go-sockaddr template, which is not supported",
-    ],
+    ['bind_addr = "{{ GetInterfaceIP \\"none0\\" }}"', "a.hcl:3:13: bind_addr"],
     [
       'server { join = ["provider=aws tag_key=x"] }',
       "a.hcl:3:17: server.join asks for cloud discovery, which is not supported",

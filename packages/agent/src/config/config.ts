@@ -1,4 +1,4 @@
-import type { ConsulConfig, DriverChoice, VaultConfig } from "@steppe/client";
+import type { ConsulConfig, DriverChoice, ClientConfig as NodeAgentConfig, VaultConfig } from "@steppe/client";
 import type { ServerSettings } from "@steppe/server";
 
 /** trace … error as in Nomad's files (any case); `silent` is Nomad's `off`. */
@@ -14,6 +14,10 @@ export interface AgentConfig extends ServerSettings {
   readonly ports: { readonly http: number; readonly rpc: number };
   /** Hosts to listen on. Default: `bindAddr`. */
   readonly addresses: { readonly http: string; readonly rpc: string };
+  /** The HTTP API listens on these too. */
+  readonly moreHttpAddresses: readonly string[];
+  /** What each task uses is among the metrics. Default false, with `dev` true. */
+  readonly publishesAllocationMetrics: boolean;
   /** Default "info", with `dev` "debug". */
   readonly logLevel: LogLevel;
   /** Default false: pretty on a terminal, JSON otherwise. True: JSON always. */
@@ -97,6 +101,8 @@ export interface ClientConfig {
   /** Folders of CNI plugins, divided by colons, and the folder of the operator's networks. */
   readonly cni: { readonly path: string; readonly configDir: string };
   readonly gc: ClientGcConfig;
+  /** As the node agent takes them; folders are empty where they are below `dataDir`. */
+  readonly forTasks: Pick<NodeAgentConfig, "pluginDir" | "refusalsMax" | "artifacts" | "volumeFolders">;
   /** By name. */
   readonly hostVolumes: Readonly<Record<string, HostVolumeConfig>>;
   /** By name. */

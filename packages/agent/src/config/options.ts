@@ -134,6 +134,39 @@ const SERVER = {
   ) as object),
 } as const satisfies Table;
 
+const ARTIFACT = {
+  set_environment_variables: "string",
+  decompression_file_count_limit: "int",
+  ...(unsupported(
+    "http_read_timeout",
+    "http_max_size",
+    "gcs_timeout",
+    "git_timeout",
+    "hg_timeout",
+    "s3_timeout",
+    "decompression_size_limit",
+    "disable_artifact_inspection",
+    "disable_filesystem_isolation",
+    "filesystem_isolation_extra_paths",
+  ) as object),
+} as const satisfies Table;
+
+const TEMPLATE = {
+  vault_retry: { block: { attempts: "int", ...(unsupported("backoff", "max_backoff") as object) } },
+  ...(unsupported(
+    "function_denylist",
+    "function_blacklist",
+    "disable_file_sandbox",
+    "max_stale",
+    "block_query_wait",
+    "wait",
+    "wait_bounds",
+    "consul_retry",
+    "nomad_retry",
+    "use_client_consul_token",
+  ) as object),
+} as const satisfies Table;
+
 const CLIENT = {
   enabled: "bool",
   servers: "strings+",
@@ -163,12 +196,14 @@ const CLIENT = {
   gc_max_allocs: "int",
   host_volume: { labelled: { path: "string", read_only: "bool" } },
   host_network: { labelled: { cidr: "string", interface: "string", reserved_ports: "string" } },
+  host_volumes_dir: "string",
+  host_volume_plugin_dir: "string",
+  common_plugin_dir: "string",
+  artifact: { block: ARTIFACT },
+  template: { block: TEMPLATE },
   no_host_uuid: { notNeeded: "a node's id is always random and kept under state_dir" },
   ...(unsupported(
     "alloc_mounts_dir",
-    "host_volumes_dir",
-    "host_volume_plugin_dir",
-    "common_plugin_dir",
     "chroot_env",
     "preferred_address_family",
     "network_speed",
@@ -178,7 +213,6 @@ const CLIENT = {
     "node_max_allocs",
     "gc_volumes_on_node_gc",
     "disable_remote_exec",
-    "template",
     "bridge_network_name",
     "bridge_network_subnet",
     "bridge_network_subnet_ipv6",
@@ -186,7 +220,6 @@ const CLIENT = {
     "bind_wildcard_default_host_network",
     "cgroup_parent",
     "nomad_service_discovery",
-    "artifact",
     "drain_on_shutdown",
     "users",
     "fingerprint",
@@ -267,19 +300,15 @@ const UI = {
   ...(unsupported("content_security_policy", "consul", "vault", "show_cli_hints") as object),
 } as const satisfies Table;
 
-const TELEMETRY = unsupported(
+const IDLE_TELEMETRY = unsupported(
   "in_memory_collection_interval",
   "in_memory_retention_period",
   "statsite_address",
   "statsd_address",
   "datadog_address",
   "datadog_tags",
-  "prometheus_metrics",
   "disable_hostname",
   "use_node_name",
-  "collection_interval",
-  "publish_allocation_metrics",
-  "publish_node_metrics",
   "include_alloc_metadata_in_metrics",
   "allowed_metadata_keys_in_metrics",
   "prefix_filter",
@@ -304,6 +333,14 @@ const TELEMETRY = unsupported(
   "circonus_broker_id",
   "circonus_broker_select_tag",
 );
+const ALWAYS_SERVED: NotNeeded = { notNeeded: "/v1/metrics always has them" };
+const TELEMETRY = {
+  publish_allocation_metrics: "bool",
+  publish_node_metrics: ALWAYS_SERVED,
+  prometheus_metrics: ALWAYS_SERVED,
+  collection_interval: { notNeeded: "metrics are read when they are asked for" },
+  ...(IDLE_TELEMETRY as object),
+} as const satisfies Table;
 const NO_AGENT_CACHE: NotNeeded = { notNeeded: "servers decide, and know at once what changed" };
 const ACL = {
   enabled: "bool",

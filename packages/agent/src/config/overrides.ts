@@ -22,12 +22,15 @@ export interface ConfigOverrides {
   readonly servers?: readonly string[];
   readonly nodeClass?: string;
   readonly natsServers?: readonly string[];
+  /** Any other, in the words of the files. */
+  readonly others?: readonly OverrideRow[];
 }
 
 type Path = readonly [option: string, member?: string];
-
 /** Flag, where it goes, and its value. */
-function rows(overrides: ConfigOverrides): readonly (readonly [flag: string, path: Path, value: unknown])[] {
+export type OverrideRow = readonly [flag: string, path: Path, value: unknown];
+
+function rows(overrides: ConfigOverrides): readonly OverrideRow[] {
   return [
     ["-region", ["region"], overrides.region],
     ["-dc", ["datacenter"], overrides.datacenter],
@@ -45,6 +48,7 @@ function rows(overrides: ConfigOverrides): readonly (readonly [flag: string, pat
     ["-node-class", ["client", "node_class"], overrides.nodeClass],
     ["-worker", ["worker", "enabled"], overrides.worker],
     ["-nats", ["nats", "servers"], overrides.natsServers],
+    ...(overrides.others ?? []),
   ];
 }
 

@@ -96,7 +96,7 @@ export class Callers {
     const access = new Access(
       token?.Type === "management",
       policies.flatMap((name) => this.#rulesOf(name)),
-      { isLocal: token?.Global === false },
+      { isLocal: token?.Global === false, accessorId: token?.AccessorID },
     );
     const caller = { token, policies, access };
     this.#known.set(secret, caller);

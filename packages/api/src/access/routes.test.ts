@@ -36,6 +36,7 @@ const OPEN = [
 const EVERY_RIGHT = `
   namespace "*" {
     policy = "write"
+    capabilities = ["host-volume-write"]
     variables { path "*" { capabilities = ["read", "write", "destroy"] } }
   }
   node_pool "*" { policy = "write" }

@@ -73,6 +73,13 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     upsert: 'node_pool "*" { capabilities = ["write"] }',
     delete: 'node_pool "*" { capabilities = ["delete"] }',
   },
+  hostVolumes: {
+    list: inDefault("host-volume-read"),
+    get: inDefault("host-volume-read"),
+    create: inDefault("host-volume-create"),
+    register: inDefault("host-volume-register"),
+    delete: inDefault("host-volume-delete"),
+  },
   system: { garbageCollect: "management", reconcileSummaries: "management" },
   variables: {
     get: 'namespace "*" { variables { path "*" { capabilities = ["read"] } } }',
@@ -159,7 +166,11 @@ describe.each([...METHODS.values()])("$name", (method) => {
   const request = method.requestType.create();
   const answerFor = (rules: string) => {
     try {
-      method.access(accessBy(rules), withOneOfEach(request), new State());
+      method.access(
+        accessBy(rules),
+        withOneOfEach({ ...request, ...(service === "hostVolumes" && { Type: "host" }) }),
+        new State(),
+      );
       return "allowed";
     } catch (error) {
       return error instanceof SteppeError ? error.code : error;

@@ -65,6 +65,7 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
   const typeOf = eventTypes(entry.Commands);
   return laterEvents(changes.index, size, typeOf, {
     jobs,
+    purged: new Set(changes.removedJobs.values()),
     evaluations,
     allocations,
     deployments,
@@ -81,6 +82,7 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
 
 interface Changed {
   readonly jobs: readonly Job[];
+  readonly purged: ReadonlySet<Job>;
   readonly evaluations: readonly Evaluation[];
   readonly allocations: readonly AllocationThen[];
   readonly deployments: readonly Deployment[];
@@ -108,7 +110,7 @@ function laterEvents(
     size,
     events() {
       made ??= [
-        ...changed.jobs.map((job) => jobEvent(index, typeOf("Job"), job)),
+        ...changed.jobs.map((job) => jobEvent(index, typeOf("Job"), job, changed.purged.has(job))),
         ...changed.evaluations.map((it) => evaluationEvent(index, typeOf("Evaluation"), it)),
         ...changed.allocations.map((it) => allocationEvent(index, typeOf("Allocation"), it)),
         ...changed.deployments.map((it) => deploymentEvent(index, typeOf("Deployment"), it)),
@@ -140,13 +142,13 @@ function event(
   return { Topic, Type, Index: index, ...fields };
 }
 
-function jobEvent(index: number, type: string, job: Job): Event {
-  const shown = { ...job, ConsulToken: "", VaultToken: "" };
+function jobEvent(index: number, type: string, job: Job, isPurged: boolean): Event {
+  const shown = { ...job, ConsulToken: "", VaultToken: "", NomadTokenID: job.SubmittedBy || job.NomadTokenID };
   return event(index, "Job", type, {
     Key: job.ID,
     Namespace: job.Namespace,
     FilterKeys: [],
-    Payload: `{"Job":${toJson("Job", shown)}}`,
+    Payload: `{"Job":${toJson("Job", shown)}${isPurged ? ',"Deleted":true' : ""}}`,
   });
 }
 

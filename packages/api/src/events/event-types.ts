@@ -16,7 +16,7 @@ const BY_COMMAND: { readonly [Case in Kind["$case"]]?: string } = {
   ApplyPlan: "PlanResult",
   RegisterNode: "NodeRegistration",
   DeregisterNodes: "NodeDeregistration",
-  UpdateNodeStatus: "NodeEvent",
+  UpdateNodeStatus: "NodeStreamEvent",
   UpdateNodeEligibility: "NodeDrain",
   UpdateNodeDrain: "NodeDrain",
   CompleteDrains: "NodeDrain",
@@ -39,7 +39,7 @@ const BY_TOPIC: Readonly<Record<EventTopicName, string>> = {
   Evaluation: "EvaluationUpdated",
   Allocation: "AllocationUpdated",
   Deployment: "DeploymentStatusUpdate",
-  Node: "NodeEvent",
+  Node: "NodeStreamEvent",
 };
 
 /** Of several commands in one entry, the name of a topic's change is that of the first command made for it. */
@@ -48,7 +48,7 @@ const MADE_FOR: Readonly<Record<EventTopicName, readonly string[]>> = {
   Evaluation: ["EvaluationUpdated", "JobRegistered", "JobDeregistered"],
   Allocation: ["PlanResult", "AllocationUpdated", "AllocationUpdateDesiredStatus"],
   Deployment: ["DeploymentStatusUpdate", "DeploymentPromotion", "DeploymentAllocHealth", "PlanResult"],
-  Node: ["NodeRegistration", "NodeDeregistration", "NodeDrain", "NodeEvent"],
+  Node: ["NodeRegistration", "NodeDeregistration", "NodeDrain", "NodeStreamEvent"],
 };
 
 /**

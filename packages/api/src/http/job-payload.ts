@@ -1,5 +1,6 @@
 import { toJson } from "@steppe/model";
 import type { Allocation, Job } from "@steppe/proto";
+import { policyOf } from "../lists/scaling-policies.ts";
 import { Payload } from "./payload.ts";
 
 /** Serialised forms, kept as long as the job itself is: the state replaces a job's object when it changes. */
@@ -15,15 +16,22 @@ export function jobPayload(job: Job): Payload {
 }
 
 export function jobJson(job: Job): string {
-  return toJson("Job", withoutTokens(job));
+  return toJson("Job", shownJob(job));
 }
 
-/** Tokens that came with a registration are kept and never shown. */
-function withoutTokens(job: Job): Job {
-  return job.ConsulToken === "" && job.VaultToken === "" ? job : { ...job, ConsulToken: "", VaultToken: "" };
+/** Tokens that came with a registration are kept and never shown. Scaling policies get what lists show of them. */
+export function shownJob(job: Job): Job {
+  const { ConsulToken, VaultToken, SubmittedBy, TaskGroups: groups } = job;
+  if (ConsulToken + VaultToken + SubmittedBy === "" && !groups.some(({ Scaling }) => Scaling)) return job;
+  const TaskGroups = groups.map((group) => {
+    if (group.Scaling === undefined) return group;
+    const { ID, CreateIndex, ModifyIndex } = policyOf(job, group.Name, group.Scaling);
+    return { ...group, Scaling: { ...group.Scaling, ID, CreateIndex, ModifyIndex } };
+  });
+  return { ...job, ConsulToken: "", VaultToken: "", NomadTokenID: SubmittedBy || job.NomadTokenID, TaskGroups };
 }
 
 export function allocationJson(allocation: Allocation): string {
   const { Job } = allocation;
-  return toJson("Allocation", Job === undefined ? allocation : { ...allocation, Job: withoutTokens(Job) });
+  return toJson("Allocation", Job === undefined ? allocation : { ...allocation, Job: shownJob(Job) });
 }

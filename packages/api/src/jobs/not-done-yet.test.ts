@@ -21,14 +21,14 @@ test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
   ["consul", {}, { Services: [{ Name: "s" }] }],
   ["connect", {}, { Services: [{ Name: "s", Connect: { Native: true } }] }],
   ["vault", { Vault: {} }],
-  ["secret", { Secrets: [{ Name: "s", Provider: "nomad", Path: "p" }] }],
   ["csi_plugin", { CSIPluginConfig: { ID: "p", Type: "node" } }],
   ["schedule", { Schedule: { Cron: { Start: "0 0 8 * * *", End: "0 18" } } }],
   ["selinux_label", { VolumeMounts: [{ Volume: "v", Destination: "/v", SELinuxLabel: "z" }] }],
   ["numa", { Resources: { NUMA: { Affinity: "require" } } }],
   ["stop_on_client_after", {}, { Disconnect: { StopOnClientAfter: 60e9 } }],
-  ["sticky volumes", {}, { Volumes: { v: { Name: "v", Type: "host", Source: "v", Sticky: true } } }],
-  ["dns", {}, { Networks: [{ DNS: { Servers: ["1.1.1.1"] } }] }],
+  ["sticky volume", {}, { Volumes: { v: { Name: "v", Type: "host", Source: "v", Sticky: true } } }],
+  ["hostname", {}, { Networks: [{ Hostname: "h" }] }],
+  ["CSI", {}, { Volumes: { v: { Name: "v", Type: "csi", Source: "v" } } }],
 ])("warnings: a job that asks for %s, is told so", (word, task, group) => {
   expect(warnings(task, group)).toContainEqual(
     expect.stringMatching(`^Not done by this version of Steppe: .*${word}.* \\((group g|task g/t)\\)$`),

@@ -8,9 +8,12 @@ type Row<T> = readonly [asked: (it: T, has: Neighbours) => boolean, warning: str
 
 const OF_GROUPS: readonly Row<TaskGroup>[] = [
   [
-    ({ Networks }) =>
-      Networks.some(({ Mode, DNS, Hostname }) => Mode !== "bridge" && (DNS !== undefined || Hostname !== "")),
-    "dns and hostname are set in networks of mode bridge only: tasks have the host's",
+    ({ Networks }) => Networks.some(({ Mode, Hostname }) => ["", "host"].includes(Mode) && Hostname !== ""),
+    "hostname is not set in a network of mode host: tasks have the host's",
+  ],
+  [
+    ({ Volumes }) => Object.values(Volumes).some(({ Type }) => Type === "csi"),
+    "CSI volumes are not supported: the group is not placed",
   ],
   [
     ({ Services }, has) => !has.consul && Services.some(isOfConsul),
@@ -26,7 +29,7 @@ const OF_GROUPS: readonly Row<TaskGroup>[] = [
   ],
   [
     ({ Volumes }) => Object.values(Volumes).some(({ Sticky }) => Sticky),
-    "sticky volumes are not followed: a replacement may get the volume of another node",
+    "a sticky volume is followed only while the allocation that last had it is not garbage collected",
   ],
 ];
 
@@ -39,7 +42,6 @@ const OF_TASKS: readonly Row<Task>[] = [
     ({ Vault }, has) => !has.vault && Vault !== undefined,
     "vault gives no token, as the servers' configuration names no Vault",
   ],
-  [({ Secrets }) => Secrets.length > 0, "secret is not fetched"],
   [({ CSIPluginConfig }) => CSIPluginConfig !== undefined, "csi_plugin is not registered"],
   [({ Schedule }) => Schedule !== undefined, "schedule is not kept: the task runs at all hours"],
   [({ VolumeMounts }) => VolumeMounts.some((it) => it.SELinuxLabel !== ""), "selinux_label is not set on volumes"],

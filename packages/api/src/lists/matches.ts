@@ -4,6 +4,7 @@ import { type Call, compareText, setOwn } from "@steppe/model";
 import type { FuzzyMatch, QueryOptions } from "@steppe/proto";
 import { inNamespace } from "@steppe/server";
 import type { StateView, TableName } from "@steppe/state";
+import { allVolumes } from "../volumes/find.ts";
 import { policiesOf } from "./scaling-policies.ts";
 
 /** Matches told of one context; more are cut off, and told to be. */
@@ -59,6 +60,7 @@ export const TABLE_OF: Readonly<Record<string, TableName>> = {
   namespaces: "namespaces",
   node_pools: "node-pools",
   nodes: "nodes",
+  host_volumes: "nodes",
   classes: "nodes",
   vars: "variables",
   jobs: "jobs",
@@ -76,6 +78,7 @@ interface Visible {
   namespace(name: string): boolean;
   readonly nodes: boolean;
   pool(name: string): boolean;
+  volume(namespace: string): boolean;
   variable(namespace: string, path: string): boolean;
 }
 
@@ -88,6 +91,7 @@ export function visibleTo(query: QueryOptions | undefined, call: Pick<Call, "acc
     namespace: (name) => isAsked(name) && (access?.knows("namespace", name) ?? true),
     nodes: access?.allows("node", "", "read") ?? true,
     pool: (name) => access?.allows("node_pool", name, "read") ?? true,
+    volume: (namespace) => isAsked(namespace) && (access?.allows("namespace", namespace, "host-volume-read") ?? true),
     variable: (namespace, path) =>
       isAsked(namespace) && (access?.allows("variables", variableName(namespace, path), "list") ?? true),
   };
@@ -123,6 +127,9 @@ function* idsOf(view: StateView, visible: Visible, context: Context): Generator<
       return;
     case "nodes":
       if (visible.nodes) yield* view.nodes.slotOf.keys();
+      return;
+    case "host_volumes":
+      for (const { Namespace, ID } of allVolumes(view)) if (visible.volume(Namespace)) yield ID;
       return;
     case "node_pools":
       for (const name of view.nodePools.byName.keys()) if (visible.pool(name)) yield name;

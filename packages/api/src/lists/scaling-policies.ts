@@ -13,7 +13,7 @@ export function* policiesOf(view: StateView): Generator<ScalingPolicy> {
 }
 
 /** A stopped job is not to be scaled. */
-function policyOf(job: Job, Group: string, scaling: ScalingPolicy): ScalingPolicy {
+export function policyOf(job: Job, Group: string, scaling: ScalingPolicy): ScalingPolicy {
   const { Namespace, ID: Job } = job;
   return {
     ...scaling,

@@ -5,6 +5,7 @@ import {
   Allocation,
   type AllocListStub,
   type AllocMetric,
+  AllocNetworkStatus,
   type DesiredTransition,
   type Evaluation,
   type Job,
@@ -294,7 +295,7 @@ export function fullAllocation(view: NodesView, allocation: AllocationView): All
     Metrics: ownMetrics(allocation),
     PreviousAllocation: allocation.PreviousAllocation,
     DeploymentID: allocation.DeploymentID,
-    NetworkStatus: allocation.NetworkStatus,
+    NetworkStatus: allocation.NetworkStatus ?? AllocNetworkStatus.create(),
     AllocStates: allocation.UnknownSince === 0 ? [] : [{ Field: 0, Value: "unknown", Time: allocation.UnknownSince }],
     AllocModifyIndex: allocation.AllocModifyIndex,
   };

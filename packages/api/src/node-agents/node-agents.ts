@@ -60,6 +60,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
       return {
         HeartbeatTTL: ttl(),
         Servers: needs.servers(),
+        IneligibleNodeIDs: ids.filter((id) => view.nodes.get(id)?.SchedulingEligibility === "ineligible"),
         UnknownNodeIDs: unknown.map((identity) => identity.NodeID),
       };
     },

@@ -1,7 +1,7 @@
 // Where anybody may ask, the handler shows what is the caller's own.
 
-import { denied } from "@steppe/access";
-import { orderBy } from "@steppe/model";
+import { denied, describeRules, parseRules } from "@steppe/access";
+import { orderBy, toJson } from "@steppe/model";
 import {
   type AclPolicy,
   type AclRole,
@@ -69,7 +69,10 @@ export const aclReads = {
       route: "GET /v1/acl/policy/{id}",
       id: "ID",
       missingId: MISSING.Policies,
-      reply: one("Policy", "ACL policy not found", "AclPolicy"),
+      reply: one("Policy", "ACL policy not found", "AclPolicy", (policy) => {
+        const RulesJSON = describeRules(parseRules(policy.Rules, { strict: false }));
+        return JSON.stringify({ ...JSON.parse(toJson("AclPolicy", policy)), RulesJSON });
+      }),
     },
     handle({ ID }, call, { callers }) {
       const { access, policies } = callers.of(call.query.AuthToken);

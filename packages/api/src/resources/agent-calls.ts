@@ -1,9 +1,10 @@
 // Calls that a region passes on to one of its node agents or servers. Their many routes are in the `http` package.
 
 import type { Access } from "@steppe/access";
-import { own } from "@steppe/model";
-import type { ClientCallRequest } from "@steppe/proto";
+import { fromJson, own } from "@steppe/model";
+import type { ClientCallRequest, HostVolume } from "@steppe/proto";
 import { type AccessRule, anybody, management, ofAllocation } from "../access/rules.ts";
+import { parseObject } from "../http/body.ts";
 import type { Methods } from "../method.ts";
 
 /** What is asked of nodes, by the name of what they answer. */
@@ -33,6 +34,7 @@ const callNode: AccessRule<ClientCallRequest> = (access, request, view) => {
     const migratesIt = request.AllocID !== "" && request.AllocID === access.workload?.previousAllocId;
     return migratesIt ? undefined : management(access, request, view);
   }
+  if (method.startsWith("volume.")) return changeVolume(access, request);
   const anyOf = own(NODE_CALLS, method);
   if (anyOf === undefined) {
     if (method.startsWith("agent.")) return callAgent(access, method);
@@ -44,6 +46,12 @@ const callNode: AccessRule<ClientCallRequest> = (access, request, view) => {
   if (!anyOf.includes("alloc-exec") || !group?.Tasks.some(({ Driver }) => NOT_ISOLATED.includes(Driver))) return;
   access.require("namespace", allocation?.Namespace ?? "", "alloc-node-exec");
 };
+
+/** From the server that took the write, where another one has the node's connection. The node takes the same namespace. */
+function changeVolume(access: Access, { Method, Arguments }: ClientCallRequest): undefined {
+  const { Namespace } = fromJson<HostVolume>("HostVolume", parseObject(Buffer.from(Arguments)));
+  access.require("namespace", Namespace, `host-volume-${Method.slice("volume.".length)}`);
+}
 
 function callAgent(access: Access, method: string): undefined {
   access.require("agent", "", AGENT_READS.has(method) ? "read" : "write");

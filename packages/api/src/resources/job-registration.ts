@@ -54,6 +54,7 @@ export const jobRegistration = {
       const job = rollouts.here(specified(given));
       const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
       const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
+      job.SubmittedBy = call.author;
       const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources } = request;
       const Register = {
         Job: job,
@@ -66,7 +67,7 @@ export const jobRegistration = {
         CheckPlace: true,
       };
       if (!namesRegions(job)) return withWarnings(await call.write("RegisterJob", Register), warnings);
-      const named = { ...specified(given), Namespace: job.Namespace };
+      const named = { ...specified(given), Namespace: job.Namespace, SubmittedBy: "" };
       const { outcome, late } = await rollouts.register(Write, call, Register, named);
       return withWarnings(outcome, [...warnings, ...late, ...(await participationWarnings(job, call, region))]);
     },

@@ -1,7 +1,7 @@
 import { SteppeError } from "@steppe/model";
 import type { JobScaleRequest, JobScaleStatus, TaskGroupScaleStatus } from "@steppe/proto";
 import { foundAt, namespaceOf, refuseIfRejecting } from "@steppe/server";
-import { type JobView, jobKey } from "@steppe/state";
+import { type JobView, jobKey, SCALING_INDEX_LOG_VERSION } from "@steppe/state";
 import { may } from "../access/rules.ts";
 import { registerJson } from "../http/job-replies.ts";
 import { one } from "../http/replies.ts";
@@ -43,7 +43,12 @@ export const jobScaling = {
       refuseIfRejecting(call.view, call);
       const { JobID, Count, Message, Error: isError, Meta } = request;
       const Group = checkedGroup(request);
-      return call.write("ScaleJob", { Namespace: call.namespace, JobID, Group, Count, Message, Error: isError, Meta });
+      const JobModifyIndex = request.JobModifyIndex || undefined;
+      if (JobModifyIndex !== undefined && call.view.logVersion < SCALING_INDEX_LOG_VERSION) {
+        throw new SteppeError("refused", "scaling with an index check needs all servers and workers upgraded");
+      }
+      const event = { Message, Error: isError, Meta };
+      return call.write("ScaleJob", { Namespace: call.namespace, JobID, Group, Count, JobModifyIndex, ...event });
     },
   },
 } satisfies Partial<Methods<"jobs">>;

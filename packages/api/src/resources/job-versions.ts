@@ -48,7 +48,7 @@ export const jobVersions = {
       });
       const Diffs: JobDiff[] = [];
       for (const [older, newer] of request.Diffs ? comparedOf(Versions, request) : []) {
-        Diffs.push(await inSlices(diffJobs(older, newer), call.clock));
+        Diffs.push(withoutAnnotations(await inSlices(diffJobs(older, newer), call.clock)));
       }
       return { Versions, Diffs, Meta };
     },
@@ -142,6 +142,12 @@ export const jobVersions = {
     },
   },
 } satisfies Partial<Methods<"jobs">>;
+
+/** What a change forces is said by plans, not by the history. */
+function withoutAnnotations(diff: JobDiff): JobDiff {
+  for (const { Fields, Tasks } of diff.TaskGroups) for (const it of [...Fields, ...Tasks]) it.Annotations = [];
+  return diff;
+}
 
 type Compared = readonly [older: Job | undefined, newer: Job];
 

@@ -14,6 +14,7 @@ import { JOB_PAGING, listJobs } from "./job-reads.ts";
 
 const VALID_NAME = /^[a-zA-Z0-9-_]{1,128}$/;
 const DESCRIPTION_MAX = 256;
+const DEFAULT_IDENTITY_TTL_NS = 24 * 3600e9;
 const ALGORITHMS: readonly string[] = ["", "binpack", "spread"];
 const BUILT_IN: readonly string[] = ["all", "default"];
 
@@ -42,7 +43,9 @@ export const nodePools: Methods<"nodePools"> = {
     handle(_, call) {
       const where = ({ Name }: NodePool) =>
         Name.startsWith(call.query.Prefix) && call.allows("node_pool", Name, "read");
-      return call.listTable("node-pools", (view, page) => page(view.nodePools.byName.values(), { where }));
+      return call.listTable("node-pools", (view, page) =>
+        page(view.nodePools.byName.values(), { where, row: shownPool }),
+      );
     },
   },
 
@@ -119,8 +122,13 @@ export const nodePools: Methods<"nodePools"> = {
 function readPool(call: ReadCall, name = ""): Promise<NodePoolGetResponse> {
   return call.read({ kind: "node-pool", id: name }, (view) => {
     const pool = view.nodePools.get(name);
-    return foundAt(view, "node-pools", pool?.ModifyIndex, { NodePool: pool });
+    return foundAt(view, "node-pools", pool?.ModifyIndex, { NodePool: pool && shownPool(pool) });
   });
+}
+
+/** The default is not stored: servers of different builds compare their pools. */
+function shownPool(pool: NodePool): NodePool {
+  return { ...pool, NodeIdentityTTL: pool.NodeIdentityTTL || DEFAULT_IDENTITY_TTL_NS };
 }
 
 /** It could mean the pool or what is in it. */

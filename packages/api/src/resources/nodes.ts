@@ -81,7 +81,8 @@ export const nodes: Methods<"nodes"> = {
     http: { route: "PUT|POST /v1/node/{id}/drain", id: "NodeID", body: "NodeDrainRequest", request: readDrain, reply },
     async handle({ NodeID, DrainSpec, MarkEligible, Meta }, call) {
       if (NodeID === "") throw new SteppeError("refused", "missing node ID for drain update");
-      return written(await call.write("UpdateNodeDrain", { NodeID, DrainSpec, MarkEligible, Meta }));
+      const command = { NodeID, DrainSpec, MarkEligible, Meta, AccessorID: call.author };
+      return written(await call.write("UpdateNodeDrain", command));
     },
   },
 

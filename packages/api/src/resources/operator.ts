@@ -8,6 +8,7 @@ import {
   type SchedulerConfiguration,
 } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
+import { AUTHORS_LOG_VERSION } from "@steppe/state";
 import { management, on } from "../access/rules.ts";
 import { boolField, type Fields } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
@@ -16,6 +17,7 @@ import { hasParam, type Params } from "../http/params.ts";
 import { fields, noBody } from "../http/replies.ts";
 import { requiredBody, targetOf } from "../http/target.ts";
 import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
 
 /** The newest that clients know: there is nothing here to be older. */
 const RAFT_PROTOCOL = "3";
@@ -62,6 +64,7 @@ export const operator = {
     },
     handle({ Config, CheckIndex, ModifyIndex }, call) {
       if (Config === undefined) throw new SteppeError("invalid", "scheduler configuration must be specified");
+      if (call.view.logVersion < AUTHORS_LOG_VERSION) Config.NodeLimitForFeasibilityChecks = 0;
       return call.write("SetSchedulerConfiguration", { Config, CheckIndex, ModifyIndex });
     },
   },
@@ -115,17 +118,8 @@ export const operator = {
       reply: ({ Index, Replicas }) => JSON.stringify({ Index, Servers: Replicas.map(raftServer) }),
     },
     async handle(_, call, { replica: { log, view }, config }) {
-      const name = `${config.name}.${config.region}`;
-      const found = await log.replicas?.(call.signal);
-      const Replicas: LogReplica[] = found?.map((it) => ({
-        Name: it.name,
-        Leader: it.leader,
-        Current: it.current,
-        Offline: it.offline,
-        Lag: it.lag,
-        Active: Math.round(it.silentMs * MILLISECOND),
-      })) ?? [{ Name: name, Leader: true, Current: true, Offline: false, Lag: 0, Active: 0 }];
-      return { Index: Math.max(view.index, 1), Replicas: Replicas.sort((a, b) => (a.Name < b.Name ? -1 : 1)) };
+      const Replicas = await logReplicas(log, `${config.name}.${config.region}`, call.signal);
+      return { Index: Math.max(view.index, 1), Replicas };
     },
   },
 
@@ -145,11 +139,11 @@ export const operator = {
       },
       reply: noBody,
     },
-    handle({ Successor }, call) {
+    async handle({ Successor }, call) {
       const { lease } = call.view;
       if (lease === undefined) throw noQuorum();
-      if (Successor === lease.Holder) throw new SteppeError("invalid", `${Successor} is the leader already`);
-      return call.write("ReleaseLease", { Term: lease.Term, Successor });
+      if (Successor === lease.Holder) return { Index: call.view.index };
+      return await call.write("ReleaseLease", { Term: lease.Term, Successor });
     },
   },
 } satisfies Partial<Methods<"operator">>;
@@ -201,4 +195,21 @@ function successorOf({ needs }: HttpRequest, region: string, wanted: string): st
 
 function isNamed({ Name, ID, Address, GrpcPort }: Member, wanted: string): boolean {
   return [Name, ID, `${Address}:${GrpcPort}`].includes(wanted);
+}
+
+/** By name. An embedded log has one, which is named like its server. */
+export async function logReplicas(
+  log: Region["replica"]["log"],
+  server: string,
+  signal: AbortSignal,
+): Promise<LogReplica[]> {
+  const replicas = (await log.replicas?.(signal))?.map((it) => ({
+    Name: it.name,
+    Leader: it.leader,
+    Current: it.current,
+    Offline: it.offline,
+    Lag: it.lag,
+    Active: Math.round(it.silentMs * MILLISECOND),
+  })) ?? [{ Name: server, Leader: true, Current: true, Offline: false, Lag: 0, Active: 0 }];
+  return replicas.sort((a, b) => (a.Name < b.Name ? -1 : 1));
 }

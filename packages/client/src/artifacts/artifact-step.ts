@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Clock } from "@steppe/model";
 import type { Task, TaskArtifact } from "@steppe/proto";
+import type { ArtifactConfig } from "../config.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { interpolate } from "../drivers/interpolate.ts";
 import * as happen from "../task/events.ts";
@@ -21,11 +22,12 @@ export function artifactStep(
   { Artifacts }: Task,
   clock: Clock,
   isLost: (path: string) => boolean = () => false,
+  config: ArtifactConfig = { environment: [] },
 ): PrestartStep {
   const missing = new Set(Artifacts);
   const fetchNext = async (waiting: TaskArtifact[], request: PrestartRequest): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      await fetch(next, request, clock);
+      await fetch(next, request, clock, config);
       missing.delete(next);
     }
   };
@@ -49,11 +51,21 @@ export function artifactStep(
   };
 }
 
-async function fetch(artifact: TaskArtifact, { context, signal }: PrestartRequest, clock: Clock): Promise<void> {
+async function fetch(
+  artifact: TaskArtifact,
+  { context, signal }: PrestartRequest,
+  clock: Clock,
+  config: ArtifactConfig,
+): Promise<void> {
   mkdirSync(context.supervisorDir, { recursive: true });
   const scratch = mkdtempSync(join(context.supervisorDir, "artifact-"));
   try {
-    await fetchApart(requestOf(artifact, context, scratch), artifact.GetterInsecure, clock, signal);
+    const limits = { ...LIMITS, filesMax: config.filesMax ?? LIMITS.filesMax };
+    const environment = {
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => config.environment.includes(name))),
+      ...(artifact.GetterInsecure && { NODE_TLS_REJECT_UNAUTHORIZED: "0", GIT_SSL_NO_VERIFY: "true" }),
+    };
+    await fetchApart({ ...requestOf(artifact, context, scratch), limits }, environment, clock, signal);
   } catch (error) {
     const event = happen.artifactFailed(artifact.GetterSource, error);
     throw new PrestartError(event, true, { cause: error });
@@ -62,7 +74,7 @@ async function fetch(artifact: TaskArtifact, { context, signal }: PrestartReques
   }
 }
 
-function requestOf(artifact: TaskArtifact, context: TaskContext, scratch: string): ArtifactRequest {
+function requestOf(artifact: TaskArtifact, context: TaskContext, scratch: string): Omit<ArtifactRequest, "limits"> {
   const filled = (text: string) => interpolate(text, context.variables);
   const all = (map: Readonly<Record<string, string>>) =>
     Object.fromEntries(Object.entries(map).map(([name, value]) => [name, filled(value)]));
@@ -77,7 +89,6 @@ function requestOf(artifact: TaskArtifact, context: TaskContext, scratch: string
     mode,
     destination: taskPath(artifact.RelativeDest || otherwise, context),
     scratch,
-    limits: LIMITS,
     ...(owner && { owner }),
   };
 }

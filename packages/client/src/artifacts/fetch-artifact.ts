@@ -1,6 +1,7 @@
 // One artifact, from its source to its place. Runs in a process of its own.
-import { chownSync, lstatSync, mkdirSync, readdirSync, renameSync } from "node:fs";
+import { chownSync, existsSync, globSync, lstatSync, mkdirSync, readdirSync, realpathSync, renameSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { isInside } from "../inside-dir.ts";
 import type { TaskPath } from "../task-path.ts";
 import { clone } from "./git-source.ts";
 import { download } from "./http-source.ts";
@@ -56,7 +57,15 @@ async function fetchInto(fetched: string, request: ArtifactRequest): Promise<str
     await unpack(archive, source.archive, fetched, uncompressedName(source.fileName), limits);
   }
   if (source.folder === "") return fetched;
-  const folder = join(fetched, source.folder);
+  const [found = source.folder, ...others] = /[*?[]/.test(source.folder)
+    ? globSync(source.folder, { cwd: fetched })
+    : [];
+  if (others.length > 0) throw new Error(`${JSON.stringify(source.folder)} matches several paths in it`);
+  // A link on the way, or a pattern such as `{..,a}`, may lead out.
+  const folder = join(fetched, found);
+  if (existsSync(folder) && !isInside(realpathSync(fetched), realpathSync(folder))) {
+    throw new Error(`${JSON.stringify(source.folder)} is outside of what is fetched`);
+  }
   if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder;
   throw new Error(`there is no folder ${JSON.stringify(source.folder)} in it`);
 }

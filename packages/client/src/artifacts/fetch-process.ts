@@ -14,8 +14,5 @@ process.once("message", async (request: ArtifactRequest) => {
 });
 
 function failed(error: unknown): ArtifactAnswer {
-  if (!(error instanceof Error)) return { problem: String(error) };
-  // `fetch` says only that it failed; why is in its cause.
-  const { message, cause } = error;
-  return { problem: excerpt(cause instanceof Error ? `${message}: ${cause.message}` : message) };
+  return { problem: excerpt(error instanceof Error ? error.message : String(error)) };
 }

@@ -1,8 +1,9 @@
 import { createWriteStream } from "node:fs";
 import { join } from "node:path";
-import { Readable, Transform } from "node:stream";
+import { compose, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import type { ReadableStream } from "node:stream/web";
+import { createGunzip } from "node:zlib";
+import { requestOutside } from "../http-request.ts";
 import { type Checksum, checksumInList, parseChecksum, Summing } from "./checksum.ts";
 import type { Limits } from "./limits.ts";
 import type { HttpSource } from "./source.ts";
@@ -34,10 +35,14 @@ export async function download(
 }
 
 async function bodyOf(url: string, headers: Readonly<Record<string, string>>): Promise<Readable> {
-  const response = await fetch(url, { headers });
+  const request = { headers: { "accept-encoding": "gzip", ...headers }, environment: process.env };
+  const reply = await requestOutside(url, request);
   // Other successes, such as 202, 204 and 206, do not carry the whole file.
-  if (response.status !== 200) throw new Error(`bad response code: ${response.status}`);
-  return response.body === null ? Readable.from([]) : Readable.fromWeb(response.body as ReadableStream);
+  if (reply.statusCode !== 200) {
+    reply.destroy();
+    throw new Error(`bad response code: ${reply.statusCode}`);
+  }
+  return reply.headers["content-encoding"] === "gzip" ? compose(reply, createGunzip()) : reply;
 }
 
 async function wantedChecksum(

@@ -8,7 +8,7 @@ import type { ArtifactAnswer } from "./fetch-process.ts";
 /** Resolves when the artifact is in its place. Rejects with what went wrong, or when the signal aborts. */
 export async function fetchApart(
   request: ArtifactRequest,
-  isInsecure: boolean,
+  environment: NodeJS.ProcessEnv,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<void> {
@@ -20,9 +20,9 @@ export async function fetchApart(
       // Keys and settings of git and ssh.
       HOME: homedir(),
       TMPDIR: request.scratch,
-      ...(isInsecure && { NODE_TLS_REJECT_UNAUTHORIZED: "0", GIT_SSL_NO_VERIFY: "true" }),
+      ...environment,
     },
-    execArgv: ["--disable-warning=ExperimentalWarning"],
+    execArgv: ["--disable-warning=ExperimentalWarning", "--use-system-ca"],
     // A group of its own, as it starts git and others.
     detached: true,
     stdio: ["ignore", "ignore", "ignore", "ipc"],

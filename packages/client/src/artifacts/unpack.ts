@@ -1,12 +1,13 @@
 // Archives to files, in a folder that nobody else sees yet. What they hold is bounded while it is read.
 import { spawn } from "node:child_process";
-import { createReadStream, createWriteStream, mkdirSync } from "node:fs";
+import { createReadStream, createWriteStream, mkdirSync, symlinkSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { PassThrough, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createZstdDecompress } from "node:zlib";
 import { Unpack } from "tar";
 import { type Entry, openPromise } from "yauzl";
+import { readBody } from "../http-reply.ts";
 import type { Limits } from "./limits.ts";
 import type { ArchiveKind } from "./source.ts";
 
@@ -122,6 +123,7 @@ function throughTool(input: Readable, tool: "bzip2" | "xz"): Readable {
 
 async function unzip(archive: string, folder: string, measure: Measure): Promise<void> {
   const zip = await openPromise(archive);
+  const links: (readonly [path: string, target: string])[] = [];
   for await (const entry of zip.eachEntry()) {
     // Relative and without `..`: the library refuses others.
     const path = join(folder, entry.fileName);
@@ -130,16 +132,22 @@ async function unzip(archive: string, folder: string, measure: Measure): Promise
       mkdirSync(path, { recursive: true });
       continue;
     }
-    if (isLink(entry)) throw new Error(`${entry.fileName} is a link, which zip archives may not hold here`);
     mkdirSync(dirname(path), { recursive: true });
+    if (isLink(entry)) {
+      links.push([path, String(await readBody(await zip.openReadStreamPromise(entry), LINK_BYTES_MAX))]);
+      continue;
+    }
     const mode = (entry.externalFileAttributes >>> 16) & MODE || 0o644;
     const bounded = new Transform({
       transform: (data: Buffer, _, done) => done(measure.problem(data.length), data),
     });
     await pipeline(await zip.openReadStreamPromise(entry), bounded, createWriteStream(path, { flags: "wx", mode }));
   }
+  // Last, when every folder is a real one, so that nothing is written through a link.
+  for (const [path, target] of links) symlinkSync(target, path);
 }
 
+const LINK_BYTES_MAX = 4096;
 const FILE_KIND = 0o170000;
 const LINK = 0o120000;
 

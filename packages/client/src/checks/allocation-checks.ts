@@ -91,8 +91,8 @@ export class AllocationChecks {
     return Object.fromEntries([...this.#watched.values()].map(({ result }) => [result.ID, result]));
   }
 
-  standing(): CheckStanding[] {
-    const waitedFor = [...this.#watched.values()].filter(({ plan }) => plan.mode === "healthiness");
+  standing(counts: (plan: CheckPlan) => boolean = () => true): CheckStanding[] {
+    const waitedFor = [...this.#watched.values()].filter(({ plan }) => plan.mode === "healthiness" && counts(plan));
     return waitedFor.map(({ plan: { service, task }, passingSinceNs }) => ({ service, task, passingSinceNs }));
   }
 
@@ -144,7 +144,8 @@ class Watched {
       const answer = await probe(question, timeoutMs, signal);
       if (signal.aborted) return;
       const counts = restart !== undefined && clock.monotonicMs() - beganMs >= restart.graceMs;
-      failures = answer.ok || !counts ? 0 : failures + 1;
+      const isWell = answer.isWarning ? restart?.ignoresWarnings || answer.ok : answer.ok;
+      failures = isWell || !counts ? 0 : failures + 1;
       this.#tell(answer.ok, answer.output, answer.statusCode);
       this.#parts.answered(this.plan, answer);
       if (restart !== undefined && failures >= restart.limit) {

@@ -1,6 +1,7 @@
 // The checks that a group asks its node to make. Pure.
-import { checkedService, type GivenPort, givenPorts } from "@steppe/model";
+import { checkedService, type GivenPort, givenPorts, own } from "@steppe/model";
 import type { AssignedAllocation, Node, Service, ServiceCheck, TaskGroup } from "@steppe/proto";
+import type { DriverNetwork } from "../drivers/driver.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
 
 /** What is asked, of whom. An empty `host` is the allocation's own address in the group's network. */
@@ -17,6 +18,10 @@ export type Question =
       readonly method: string;
       readonly headers: Readonly<Record<string, readonly string[]>>;
       readonly body: string;
+      /** For the certificate; empty: the host's. */
+      readonly serverName?: string;
+      /** As Consul judges: only 2xx is well, and 429 is a warning. */
+      readonly isStrict?: boolean;
     }
   | {
       readonly kind: "grpc";
@@ -42,6 +47,7 @@ export interface CheckPlan {
   readonly service: string;
   /** The service as servers know it. */
   readonly serviceKey: string;
+  readonly provider: string;
   /** The task whose service it is; empty for the group's own. */
   readonly task: string;
   /** Failing, it keeps a rollout waiting (`healthiness`) or does not (`readiness`). */
@@ -59,6 +65,7 @@ export interface RestartOnFailure {
   readonly graceMs: number;
   /** Empty: all tasks of the group. */
   readonly task: string;
+  readonly ignoresWarnings: boolean;
 }
 
 const INTERVAL_NS = 10e9;
@@ -72,6 +79,10 @@ export interface PlacedService {
   readonly ports: readonly GivenPort[];
   readonly node: Node;
   readonly fill: (text: string) => string;
+  /** Of its task, while that runs. */
+  readonly driver?: DriverNetwork | undefined;
+  /** The older form of `to`, in the task's `config`. */
+  readonly portMap?: Readonly<Record<string, string>>;
 }
 
 /** `variablesOf` a task's, or of the group where its name is empty. */
@@ -80,13 +91,21 @@ export function servicesIn(
   allocation: AssignedAllocation,
   node: Node,
   variablesOf: (task: string) => Variables,
+  driverOf: (task: string) => DriverNetwork | undefined = () => undefined,
 ): PlacedService[] {
-  const ports = givenPorts(group, allocation.Claims);
   const placed = (service: Service, task: string): PlacedService => {
-    const variables = variablesOf(task);
+    const ports = givenPorts(group, allocation.Claims);
+    let variables: Variables | undefined;
+    const fill = (text: string) => {
+      if (!text.includes("${")) return text;
+      variables ??= variablesOf(task);
+      return interpolate(text, variables);
+    };
+    const portMaps = [group.Tasks.find(({ Name }) => Name === task)?.Config?.port_map ?? []].flat();
+    const portMap: Record<string, string> = Object.fromEntries(portMaps.flatMap(Object.entries));
     // The ports of a task's own network come first.
     const near = [...ports.filter((it) => it.task !== "" && it.task === task), ...ports.filter((it) => it.task === "")];
-    return { service, task, ports: near, node, fill: (text) => interpolate(text, variables) };
+    return { service, task, ports: near, node, fill, driver: driverOf(task), portMap };
   };
   return [
     ...group.Services.map((service) => placed(service, "")),
@@ -100,18 +119,19 @@ export function plansOf(placed: PlacedService): CheckPlan[] {
 
 function planOf(placed: PlacedService, check: ServiceCheck): CheckPlan {
   const { service, task, fill } = placed;
-  const { Limit = 0, Grace = 0 } = check.CheckRestart ?? {};
+  const { Limit = 0, Grace = 0, IgnoreWarnings: ignoresWarnings = false } = check.CheckRestart ?? {};
+  const runsIn = check.TaskName || service.TaskName || task;
   const plan = {
     check: fill(check.Name),
     service: fill(service.Name),
     serviceKey: checkedService(task, service),
+    provider: service.Provider,
     task,
     mode: check.OnUpdate === "ignore" ? ("readiness" as const) : ("healthiness" as const),
-    question: questionOf(check, check.TaskName || service.TaskName || task, addressOf(placed, check), fill),
+    question: questionOf(check, runsIn, placed),
     intervalMs: (check.Interval || INTERVAL_NS) / 1e6,
     timeoutMs: (check.Timeout || TIMEOUT_NS) / 1e6,
-    restart:
-      Limit > 0 ? { limit: Limit, graceMs: Grace / 1e6, task: check.TaskName || service.TaskName || task } : undefined,
+    restart: Limit > 0 ? { limit: Limit, graceMs: Grace / 1e6, task: runsIn, ignoresWarnings } : undefined,
   };
   return { key: JSON.stringify(plan), ...plan };
 }
@@ -121,10 +141,12 @@ interface Place {
   readonly port: number;
 }
 
-function questionOf(check: ServiceCheck, task: string, place: Place, fill: (text: string) => string): Question {
+function questionOf(check: ServiceCheck, task: string, placed: PlacedService): Question {
+  const { service, fill } = placed;
+  const place = addressOf(placed, check);
   switch (check.Type.toLowerCase()) {
     case "http":
-      return httpQuestion(check, place, fill);
+      return httpQuestion(check, place, fill, service.Provider === "consul");
     case "grpc": {
       const { GRPCUseTLS: tls, GRPCService, TLSSkipVerify } = check;
       return { kind: "grpc", ...place, tls, verify: !TLSSkipVerify, service: fill(GRPCService) };
@@ -138,7 +160,7 @@ function questionOf(check: ServiceCheck, task: string, place: Place, fill: (text
   }
 }
 
-function httpQuestion(check: ServiceCheck, place: Place, fill: (text: string) => string): Question {
+function httpQuestion(check: ServiceCheck, place: Place, fill: (text: string) => string, isStrict: boolean): Question {
   const headers = Object.entries(check.Header).map(([name, { Values }]) => [fill(name), Values.map(fill)] as const);
   return {
     kind: "http",
@@ -149,11 +171,25 @@ function httpQuestion(check: ServiceCheck, place: Place, fill: (text: string) =>
     path: fill(check.Path) || "/",
     headers: Object.fromEntries(headers),
     body: fill(check.Body),
+    serverName: fill(check.TLSServerName),
+    isStrict,
   };
 }
 
-function addressOf({ service, ports, node, fill }: PlacedService, check: ServiceCheck): Place {
+/** Where the task is in its driver's network, if the address mode means that. */
+export function driverPlace(placed: PlacedService, mode: string, label: string): Place | undefined {
+  const { service, driver, ports, portMap = {} } = placed;
+  const isAuto = (mode === "" || mode === "auto") && service.Address === "";
+  if (driver === undefined || !(mode === "driver" || (isAuto && driver.isAdvertised))) return undefined;
+  const port = ports.find((it) => it.label === label);
+  return { host: driver.address, port: Number(own(portMap, label)) || port?.to || port?.value || Number(label) || 0 };
+}
+
+function addressOf(placed: PlacedService, check: ServiceCheck): Place {
+  const { service, ports, node, fill } = placed;
   const label = check.PortLabel || service.PortLabel;
+  const ofDriver = driverPlace(placed, check.AddressMode || "host", label);
+  if (ofDriver !== undefined) return ofDriver;
   const port = ports.find((it) => it.label === label);
   const number = /^\d+$/.test(label) ? Number(label) : 0;
   // A check that says nothing asks the host, also where others are told the allocation's address.

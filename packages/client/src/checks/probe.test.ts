@@ -43,7 +43,7 @@ const get = (fields: Partial<NetworkQuestion & { kind: "http" }>): NetworkQuesti
 describe("probe", () => {
   test.each([
     [200, true, "nomad: http ok"],
-    [302, true, "nomad: http ok"],
+    [302, true, "POST /302 a, b yyy"],
     [404, false, "POST /404 a, b yyy"],
     [503, false, "POST /503 a, b yyy"],
   ])("http that answers %i, passes: %j", async (statusCode, ok, output) => {

@@ -1,13 +1,15 @@
 // Asks one check's question once, over the network.
-import { request as httpRequest, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
-import { request as httpsRequest } from "node:https";
 import { connect } from "node:net";
-import { readBody, replyTo } from "../http-reply.ts";
+import { readBody } from "../http-reply.ts";
+import { requestOutside } from "../http-request.ts";
 import type { Question } from "./check-plan.ts";
 
 export interface Answer {
   readonly ok: boolean;
+  /** Consul's third status: the service keeps its traffic. */
+  readonly isWarning?: boolean;
   readonly output: string;
   /** Of HTTP; 0 where none came. */
   readonly statusCode: number;
@@ -51,26 +53,17 @@ function askTcp({ host, port }: NetworkQuestion, signal: AbortSignal): Promise<A
 }
 
 async function askHttp(question: Question & { kind: "http" }, signal: AbortSignal): Promise<Answer> {
-  const reply = await send(question, signal);
-  const statusCode = reply.statusCode ?? 0;
-  const body = await beginningOf(reply);
-  const ok = statusCode < 400;
-  return { ok, output: ok ? "nomad: http ok" : body, statusCode };
-}
-
-function send(question: Question & { kind: "http" }, signal: AbortSignal): Promise<IncomingMessage> {
-  const { host, port, path, method, headers, body, tls, verify } = question;
-  const options = {
-    host,
-    port,
-    path,
-    method,
-    signal,
-    agent: false as const,
-    headers: Object.fromEntries(Object.entries(headers).map(([name, values]) => [name, [...values]])),
-  };
-  const request = tls ? httpsRequest({ ...options, rejectUnauthorized: verify }) : httpRequest(options);
-  return replyTo(request.end(body));
+  const { host, port, path, method, body, verify, serverName, isStrict } = question;
+  const origin = `${question.tls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`;
+  // Node takes a list only for headers that may be repeated, which Host is not.
+  const given = Object.entries(question.headers).map(([name, all]) => [name, all.length === 1 ? all[0] : [...all]]);
+  const tls = { rejectUnauthorized: verify, ...(serverName && { servername: serverName }) };
+  const request = { method, headers: Object.fromEntries(given), body, signal, tls };
+  const reply = await requestOutside(`${origin}${path.startsWith("/") ? "" : "/"}${path}`, request);
+  const [statusCode, text] = [reply.statusCode ?? 0, await beginningOf(reply)];
+  const ok = statusCode < (isStrict ? 300 : 400);
+  const output = statusCode === 200 ? "nomad: http ok" : text;
+  return { ok, output, statusCode, ...(isStrict && statusCode === 429 && { isWarning: true }) };
 }
 
 async function beginningOf(reply: IncomingMessage): Promise<string> {

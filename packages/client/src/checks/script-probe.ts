@@ -29,8 +29,13 @@ export async function probeScript(
     const { exitCode } = await command.exited;
     patience.removeEventListener("abort", stop);
     if (patience.aborted) return { ok: false, output: `no answer within ${timeoutMs} ms`, statusCode: 0 };
-    const ok = exitCode === 0 || (exitCode === WARNING && question.warningIsWell);
-    return { ok, output: output.slice(0, OUTPUT_MAX), statusCode: 0 };
+    const isWarning = exitCode === WARNING;
+    return {
+      ok: exitCode === 0 || (isWarning && question.warningIsWell),
+      isWarning,
+      output: output.slice(0, OUTPUT_MAX),
+      statusCode: 0,
+    };
   } catch (error) {
     return { ok: false, output: (error as Error).message, statusCode: 0 };
   }

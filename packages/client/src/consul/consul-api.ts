@@ -1,5 +1,6 @@
 // What the agent asks of Consul's HTTP API.
 import { setTimeout } from "node:timers/promises";
+import { textOfBytes } from "@steppe/template";
 import type { ConsulConfig } from "../config.ts";
 import { type ApiAnswer, type ApiCall, ApiError, JsonApi, urlPath } from "../json-api.ts";
 import type { Query } from "../query.ts";
@@ -11,6 +12,7 @@ const WAIT = "60s";
 const WAIT_TIMEOUT_MS = 75_000;
 /** Before each blocking query: a server that answers them at once must not cause a busy loop. */
 const QUERY_GAP_MS = 100;
+const POLL_MS = 15_000;
 
 export interface ConsulPair {
   readonly key: string;
@@ -20,27 +22,53 @@ export interface ConsulPair {
 const TAGS = is.optional(is.array(is.string));
 const META = is.optional(is.map(is.string));
 const PAIRS = is.array(is.object({ Key: is.string, Value: is.optional(is.string) }));
-const HEALTH_ENTRY = is.object({
-  Node: is.object({
-    ID: is.optional(is.string),
-    Node: is.string,
-    Address: is.string,
-    Datacenter: is.optional(is.string),
-    Meta: META,
-  }),
-  Service: is.object({
-    ID: is.string,
-    Service: is.string,
-    Tags: TAGS,
-    Meta: META,
-    Address: is.optional(is.string),
-    Port: is.optional(is.int32),
-  }),
-  Checks: is.array(is.object({ CheckID: is.string, Name: is.string, Status: is.string })),
+const TEXT = is.optional(is.string);
+const NODE = is.object({
+  ID: TEXT,
+  Node: is.string,
+  Address: is.string,
+  Datacenter: TEXT,
+  TaggedAddresses: META,
+  Meta: META,
 });
+const SERVICE = is.object({
+  ID: is.string,
+  Service: is.string,
+  Tags: TAGS,
+  Meta: META,
+  Address: TEXT,
+  Port: is.optional(is.int32),
+  TaggedAddresses: is.optional(is.map(is.object({ Address: is.string, Port: is.int32 }))),
+  Weights: is.optional(is.object({ Passing: is.int32, Warning: is.int32 })),
+});
+const CHECK = is.object({
+  CheckID: is.string,
+  Name: is.string,
+  Status: is.string,
+  Notes: TEXT,
+  Output: TEXT,
+  ServiceID: TEXT,
+});
+const HEALTH_ENTRY = is.object({ Node: NODE, Service: SERVICE, Checks: is.array(CHECK) });
+const NODE_SERVICES = is.optional(is.object({ Node: NODE, Services: is.optional(is.map(SERVICE)) }));
+const ROOTS = is.object({
+  Roots: is.array(is.object({ ID: is.string, Name: is.string, RootCert: is.string, Active: is.boolean })),
+});
+const LEAF = is.object({
+  SerialNumber: is.string,
+  CertPEM: is.string,
+  PrivateKeyPEM: is.string,
+  Service: is.string,
+  ServiceURI: is.string,
+});
+const NAMED = is.array(is.object({ Name: is.string, ID: TEXT, State: TEXT, Description: TEXT }));
+const SELF = is.object({ Config: is.object({ NodeName: is.string }) });
 
 /** A service on a node of Consul's, with its checks. */
 export type HealthEntry = ReturnType<typeof HEALTH_ENTRY>;
+export type CatalogNode = ReturnType<typeof NODE>;
+/** Parameters of a query, such as `dc`, `near`, `tag` and `ns`. Empty ones are left out. */
+export type ConsulPlace = Readonly<Record<string, string>>;
 
 export class ConsulApi {
   readonly #api: JsonApi;
@@ -60,31 +88,72 @@ export class ConsulApi {
   }
 
   /** Undefined where there is no such key. */
-  key(path: string, dc: string): Query<string | undefined> {
-    return this.#query(
-      `kv.block(${named(path, dc)})`,
-      `/v1/kv/${urlPath(path)}`,
-      { dc },
-      (body) => pairsOf(body)[0]?.value,
-      undefined,
-    );
+  key(path: string, place: ConsulPlace): Query<string | undefined> {
+    const read = (body: unknown) => pairsOf(body)[0]?.value;
+    return this.#query(`kv.block(${named(path, place)})`, `/v1/kv/${urlPath(path)}`, place, read, undefined);
   }
 
   /** All below it, by their whole names. */
-  keys(prefix: string, dc: string): Query<readonly ConsulPair[]> {
-    return this.#query(`kv.list(${named(prefix, dc)})`, `/v1/kv/${urlPath(prefix)}`, { dc, recurse: "" }, pairsOf, []);
+  keys(prefix: string, place: ConsulPlace): Query<readonly ConsulPair[]> {
+    const query = { ...place, recurse: "" };
+    return this.#query(`kv.list(${named(prefix, place)})`, `/v1/kv/${urlPath(prefix)}`, query, pairsOf, []);
   }
 
-  /** Whatever its checks say. `near`: a node, by the way to which they are sorted. */
-  service(name: string, { tag, dc, near }: { readonly tag: string; readonly dc: string; readonly near: string }) {
-    const shown = `health.service(${tag === "" ? "" : `${tag}.`}${named(name, dc)}${near === "" ? "" : `~${near}`})`;
-    const query = { tag, dc, near };
-    return this.#query(shown, `/v1/health/service/${encodeURIComponent(name)}`, query, is.array(HEALTH_ENTRY), []);
+  /** Whatever its checks say. */
+  service(name: string, place: ConsulPlace, kind: "service" | "connect" = "service"): Query<readonly HealthEntry[]> {
+    const path = `/v1/health/${kind}/${encodeURIComponent(name)}`;
+    return this.#query(`health.${kind}(${named(name, place)})`, path, place, is.array(HEALTH_ENTRY), []);
   }
 
   /** Names, with the tags of all that have them. */
-  services(dc: string): Query<Readonly<Record<string, ReturnType<typeof TAGS>>>> {
-    return this.#query(`catalog.services(${named("", dc)})`, "/v1/catalog/services", { dc }, is.map(TAGS), {});
+  services(place: ConsulPlace): Query<Readonly<Record<string, ReturnType<typeof TAGS>>>> {
+    return this.#query(`catalog.services(${named("", place)})`, "/v1/catalog/services", place, is.map(TAGS), {});
+  }
+
+  node(name: string, place: ConsulPlace): Query<ReturnType<typeof NODE_SERVICES>> {
+    const path = `/v1/catalog/node/${encodeURIComponent(name)}`;
+    return this.#query(`catalog.node(${named(name, place)})`, path, place, NODE_SERVICES, null);
+  }
+
+  nodes(place: ConsulPlace): Query<readonly CatalogNode[]> {
+    return this.#query(`catalog.nodes(${named("", place)})`, "/v1/catalog/nodes", place, is.array(NODE), []);
+  }
+
+  roots(): Query<ReturnType<typeof ROOTS>["Roots"]> {
+    return this.#query("connect.caroots", "/v1/agent/connect/ca/roots", {}, (body) => ROOTS(body).Roots, []);
+  }
+
+  leafCertificate(service: string): Query<ReturnType<typeof LEAF> | undefined> {
+    const path = `/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`;
+    return this.#query(`connect.caleaf(${service})`, path, {}, LEAF, undefined);
+  }
+
+  datacenters(): Query<readonly string[]> {
+    return this.#polled("catalog.datacenters", "/v1/catalog/datacenters", is.array(is.string));
+  }
+
+  /** Of the agent that is asked. */
+  ownName(): Query<string> {
+    return this.#polled("agent.self", "/v1/agent/self", (body) => SELF(body).Config.NodeName);
+  }
+
+  named(kind: "partitions" | "peerings"): Query<ReturnType<typeof NAMED>> {
+    return this.#polled(`list.${kind}`, `/v1/${kind}`, NAMED);
+  }
+
+  /** For routes that do not block. */
+  #polled<T>(name: string, path: string, read: (body: unknown) => T): Query<T> {
+    let last = "";
+    return {
+      name,
+      fetch: async (index, signal) => {
+        if (index > 0) await setTimeout(POLL_MS, undefined, { signal });
+        const { body: value } = await this.call("GET", path, read, { signal });
+        const before = last;
+        last = JSON.stringify(value);
+        return { value, index: last === before ? index : index + 1 };
+      },
+    };
   }
 
   #query<T>(
@@ -115,7 +184,11 @@ export class ConsulApi {
   }
 }
 
-const named = (name: string, dc: string): string => (dc === "" ? name : `${name}@${dc}`);
+/** As a template writes it. */
+function named(name: string, { tag, dc, near, ...others }: ConsulPlace): string {
+  const part = (mark: string, text: string | undefined) => (text ? mark + text : "");
+  return `${tag ? `${tag}.` : ""}${name}${part("?", String(new URLSearchParams(others)))}${part("@", dc)}${part("~", near)}`;
+}
 
 /** Throws without an index: a proxy's 404 must not be taken for a deleted key. */
 function indexIn(headers: ApiAnswer["headers"]): number {
@@ -125,6 +198,6 @@ function indexIn(headers: ApiAnswer["headers"]): number {
 function pairsOf(body: unknown): ConsulPair[] {
   return PAIRS(body).map(({ Key, Value }) => ({
     key: Key,
-    value: Buffer.from(Value ?? "", "base64").toString("utf8"),
+    value: textOfBytes(Buffer.from(Value ?? "", "base64")),
   }));
 }

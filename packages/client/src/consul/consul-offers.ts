@@ -1,50 +1,101 @@
-// What one allocation offers in Consul as its tasks come and go.
+// What one allocation offers in Consul as its tasks come and go, and what Consul makes of it.
+import { checkedService, quote } from "@steppe/model";
 import type { AssignedAllocation, TaskGroup } from "@steppe/proto";
+import type { CheckStanding } from "../checks/allocation-checks.ts";
 import { type CheckPlan, type PlacedService, plansOf } from "../checks/check-plan.ts";
 import type { Answer } from "../checks/probe.ts";
-import { checkId, consulService } from "./offered-services.ts";
+import { type ConsulService, checkId, consulService } from "./offered-services.ts";
 import type { ConsulRegistry } from "./registry.ts";
+
+export interface OffersOwner {
+  tell(task: string, message: string): void;
+  changed(): void;
+}
+
+interface Offered {
+  readonly placed: PlacedService;
+  /** Undefined while its task does not run. */
+  readonly entry: ConsulService | undefined;
+}
 
 export class ConsulOffers {
   readonly #allocId: string;
   readonly #registry: ConsulRegistry;
-  /** Of scripts, by what they ask. */
-  readonly #checks = new Map<string, string>();
+  readonly #owner: OffersOwner;
+  #offered: readonly Offered[] = [];
+  /** By service ID, since when it has been registered with all checks passing. */
+  #passingSinceNs = new Map<string, number>();
 
-  constructor(allocId: string, registry: ConsulRegistry) {
+  constructor(allocId: string, registry: ConsulRegistry, owner: OffersOwner) {
     this.#allocId = allocId;
     this.#registry = registry;
+    this.#owner = owner;
   }
 
-  /** `address`: inside the group's own network. `services` are only asked for where there are any. */
+  /** `address`: inside the group's own network. */
   follow(
     group: TaskGroup,
     { DeploymentStatus }: AssignedAllocation,
     address: string,
+    services: readonly PlacedService[],
     runs: (task: string) => boolean,
-    services: () => readonly PlacedService[],
   ): void {
-    const isThere = [...group.Services, ...group.Tasks.flatMap((task) => task.Services)].some(isForConsul);
     const offer = { allocId: this.#allocId, group: group.Name, isCanary: DeploymentStatus?.Canary === true, address };
-    const placed = isThere ? services().filter((it) => isForConsul(it.service) && runs(it.task)) : [];
-    this.#checks.clear();
-    const offered = placed.map((it) => {
-      const service = consulService(it, offer);
-      for (const plan of plansOf(it)) {
-        if (plan.question.kind === "script") this.#checks.set(plan.key, checkId(service.ID, plan));
-      }
-      return service;
+    this.#offered = services
+      .filter(isForConsul)
+      .map((placed) => ({ placed, entry: runs(placed.task) ? consulService(placed, offer) : undefined }));
+    const entries = this.#offered.flatMap(({ entry }) => entry ?? []);
+    this.#registry.offer(this.#allocId, entries, ({ ID, Name }, why) => {
+      const task = this.#offered.find(({ entry }) => entry?.ID === ID)?.placed.task ?? "";
+      this.#owner.tell(task, `Consul refuses the service ${quote(Name)}: ${why}`);
     });
-    this.#registry.offer(this.#allocId, offered);
   }
 
-  answered({ key }: CheckPlan, { ok, output }: Answer): void {
-    const id = this.#checks.get(key);
-    if (id !== undefined) this.#registry.report(id, ok, output);
+  has(serviceKey: string): boolean {
+    return this.#offered.some(({ placed }) => checkedService(placed.task, placed.service) === serviceKey);
+  }
+
+  answered(plan: CheckPlan, { ok, isWarning, output }: Answer): void {
+    if (plan.question.kind !== "script") return;
+    const status = isWarning ? "warning" : ok ? "passing" : "critical";
+    for (const { entry } of this.#offered) {
+      const id = checkId(entry?.ID ?? "", plan);
+      if (entry?.Checks.some(({ CheckID }) => CheckID === id)) this.#registry.report(id, status, output);
+    }
+  }
+
+  standing(): CheckStanding[] {
+    return this.#offered.map(({ placed: { service, task, fill }, entry }) => ({
+      service: fill(service.Name),
+      task,
+      passingSinceNs: entry && this.#passingSinceNs.get(entry.ID),
+    }));
+  }
+
+  /** `standing` follows Consul only while this is on. */
+  watch(isOn: boolean): void {
+    if (!isOn) this.#passingSinceNs.clear();
+    this.#registry.watch(this.#allocId, isOn && this.#offered.length > 0 ? this.#seen : undefined);
+  }
+
+  readonly #seen = (nowNs: number): void => {
+    const before = this.#passingSinceNs;
+    const passing = this.#offered.flatMap((it) => (it.entry && this.#passes(it.placed, it.entry) ? it.entry.ID : []));
+    this.#passingSinceNs = new Map(passing.map((id) => [id, before.get(id) ?? nowNs]));
+    if (passing.join() !== [...before.keys()].join()) this.#owner.changed();
+  };
+
+  #passes(placed: PlacedService, entry: ConsulService): boolean {
+    const plans = plansOf(placed);
+    const isWell = ({ OnUpdate }: PlacedService["service"]["Checks"][number], n: number) => {
+      const status = this.#registry.statusOf(checkId(entry.ID, plans[n] as CheckPlan));
+      return OnUpdate === "ignore" || status === "passing" || (status === "warning" && OnUpdate === "ignore_warnings");
+    };
+    return this.#registry.isRegistered(entry) && placed.service.Checks.every(isWell);
   }
 }
 
 /** A sidecar proxy stands for those with one, and there is none. */
-function isForConsul({ Provider, Connect }: PlacedService["service"]): boolean {
+function isForConsul({ service: { Provider, Connect } }: PlacedService): boolean {
   return Provider === "consul" && Connect === undefined;
 }

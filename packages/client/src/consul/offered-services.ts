@@ -1,7 +1,7 @@
 // What an allocation offers in Consul, as its agent is told of it. Pure.
 import { createHash } from "node:crypto";
 import type { ServiceCheck } from "@steppe/proto";
-import { type CheckPlan, nodeAddress, type PlacedService, plansOf } from "../checks/check-plan.ts";
+import { type CheckPlan, driverPlace, nodeAddress, type PlacedService, plansOf } from "../checks/check-plan.ts";
 
 /** The body of a registration. */
 export interface ConsulService {
@@ -13,11 +13,6 @@ export interface ConsulService {
 
 interface ConsulCheck {
   readonly CheckID: string;
-  readonly Name: string;
-  readonly Notes: string;
-  readonly Status: string;
-  readonly SuccessBeforePassing: number;
-  readonly FailuresBeforeCritical: number;
 }
 
 export interface Offer {
@@ -43,12 +38,16 @@ export function consulService(placed: PlacedService, offer: Offer): ConsulServic
   const useCanary = offer.isCanary && service.CanaryTags.length > 0;
   const meta = offer.isCanary && Object.keys(service.CanaryMeta).length > 0 ? service.CanaryMeta : service.Meta;
   const plans = plansOf(placed);
+  const place = placeOf(placed, offer.address);
+  const tagged = Object.entries(service.TaggedAddresses).map(([tag, text]) => [tag, addressIn(fill(text), place.Port)]);
   const body = {
     ID,
     Name: name,
     Tags: (useCanary ? service.CanaryTags : service.Tags).map(fill),
     EnableTagOverride: service.EnableTagOverride,
-    ...placeOf(placed, offer.address),
+    ...place,
+    ...(tagged.length > 0 && { TaggedAddresses: Object.fromEntries(tagged) }),
+    ...(service.Kind !== "" && { Kind: service.Kind }),
     ...(service.Weights && {
       Weights: { Passing: service.Weights.Passing || 1, Warning: service.Weights.Warning || 1 },
     }),
@@ -58,7 +57,7 @@ export function consulService(placed: PlacedService, offer: Offer): ConsulServic
   };
   const Meta = {
     "external-source": "nomad",
-    ...Object.fromEntries(Object.entries(meta).map(([key, value]) => [key, fill(value)])),
+    ...Object.fromEntries(Object.entries(meta).map(([key, value]) => [fill(key), fill(value)])),
     [NODE_META]: node.ID,
   };
   const digest = createHash("sha256")
@@ -68,7 +67,21 @@ export function consulService(placed: PlacedService, offer: Offer): ConsulServic
   return { ...body, Meta: { ...Meta, [DIGEST_META]: digest } };
 }
 
-function placeOf({ service, ports, node, fill }: PlacedService, inside: string): { Address: string; Port: number } {
+interface ConsulAddress {
+  readonly Address: string;
+  readonly Port: number;
+}
+
+/** `host`, `host:port` or `[host]:port`. */
+function addressIn(text: string, otherwise: number): ConsulAddress {
+  const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(text) ?? [];
+  return { Address: bracketed ?? plain ?? text, Port: port === undefined ? otherwise : Number(port) };
+}
+
+function placeOf(placed: PlacedService, inside: string): ConsulAddress {
+  const { service, ports, node, fill } = placed;
+  const ofDriver = driverPlace(placed, service.AddressMode, service.PortLabel);
+  if (ofDriver !== undefined) return { Address: ofDriver.host, Port: ofDriver.port };
   const port = ports.find(({ label }) => label === service.PortLabel);
   const isInside = inside !== "" && ["alloc", "driver"].includes(service.AddressMode);
   const number = /^\d+$/.test(service.PortLabel) ? Number(service.PortLabel) : 0;
@@ -84,15 +97,18 @@ export function checkId(serviceId: string, plan: CheckPlan): string {
 }
 
 function checkOf(check: ServiceCheck, plan: CheckPlan, serviceId: string, inside: string): ConsulCheck {
-  return {
+  const all = {
     CheckID: checkId(serviceId, plan),
     Name: plan.check,
     Notes: check.Notes,
     Status: check.InitialStatus || "critical",
     SuccessBeforePassing: check.SuccessBeforePassing,
     FailuresBeforeCritical: check.FailuresBeforeCritical,
+    FailuresBeforeWarning: check.FailuresBeforeWarning,
     ...questionOf(plan, check, inside),
   };
+  // Consul refuses a field that its version does not know, even an empty one.
+  return { ...Object.fromEntries(Object.entries(all).filter(([, value]) => value)), CheckID: all.CheckID };
 }
 
 /** Consul asks by itself what it can reach; what runs in a task is told to it. */

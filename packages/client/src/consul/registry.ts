@@ -10,9 +10,20 @@ import type { ConsulApi } from "./consul-api.ts";
 import { type ConsulService, DIGEST_META, NODE_META } from "./offered-services.ts";
 
 const SYNC_MS = 30_000;
+/** While a rollout waits for Consul's word. */
+const WATCH_MS = 500;
 const CLOSE_MS = 3_000;
 
 const LISTED = is.map(is.object({ Meta: is.optional(is.map(is.string)) }));
+
+const CHECKS = is.map(is.object({ Status: is.string }));
+
+type Refused = (service: ConsulService, why: string) => void;
+
+interface Offer {
+  readonly services: readonly ConsulService[];
+  readonly refused: Refused;
+}
 
 export class ConsulRegistry {
   readonly api: ConsulApi;
@@ -20,7 +31,15 @@ export class ConsulRegistry {
   readonly #clock: Clock;
   readonly #logger: Logger;
   /** By allocation. */
-  readonly #offers = new Map<string, readonly ConsulService[]>();
+  readonly #offers = new Map<string, Offer>();
+  readonly #watchers = new Map<string, (nowNs: number) => void>();
+  /** By digest: the services that Consul has, and when it last refused the others. */
+  #registered = new Set<string | undefined>();
+  #refusedMs = new Map<string | undefined, number>();
+  /** By check ID. */
+  #statuses = new Map<string, { readonly Status: string }>();
+  /** The last answer of each script. */
+  readonly #reports = new Map<string, object>();
   readonly #closing = new AbortController();
   #changed = Promise.withResolvers<void>();
   #running: Promise<void> | undefined;
@@ -34,19 +53,41 @@ export class ConsulRegistry {
   }
 
   /** In place of what the allocation offered before. */
-  offer(allocId: string, services: readonly ConsulService[]): void {
-    const digestsOf = (list: readonly ConsulService[] = []) => list.map(({ Meta }) => Meta[DIGEST_META]).join();
-    if (digestsOf(this.#offers.get(allocId)) === digestsOf(services)) return;
+  offer(allocId: string, services: readonly ConsulService[], refused: Refused = () => {}): void {
+    const before = this.#offers.get(allocId)?.services ?? [];
+    if (before.map(digestOf).join() === services.map(digestOf).join()) return;
     if (services.length === 0) this.#offers.delete(allocId);
-    else this.#offers.set(allocId, services);
+    else this.#offers.set(allocId, { services, refused });
     this.#changed.resolve();
   }
 
+  /** `seen` is called after each look at Consul, until it is replaced with undefined. */
+  watch(allocId: string, seen: ((nowNs: number) => void) | undefined): void {
+    if (seen !== undefined && this.#watchers.size === 0) this.#changed.resolve();
+    if (seen === undefined) this.#watchers.delete(allocId);
+    else this.#watchers.set(allocId, seen);
+  }
+
+  isRegistered(service: ConsulService): boolean {
+    return this.#registered.has(digestOf(service));
+  }
+
+  /** Known only while somebody watches. */
+  statusOf(checkId: string): string | undefined {
+    return this.#statuses.get(checkId)?.Status;
+  }
+
   /** The answer of a check that Consul cannot make itself. */
-  report(checkId: string, isWell: boolean, output: string): void {
-    const body = { Status: isWell ? "passing" : "critical", Output: output };
-    this.api.call("PUT", `/v1/agent/check/update/${checkId}`, is.anything, { body }).catch((error: unknown) => {
-      // Not registered yet, or gone meanwhile: the next answer is told as well.
+  report(checkId: string, Status: "passing" | "warning" | "critical", Output: string): void {
+    this.#reports.set(checkId, { Status, Output });
+    void this.#sendReport(checkId);
+  }
+
+  async #sendReport(checkId: string): Promise<void> {
+    const body = this.#reports.get(checkId);
+    if (body === undefined) return;
+    await this.api.call("PUT", `/v1/agent/check/update/${checkId}`, is.anything, { body }).catch((error: unknown) => {
+      // Not registered yet, or gone meanwhile: it is told again after its registration.
       this.#logger.debug({ err: error }, "a check's answer could not be told to Consul");
     });
   }
@@ -67,8 +108,10 @@ export class ConsulRegistry {
     while (!signal.aborted) {
       this.#changed = Promise.withResolvers();
       await this.#sync();
+      for (const seen of [...this.#watchers.values()]) seen(this.#clock.wallNs());
       const waited = new AbortController();
-      const pause = this.#clock.after(SYNC_MS, AbortSignal.any([signal, waited.signal])).catch(() => undefined);
+      const pauseMs = this.#watchers.size > 0 ? WATCH_MS : SYNC_MS;
+      const pause = this.#clock.after(pauseMs, AbortSignal.any([signal, waited.signal])).catch(() => undefined);
       await Promise.race([pause, this.#changed.promise]);
       waited.abort();
     }
@@ -78,31 +121,62 @@ export class ConsulRegistry {
     const call = timeoutMs === undefined ? {} : { timeoutMs };
     try {
       const { body } = await this.api.call("GET", "/v1/agent/services", LISTED, call);
-      const there = new Map(Object.entries(body));
-      const wanted = new Map([...this.#offers.values()].flat().map((service) => [service.ID, service]));
-      const query = { "replace-existing-checks": "true" };
-      for (const [id, service] of wanted) {
-        if (there.get(id)?.Meta?.[DIGEST_META] === service.Meta[DIGEST_META]) continue;
-        await this.#put("/v1/agent/service/register", { ...call, query, body: service });
+      const offers = [...this.#offers.values()];
+      const wanted = offers.flatMap(({ services }) => services);
+      this.#forgetAllBut(wanted);
+      this.#registered = new Set(Object.values(body).map(({ Meta }) => Meta?.[DIGEST_META]));
+      for (const { services, refused } of offers) {
+        for (const service of services) if (!this.isRegistered(service)) await this.#register(service, refused, call);
       }
-      for (const [id, { Meta }] of there) {
-        if (Meta?.[NODE_META] !== this.#nodeId || wanted.has(id)) continue;
+      for (const [id, { Meta }] of Object.entries(body)) {
+        if (Meta?.[NODE_META] !== this.#nodeId || wanted.some(({ ID }) => ID === id)) continue;
         await this.#put(`/v1/agent/service/deregister/${encodeURIComponent(id)}`, call);
       }
+      const checks = this.#watchers.size > 0 ? await this.api.call("GET", "/v1/agent/checks", CHECKS, call) : undefined;
+      this.#statuses = new Map(Object.entries(checks?.body ?? {}));
       this.#isReached = true;
     } catch (error) {
       if (this.#isReached) this.#logger.warn({ err: error }, "services are not registered in Consul; trying again");
+      this.#registered.clear();
       this.#isReached = false;
     }
   }
 
-  /** One that Consul refuses does not hold up the others. */
-  async #put(path: string, call: ApiCall): Promise<void> {
+  #forgetAllBut(wanted: readonly ConsulService[]): void {
+    const digests = new Set(wanted.map(digestOf));
+    const checks = new Set(wanted.flatMap(({ Checks }) => Checks.map(({ CheckID }) => CheckID)));
+    this.#refusedMs = new Map([...this.#refusedMs].filter(([digest]) => digests.has(digest)));
+    for (const id of this.#reports.keys()) if (!checks.has(id)) this.#reports.delete(id);
+  }
+
+  async #register(service: ConsulService, refused: Refused, call: ApiCall): Promise<void> {
+    const [digest, nowMs] = [digestOf(service), this.#clock.monotonicMs()];
+    const refusedMs = this.#refusedMs.get(digest);
+    if (refusedMs !== undefined && nowMs - refusedMs < SYNC_MS) return;
+    const query = { "replace-existing-checks": "true" };
+    const refusal = await this.#put("/v1/agent/service/register", { ...call, query, body: service });
+    if (refusal === undefined) {
+      this.#registered.add(digest);
+      for (const { CheckID } of service.Checks) await this.#sendReport(CheckID);
+      return;
+    }
+    this.#refusedMs.set(digest, nowMs);
+    if (refusedMs === undefined) refused(service, refusal);
+  }
+
+  /** Resolves with Consul's refusal, if any: one service does not hold up the others. */
+  async #put(path: string, call: ApiCall): Promise<string | undefined> {
     try {
       await this.api.call("PUT", path, is.anything, call);
+      return undefined;
     } catch (error) {
       if (!(error instanceof ApiError) || error.status === 0) throw error;
       this.#logger.warn({ err: error, path }, "Consul refuses a service");
+      return error.message;
     }
   }
+}
+
+function digestOf({ Meta }: ConsulService): string | undefined {
+  return Meta[DIGEST_META];
 }

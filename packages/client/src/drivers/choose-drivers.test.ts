@@ -6,7 +6,7 @@ const PLAIN = { dev: false, hasAccessControl: false };
 const names = (...given: Parameters<typeof chooseDrivers>) => chooseDrivers(...given).drivers;
 
 test("drivers: all are on unless something is said, and outside -dev that is told", () => {
-  expect(names({}, {}, DEV)).toEqual(["docker", "exec", "java", "raw_exec", "mock_driver"]);
+  expect(names({}, {}, DEV)).toEqual(["docker", "podman", "exec", "java", "raw_exec", "mock_driver"]);
   expect(chooseDrivers({}, {}, DEV).warnings).toEqual([]);
   const { drivers, warnings } = chooseDrivers({}, {}, PLAIN);
   expect(drivers).toContain("raw_exec");
@@ -21,7 +21,7 @@ test("drivers: turned on and off by plugin blocks, options and lists", () => {
   });
   expect(names({}, { "driver.raw_exec.enable": "0" }, DEV)).not.toContain("raw_exec");
   expect(names({}, { "driver.allowlist": "docker, raw_exec" }, DEV)).toEqual(["docker", "raw_exec"]);
-  expect(names({}, { "driver.blacklist": "docker,exec,java" }, DEV)).toEqual(["raw_exec", "mock_driver"]);
+  expect(names({}, { "driver.blacklist": "docker,podman,exec,java" }, DEV)).toEqual(["raw_exec", "mock_driver"]);
 });
 
 test("drivers: options that a driver does not have are refused, unknown drivers are told", () => {
@@ -33,9 +33,10 @@ test("drivers: with access control, what acts as the agent's user is off until i
   const guarded = { dev: false, hasAccessControl: true };
   expect(chooseDrivers({}, {}, guarded)).toMatchObject({ drivers: ["docker", "exec", "java"], warnings: [] });
   expect(names({ raw_exec: { enabled: true } }, {}, guarded)).toContain("raw_exec");
+  expect(names({ "nomad-driver-podman": {} }, {}, guarded)).toContain("podman");
 });
 
 test("drivers: options that Nomad has and that are not acted on, are told", () => {
-  const { warnings } = chooseDrivers({ raw_exec: { enabled: true, no_cgroups: true } }, {}, DEV);
-  expect(warnings).toEqual(["plugin raw_exec: no_cgroups has no effect"]);
+  const { warnings } = chooseDrivers({ exec: { no_pivot_root: true } }, {}, DEV);
+  expect(warnings).toEqual(["plugin exec: no_pivot_root has no effect"]);
 });

@@ -3,6 +3,9 @@ import { own, quote, SteppeError } from "@steppe/model";
 import { DRIVER_NAMES, type DriverName } from "../config.ts";
 import { compileDockerOptions } from "./docker/plugin-options.ts";
 import { DriverError } from "./driver.ts";
+import { ISOLATED_PLUGIN } from "./exec/exec-driver.ts";
+import { PODMAN_PLUGIN } from "./podman/podman-driver.ts";
+import { RAW_EXEC_PLUGIN } from "./raw-exec.ts";
 import { type OptionTable, readOptions } from "./read-options.ts";
 
 export type PluginBlocks = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
@@ -17,20 +20,12 @@ export interface DriverChoice {
 /** Drivers that let whoever may register a job act as the agent's own user, or that are for tests. */
 const SAID_ALOUD: readonly DriverName[] = ["raw_exec", "mock_driver"];
 
-const DENIED = { denied_host_uids: "string", denied_host_gids: "string" } as const;
-const ISOLATED = {
-  ...DENIED,
-  no_pivot_root: "bool",
-  default_pid_mode: "string",
-  default_ipc_mode: "string",
-  allow_caps: "strings",
-} as const;
-
-/** What the blocks of drivers other than Docker's may say. Only `enabled` is acted on so far. */
+/** What the blocks of drivers other than Docker's may say. */
 const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
-  exec: ISOLATED,
-  java: ISOLATED,
-  raw_exec: { ...DENIED, enabled: "bool", no_cgroups: "bool", denied_envvars: "strings" },
+  podman: PODMAN_PLUGIN,
+  exec: ISOLATED_PLUGIN,
+  java: ISOLATED_PLUGIN,
+  raw_exec: RAW_EXEC_PLUGIN,
   mock_driver: { enabled: "bool" },
 };
 
@@ -43,10 +38,14 @@ export interface AgentKind {
 
 /** Throws `SteppeError` `invalid`. */
 export function chooseDrivers(
-  plugins: PluginBlocks,
+  blocks: PluginBlocks,
   options: Readonly<Record<string, string>>,
   { dev, hasAccessControl }: AgentKind,
 ): DriverChoice {
+  // Nomad names an external plugin after its program.
+  const plugins = Object.fromEntries(
+    Object.entries(blocks).map(([name, block]) => [name === "nomad-driver-podman" ? "podman" : name, block]),
+  );
   const allowed = listOf(options["driver.allowlist"] ?? options["driver.whitelist"]);
   const denied = listOf(options["driver.denylist"] ?? options["driver.blacklist"]) ?? [];
   const warnings: string[] = [];
@@ -56,14 +55,16 @@ export function chooseDrivers(
   const drivers = DRIVER_NAMES.filter((name) => {
     if (denied.includes(name) || allowed?.includes(name) === false) return false;
     if (name === "docker") return true;
-    const { enabled = options[`driver.${name}.enable`], ...others } = blockOf(name, plugins);
-    for (const option of Object.keys(others)) warnings.push(`plugin ${name}: ${option} has no effect`);
+    const { enabled = options[`driver.${name}.enable`], no_pivot_root } = blockOf(name, plugins);
+    if (no_pivot_root) warnings.push(`plugin ${name}: no_pivot_root has no effect`);
+    // It runs privileged containers for anyone, so it needs its block, as it does in Nomad.
+    if (name === "podman") return dev || plugins.podman !== undefined;
     if (!SAID_ALOUD.includes(name)) return true;
     if (enabled !== undefined) return /^(1|true)$/i.test(String(enabled));
     if (!dev && !hasAccessControl) warnings.push(unasked(name));
     return dev || !hasAccessControl;
   });
-  return { drivers, driverOptions: { docker: dockerOptions(plugins.docker, options, dev) }, warnings };
+  return { drivers, driverOptions: { ...plugins, docker: dockerOptions(plugins.docker, options, dev) }, warnings };
 }
 
 function blockOf(name: Exclude<DriverName, "docker">, plugins: PluginBlocks): Readonly<Record<string, unknown>> {

@@ -11,6 +11,23 @@ export interface GroupNetwork {
   readonly address: string;
   /** That has the address. Default eth0. */
   readonly device?: string;
+  /** What its containers call themselves. */
+  readonly hostname?: string;
+  /** As a CNI plugin says. */
+  readonly dns?: DnsSettings | undefined;
+}
+
+export interface DnsSettings {
+  readonly servers: readonly string[];
+  readonly searches: readonly string[];
+  readonly options: readonly string[];
+}
+
+/** Where a task is in a network of its driver's, for `address_mode = "driver"`. */
+export interface DriverNetwork {
+  readonly address: string;
+  /** Services have this address unless they say otherwise. */
+  readonly isAdvertised: boolean;
 }
 
 export interface GroupNetworkRequest {
@@ -22,11 +39,7 @@ export interface GroupNetworkRequest {
   /** For CNI plugins. */
   readonly args: Readonly<Record<string, string>>;
   readonly hostname: string;
-  readonly dns: {
-    readonly servers: readonly string[];
-    readonly searches: readonly string[];
-    readonly options: readonly string[];
-  };
+  readonly dns: DnsSettings;
 }
 
 /** Who makes networks. Both may be called again for the same allocation. */
@@ -71,6 +84,8 @@ export interface TaskContext {
   readonly node: { readonly id: string; readonly name: string };
   /** What the tasks of the group share; undefined: the host's. */
   readonly network: GroupNetwork | undefined;
+  /** Of the group's network; undefined: the driver's own choice. */
+  readonly dns?: DnsSettings | undefined;
 }
 
 export interface TaskResources {
@@ -103,6 +118,7 @@ export type HandleState = Readonly<Record<string, string | number>>;
 
 export interface TaskHandle {
   readonly state: HandleState;
+  readonly network?: DriverNetwork | undefined;
   /** Never rejects. */
   readonly exited: Promise<ExitResult>;
   /** Asks the task to end, and forces it after `timeoutMs`. Resolves when it has ended. */
@@ -180,6 +196,8 @@ export interface Driver {
   watch?(tell: (standing: DriverStanding) => void, signal: AbortSignal): void;
   /** Where a port of the node leads, if the driver relays it. */
   relayTarget?(port: number): Endpoint | undefined;
+  /** Gives the agent's user what the driver's tasks wrote below the path as another user. */
+  reclaim?(path: string): Promise<void>;
   /** The agent ends. Resolves when nothing is left to clean up. */
   close?(): Promise<void>;
   /** Absent where the driver cannot. Throws `DriverError`. */

@@ -1,7 +1,8 @@
 // The environment of a task: NOMAD_* variables, then the task's own, which win. Pure.
 import { wholeCores } from "@steppe/model";
 import type { AssignedAllocation, Job, Node, Task, TaskGroup } from "@steppe/proto";
-import type { Filesystem } from "./driver.ts";
+import { CGROUP_PARENT } from "./cgroups.ts";
+import type { Filesystem, GroupNetwork } from "./driver.ts";
 import { interpolate, nodeVariables, type Variables } from "./interpolate.ts";
 import { portVariables } from "./port-variables.ts";
 
@@ -20,6 +21,9 @@ export interface EnvironmentInput {
   readonly hostEnv: Variables;
   /** What was found out for the task before its start; outweighs all else. */
   readonly added: Variables;
+  /** As `secret.NAME.KEY`: only for references, and not in the environment by themselves. */
+  readonly secrets?: Variables | undefined;
+  readonly network?: GroupNetwork | undefined;
 }
 
 export interface TaskEnvironment {
@@ -53,12 +57,20 @@ const HOST_DENIED = new Set([
   "VAULT_TOKEN",
 ]);
 
+/** For a task of another user, its driver sets them. */
+const OF_ACCOUNT = new Set(["HOME", "USER", "LOGNAME"]);
+
 export function taskEnvironment(input: EnvironmentInput): TaskEnvironment {
-  const ports = portVariables(input.group, input.task, input.allocation.Claims, isMapped(input));
-  const own = { ...identity(input), ...directories(input), ...limits(input), ...ports, ...metaVariables(input) };
-  const known = { ...nodeVariables(input.node, input.region), ...own };
+  const ports = portVariables(input.group, input.task, input.allocation.Claims, isMapped(input), input.network);
+  const ofNode = nodeVariables(input.node, input.region);
+  const given = { ...identity(input), ...directories(input), ...limits(input), ...ports };
+  const own = { ...given, ...metaVariables(input, { ...ofNode, ...given }) };
+  const known = { ...ofNode, ...input.secrets, ...own };
   const inherited = input.filesystem === "image" ? {} : input.hostEnv;
-  const fromHost = Object.entries(inherited).filter(([key]) => !HOST_DENIED.has(key));
+  const isOtherUser = input.filesystem === "chroot" || input.task.User !== "";
+  const fromHost = Object.entries(inherited).filter(
+    ([key]) => !HOST_DENIED.has(key) && !(isOtherUser && OF_ACCOUNT.has(key)),
+  );
   const asked = Object.entries(input.task.Env).map(([key, value]) => [
     interpolate(key, known),
     interpolate(value, known),
@@ -109,17 +121,19 @@ function limits({ group, task: { Name, Resources }, allocation, node }: Environm
   const cores = wholeCores(group, Name, allocation.Claims, node.NodeResources);
   const result: Record<string, string> = {
     NOMAD_CPU_LIMIT: String(cores?.CpuShares ?? Resources?.CPU ?? 0),
+    NOMAD_CPU_CORES: cores?.ReservedCores.join(",") ?? "",
     NOMAD_MEMORY_LIMIT: String(Resources?.MemoryMB ?? 0),
+    NOMAD_PARENT_CGROUP: CGROUP_PARENT,
   };
-  if (cores !== undefined) result.NOMAD_CPU_CORES = cores.ReservedCores.join(",");
   if (Resources?.MemoryMaxMB) result.NOMAD_MEMORY_MAX_LIMIT = String(Resources.MemoryMaxMB);
   return result;
 }
 
 /** Each key as it is and in upper case; the task's over the group's over the job's. */
-function metaVariables({ job, group, task }: EnvironmentInput): Record<string, string> {
+function metaVariables({ job, group, task }: EnvironmentInput, known: Variables): Record<string, string> {
   const result: Record<string, string> = {};
-  for (const [key, value] of Object.entries({ ...job.Meta, ...group.Meta, ...task.Meta })) {
+  for (const [key, written] of Object.entries({ ...job.Meta, ...group.Meta, ...task.Meta })) {
+    const value = interpolate(written, known);
     const name = key.replaceAll(/[^a-zA-Z0-9_]/g, "_");
     result[`NOMAD_META_${name}`] = value;
     result[`NOMAD_META_${name.toUpperCase()}`] = value;

@@ -1,6 +1,7 @@
 // NOMAD_PORT_<label> and its kin: where a task listens, and where others find it. Pure.
 import { type GivenPort, givenPorts } from "@steppe/model";
 import type { Claims, Task, TaskGroup } from "@steppe/proto";
+import type { GroupNetwork } from "./driver.ts";
 
 /**
  * Ports of the group's network and of the task's own, and under their task's name those of other
@@ -11,13 +12,14 @@ export function portVariables(
   task: Task,
   claims: Claims | undefined,
   mapped: boolean,
+  network?: GroupNetwork,
 ): Record<string, string> {
   const variables = givenPorts(group, claims).flatMap((port) => {
     const isOwn = port.task === "" || port.task === task.Name;
     const ofPort = isOwn
       ? ownVariables(port, port.task === "" && mapped)
       : addresses("", `${port.task}_${port.label}`, port.hostIp, port.value);
-    return Object.entries(ofPort);
+    return Object.entries(network && port.task === "" ? { ...ofPort, ...insideVariables(port, network) } : ofPort);
   });
   return Object.fromEntries(variables);
 }
@@ -29,6 +31,13 @@ function ownVariables({ label, value, to, hostIp }: GivenPort, mapped: boolean):
     ...addresses("HOST_", label, hostIp, value),
     [`NOMAD_PORT_${variableName(label)}`]: String(inside),
     [`NOMAD_ALLOC_PORT_${variableName(label)}`]: String(inside),
+  };
+}
+
+function insideVariables({ label, value, to }: GivenPort, { address, device }: GroupNetwork): Record<string, string> {
+  return {
+    ...addresses("ALLOC_", label, address, to > 0 ? to : value),
+    [`NOMAD_ALLOC_INTERFACE_${variableName(label)}`]: device ?? "eth0",
   };
 }
 

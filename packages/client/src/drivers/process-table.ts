@@ -51,13 +51,18 @@ export function bootId(): string {
  * To the command that a supervising shell runs, and not to what the command started, as a user who names a signal
  * expects; to the whole group where the system does not tell who is whose child, or there is no command any more.
  */
-export function signalCommand(supervisor: number, signal: NodeJS.Signals): boolean {
-  const command = firstChild(supervisor);
-  return command === undefined ? signalGroup(supervisor, signal) : send(command, signal);
+export function signalCommand(supervisor: number, depth: number, signal: NodeJS.Signals): boolean {
+  const command = descendant(supervisor, depth);
+  return command === undefined ? signalGroup(supervisor, signal) : signalProcess(command, signal);
 }
 
-/** The oldest that is still there. */
-export function firstChild(pid: number): number | undefined {
+/** The oldest child's oldest child, and so on. */
+export function descendant(pid: number, depth: number): number | undefined {
+  const child = firstChild(pid);
+  return child === undefined || depth === 1 ? child : descendant(child, depth - 1);
+}
+
+function firstChild(pid: number): number | undefined {
   try {
     const [first = ""] = readFileSync(`/proc/${pid}/task/${pid}/children`, "latin1").split(" ");
     return first === "" ? undefined : Number(first);
@@ -68,10 +73,10 @@ export function firstChild(pid: number): number | undefined {
 
 /** Whether anything received it. A group of somebody else's processes does not. */
 export function signalGroup(pgid: number, signal: NodeJS.Signals): boolean {
-  return send(-pgid, signal);
+  return signalProcess(-pgid, signal);
 }
 
-function send(to: number, signal: NodeJS.Signals): boolean {
+export function signalProcess(to: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(to, signal);
     return true;

@@ -10,7 +10,7 @@ import type { TaskContext, TaskHandle } from "./driver.ts";
 import { bootId, identityOf, processStart } from "./process-table.ts";
 import { createRawExecDriver } from "./raw-exec.ts";
 
-const driver = createRawExecDriver(createClock(), silent);
+const driver = createRawExecDriver({ clock: createClock(), logger: silent });
 let dir: string;
 let handles: TaskHandle[];
 
@@ -140,6 +140,18 @@ test("raw_exec: as another user", { tags: ["system"] }, async () => {
   expect(await (await start(given)).exited).toMatchObject({ exitCode: 3 });
   expect(output()).toBe("nobody\nnogroup\n");
 });
+
+test.for([true, false])(
+  "raw_exec: with enforce_limits %s, a task outgrows its memory",
+  { tags: ["system"] },
+  async (enforce_limits) => {
+    const limiting = createRawExecDriver({ clock: createClock(), logger: silent }, { enforce_limits });
+    const given = context("/bin/sh", ["-c", "head -c 60000000 /dev/zero | tail >/dev/null"]);
+    const handle = await limiting.start({ ...given, resources: { ...given.resources, memoryMb: 16 } }, startRequest());
+    handles.push(handle);
+    expect((await handle.exited).exitCode).toBe(enforce_limits ? 137 : 0);
+  },
+);
 
 test("raw_exec: started by an earlier release with its log file open, it is recovered and rotated", async () => {
   const log = openSync(join(dir, "logs/t.stdout.0"), "a");

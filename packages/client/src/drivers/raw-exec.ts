@@ -1,11 +1,23 @@
 // Runs a command as a process of the host, without isolation.
 import { accessSync, constants as fsConstants, statSync } from "node:fs";
-import { delimiter, isAbsolute, join, resolve } from "node:path";
-import type { Clock, Logger } from "@steppe/model";
+import { delimiter, dirname, join, resolve } from "node:path";
+import { makeExecutableInside } from "../inside-dir.ts";
+import { accountOf } from "../users.ts";
+import { heldBy, inGroups, namedGroups, type TaskGroups, taskGroups, trackingGroup } from "./cgroups.ts";
+import { DENIED_USERS, userCheck } from "./denied-users.ts";
 import { type Driver, DriverError, type TaskContext } from "./driver.ts";
 import { execProcess } from "./exec-process.ts";
 import { type Options, readOptions } from "./read-options.ts";
-import { joining, recoverProcess, startProcess } from "./supervised-process.ts";
+import { keepingAllVariables, type Launch } from "./shell.ts";
+import { joining, type ProcessContext, recoverProcess, startProcess } from "./supervised-process.ts";
+
+export const RAW_EXEC_PLUGIN = {
+  ...DENIED_USERS,
+  enabled: "bool",
+  no_cgroups: "bool",
+  enforce_limits: "bool",
+  denied_envvars: "strings",
+} as const;
 
 const TASK_OPTIONS = {
   command: "string",
@@ -13,57 +25,78 @@ const TASK_OPTIONS = {
   work_dir: "string",
   oom_score_adj: "number",
   denied_envvars: "strings",
+  cgroup_v1_override: "map",
+  cgroup_v2_override: "string",
 } as const;
 
 const WITH_OOM_SCORE = 'echo "$1" >/proc/self/oom_score_adj; shift; exec "$@"';
 
-/** With the user's own groups, and none of the agent's rights. The task's PATH has no say in it. */
-const AS_USER =
-  'u=$1; shift; exec /usr/bin/setpriv --reuid="$u" --regid="$(/usr/bin/id -g "$u")" --init-groups --bounding-set=-all -- "$@"';
+export function createRawExecDriver(parts: ProcessContext, plugin: Options<typeof RAW_EXEC_PLUGIN> = {}): Driver {
+  const checkUser = userCheck(plugin);
+  const optionsOf = (context: TaskContext) => readOptions(context.config, TASK_OPTIONS, "config");
 
-export function createRawExecDriver(clock: Clock, logger: Logger): Driver {
+  function groupsOf(context: TaskContext): TaskGroups | undefined {
+    const { cgroup_v1_override: v1, cgroup_v2_override: v2 } = optionsOf(context);
+    if (plugin.no_cgroups) return undefined;
+    return namedGroups(v1, v2) ?? (plugin.enforce_limits ? taskGroups(context) : trackingGroup(context));
+  }
+
+  function launch(context: TaskContext, [command = "", ...args]: readonly string[]): Launch {
+    const account = context.user === "" ? undefined : accountOf(context.user);
+    checkUser(account ?? { uid: process.getuid?.() ?? 0, groups: [process.getgid?.() ?? 0] });
+    const isDenied = matcher([...(plugin.denied_envvars ?? []), ...(optionsOf(context).denied_envvars ?? [])]);
+    const allowed = Object.entries({ ...account?.env, ...context.env }).filter(([name]) => !isDenied(name));
+    const { line, env } = keepingAllVariables({
+      line: [findCommand(command, context), ...args],
+      env: Object.fromEntries(allowed),
+    });
+    if (account === undefined) return { line, env };
+    // With the user's own groups, and none of the agent's rights.
+    const ids = [`--reuid=${account.uid}`, `--regid=${account.gid}`, "--init-groups", "--bounding-set=-all"];
+    return { line: ["/usr/bin/setpriv", ...ids, "--", ...line], env };
+  }
+
   return {
     name: "raw_exec",
     filesystem: "host",
     start: async (context) => {
-      const options = readOptions(context.config, TASK_OPTIONS, "config");
-      const denied = new Set(options.denied_envvars);
-      const env = Object.fromEntries(Object.entries(context.env).filter(([name]) => !denied.has(name)));
-      return startProcess({ clock, logger }, { ...context, env }, commandOf(context, options), options.work_dir);
+      const { command = "", args = [], oom_score_adj: score, work_dir: workDir } = optionsOf(context);
+      if (command === "") throw new DriverError("missing command for raw_exec driver", false);
+      const { line, env } = launch(context, [command, ...args]);
+      const scored = score === undefined ? line : ["/bin/sh", "-c", WITH_OOM_SCORE, "sh", String(score), ...line];
+      const groups = groupsOf(context);
+      const handle = await startProcess(parts, { ...context, env }, inGroups(groups, scored), { workDir });
+      return heldBy(groups, handle, parts.clock);
     },
-    recover: async (context, state) => recoverProcess({ clock, logger }, context, state),
+    recover: async (context, state) => {
+      const handle = recoverProcess(parts, context, state);
+      return handle && heldBy(groupsOf(context), handle, parts.clock);
+    },
     exec: (context, command, tty) => {
-      const [program = "", ...args] = joining(
-        context,
-        asTaskUser(context, [findCommand(command[0] ?? "", context), ...command.slice(1)]),
-      );
-      return execProcess(context, program, args, tty);
+      const { line, env } = launch(context, command);
+      const [program = "", ...args] = joining(context, inGroups(groupsOf(context), line));
+      return execProcess({ ...context, env }, program, args, tty);
     },
   };
 }
 
-function commandOf(context: TaskContext, options: Options<typeof TASK_OPTIONS>): readonly string[] {
-  const { command = "", args = [], oom_score_adj: score } = options;
-  if (command === "") throw new DriverError("missing command for raw_exec driver", false);
-  const line = [findCommand(command, context), ...args];
-  const asUser = asTaskUser(context, line);
-  return score === undefined ? asUser : ["/bin/sh", "-c", WITH_OOM_SCORE, "sh", String(score), ...asUser];
+/** A pattern may have `*` for any text. */
+function matcher(patterns: readonly string[]): (name: string) => boolean {
+  const any = patterns.map((it) => it.replace(/\W/g, (mark) => (mark === "*" ? ".*" : `\\${mark}`))).join("|");
+  const whole = new RegExp(`^(?:${any})$`);
+  return (name) => patterns.length > 0 && whole.test(name);
 }
 
-function asTaskUser({ user }: TaskContext, line: readonly string[]): readonly string[] {
-  return user === "" ? line : ["/bin/sh", "-c", AS_USER, "sh", user, ...line];
-}
-
-/** As a shell would: a path as it is, a bare name in the task's directory and then along PATH. */
-function findCommand(command: string, context: TaskContext): string {
-  const directories = command.includes("/")
-    ? [""]
-    : [join(context.taskDir, "local"), context.taskDir, ...(context.env.PATH ?? "").split(delimiter)];
-  for (const directory of directories) {
-    const path = isAbsolute(command) ? command : resolve(context.taskDir, directory, command);
-    if (isExecutable(path)) return path;
+/** A path as it is, then in `local/` and the task's directory; a bare name in those two, then along PATH. */
+function findCommand(command: string, { taskDir, env }: TaskContext): string {
+  const own = [join(taskDir, "local", command), join(taskDir, command)];
+  const onPath = (env.PATH ?? "").split(delimiter).map((directory) => resolve(taskDir, directory, command));
+  const isPath = command.includes("/");
+  for (const path of isPath ? [resolve(taskDir, command), ...own] : [...own, ...onPath]) {
+    // Artifacts and templates come without an execute bit.
+    if (makeExecutableInside(dirname(taskDir), path) || isExecutable(path)) return path;
   }
-  const where = command.includes("/") ? "no such executable file" : "executable file not found in $PATH";
+  const where = isPath ? "no such executable file" : "executable file not found in $PATH";
   throw new DriverError(`failed to launch command: exec: ${JSON.stringify(command)}: ${where}`, false);
 }
 

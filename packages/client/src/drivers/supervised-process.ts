@@ -2,8 +2,9 @@
 //
 // Each task is a process group of its own: a small supervising shell and the command. The shell
 // outlives the agent and writes the command's exit status to a file, so that an agent which was
-// away learns how a task ended. What a user sends goes to the command, what stops it to the whole group; the shell survives those that it can
-// trap, and passes none on as ignored, because handlers (unlike ignored signals) are reset by exec.
+// away learns how a task ended. Signals go to the command alone, so that it can drain its workers; only SIGKILL goes to
+// the whole group. The shell survives those that it can trap, and passes none on as ignored, because handlers (unlike
+// ignored signals) are reset by exec.
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { constants as osConstants } from "node:os";
@@ -25,11 +26,10 @@ const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
 const SUPERVISOR = `${recordGroupScript("$1.")}
 ${IS_IN_LOCAL_CLUSTER ? "" : "exec 9>&-"}
 trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
-out=$1; shift
 exec 5>&2 2>/dev/null
-(exec "$@" 2>&5 3<&- 4<&- 5>&- 8<&-)
+(shift; exec "$@" 2>&5 3<&- 4<&- 5>&- 8<&-)
 code=$?
-echo $code > "$out"
+echo $code > "$1"
 exit $code`;
 
 /** A shell reports a command that a signal ended as this plus the signal. */
@@ -43,12 +43,18 @@ export interface ProcessContext {
   readonly logger: Logger;
 }
 
+export interface ProcessOptions {
+  readonly workDir?: string | undefined;
+  /** How many generations below the supervising shell the task's own command runs. */
+  readonly depth?: number;
+}
+
 /** Runs the command, with its output in the allocation's log files. Throws `DriverError`. */
 export async function startProcess(
   processContext: ProcessContext,
   context: TaskContext,
   command: readonly string[],
-  workDir: string = context.taskDir,
+  { workDir = context.taskDir, depth = 1 }: ProcessOptions = {},
 ): Promise<TaskHandle> {
   const exitFile = exitFileOf(context);
   mkdirSync(context.supervisorDir, { recursive: true });
@@ -56,7 +62,7 @@ export async function startProcess(
   const child = await spawnSupervised(context, exitFile, joining(context, command), workDir);
   const output = context.logs.disabled ? "none" : "pipes";
   const record = `${exitFile}.${child.pid}`;
-  const state: HandleState = { ...identityOf(child.pid as number), record, exitFile, output };
+  const state: HandleState = { ...identityOf(child.pid as number), record, exitFile, output, depth };
   return handle(processContext, context, state, exitOfChild(child, exitFile));
 }
 
@@ -170,6 +176,7 @@ function handle(
 ): TaskHandle {
   const over = new AbortController();
   const pgid = Number(state.pid);
+  const depth = Number(state.depth ?? 1);
   const pipes = state.output === "pipes" ? new OutputPipes(context) : undefined;
   // Nothing shows whose a group is that lost its leader while the agent was away, unless the system has /proc.
   const mayBeAnothers = state.bootId === "" && !isRunning(state);
@@ -185,7 +192,7 @@ function handle(
     state,
     exited,
     stop: async (signal, timeoutMs) => {
-      if (isRunning(state)) signalGroup(pgid, signalName(signal));
+      if (isRunning(state)) signalCommand(pgid, depth, signalName(signal));
       const forced = processContext.clock.after(timeoutMs, over.signal).then(
         () => isOurs(state) && signalGroup(pgid, "SIGKILL"),
         () => false,
@@ -193,7 +200,7 @@ function handle(
       await Promise.all([exited, forced]);
     },
     signal: (name) => {
-      signalCommand(pgid, signalOf(name));
+      signalCommand(pgid, depth, signalOf(name));
     },
     usage: async () => groupUsage(pgid),
     detach: () => {

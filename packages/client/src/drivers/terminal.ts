@@ -7,6 +7,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { DriverError } from "./driver.ts";
+import { shellQuote } from "./shell.ts";
 
 const SCRIPT = "/usr/bin/script";
 /** The size until somebody tells another. */
@@ -27,7 +28,7 @@ export function startOnTerminal(
   options: { readonly cwd: string; readonly env: Readonly<Record<string, string>>; readonly detached: true },
 ): Terminal {
   if (!existsSync(SCRIPT)) throw new DriverError(`a terminal needs ${SCRIPT}, which this node lacks`, false);
-  const line = [command, ...args].map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(" ");
+  const line = [command, ...args].map(shellQuote).join(" ");
   const env = { TERM: "xterm", ...options.env, SHELL: "/bin/sh" };
   const child = spawn(SCRIPT, ["-q", "-e", "-f", "-c", `${PRELUDE}; exec ${line}`, "/dev/null"], {
     cwd: options.cwd,

@@ -41,7 +41,7 @@ export interface Core {
 /** A core whose speed the system does not tell (many virtual machines). */
 const GUESSED_MHZ = 2000;
 /** These come and go with containers, so the address of a machine without a network would change at each start. */
-const CONTAINER_BRIDGE = /^(docker\d+|br-[0-9a-f]{12}|steppe)$/;
+const CONTAINER_BRIDGE = /^(docker\d+|br-[0-9a-f]{12}|(cni-)?podman\d+|nomad|steppe)$/;
 
 /**
  * `storagePath` is on the disk that allocations use; `device` names the network interface, empty: the one that others

@@ -39,6 +39,8 @@ const BRIDGED: CniNetwork = {
 };
 const FOR_BRIDGE = ["bridge", "host-local", "portmap"];
 
+type CniPlacement = Pick<GroupNetwork, "address" | "device" | "dns">;
+
 export class CniNetworks {
   readonly #place: CniPlace;
   readonly #host: HostNetworks;
@@ -85,10 +87,7 @@ export class CniNetworks {
     };
   }
 
-  async #open(
-    request: GroupNetworkRequest,
-    { namespace }: GroupNetwork,
-  ): Promise<Pick<GroupNetwork, "address" | "device">> {
+  async #open(request: GroupNetworkRequest, { namespace }: GroupNetwork): Promise<CniPlacement> {
     const known = keptOf(request.allocId);
     if (known?.result !== undefined && known.namespace === namespace) return placeIn(known.result);
     // The machine, or the engine, was started again: what there was is in no namespace any more.
@@ -131,11 +130,16 @@ function mappingsOf({ value, to, hostIp }: GroupNetworkRequest["ports"][number])
 }
 
 /** Its first address inside the namespace. */
-function placeIn({ interfaces = [], ips = [] }: CniResult): { readonly address: string; readonly device: string } {
+function placeIn({ interfaces = [], ips = [], dns = {} }: CniResult): CniPlacement {
   const isInside = (index: number | undefined) => index !== undefined && (interfaces[index]?.sandbox ?? "") !== "";
   const found = ips.find((it) => isInside(it.interface)) ?? ips[0];
   if (found === undefined) throw new Error("failed to configure network: no interface with an address");
-  return { address: found.address.replace(/\/.*$/, ""), device: interfaces[found.interface ?? -1]?.name ?? "eth0" };
+  const { nameservers: servers = [], search: searches = [], options = [] } = dns;
+  return {
+    address: found.address.replace(/\/.*$/, ""),
+    device: interfaces[found.interface ?? -1]?.name ?? "eth0",
+    dns: servers.length === 0 ? undefined : { servers, searches, options },
+  };
 }
 
 const fileOf = (allocId: string): string => join(KEPT, `${allocId}.json`);

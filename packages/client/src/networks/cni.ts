@@ -21,6 +21,7 @@ interface CniPlugin {
 export interface CniResult {
   readonly interfaces?: readonly { readonly name: string; readonly sandbox?: string }[];
   readonly ips?: readonly { readonly address: string; readonly interface?: number }[];
+  readonly dns?: { readonly nameservers?: string[]; readonly search?: string[]; readonly options?: string[] };
 }
 
 /** What is done to, and with what. Kept, as taking it back needs the same. */

@@ -3,6 +3,7 @@
 import { givenPorts } from "@steppe/model";
 import type { AllocNetworkStatus, AssignedAllocation, Node, Task, TaskGroup } from "@steppe/proto";
 import {
+  type DnsSettings,
   type Driver,
   driverOf,
   type GroupNetwork,
@@ -45,6 +46,10 @@ export class AllocationNetwork {
   }
 
   /** Undefined while there is none. */
+  get current(): GroupNetwork | undefined {
+    return this.#status;
+  }
+
   get status(): Partial<AllocNetworkStatus> | undefined {
     return this.#status && { InterfaceName: this.#status.device ?? "eth0", Address: this.#status.address };
   }
@@ -56,10 +61,11 @@ export class AllocationNetwork {
       run: async () => {
         if (this.#mode === "host") return {};
         if (this.#maker === undefined) throw new Error(`network mode "${this.#mode}" is not supported on this node`);
-        this.#opening ??= this.#maker.open(this.#request()).finally(() => {
+        const request = this.#request();
+        this.#opening ??= this.#maker.open(request).finally(() => {
           this.#opening = undefined;
         });
-        const network = await this.#opening;
+        const network = { hostname: request.hostname, ...(await this.#opening) };
         const isNew = this.#status?.address !== network.address;
         this.#status = network;
         if (isNew) this.#changed();
@@ -81,8 +87,7 @@ export function networkRequest(
   node: Node,
   variables: Variables,
 ): GroupNetworkRequest {
-  const { Mode = "", Hostname = "", DNS, CNI } = group.Networks[0] ?? {};
-  const fill = (texts: readonly string[] = []) => texts.map((text) => interpolate(text, variables));
+  const { Mode = "", Hostname = "", CNI } = group.Networks[0] ?? {};
   const elsewhere = new Set(group.Tasks.flatMap(portsElsewhere));
   return {
     allocId: assigned.ID,
@@ -91,8 +96,14 @@ export function networkRequest(
     args: { ...CNI?.Args, ...workloadArgs(assigned, variables) },
     ports: givenPorts(group, assigned.Claims).filter(({ task, label }) => task === "" && !elsewhere.has(label)),
     hostname: interpolate(Hostname, variables),
-    dns: { servers: fill(DNS?.Servers), searches: fill(DNS?.Searches), options: fill(DNS?.Options) },
+    dns: dnsOf(group, variables) ?? { servers: [], searches: [], options: [] },
   };
+}
+
+export function dnsOf({ Networks }: TaskGroup, variables: Variables): DnsSettings | undefined {
+  const dns = Networks[0]?.DNS;
+  const fill = (texts: readonly string[]) => texts.map((text) => interpolate(text, variables));
+  return dns && { servers: fill(dns.Servers), searches: fill(dns.Searches), options: fill(dns.Options) };
 }
 
 /** Which plugins may want to know. Their parts are divided by semicolons. */

@@ -102,7 +102,8 @@ async function routeLoopback(): Promise<void> {
 }
 
 async function makeBridge(): Promise<void> {
-  if (!existsSync(`/sys/class/net/${BRIDGE}`)) {
+  // Unlike /sys, this shows the process's own network namespace, also after nsenter.
+  if (!existsSync(`/proc/sys/net/ipv4/conf/${BRIDGE}`)) {
     await run("ip", "link", "add", BRIDGE, "type", "bridge").catch((error: Error) => {
       // Another agent of the machine was quicker.
       if (!error.message.includes("File exists")) throw error;

@@ -1,7 +1,7 @@
 // Files of an allocation: listed, described, read and followed.
 
 import type { Stats } from "node:fs";
-import { type FileHandle, open, readdir, stat } from "node:fs/promises";
+import { type FileHandle, lstat, open, readdir, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { type Clock, formatTime, pause, SteppeError } from "@steppe/model";
 import { resolveInside } from "./alloc-paths.ts";
@@ -17,8 +17,9 @@ export async function listFiles(root: string, path: string): Promise<object[]> {
   const names = await named(path, "open", () => readdir(folder));
   const files: object[] = [];
   for (const name of names.sort()) {
+    if (join(folder, name) === join(root, ".supervisor")) continue;
     // A file may go while the folder is read.
-    const info = await stat(join(folder, name)).catch(() => undefined);
+    const info = await lstat(join(folder, name)).catch(() => undefined);
     if (info !== undefined) files.push(fileInfo(name, info));
   }
   return files;
@@ -26,8 +27,8 @@ export async function listFiles(root: string, path: string): Promise<object[]> {
 
 export async function describeFile(root: string, path: string): Promise<object> {
   const file = resolveInside(root, path);
-  const info = await named(path, "stat", () => stat(file));
-  if (info.isDirectory()) return fileInfo(basename(file), info);
+  const info = await named(path, "stat", () => stat(file), "not-found");
+  if (!info.isFile()) return fileInfo(basename(file), info);
   return { ...fileInfo(basename(file), info), ContentType: await contentType(file) };
 }
 
@@ -75,6 +76,8 @@ async function openFile(root: string, path: string): Promise<string> {
   const file = resolveInside(root, path);
   const info = await named(path, "stat", () => stat(file), "invalid");
   if (info.isDirectory()) throw new SteppeError("invalid", `file ${JSON.stringify(path)} is a directory`);
+  // A task may make a device of the host's disk, which the agent could read.
+  if (!info.isFile()) throw new SteppeError("invalid", `${JSON.stringify(path)} is not a regular file`);
   return file;
 }
 
@@ -158,7 +161,7 @@ async function named<T>(
   path: string,
   action: string,
   attempt: () => Promise<T>,
-  code: "refused" | "invalid" = "refused",
+  code: "refused" | "invalid" | "not-found" = "refused",
 ): Promise<T> {
   try {
     return await attempt();

@@ -1,47 +1,136 @@
 // What the machine does right now.
-import { statfsSync } from "node:fs";
+import { realpathSync, statfsSync } from "node:fs";
 import os from "node:os";
+import type { Clock } from "@steppe/model";
+import { readIfThere } from "../durable-files.ts";
+import { isInside } from "../inside-dir.ts";
 
-export function hostStats(allocDir: string, nowNs: number): object {
-  const free = os.freemem();
-  const total = os.totalmem();
-  const disk = diskStats(allocDir);
-  return {
-    Timestamp: nowNs,
-    Uptime: Math.floor(os.uptime()),
-    CPU: os.cpus().map(({ times }, id) => {
-      const sum = times.user + times.nice + times.sys + times.idle + times.irq || 1;
-      const share = (value: number) => (100 * value) / sum;
-      return {
-        CPU: `cpu${id}`,
-        User: share(times.user + times.nice),
-        System: share(times.sys + times.irq),
-        Idle: share(times.idle),
-        TotalPercent: share(sum - times.idle),
-      };
-    }),
-    CPUTicksConsumed: os.cpus().reduce((sum, { speed, times }) => {
-      const all = times.user + times.nice + times.sys + times.idle + times.irq || 1;
-      return sum + speed * (1 - times.idle / all);
-    }, 0),
-    Memory: { Total: total, Available: free, Used: total - free, Free: free },
-    DiskStats: [disk],
-    AllocDirStats: disk,
-    DeviceStats: null,
-  };
+/** CPU shares are of the time since the last reading, if that is between these; else a new span is waited for. */
+const SPAN_MS = { least: 250, most: 60_000 };
+
+/** Per cent of one core. */
+export interface CpuStats {
+  readonly CPU: string;
+  readonly User: number;
+  readonly System: number;
+  readonly Idle: number;
+  readonly TotalPercent: number;
+  /** MHz. */
+  readonly TotalTicks: number;
 }
 
-function diskStats(path: string): object {
-  const { bsize, blocks, bavail, files, ffree } = statfsSync(path);
-  const [size, available] = [bsize * blocks, bsize * bavail];
-  const percent = (used: number, all: number) => (all === 0 ? 0 : (100 * used) / all);
-  return {
-    Device: "",
-    Mountpoint: path,
-    Size: size,
-    Used: size - available,
-    Available: available,
-    UsedPercent: percent(size - available, size),
-    InodesUsedPercent: percent(files - ffree, files),
-  };
+export interface DiskStats {
+  readonly Device: string;
+  readonly Mountpoint: string;
+  readonly Size: number;
+  readonly Used: number;
+  readonly Available: number;
+  readonly UsedPercent: number;
+  readonly InodesUsedPercent: number;
+}
+
+export interface HostStats {
+  readonly Timestamp: number;
+  readonly Uptime: number;
+  readonly CPU: readonly CpuStats[];
+  readonly CPUTicksConsumed: number;
+  readonly Memory: Readonly<Record<"Total" | "Available" | "Used" | "Free", number>>;
+  readonly DiskStats: readonly DiskStats[];
+  readonly AllocDirStats: DiskStats;
+  readonly DeviceStats: null;
+}
+
+export class HostMeter {
+  readonly #allocDir: string;
+  readonly #coreMhz: number;
+  readonly #clock: Clock;
+  #last: { readonly atMs: number; readonly cpus: readonly os.CpuInfo[] } | undefined;
+
+  constructor(allocDir: string, coreMhz: number, clock: Clock) {
+    this.#allocDir = allocDir;
+    this.#coreMhz = coreMhz;
+    this.#clock = clock;
+  }
+
+  async read(): Promise<HostStats> {
+    const CPU = await this.#cpuStats();
+    const mounts = mountedDevices();
+    const allocDir = realpathSync(this.#allocDir);
+    const home = mounts.findLast(({ Mountpoint }) => isInside(Mountpoint, allocDir));
+    const AllocDirStats = diskStats({ Device: home?.Device ?? "", Mountpoint: allocDir });
+    const disks = mounts.filter((it, n) => mounts.findIndex(({ Device }) => Device === it.Device) === n);
+    return {
+      Timestamp: this.#clock.wallNs(),
+      Uptime: Math.floor(os.uptime()),
+      CPU,
+      CPUTicksConsumed: CPU.reduce((sum, { TotalTicks }) => sum + TotalTicks, 0),
+      Memory: memoryStats(),
+      DiskStats: disks.length === 0 ? [AllocDirStats] : disks.flatMap(unlessClosed),
+      AllocDirStats,
+      DeviceStats: null,
+    };
+  }
+
+  async #cpuStats(): Promise<CpuStats[]> {
+    const clock = this.#clock;
+    const sample = () => ({ atMs: clock.monotonicMs(), cpus: os.cpus() });
+    const isRecent = this.#last !== undefined && clock.monotonicMs() - this.#last.atMs <= SPAN_MS.most;
+    const before = (isRecent && this.#last) || sample();
+    const leftMs = before.atMs + SPAN_MS.least - clock.monotonicMs();
+    if (leftMs > 0) await clock.after(leftMs);
+    this.#last = sample();
+    return this.#last.cpus.map(({ times }, n) => {
+      const spent = (...kinds: (keyof typeof times)[]) =>
+        kinds.reduce((sum, kind) => sum + times[kind] - (before.cpus[n]?.times[kind] ?? 0), 0);
+      const [user, system] = [spent("user", "nice"), spent("sys", "irq")];
+      const all = user + system + spent("idle");
+      const [User, System] = [percent(user, all), percent(system, all)];
+      const TotalPercent = User + System;
+      return {
+        CPU: `cpu${n}`,
+        User,
+        System,
+        Idle: 100 - TotalPercent,
+        TotalPercent,
+        TotalTicks: (TotalPercent / 100) * this.#coreMhz,
+      };
+    });
+  }
+}
+
+const percent = (part: number, all: number): number => (all === 0 ? 0 : (100 * part) / all);
+
+/** Node's "free" memory is what Linux calls available: it counts the caches that can be dropped. */
+function memoryStats(): HostStats["Memory"] {
+  const [Total, Available] = [os.totalmem(), os.freemem()];
+  const freeKb = /^MemFree:\s*(\d+)/m.exec(readIfThere("/proc/meminfo") ?? "")?.[1];
+  return { Total, Available, Used: Total - Available, Free: freeKb === undefined ? Available : Number(freeKb) * 1024 };
+}
+
+type Mounted = Pick<DiskStats, "Device" | "Mountpoint">;
+
+/** Block devices only: asking a network file system could hang the agent. */
+function mountedDevices(): Mounted[] {
+  const unescaped = (text: string) =>
+    text.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
+  const lines = (readIfThere("/proc/self/mounts") ?? "").split("\n").filter((it) => it.startsWith("/dev/"));
+  return lines
+    .map((line) => line.split(" ").map(unescaped))
+    .map(([Device = "", Mountpoint = ""]) => ({ Device, Mountpoint }));
+}
+
+function unlessClosed(mounted: Mounted): DiskStats[] {
+  try {
+    return [diskStats(mounted)];
+  } catch {
+    return [];
+  }
+}
+
+/** As `df`: blocks that are reserved for root are neither used nor available. */
+function diskStats(mounted: Mounted): DiskStats {
+  const { bsize, blocks, bfree, bavail, files, ffree } = statfsSync(mounted.Mountpoint);
+  const [Used, Available] = [bsize * (blocks - bfree), bsize * bavail];
+  const shares = { UsedPercent: percent(Used, Used + Available), InodesUsedPercent: percent(files - ffree, files) };
+  return { ...mounted, Size: bsize * blocks, Used, Available, ...shares };
 }

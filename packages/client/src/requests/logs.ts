@@ -64,6 +64,8 @@ async function reopen(path: string, held: FileHandle | undefined): Promise<FileH
 /** Where to begin: the file and the place in it. */
 async function placeOf(log: LogName, offset: number, fromEnd: boolean): Promise<{ number: number; at: number }> {
   const numbers = logNumbers(log);
+  // As in Nomad, whose `alloc logs -f` asks so: the newest file, whole.
+  if (fromEnd && offset === 0) return { number: numbers.at(-1) ?? 0, at: 0 };
   const sizes = await Promise.all(
     numbers.map(async (n) => (await stat(logPath(log, n)).catch(() => undefined))?.size ?? 0),
   );

@@ -1,24 +1,26 @@
 // What users may ask of a node, by the name that servers pass on.
-import { type Clock, own, quote, SteppeError } from "@steppe/model";
-import type { NodeCall } from "@steppe/proto";
+import { type Clock, fromJson, own, quote, SteppeError } from "@steppe/model";
+import type { HostVolume, NodeCall } from "@steppe/proto";
 import type { AllocRunner } from "../runner/alloc-runner.ts";
+import type { VolumeAction } from "../volumes/dynamic-volumes.ts";
 import { packDisk } from "../volumes/previous-disk.ts";
 import { argumentsOf, flagOf, numberOf, textOf, textsOf } from "./arguments.ts";
 import { execInTask } from "./exec.ts";
 import { describeFile, listFiles, readFile, type StreamOptions, streamFile } from "./files.ts";
-import { hostStats } from "./host-stats.ts";
 import { streamLogs } from "./logs.ts";
 import type { Answerer, CallContext } from "./request-server.ts";
 
 /** What the methods need of the agent. */
 export interface NodeAccess {
-  readonly allocDir: string;
   readonly clock: Clock;
   find(allocId: string): AllocRunner | undefined;
   /** Removes the files of allocations that have ended: of one, or of all. */
   collect(allocId?: string): Promise<void>;
   /** What is asked of the agent's process rather than of the node. `args`: JSON. */
   agent?(method: string, args: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  hostStats(): Promise<object>;
+  /** Resolves when the servers know. */
+  changeVolume(action: VolumeAction, volume: HostVolume): Promise<void>;
   metadata(): object;
   /** Null takes a key away. Resolves when the servers know. */
   setMetadata(changes: Readonly<Record<string, string | null>>): Promise<object>;
@@ -46,7 +48,12 @@ const METHODS: Readonly<Record<string, Method>> = {
     once(async () => requestsOf(access, id).restart(textOf(args, "task"), flagOf(args, "all"))),
   "alloc.signal": (access, args, _context, id) =>
     once(async () => requestsOf(access, id).signal(textOf(args, "signal"), textOf(args, "task"))),
-  "alloc.gc": (access, _args, _context, id) => once(async () => access.collect(runnerOf(access, id).id)),
+  "alloc.gc": (access, _args, _context, id) =>
+    once(async () => {
+      const runner = runnerOf(access, id);
+      if (!runner.terminal) throw new SteppeError("refused", "allocation not eligible for GC: it has not ended");
+      await access.collect(runner.id);
+    }),
   "alloc.exec": (access, args, context, id) => {
     const { process } = requestsOf(access, id).exec(
       textOf(args, "task"),
@@ -64,11 +71,18 @@ const METHODS: Readonly<Record<string, Method>> = {
       runnerOf(access, id);
       throw new SteppeError("refused", "Enterprise only");
     }),
-  "node.stats": (access) => once(async () => hostStats(access.allocDir, access.clock.wallNs())),
+  "node.stats": (access) => once(() => access.hostStats()),
   "node.gc": (access) => once(async () => access.collect()),
   "node.metadata": (access) => once(async () => access.metadata()),
   "node.set-metadata": (access, args) => once(() => access.setMetadata(metaOf(args))),
+  "volume.create": volumeMethod("create"),
+  "volume.register": volumeMethod("register"),
+  "volume.delete": volumeMethod("delete"),
 };
+
+function volumeMethod(action: VolumeAction): Method {
+  return (access, args) => once(() => access.changeVolume(action, fromJson("HostVolume", args)));
+}
 
 /** The answerer over an agent. */
 export function createAnswerer(access: NodeAccess): Answerer {

@@ -108,7 +108,7 @@ describe("logs", () => {
     expect(await read({})).toBe("aaabbbccc");
     expect(await read({ offset: 4 })).toBe("bbccc");
     expect(await read({ fromEnd: true, offset: 5 })).toBe("bbccc");
-    expect(await read({ fromEnd: true, offset: 0 })).toBe("");
+    expect(await read({ fromEnd: true, offset: 0 })).toBe("ccc");
     expect(await read({ offset: 100 })).toBe("");
   });
 

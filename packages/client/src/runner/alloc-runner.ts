@@ -5,68 +5,45 @@
 // 3. What is needed to take the allocation up again is on disk before `report` is called. If the disk refuses it, a
 //    new allocation fails; one that runs goes on, and is written as soon as it can be.
 
-import { type Clock, coreSpeed, type Logger, own, type Random, sameMessage, setOwn } from "@steppe/model";
+import { coreSpeed, own, SteppeError, setOwn } from "@steppe/model";
 import {
   AllocationUpdate,
   AllocNetworkStatus,
   type AssignedAllocation,
   type FailingChecks,
   type Job,
-  type Node,
   type Task,
   type TaskGroup,
   type TaskState,
 } from "@steppe/proto";
 import { removeTree } from "@steppe/runtime/remove-tree";
-import { AllocationChecks, type CheckResult } from "../checks/allocation-checks.ts";
-import { type CheckPlan, nodeAddress, type PlacedService, plansOf, servicesIn } from "../checks/check-plan.ts";
-import type { NetworkProbe, Probe } from "../checks/probe.ts";
-import { probeScript } from "../checks/script-probe.ts";
-import { ConsulOffers } from "../consul/consul-offers.ts";
-import type { ConsulRegistry } from "../consul/registry.ts";
-import { type Driver, driverOf } from "../drivers/driver.ts";
+import type { CheckResult } from "../checks/allocation-checks.ts";
+import { driverOf, type TaskResources } from "../drivers/driver.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
 import { AllocationNetwork, type HostMakers, networkRequest } from "../networks/group-network.ts";
 import * as happen from "../task/events.ts";
 import { restartRules } from "../task/restart.ts";
-import type { RegionReads } from "../template/queries.ts";
-import type { VaultApi } from "../vault/vault-api.ts";
 import { takeDisk } from "../volumes/previous-disk.ts";
 import { AllocationDir } from "./allocation-files.ts";
+import { AllocationServices, type ServiceOwner, type ServicesParts } from "./allocation-services.ts";
 import type { AllocationSnapshot, AllocationStore } from "./allocation-store.ts";
 import { type ClientStatus, clientStatus } from "./client-status.ts";
 import { HealthJudge } from "./health-judge.ts";
-import type { SignIdentity } from "./identity-step.ts";
 import { type KillCause, killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
 import { RUN_TOO_LONG, RunLimit } from "./run-limit.ts";
-import { stepsOf, tokenOf } from "./steps.ts";
-import type { ServeTask } from "./task-api-step.ts";
-import { environmentOf, type TaskPlace, taskContext } from "./task-context.ts";
+import { type StepParts, stepsOf, tokenOf } from "./steps.ts";
+import { environmentOf, resourcesOf, type TaskPlace, taskContext } from "./task-context.ts";
 import { TaskRequests } from "./task-requests.ts";
 import { TaskRunner } from "./task-runner.ts";
 
-export interface AllocRunnerParts {
-  readonly node: Node;
+export interface AllocRunnerParts extends StepParts, ServicesParts {
   readonly region: string;
   readonly allocDir: string;
   readonly hostEnv: Variables;
-  readonly secretsTmpfs?: boolean;
   readonly maxKillTimeoutMs: number;
-  readonly drivers: ReadonlyMap<string, Driver>;
   readonly networks: HostMakers;
-  readonly probe: NetworkProbe;
   readonly store: AllocationStore;
-  /** Of the region, for templates. */
-  readonly reads: RegionReads;
-  /** Undefined: none is configured. */
-  readonly consul?: ConsulRegistry | undefined;
-  readonly vault?: VaultApi | undefined;
-  readonly sign: SignIdentity;
-  readonly serveTask?: ServeTask | undefined;
   readonly report: (update: AllocationUpdate) => void;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
 }
 
 const STORE_RETRY_MS = 1_000;
@@ -78,7 +55,7 @@ export class AllocRunner {
   /** For users. */
   readonly requests: TaskRequests;
   readonly #health: HealthJudge;
-  readonly #checks: AllocationChecks;
+  readonly #services: AllocationServices;
   readonly #network: AllocationNetwork;
   readonly #ended = Promise.withResolvers<void>();
   readonly #closing = new AbortController();
@@ -87,12 +64,13 @@ export class AllocRunner {
   #assigned: AssignedAllocation;
   #job: Job;
   #group: TaskGroup;
-  #checkPlans: readonly CheckPlan[];
-  readonly #offers: ConsulOffers | undefined;
+  /** Before its tasks begin: for the allocation that it replaces to end, and then for that one's disk. */
+  waitsFor: "previous" | "disk" | undefined;
   #stopping = false;
   #detached = false;
   #settling = false;
   #isHeld = false;
+  #restartsUnderWay = 0;
   #finishedMs = 0;
   #storedJob: Job | undefined;
   #isRetryingStore = false;
@@ -116,6 +94,7 @@ export class AllocRunner {
       tasks: this.#tasks,
       coreMhz: coreSpeed(parts.node.NodeResources),
       clock: parts.clock,
+      restartAll: () => this.#restartAll(),
     });
     this.#health = new HealthJudge(
       parts.clock,
@@ -123,23 +102,13 @@ export class AllocRunner {
       () => this.#settle(),
       (task, reason) => this.#tasks.get(task)?.noteUnhealthy(reason),
     );
-    this.#checks = new AllocationChecks({
-      allocId: assigned.ID,
-      allocName: assigned.Name,
-      probe: this.#probe,
-      clock: parts.clock,
-      changed: () => this.#settle(),
-      restart: (task, reason) => this.#restartFailing(task, reason),
-      answered: (plan, answer) => this.#offers?.answered(plan, answer),
-    });
-    this.#offers = parts.consul && new ConsulOffers(assigned.ID, parts.consul);
+    this.#services = new AllocationServices(this.#asServiceOwner(), parts);
     const request = () => {
       const { variables } = environmentOf(this.#group.Tasks[0] as Task, this.#place);
       return networkRequest(this.#group, assigned, parts.node, variables);
     };
     const settle = () => this.#settle();
     this.#network = new AllocationNetwork(this.#group, parts.drivers, parts.networks, request, settle);
-    this.#checkPlans = this.#plannedChecks();
     for (const task of this.#group.Tasks) this.#tasks.set(task.Name, this.#taskRunner(task));
   }
 
@@ -149,6 +118,18 @@ export class AllocRunner {
 
   get job(): Job {
     return this.#job;
+  }
+
+  get group(): TaskGroup {
+    return this.#group;
+  }
+
+  tasks(): { readonly name: string; readonly state: string; readonly resources: TaskResources }[] {
+    return [...this.#tasks].map(([name, it]) => ({
+      name,
+      state: it.state.State,
+      resources: resourcesOf(it.task, this.#place),
+    }));
   }
 
   get assigned(): AssignedAllocation {
@@ -176,8 +157,11 @@ export class AllocRunner {
   /** `previous`: an allocation on this node that this one replaces, which is to end first. */
   async start(previous?: Pick<AllocRunner, "ended" | "root">): Promise<void> {
     const refusal = this.#store();
+    this.waitsFor = "previous";
     await Promise.race([previous?.ended, this.#stopAsked.promise]);
+    this.waitsFor = "disk";
     const problem = this.#stopping || this.#detached || refusal ? undefined : await this.#takeDisk(previous?.root);
+    this.waitsFor = undefined;
     if (this.#detached) return;
     this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
     this.#settling = true;
@@ -206,7 +190,7 @@ export class AllocRunner {
   async resume(snapshot: AllocationSnapshot): Promise<void> {
     this.#storedJob = this.#job;
     this.#health.restore(snapshot.deployment);
-    this.#checks.failing = snapshot.failingChecks;
+    this.#services.checks.failing = snapshot.failingChecks;
     this.#receivedNs = snapshot.receivedNs ?? this.#receivedNs;
     this.#settling = true;
     for (const [name, runner] of this.#tasks) {
@@ -222,19 +206,19 @@ export class AllocRunner {
   /** The allocation as another version of its job wants it, with the same tasks: they run on. */
   update(assigned: AssignedAllocation, job: Job): void {
     const isNewDeployment = assigned.DeploymentID !== this.#assigned.DeploymentID;
-    const failedBefore = this.failingChecks;
+    const told = () => JSON.stringify([this.failingChecks, this.#services.resolved]);
+    const toldBefore = told();
     this.#assigned = assigned;
     if (isNewDeployment) this.#health.startOver();
     if (job !== this.#job) {
       this.#group = groupOf(job, assigned);
       this.#job = job;
-      this.#checkPlans = this.#plannedChecks();
-      this.#followChecks();
+      this.#services.follow();
       this.#store();
       if (!this.#stopping) this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
     }
     // The new deployment waits to hear how it fares, though its tasks run on.
-    if (isNewDeployment || !sameMessage("FailingChecks", failedBefore, this.failingChecks)) this.#settle();
+    if (isNewDeployment || told() !== toldBefore) this.#settle();
   }
 
   /** Until `proceed`, tasks that wait to start go on waiting. */
@@ -271,8 +255,7 @@ export class AllocRunner {
   /** Resolves once every task is dead. */
   async stop(): Promise<void> {
     if (!this.#stopping) {
-      this.#stopping = true;
-      this.#followChecks();
+      this.#beginToStop();
       this.#stopAsked.resolve();
       this.#stopped.abort();
       void this.#killInOrder();
@@ -280,10 +263,34 @@ export class AllocRunner {
     await this.ended;
   }
 
+  #beginToStop(): void {
+    this.#stopping = true;
+    this.#services.follow();
+    this.#services.awaitHealth(false);
+  }
+
+  /** No task starts before all have stopped, or a main task would not wait for its prestart hooks. */
+  async #restartAll(): Promise<void> {
+    const runners = [...this.#tasks.values()].filter(({ task }) => task.Lifecycle?.Hook !== "poststop");
+    if (this.#stopping || runners.every(({ state }) => state.State === "dead") || nextStep(this.#standings()).kill)
+      throw new SteppeError("refused", "Task not running");
+    this.#restartsUnderWay += 1;
+    try {
+      for (const dead of runners.filter(({ state }) => state.State === "dead")) {
+        const fresh = this.#taskRunner(dead.task);
+        this.#tasks.set(dead.task.Name, fresh);
+        fresh.revive(dead.snapshot());
+      }
+      await Promise.all(runners.filter(({ state }) => state.State === "running").map((it) => it.restartInOrder()));
+    } finally {
+      this.#restartsUnderWay -= 1;
+      this.#settle();
+    }
+  }
+
   async #stopTooLong(): Promise<void> {
     if (this.#stopping) return;
-    this.#stopping = true;
-    this.#followChecks();
+    this.#beginToStop();
     // Nothing is started any more, not even what runs after all others.
     for (const runner of this.#tasks.values()) {
       if (runner.task.Lifecycle?.Hook === "poststop") void runner.kill(happen.killedBecause(RUN_TOO_LONG));
@@ -298,24 +305,30 @@ export class AllocRunner {
 
   /** What its checks answered last, by their IDs. */
   checks(): Readonly<Record<string, CheckResult>> {
-    return this.#checks.results();
+    return this.#services.checks.results();
   }
 
   get failingChecks(): FailingChecks | undefined {
-    return this.terminal ? undefined : this.#checks.failing;
+    return this.terminal ? undefined : this.#services.checks.failing;
   }
 
   /** Leaves the tasks as they are. */
   detach(): void {
     this.#detached = true;
     this.#closing.abort();
-    this.#checks.close();
+    this.#services.close();
     this.#runLimit.close();
     for (const task of this.#tasks.values()) task.detach();
   }
 
   async removeFiles(): Promise<void> {
-    const mounts = await removeTree(this.root);
+    const mounts = await removeTree(this.root).catch(async (error: NodeJS.ErrnoException) => {
+      // Containers write as root, whoever the agent is.
+      const driver = this.#group.Tasks.map((it) => driverOf(it, this.#parts.drivers)).find((it) => it?.reclaim);
+      if (driver === undefined || !["EACCES", "EPERM"].includes(error.code ?? "")) throw error;
+      await driver.reclaim?.(this.root);
+      return removeTree(this.root);
+    });
     if (mounts.length > 0)
       this.#parts.logger.warn({ mounts }, "mounts in the allocation's directory were left in place");
     this.#isRemoved = true;
@@ -329,6 +342,7 @@ export class AllocRunner {
     const ClientDescription = this.#runLimit.isExceeded && status === "complete" ? RUN_TOO_LONG : description;
     const fields = { ID: this.id, ClientStatus: status, ClientDescription, DeploymentID };
     const update = AllocationUpdate.create({ ...fields, FailingChecks: this.failingChecks });
+    update.Services = this.#services.resolved;
     for (const [name, task] of this.#tasks) setOwn(update.TaskStates, name, task.state);
     if (this.#health.verdict !== undefined) update.DeploymentStatus = this.#health.verdict;
     if (this.#network.status !== undefined) update.NetworkStatus = AllocNetworkStatus.create(this.#network.status);
@@ -358,49 +372,42 @@ export class AllocRunner {
     if (this.#settling || this.#detached) return;
     this.#settling = true;
     this.#advance();
-    this.#followChecks();
+    this.#services.follow();
     this.#judgeHealth();
     this.#settling = false;
     this.#tell();
   }
 
-  #followChecks(): void {
-    const runs = (task: string) => {
-      if (this.#stopping) return false;
-      return task === "" ? this.clientStatus === "running" : this.#tasks.get(task)?.state.State === "running";
+  #asServiceOwner(): ServiceOwner {
+    const runnersOf = (task: string) => (task === "" ? [...this.#tasks.values()] : [this.#tasks.get(task)]);
+    return {
+      group: () => this.#group,
+      assigned: () => this.#assigned,
+      address: () => this.#network.current?.address ?? "",
+      runs: (task) =>
+        !this.#stopping && (task === "" ? this.clientStatus : this.#tasks.get(task)?.state.State) === "running",
+      variables: (name) => {
+        // A group's own services know what its first task knows.
+        const task = this.#tasks.get(name)?.task ?? (this.#group.Tasks[0] as Task);
+        const env = this.#tasks.get(name)?.serviceVariables ?? {};
+        return environmentOf(task, this.#place, { env, network: this.#network.current }).variables;
+      },
+      driverNetwork: (task) => this.#tasks.get(task)?.driverNetwork,
+      exec: (task, command) => this.requests.exec(task, command, false).process,
+      restart: (task, reason) => {
+        for (const runner of runnersOf(task)) runner?.restartFailing(reason);
+      },
+      tell: (task, message) => {
+        for (const runner of runnersOf(task)) runner?.tell(happen.hookMessage(message));
+      },
+      changed: () => this.#settle(),
     };
-    this.#offers?.follow(this.#group, this.#assigned, this.#network.status?.Address ?? "", runs, () =>
-      this.#services(),
-    );
-    if (this.#checkPlans.length === 0 && this.#checks.isEmpty) return;
-    this.#checks.follow(this.#checkPlans, runs);
-  }
-
-  readonly #probe: Probe = (question, timeoutMs, signal) => {
-    if (question.kind !== "script") {
-      const host = question.host || this.#network.status?.Address || nodeAddress(this.#parts.node);
-      // A relay accepts connections even when nothing listens behind it.
-      const isOfNode = this.#assigned.Claims?.HostIPs.includes(host);
-      const target = isOfNode ? this.#parts.drivers.get("docker")?.relayTarget?.(question.port) : undefined;
-      return this.#parts.probe({ ...question, host, ...target }, timeoutMs, signal);
-    }
-    return probeScript(
-      question,
-      (task, command) => this.requests.exec(task, command, false).process,
-      timeoutMs,
-      signal,
-    );
-  };
-
-  #restartFailing(task: string, reason: string): void {
-    const runners = task === "" ? this.#tasks.values() : [this.#tasks.get(task)];
-    for (const runner of runners) runner?.restartFailing(reason);
   }
 
   #advance(): void {
     const step = nextStep(this.#standings());
     const stopping = this.#stopping;
-    for (const name of this.#isHeld && !stopping ? [] : step.release) {
+    for (const name of (this.#isHeld || this.#restartsUnderWay > 0) && !stopping ? [] : step.release) {
       const runner = this.#tasks.get(name);
       // While stopping, only what runs after all others is still started.
       if (!stopping || runner?.task.Lifecycle?.Hook === "poststop") runner?.release();
@@ -451,8 +458,9 @@ export class AllocRunner {
     if (this.#stopping) return;
     const states = new Map([...this.#tasks].map(([name, task]) => [name, task.state]));
     const inDeployment = this.#assigned.DeploymentID !== "";
-    const checks = this.#checks.standing();
-    this.#health.judge({ job: this.#job, group: this.#group, inDeployment, states, checks });
+    const checks = this.#services.standing();
+    const isAwaited = this.#health.judge({ job: this.#job, group: this.#group, inDeployment, states, checks });
+    this.#services.awaitHealth(isAwaited && !this.terminal);
   }
 
   #snapshot(): AllocationSnapshot {
@@ -497,19 +505,6 @@ export class AllocRunner {
     const { node, region, hostEnv, drivers } = this.#parts;
     const [assigned, job, group, dir] = [this.#assigned, this.#job, this.#group, this.#dir];
     return { assigned, job, group, node, region, hostEnv, dir, drivers };
-  }
-
-  #plannedChecks(): CheckPlan[] {
-    const providers = this.#parts.consul === undefined ? ["nomad"] : ["nomad", "consul"];
-    return this.#services().flatMap((placed) => (providers.includes(placed.service.Provider) ? plansOf(placed) : []));
-  }
-
-  /** A group's own know what its first task knows. */
-  #services(): PlacedService[] {
-    return servicesIn(this.#group, this.#assigned, this.#parts.node, (name) => {
-      const task = this.#group.Tasks.find((it) => it.Name === name) ?? this.#group.Tasks[0];
-      return task === undefined ? {} : environmentOf(task, this.#place).variables;
-    });
   }
 }
 

@@ -46,24 +46,26 @@ export class HealthJudge {
     this.#sinceMs = this.#clock.monotonicMs();
   }
 
-  judge({ job, group, inDeployment, states, checks }: Judged): void {
+  /** Returns whether the verdict still waits, and goes by checks. */
+  judge({ job, group, inDeployment, states, checks }: Judged): boolean {
     const rules = healthRules(job.Type, group, inDeployment);
-    if (rules === undefined || this.#verdict?.Healthy !== undefined) return;
+    if (rules === undefined || this.#verdict?.Healthy !== undefined) return false;
     this.#timer?.abort();
     const clock = this.#clock;
     const now = { monotonicMs: clock.monotonicMs(), wallNs: clock.wallNs() };
     const health = decideHealth(rules, group, states, checks, this.#sinceMs, now);
     if (health.kind !== "wait") {
       this.#verdict = AllocDeploymentStatus.create({ Healthy: health.kind === "healthy", Timestamp: now.wallNs });
-      if (health.kind === "healthy") return;
+      if (health.kind === "healthy") return false;
       const reasons = unhealthyReasons(rules, group, states, checks, now.wallNs);
       for (const [task, reason] of reasons) this.#tell(task, reason);
-      return;
+      return false;
     }
     const timer = new AbortController();
     this.#timer = timer;
     clock.after(health.ms, AbortSignal.any([timer.signal, this.#closing])).then(this.#lookAgain, () => {
       // A task or a check changed, or the allocation ended, first.
     });
+    return rules.usesChecks;
   }
 }

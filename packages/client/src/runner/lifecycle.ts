@@ -20,7 +20,7 @@ export interface LifecycleStep {
 const hook = (standing: TaskStanding) => standing.task.Lifecycle?.Hook ?? "";
 const isDead = (standing: TaskStanding) => standing.state.State === "dead";
 const isSidecar = (standing: TaskStanding) => standing.task.Lifecycle?.Sidecar === true;
-const isStarted = (standing: TaskStanding) => standing.state.StartedAt !== 0;
+const isStarted = (standing: TaskStanding) => standing.state.StartedAt !== 0 && standing.state.State !== "pending";
 
 /**
  * prestart tasks first; main tasks once those have succeeded (their sidecars: have started);

@@ -2,10 +2,12 @@ import { join } from "node:path";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { AssignedAllocation, Node, Task } from "@steppe/proto";
 import { artifactStep } from "../artifacts/artifact-step.ts";
+import type { ArtifactConfig } from "../config.ts";
 import type { ConsulRegistry } from "../consul/registry.ts";
 import { driverOf } from "../drivers/driver.ts";
 import type { PrestartStep } from "../task/prestart.ts";
 import type { RegionReads } from "../template/queries.ts";
+import { secretStep } from "../template/secret-step.ts";
 import { templateStep } from "../template/template-step.ts";
 import type { VaultApi } from "../vault/vault-api.ts";
 import { VaultStep } from "../vault/vault-step.ts";
@@ -22,6 +24,10 @@ export interface StepParts {
   readonly consul?: ConsulRegistry | undefined;
   readonly vault?: VaultApi | undefined;
   readonly secretsTmpfs?: boolean;
+  /** As in `ClientConfig`. */
+  readonly pluginDir?: string;
+  readonly refusalsMax?: number | undefined;
+  readonly artifacts?: ArtifactConfig;
   readonly sign: SignIdentity;
   /** Undefined: tasks have no socket for the API. */
   readonly serveTask?: ServeTask | undefined;
@@ -49,13 +55,15 @@ export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): Prestar
   if (task.VolumeMounts.length > 0) {
     steps.push(volumeStep({ task, group, node, driver: drivers.get(task.Driver), index: assigned.NameIndex }));
   }
-  if (task.Artifacts.length > 0) steps.push(artifactStep(task, parts.clock, (path) => secrets.wasEmptied(path)));
   const vault = vaultStepOf(task, assigned.ID, parts);
   if (vault !== undefined) steps.push(vault);
-  if (task.Templates.length > 0) {
-    const reader = { namespace: assigned.Namespace, token: tokenOf(assigned, node, task.Name) };
-    steps.push(templateStep({ ...parts, ...reader, task, consul: parts.consul?.api, vault }));
+  const reader = { namespace: assigned.Namespace, token: tokenOf(assigned, node, task.Name) };
+  const sources = { ...parts, ...reader, task, consul: parts.consul?.api, vault };
+  if (task.Secrets.length > 0) steps.push(secretStep(sources, parts.pluginDir ?? ""));
+  if (task.Artifacts.length > 0) {
+    steps.push(artifactStep(task, parts.clock, (path) => secrets.wasEmptied(path), parts.artifacts));
   }
+  if (task.Templates.length > 0) steps.push(templateStep(sources));
   return steps;
 }
 

@@ -1,9 +1,10 @@
 // What a driver is given of a task: where it lives, what it is told, what it may write.
 import { givenPorts, wholeCores } from "@steppe/model";
 import type { AssignedAllocation, Job, Node, Task, TaskGroup } from "@steppe/proto";
-import { type Driver, driverOf, type TaskContext } from "../drivers/driver.ts";
+import { type Driver, driverOf, type TaskContext, type TaskResources } from "../drivers/driver.ts";
 import { type TaskEnvironment, taskEnvironment } from "../drivers/environment.ts";
 import { interpolate, interpolateValue, type Variables } from "../drivers/interpolate.ts";
+import { dnsOf } from "../networks/group-network.ts";
 import type { Additions } from "../task/prestart.ts";
 import type { AllocationDir } from "./allocation-files.ts";
 
@@ -21,7 +22,7 @@ export interface TaskPlace {
 const LOG_FILES = 10;
 const LOG_FILE_MB = 10;
 
-export function environmentOf(task: Task, place: TaskPlace, added: Variables = {}): TaskEnvironment {
+export function environmentOf(task: Task, place: TaskPlace, additions: Additions = {}): TaskEnvironment {
   const { assigned, job, group, node, region, hostEnv, dir } = place;
   return taskEnvironment({
     allocation: assigned,
@@ -34,7 +35,9 @@ export function environmentOf(task: Task, place: TaskPlace, added: Variables = {
     sharedDir: dir.shared,
     taskDir: dir.task(task.Name),
     filesystem: driverOf(task, place.drivers)?.filesystem ?? "host",
-    added,
+    added: additions.env ?? {},
+    secrets: additions.secrets,
+    network: additions.network,
   });
 }
 
@@ -45,8 +48,7 @@ export function taskContext(
   additions: Required<Additions>,
 ): TaskContext {
   const { assigned, dir, node } = place;
-  const { env, variables } = environmentOf(task, place, additions.env);
-  const cores = wholeCores(place.group, task.Name, assigned.Claims, node.NodeResources);
+  const { env, variables } = environmentOf(task, place, additions);
   return {
     allocId: assigned.ID,
     taskName: task.Name,
@@ -59,6 +61,7 @@ export function taskContext(
     variables,
     mounts: additions.mounts,
     network: additions.network,
+    dns: dnsOf(place.group, variables) ?? additions.network?.dns,
     config: interpolateValue(task.Config ?? {}, variables) as Record<string, unknown>,
     logs: {
       disabled: task.LogConfig?.Disabled === true,
@@ -66,13 +69,18 @@ export function taskContext(
       fileBytesMax: (task.LogConfig?.MaxFileSizeMB ?? LOG_FILE_MB) * 2 ** 20,
     },
     user: interpolate(task.User, variables),
-    resources: {
-      cpuMhz: cores?.CpuShares ?? task.Resources?.CPU ?? 0,
-      cores: cores?.ReservedCores ?? [],
-      memoryMb: task.Resources?.MemoryMB ?? 0,
-      memoryMaxMb: task.Resources?.MemoryMaxMB ?? 0,
-    },
+    resources: resourcesOf(task, place),
     ports: givenPorts(place.group, assigned.Claims).filter((port) => port.task === "" || port.task === task.Name),
     node: { id: node.ID, name: node.Name },
+  };
+}
+
+export function resourcesOf(task: Task, { group, assigned, node }: TaskPlace): TaskResources {
+  const cores = wholeCores(group, task.Name, assigned.Claims, node.NodeResources);
+  return {
+    cpuMhz: cores?.CpuShares ?? task.Resources?.CPU ?? 0,
+    cores: cores?.ReservedCores ?? [],
+    memoryMb: task.Resources?.MemoryMB ?? 0,
+    memoryMaxMb: task.Resources?.MemoryMaxMB ?? 0,
   };
 }

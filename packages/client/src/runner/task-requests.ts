@@ -2,7 +2,7 @@
 import { type Clock, quote, SteppeError } from "@steppe/model";
 import type { ExecProcess } from "../drivers/driver.ts";
 import type { TaskRunner } from "./task-runner.ts";
-import { sumUsage, UsageMeter } from "./usage.ts";
+import { type AllocationUsage, sumUsage, UsageMeter } from "./usage.ts";
 
 export interface LogSource {
   readonly logsDir: string;
@@ -20,6 +20,8 @@ export interface TaskRequestsParts {
   /** Of one core of the node. */
   readonly coreMhz: number;
   readonly clock: Clock;
+  /** Runs the whole life cycle again, with the tasks that have ended. */
+  restartAll(): Promise<void>;
 }
 
 export class TaskRequests {
@@ -31,11 +33,12 @@ export class TaskRequests {
     this.#usage = new UsageMeter(parts.coreMhz);
   }
 
-  /** Restarts the task of that name, or all that run; `all`: also those that have ended, which cannot. */
+  /** Restarts the task of that name, or all that run; `all`: also those that have ended. */
   async restart(task: string, all: boolean): Promise<void> {
     const runners = [...this.#parts.tasks.values()];
     if (runners.every(({ state }) => state.State === "dead")) throw new SteppeError("refused", "Task not running");
     if (task !== "" && all) throw new SteppeError("refused", "can't restart all tasks when task name is set");
+    if (all) return this.#parts.restartAll();
     await Promise.all((task === "" ? this.#running() : [this.#task(task)]).map((runner) => runner.restart()));
   }
 
@@ -74,7 +77,7 @@ export class TaskRequests {
     return { logsDir, task, stream, ended: () => runner.state.State === "dead" };
   }
 
-  async stats(task: string): Promise<object> {
+  async stats(task: string): Promise<AllocationUsage> {
     const { tasks, clock } = this.#parts;
     const Timestamp = clock.wallNs();
     const wanted = task === "" ? [...tasks.keys()] : [task];

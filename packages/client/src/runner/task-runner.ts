@@ -4,7 +4,7 @@
 //      │                  │           │                             │
 //      └──────kill────────┴───kill──▶ killing ─────────────────────▶ dead
 //
-// 1. Once dead, a task stays dead.
+// 1. Once dead, a runner stays dead. A task that is to run again gets a new one.
 // 2. A kill before the task runs makes it dead without it ever starting.
 // 3. `changed` is called after every change of what `snapshot` gives, in the same turn.
 // 4. A task that was killed has not failed.
@@ -13,6 +13,7 @@ import { type Task, TaskState } from "@steppe/proto";
 import {
   type Driver,
   DriverError,
+  type DriverNetwork,
   type ExecProcess,
   type ExitResult,
   type HandleState,
@@ -21,6 +22,7 @@ import {
   type TaskHandle,
   type TaskUsed,
 } from "../drivers/driver.ts";
+import type { Variables } from "../drivers/interpolate.ts";
 import * as happen from "../task/events.ts";
 import { type Additions, Prestart, PrestartError, type PrestartStep, type RunningTask } from "../task/prestart.ts";
 import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } from "../task/restart.ts";
@@ -48,6 +50,8 @@ export interface TaskSnapshot {
   readonly history: RestartHistory;
   readonly attempt: number;
   readonly handle?: HandleState;
+  /** `TaskRunner.serviceVariables`, so that its services stay as they are while the steps before a start run again. */
+  readonly serviceVariables?: Variables;
 }
 
 type Phase =
@@ -67,10 +71,11 @@ interface KillRequest {
 
 /** A task whose job sets none. */
 const KILL_TIMEOUT_NS = 5e9;
+const RESTART_OF_ALL = "User requested all tasks to restart";
 
 export class TaskRunner {
   readonly #parts: TaskRunnerParts;
-  readonly #released = Promise.withResolvers<void>();
+  #released = Promise.withResolvers<void>();
   readonly #killed = new AbortController();
   readonly #dead = Promise.withResolvers<void>();
   readonly #prestart: Prestart;
@@ -80,10 +85,11 @@ export class TaskRunner {
   #attempt = 0;
   #kill: KillRequest | undefined;
   #detached = false;
+  #storedVariables: Variables | undefined;
   /** The steps that run beside a recovered task. A restart waits for them, as they may be restoring its secrets. */
   #recovery: Promise<void> | undefined;
   /** It ends because a user wants it started again, or because its checks fail. */
-  #restartAsked: "user" | "failing" | undefined;
+  #restartAsked: "user" | "in-order" | "failing" | undefined;
 
   constructor(parts: TaskRunnerParts) {
     this.#parts = parts;
@@ -108,8 +114,23 @@ export class TaskRunner {
     return this.#dead.promise;
   }
 
+  /** What the steps before its start gave it, as far as its services refer to it. */
+  get serviceVariables(): Variables {
+    if (this.task.Services.length === 0) return {};
+    const { env, secrets } = this.#prestart.additions;
+    const text = JSON.stringify(this.task.Services);
+    const all = Object.entries({ ...this.#storedVariables, ...secrets, ...env });
+    return Object.fromEntries(all.filter(([name]) => text.includes(`${name}}`)));
+  }
+
+  get driverNetwork(): DriverNetwork | undefined {
+    return this.#phase.kind === "running" ? this.#phase.handle.network : undefined;
+  }
+
   snapshot(): TaskSnapshot {
-    const base = { state: this.#state, history: this.#history, attempt: this.#attempt };
+    const { serviceVariables } = this;
+    const shown = Object.keys(serviceVariables).length > 0 && { serviceVariables };
+    const base = { state: this.#state, history: this.#history, attempt: this.#attempt, ...shown };
     const phase = this.#phase;
     return phase.kind === "running" || phase.kind === "killing" ? { ...base, handle: phase.handle.state } : base;
   }
@@ -125,6 +146,7 @@ export class TaskRunner {
     this.#state = snapshot.state;
     this.#history = snapshot.history;
     this.#attempt = snapshot.attempt;
+    this.#storedVariables = snapshot.serviceVariables;
     if (snapshot.state.State === "dead") return this.#die(snapshot.state.Failed);
     const handle =
       snapshot.handle === undefined
@@ -166,6 +188,23 @@ export class TaskRunner {
     this.#restartAsked = "user";
     this.#note(happen.restartAsked(reason));
     await this.#end(handle);
+  }
+
+  /** The same, but it then waits to be released again. */
+  async restartInOrder(): Promise<void> {
+    const handle = this.#running();
+    this.#restartAsked = "in-order";
+    this.#note(happen.restartAsked(RESTART_OF_ALL));
+    await this.#end(handle);
+  }
+
+  /** Takes the place of a dead task's runner, and waits to be released. */
+  revive({ state, history, attempt }: TaskSnapshot): void {
+    this.#state = { ...state, Failed: false, FinishedAt: 0 };
+    this.#history = history;
+    this.#attempt = attempt;
+    this.#startAgain(true);
+    void this.#guard(this.#fromTheStart());
   }
 
   /** Ends a running task as if it had failed by itself: its restart policy says what comes then. */
@@ -295,6 +334,7 @@ export class TaskRunner {
       handle?.discard?.();
       if (delayMs === undefined) return;
       await this.#pause(delayMs);
+      await this.#released.promise;
       if (this.#detached) return;
       if (this.#kill !== undefined) return this.#dieKilled();
       this.#become({ kind: "starting" });
@@ -308,7 +348,9 @@ export class TaskRunner {
       this.#dieKilled();
       return undefined;
     }
-    const delayMs = this.#restartAsked === "user" ? this.#startAgain() : this.#decide(this.#judged(end));
+    const isInOrder = this.#restartAsked === "in-order";
+    const isAsked = isInOrder || this.#restartAsked === "user";
+    const delayMs = isAsked ? this.#startAgain(isInOrder) : this.#decide(this.#judged(end));
     this.#restartAsked = undefined;
     return delayMs;
   }
@@ -377,8 +419,12 @@ export class TaskRunner {
   }
 
   /** At once, and it is no failure. */
-  #startAgain(): number {
+  #startAgain(isInOrder: boolean): number {
     this.#becomePausing();
+    if (isInOrder) {
+      this.#released = Promise.withResolvers();
+      this.#become({ kind: "waiting" });
+    }
     this.#note(happen.restarting("Restart was requested", 0));
     return 0;
   }

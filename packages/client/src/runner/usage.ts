@@ -18,6 +18,12 @@ export interface TaskUsage {
   readonly Pids: null;
 }
 
+export interface AllocationUsage {
+  readonly ResourceUsage: ResourceUsage;
+  readonly Tasks: Readonly<Record<string, TaskUsage>>;
+  readonly Timestamp: number;
+}
+
 const NOTHING: TaskUsed = { memoryBytes: 0, userSeconds: 0, systemSeconds: 0 };
 
 interface Reading extends TaskUsed {

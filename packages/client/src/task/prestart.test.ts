@@ -18,7 +18,12 @@ test("prestart: steps add to the task in their order, and again at the next star
   const prestart = new Prestart([gives("a", { A: "1", B: "1" }), gives("b", { B: "2" }), counts]);
   await prestart.run(() => context, request);
   await prestart.run(() => context, request);
-  expect(prestart.additions).toEqual({ env: { A: "1", B: "2", STARTS: "2" }, mounts: [], network: undefined });
+  expect(prestart.additions).toEqual({
+    env: { A: "1", B: "2", STARTS: "2" },
+    mounts: [],
+    network: undefined,
+    secrets: {},
+  });
 });
 
 test("prestart: a step that fails is named, and those behind it do not run", async () => {

@@ -10,6 +10,7 @@ import * as happen from "./events.ts";
 /** What a step gives the task. Replaces what the same step gave before. */
 export interface Additions {
   readonly env?: Variables;
+  readonly secrets?: Variables;
   readonly mounts?: readonly Mount[];
   readonly network?: GroupNetwork | undefined;
 }
@@ -72,6 +73,7 @@ export class Prestart {
     const given = [...this.#given.values()];
     return {
       env: Object.fromEntries(given.flatMap(({ env = {} }) => Object.entries(env))),
+      secrets: Object.fromEntries(given.flatMap(({ secrets = {} }) => Object.entries(secrets))),
       mounts: given.flatMap(({ mounts = [] }) => mounts),
       network: given.find(({ network }) => network !== undefined)?.network,
     };

@@ -1,11 +1,13 @@
 // What queries of a task's templates were answered last. Each is asked again and again, as a blocking query, for as
 // long as a template reads it.
 import { backoffMs, type Clock, type Logger, pause, type Random } from "@steppe/model";
-import type { Query } from "../query.ts";
+import { type Query, Refusal } from "../query.ts";
 
 export interface AnswersParts {
   /** An answer came that is another one. */
   readonly changed: () => void;
+  /** Tries after which a refusal is final; 0: never. Default 12, which take about five minutes, as in Nomad. */
+  readonly refusalsMax?: number | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -13,11 +15,18 @@ export interface AnswersParts {
 
 const RETRY = { baseMs: 250, maxMs: 60_000 };
 
+const REFUSALS_MAX = 12;
+
 interface Followed {
+  readonly query: Query;
   readonly closing: AbortController;
-  answer?: { readonly value: unknown };
+  /** Resolves once the first try has ended. */
+  readonly tried: PromiseWithResolvers<void>;
+  answer: { readonly value: unknown } | undefined;
   /** Of the last try. */
   problem: string;
+  /** In a row. */
+  refusals: number;
 }
 
 export class Answers {
@@ -34,9 +43,24 @@ export class Answers {
     return this.#followed.get(name)?.answer as { readonly value: T } | undefined;
   }
 
-  /** Why there is no newer answer; empty: for no reason known. */
-  problem(name: string): string {
-    return this.#followed.get(name)?.problem ?? "";
+  /** Its name, and why there is no answer if that is known. */
+  describe(name: string): string {
+    const problem = this.#followed.get(name)?.problem ?? "";
+    return problem === "" ? name : `${name} (${problem})`;
+  }
+
+  throwIfRefused(): void {
+    const { refusalsMax = REFUSALS_MAX } = this.#parts;
+    for (const [name, { refusals }] of this.#followed) {
+      if (refusalsMax > 0 && refusals > refusalsMax) throw new Error(this.describe(name));
+    }
+  }
+
+  /** Asks again for what Vault revokes with a token. Resolves when each has been tried once. */
+  async replaceLeased(): Promise<void> {
+    const leased = [...this.#followed.values()].filter((it) => it.answer && it.query.endsWithToken?.(it.answer.value));
+    for (const { closing } of leased) closing.abort();
+    if (!this.#closed) await Promise.all(leased.map(({ query, answer }) => this.#begin(query, answer).tried.promise));
   }
 
   /** Asks these, and no others any more unless `keepsOthers`. */
@@ -47,12 +71,15 @@ export class Answers {
       closing.abort();
       this.#followed.delete(name);
     }
-    for (const [name, query] of queries) {
-      if (this.#followed.has(name)) continue;
-      const followed: Followed = { closing: new AbortController(), problem: "" };
-      this.#followed.set(name, followed);
-      void this.#ask(query, followed);
-    }
+    for (const [name, query] of queries) if (!this.#followed.has(name)) this.#begin(query, undefined);
+  }
+
+  #begin(query: Query, answer: Followed["answer"]): Followed {
+    const [closing, tried] = [new AbortController(), Promise.withResolvers<void>()];
+    const followed: Followed = { query, closing, tried, answer, problem: "", refusals: 0 };
+    this.#followed.set(query.name, followed);
+    void this.#ask(followed).finally(tried.resolve);
+    return followed;
   }
 
   close(): void {
@@ -60,25 +87,31 @@ export class Answers {
     for (const { closing } of this.#followed.values()) closing.abort();
   }
 
-  async #ask(query: Query, followed: Followed): Promise<void> {
+  async #ask(followed: Followed): Promise<void> {
     const { changed, clock, random, logger } = this.#parts;
-    const { signal } = followed.closing;
-    let index = 0;
+    const { query, closing, tried } = followed;
+    const { signal } = closing;
+    let index: number | undefined;
     for (let failures = 0; !signal.aborted; ) {
       try {
         // 0 would be answered at once, again and again, where nothing of its kind was ever written.
-        const answer = await query.fetch(followed.answer === undefined ? 0 : Math.max(1, index), signal);
+        const answer = await query.fetch(index === undefined ? 0 : Math.max(1, index), signal);
         if (signal.aborted) return;
         failures = 0;
         followed.problem = "";
-        if (followed.answer !== undefined && answer.index === index) continue;
+        followed.refusals = 0;
+        if (answer.index === index) continue;
         // A smaller one is of a region that was set up again.
         index = answer.index;
         followed.answer = { value: answer.value };
+        tried.resolve();
         changed();
       } catch (error) {
         if (signal.aborted) return;
         followed.problem = error instanceof Error ? error.message : String(error);
+        followed.refusals = error instanceof Refusal ? followed.refusals + 1 : 0;
+        tried.resolve();
+        if (followed.refusals > 0 && followed.answer === undefined) changed();
         logger.debug({ err: error, query: query.name }, "a template's query failed; trying again");
         await pause(clock, backoffMs(RETRY, failures++, random), signal);
       }

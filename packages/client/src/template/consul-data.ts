@@ -1,73 +1,125 @@
 // Consul's functions of templates, answered by Consul.
-import { GoMap } from "@steppe/template";
-import type { ConsulApi, HealthEntry } from "../consul/consul-api.ts";
+import { type Functions, GoMap } from "@steppe/template";
+import type { CatalogNode, ConsulApi, ConsulPlace, HealthEntry } from "../consul/consul-api.ts";
 import type { ConsulData, FoundService } from "./consul-functions.ts";
 import type { Ask } from "./data-functions.ts";
+import { textOf } from "./functions/arguments.ts";
 
 export function consulData(consul: ConsulApi, ask: Ask): ConsulData {
   return {
     key: (text, waits) => {
-      const [path, dc] = placed(text.replace(/^\/+/, ""));
-      return ask(consul.key(path, dc), (value) => !waits || value !== undefined);
+      const { name, place } = placed(text.replace(/^\/+/, ""));
+      return ask(consul.key(name, place), (value) => !waits || value !== undefined);
     },
-    below: (text) => {
-      const [prefix, dc] = placed(text);
-      const folder = prefix === "" ? "" : `${prefix}/`;
-      const pairs = (ask(consul.keys(folder, dc)) ?? []).filter(({ key }) => key !== folder && !key.endsWith("/"));
+    below: (text, waits) => {
+      const { name, place } = placed(text);
+      const folder = name === "" ? "" : `${name}/`;
+      const all = ask(consul.keys(folder, place), (found) => !waits || found.length > 0) ?? [];
+      const pairs = all.filter(({ key }) => key !== folder && !key.endsWith("/"));
       return pairs.map(({ key, value }) => ({ Path: key, Key: key.slice(folder.length), Value: value }));
     },
-    service: (text) => {
-      const { name, statuses, ...place } = serviceAsked(text);
-      const found = (ask(consul.service(name, place)) ?? []).map(serviceOf);
-      const wanted = found.filter(({ Status }) => statuses.includes("any") || statuses.includes(Status));
-      return place.near === "" ? wanted.sort((a, b) => (a.Node + a.ID < b.Node + b.ID ? -1 : 1)) : wanted;
-    },
-    services: (dc) =>
-      Object.entries(ask(consul.services(dc)) ?? {})
+    service: (text) => servicesOf(consul, ask, "service", text),
+    services: (text) =>
+      Object.entries(ask(consul.services(placed(text).place)) ?? {})
         .map(([Name, Tags]) => ({ Name, Tags: Tags?.toSorted() ?? [] }))
         .sort((a, b) => (a.Name < b.Name ? -1 : 1)),
   };
 }
 
-/** `path[@datacenter]` */
-function placed(text: string): readonly [path: string, dc: string] {
-  const [, path = "", dc = ""] = /^(.*?)(?:@([^@/]+))?$/.exec(text.trim()) ?? [];
-  return [path, dc];
+/** Those that only a Consul can answer. */
+export function catalogFunctions(consul: ConsulApi, ask: Ask): Functions {
+  const joined = (words: readonly unknown[], between = "") => words.map(textOf).join(between);
+  return {
+    caLeaf: (service) => ask(consul.leafCertificate(textOf(service))),
+    caRoots: () => (ask(consul.roots()) ?? []).map(({ RootCert, ...root }) => ({ ...root, RootCertPEM: RootCert })),
+    connect: (...words) => servicesOf(consul, ask, "connect", joined(words, "|")),
+    datacenters: () => (ask(consul.datacenters()) ?? []).toSorted(),
+    node: (...words) => {
+      const { name, place } = placed(joined(words));
+      const own = name || ask(consul.ownName());
+      const found = own === undefined ? undefined : ask(consul.node(own, place));
+      if (found === undefined) return undefined;
+      const services = Object.values(found?.Services ?? {}).sort((a, b) =>
+        a.Service + a.ID < b.Service + b.ID ? -1 : 1,
+      );
+      return {
+        Node: found ? nodeOf(found.Node) : undefined,
+        Services: services.map(({ ID, Service, Tags, Meta, Port, Address }) => {
+          return { ID, Service, Tags: Tags?.toSorted() ?? [], Meta: mapOf(Meta), Port: BigInt(Port ?? 0), Address };
+        }),
+      };
+    },
+    nodes: (...words) => {
+      const { place } = placed(joined(words));
+      const nodes = (ask(consul.nodes(place)) ?? []).map(nodeOf);
+      return place.near ? nodes : nodes.sort((a, b) => (a.Node < b.Node ? -1 : 1));
+    },
+    partitions: () => ask(consul.named("partitions")) ?? [],
+    peerings: () => ask(consul.named("peerings")) ?? [],
+  };
 }
 
-/** `[tag.]name[@datacenter][~near][|status,…]`: those that pass, unless it says which. */
-function serviceAsked(text: string) {
-  const pattern = /^(?:([^.@~|]+)\.)?([^.@~|]+)(?:@([^~|]+))?(?:~([^|]+))?(?:\|(.+))?$/;
-  const [, tag = "", name, dc = "", near = "", filter = "passing"] = pattern.exec(text.trim()) ?? [];
+/** `name[?ns=…&peer=…][@datacenter][~near]` */
+function placed(text: string): { readonly name: string; readonly place: ConsulPlace } {
+  const [, name = "", search, dc, near] =
+    /^(.*?)(?:\?([\w=&-]+))?(?:@([^@/~]+))?(?:~([\w.-]+))?$/.exec(text.trim()) ?? [];
+  return {
+    name,
+    place: { ...Object.fromEntries(new URLSearchParams(search)), ...(dc && { dc }), ...(near && { near }) },
+  };
+}
+
+/** `[tag.]name…[|status,…]`: those that pass, unless it says which. A tag may have dots. */
+function servicesOf(consul: ConsulApi, ask: Ask, kind: "service" | "connect", text: string): FoundService[] {
+  const [asked = "", filter = "passing"] = text.split("|");
+  const { name: tagged, place } = placed(asked);
+  const [, tag = "", name] = /^(?:(.+)\.)?([^.]+)$/.exec(tagged) ?? [];
   if (name === undefined) throw new Error(`health.service: invalid format: ${JSON.stringify(text)}`);
-  return { tag, name, dc, near, statuses: filter.split(",").map((it) => it.trim()) };
+  const statuses = filter.split(",").map((it) => it.trim());
+  const found = (ask(consul.service(name, { ...place, tag }, kind)) ?? []).map(serviceOf);
+  const wanted = found.filter(({ Status }) => statuses.includes("any") || statuses.includes(Status));
+  return place.near ? wanted : wanted.sort((a, b) => (a.Node + a.ID < b.Node + b.ID ? -1 : 1));
+}
+
+function mapOf(values: Readonly<Record<string, string>> | null | undefined): GoMap {
+  return new GoMap(Object.entries(values ?? {}), { zero: "" });
+}
+
+function nodeOf({ ID, Node, Address, Datacenter, TaggedAddresses, Meta }: CatalogNode) {
+  return {
+    ID: ID ?? "",
+    Node,
+    Address,
+    Datacenter: Datacenter ?? "",
+    TaggedAddresses: mapOf(TaggedAddresses),
+    Meta: mapOf(Meta),
+  };
 }
 
 const WORST_FIRST = ["maintenance", "critical", "warning"];
 
-function serviceOf({
-  Node,
-  Service,
-  Checks,
-}: HealthEntry): FoundService & { ID: string; Node: string; Status: string } {
+function serviceOf({ Node, Service, Checks }: HealthEntry) {
   const statuses = Checks.map(({ CheckID, Status }) =>
     /^_(node|service)_maintenance/.test(CheckID) ? "maintenance" : Status,
   );
-  const mapOf = (values: Readonly<Record<string, string>> | null | undefined) =>
-    new GoMap(Object.entries(values ?? {}), { zero: "" });
+  const node = nodeOf(Node);
+  const tagged = Object.entries(Service.TaggedAddresses ?? {});
   return {
+    Node: node.Node,
+    NodeID: node.ID,
+    NodeAddress: node.Address,
+    NodeDatacenter: node.Datacenter,
+    NodeTaggedAddresses: node.TaggedAddresses,
+    NodeMeta: node.Meta,
+    ServiceMeta: mapOf(Service.Meta),
+    Address: Service.Address || Node.Address,
+    ServiceTaggedAddresses: new Map(tagged.map(([tag, it]) => [tag, { Address: it.Address, Port: BigInt(it.Port) }])),
     ID: Service.ID,
     Name: Service.Service,
-    Address: Service.Address || Node.Address,
-    Port: BigInt(Service.Port ?? 0),
-    Tags: Service.Tags ?? [],
-    Node: Node.Node,
-    NodeID: Node.ID ?? "",
-    NodeAddress: Node.Address,
-    NodeDatacenter: Node.Datacenter ?? "",
-    NodeMeta: mapOf(Node.Meta),
-    ServiceMeta: mapOf(Service.Meta),
+    Tags: Service.Tags?.toSorted() ?? [],
+    Checks,
     Status: WORST_FIRST.find((status) => statuses.includes(status)) ?? "passing",
-    Checks: Checks.map(({ CheckID, Name, Status }) => ({ CheckID, Name, Status })),
-  } as FoundService & { ID: string; Node: string; Status: string };
+    Port: BigInt(Service.Port ?? 0),
+    Weights: { Passing: BigInt(Service.Weights?.Passing ?? 1), Warning: BigInt(Service.Weights?.Warning ?? 1) },
+  };
 }

@@ -1,6 +1,6 @@
 // Consul's functions, whoever answers them.
 import type { Functions } from "@steppe/template";
-import { listOf, textOf } from "./functions/arguments.ts";
+import { listOf, textOf, wholeOf } from "./functions/arguments.ts";
 import { exploded } from "./functions/general.ts";
 
 export interface Pair {
@@ -14,39 +14,66 @@ export interface FoundService {
   readonly Name: string;
   readonly Tags: readonly string[];
   readonly Port: bigint;
+  readonly ServiceMeta: ReadonlyMap<string, unknown>;
 }
 
 /** What a template reads. Each gives the last answer, and what stands for none while there is none. */
 export interface ConsulData {
   /** `waits`: the template has to wait for it. */
   key(path: string, waits: boolean): string | undefined;
-  below(prefix: string): readonly Pair[];
+  below(prefix: string, waits: boolean): readonly Pair[];
   service(text: string): readonly FoundService[];
-  services(datacenter: string): readonly { readonly Name: string; readonly Tags: readonly string[] }[];
+  services(place: string): readonly { readonly Name: string; readonly Tags: readonly string[] }[];
 }
 
 export function consulFunctions(data: ConsulData): Functions {
-  const pairs = (prefix: unknown) =>
+  const pairs = (prefix: unknown, waits: boolean) =>
     data.below(
       textOf(prefix)
         .trim()
         .replace(/^\/+|\/+$/g, ""),
+      waits,
     );
-  const children = (prefix: unknown) => pairs(prefix).filter(({ Key }) => Key !== "" && !Key.includes("/"));
+  const isChild = ({ Key }: Pair) => Key !== "" && !Key.includes("/");
   return {
-    service: (name) => data.service(textOf(name)),
-    services: (at = "") => data.services(textOf(at).replace("@", "")),
+    service: (...words) => (words[0] === "" ? [] : data.service(words.map(textOf).join("|"))),
+    services: (...words) => data.services(words.map(textOf).join("")),
     key: (path) => data.key(textOf(path), true) ?? "",
     keyExists: (path) => data.key(textOf(path), false) !== undefined,
     keyOrDefault: (path, other) => data.key(textOf(path), false) ?? textOf(other),
-    ls: children,
-    safeLs: children,
-    tree: pairs,
-    safeTree: pairs,
+    ls: (prefix) => pairs(prefix, false).filter(isChild),
+    safeLs: (prefix) => pairs(prefix, true).filter(isChild),
+    tree: (prefix) => pairs(prefix, false),
+    safeTree: (prefix) => pairs(prefix, true),
+    byKey: (list) => {
+      const nested = (listOf(list) as readonly Pair[]).filter(({ Key }) => /\/./.test(Key));
+      const folders = Map.groupBy(nested, ({ Key }) => Key.slice(0, Key.indexOf("/")));
+      const inside = (folder: string) => (pair: Pair) => {
+        const Key = pair.Key.slice(folder.length + 1);
+        return [Key, { ...pair, Key }] as const;
+      };
+      return new Map([...folders].map(([folder, all]) => [folder, new Map(all.map(inside(folder)))]));
+    },
+    byMeta: (keys, services) => {
+      const keyOf = (it: FoundService) =>
+        textOf(keys)
+          .split(",")
+          .map((key) => metaPart(it, key));
+      return grouped(services as readonly FoundService[], (it) => [keyOf(it).join("_")]);
+    },
     explode: (list) => exploded((listOf(list) as readonly Pair[]).map(({ Key, Value }) => [Key, Value] as const)),
     byTag: (services) => grouped(services as readonly FoundService[], ({ Tags }) => Tags),
     byPort: (services) => grouped(services as readonly FoundService[], ({ Port }) => [String(Port)]),
   };
+}
+
+/** With `|int`, padded so that the groups sort by number. */
+function metaPart({ ServiceMeta }: FoundService, key: string): string {
+  const value = String(ServiceMeta.get(key.replace(/\|int$/, "")) ?? "");
+  return (key.endsWith("|int") ? String(wholeOf(value || "0")).padStart(5, "0") : value || `_no_${key}_`).replace(
+    /[^\w-]/g,
+    "_",
+  );
 }
 
 function grouped<T>(items: readonly T[], keysOf: (item: T) => readonly string[]): Map<string, T[]> {

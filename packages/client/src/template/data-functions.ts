@@ -23,7 +23,7 @@ export function dataFunctions(queries: Queries, ask: Ask): Functions {
     nomadServices: (region = "") =>
       (ask(queries.services(textOf(region).replace("@", ""))) ?? []).map(({ ServiceName, Tags }) => ({
         Name: ServiceName,
-        Tags,
+        Tags: Tags.toSorted(),
       })),
   };
 }
@@ -73,9 +73,7 @@ function nomadService(queries: Queries, ask: Ask, args: readonly unknown[]): Ser
   const { tag, name, at } = serviceName(service);
   const options = filters.length === 0 ? { choose } : { choose, tag, only: filterOf(filters.join("|").trim()) };
   const found = ask(queries.service(name, at, options)) ?? [];
-  return found
-    .filter((it) => tag === "" || it.Tags.includes(tag))
-    .map((it) => ({ Node: it.NodeID, ...sharedFields(it) }));
+  return found.filter((it) => tag === "" || it.Tags.includes(tag)).map(sharedFields);
 }
 
 function filterOf(text: string): "passing" | "nearest" {
@@ -84,12 +82,12 @@ function filterOf(text: string): "passing" | "nearest" {
 }
 
 export function sharedFields(it: ServiceRegistration) {
-  const { ID, ServiceName: Name, Address, Datacenter, Tags, JobID, AllocID } = it;
-  return { ID, Name, Address, Port: BigInt(it.Port), Datacenter, Tags, JobID, AllocID };
+  const { ID, ServiceName: Name, NodeID: Node, Address, Datacenter, JobID, AllocID } = it;
+  return { ID, Name, Node, Address, Port: BigInt(it.Port), Datacenter, Tags: it.Tags.toSorted(), JobID, AllocID };
 }
 
 export function serviceName(text: string): { readonly tag: string; readonly name: string; readonly at: string } {
-  const [, tag = "", name, at = ""] = /^(?:([^.@]+)\.)?([^.@]+)(?:@(.+))?$/.exec(text.trim()) ?? [];
+  const [, tag = "", name, at = ""] = /^(?:([^@]+)\.)?([^.@]+)(?:@(.+))?$/.exec(text.trim()) ?? [];
   if (name === undefined) throw new Error(`invalid format: ${JSON.stringify(text)}`);
   return { tag, name, at };
 }

@@ -1,38 +1,32 @@
 // What templates may not call, with the reason.
 import type { Functions } from "@steppe/template";
 
-const OF_CONSUL = [
-  "byMeta",
-  "caLeaf",
-  "caRoots",
-  "connect",
-  "datacenters",
-  "exportedServices",
-  "importedServices",
-  "node",
-  "nodes",
-  "partitions",
-  "peerings",
-];
-/** They reach the machine, not the task. */
-const FORBIDDEN = ["executeTemplate", "plugin", "writeToFile"];
+const CERTIFICATES = ["genCA", "genSelfSignedCert", "genSignedCert"].flatMap((it) => [it, `${it}WithKey`]);
 
-export const REFUSED_FUNCTIONS: Functions = Object.fromEntries([
-  ...OF_CONSUL.map((name) => [name, refusing("this version of Steppe does not ask Consul for that")]),
-  ["pkiCert", refusing("this version of Steppe does not ask Vault for that; secret can")],
-  ...FORBIDDEN.map((name) => [name, refusing("function is disabled")]),
-]);
+export const REFUSED_FUNCTIONS: Functions = {
+  // They reach the machine, not the task. Nomad disables them too.
+  ...refusing(["executeTemplate", "plugin", "writeToFile"], "function is disabled"),
+  ...refusing(["exportedServices", "importedServices"], "Consul Enterprise's partitions are not supported"),
+  ...refusing(
+    [...CERTIFICATES, "buildCustomCert", "derivePassword"].map((name) => `sprig_${name}`),
+    "not supported: issue certificates and passwords with Vault, or in a prestart task",
+  ),
+};
 
-/** Of a task that has no token. */
-export const WITHOUT_VAULT: Functions = Object.fromEntries(
-  ["secret", "secrets"].map((name) => [
-    name,
-    refusing("needs Vault: a vault block of the task, and one of its node's configuration"),
-  ]),
+export const WITHOUT_CONSUL: Functions = refusing(
+  ["caLeaf", "caRoots", "connect", "datacenters", "node", "nodes", "partitions", "peerings"],
+  "needs Consul: a consul block in its node's configuration",
 );
 
-function refusing(reason: string): () => never {
-  return () => {
+/** Of a task that has no token. */
+export const WITHOUT_VAULT: Functions = refusing(
+  ["pkiCert", "secret", "secrets"],
+  "needs Vault: a vault block of the task, and one of its node's configuration",
+);
+
+function refusing(names: readonly string[], reason: string): Functions {
+  const refuse = () => {
     throw new Error(reason);
   };
+  return Object.fromEntries(names.map((name) => [name, refuse]));
 }

@@ -27,10 +27,10 @@ function serviceNamed(queries: Queries, ask: Ask, text: string): FoundService[] 
     .filter((it) => (tag === "" || it.Tags.includes(tag)) && (at === "" || it.Datacenter === at))
     .map((it) => ({
       ...sharedFields(it),
-      Node: it.NodeID,
       NodeID: it.NodeID,
       NodeAddress: it.Address,
       NodeMeta: new GoMap([], { zero: "" }),
+      NodeTaggedAddresses: new GoMap([], { zero: "" }),
       ServiceMeta: new GoMap([], { zero: "" }),
       Status: "passing",
       Checks: [],

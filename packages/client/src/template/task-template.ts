@@ -1,24 +1,26 @@
 // One `template` block of a task: its text, made again from what is known, and its file.
+import { existsSync } from "node:fs";
 import type { Clock } from "@steppe/model";
 import type { Template as TemplateBlock } from "@steppe/proto";
-import { parseTemplate, type Template, TemplateError } from "@steppe/template";
+import { bytesOf, parseTemplate, type Template, TemplateError, textOfBytes } from "@steppe/template";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { readInside, writeInside } from "../inside-dir.ts";
 import type { Query } from "../query.ts";
 import { type TaskPath, taskPath } from "../task-path.ts";
-import type { VaultAccess } from "../vault/vault-api.ts";
+import type { SecretQueries } from "../vault/secret-queries.ts";
 import type { Answers } from "./answers.ts";
-import { consulData } from "./consul-data.ts";
+import { catalogFunctions, consulData } from "./consul-data.ts";
 import { consulFunctions } from "./consul-functions.ts";
 import { type Ask, dataFunctions } from "./data-functions.ts";
 import { parseEnvFile } from "./env-file.ts";
 import { environmentFunctions } from "./functions/environment.ts";
 import { MATH_FUNCTIONS, TEXT_FUNCTIONS, timeFunctions, VALUE_FUNCTIONS } from "./functions/general.ts";
+import { SPEW_FUNCTIONS, scratchFunction } from "./functions/scratch.ts";
 import { sockaddrFunction } from "./functions/sockaddr.ts";
-import { sprigFunctions } from "./functions/sprig.ts";
+import { sprigFunctions } from "./functions/sprig/sprig.ts";
 import type { Queries } from "./queries.ts";
-import { REFUSED_FUNCTIONS, WITHOUT_VAULT } from "./refused-functions.ts";
+import { REFUSED_FUNCTIONS, WITHOUT_CONSUL, WITHOUT_VAULT } from "./refused-functions.ts";
 import { regionAsConsul } from "./region-as-consul.ts";
 import { vaultFunctions } from "./vault-functions.ts";
 
@@ -26,7 +28,7 @@ export interface TemplateParts {
   readonly context: TaskContext;
   readonly queries: Queries;
   readonly consul: ConsulApi | undefined;
-  readonly vault: VaultAccess | undefined;
+  readonly vault: SecretQueries | undefined;
   readonly answers: Answers;
   readonly clock: Clock;
 }
@@ -41,12 +43,15 @@ export interface Rendering {
 
 /** Of a template, and of a file that one reads. */
 const FILE_BYTES_MAX = 4 * 2 ** 20;
+/** As in Nomad. */
+const FILE_POLL_MS = 2000;
 const SETUID_AND_STICKY = 0o7000;
 
 export class TaskTemplate {
   readonly block: TemplateBlock;
   readonly #template: Template;
   readonly #file: TaskPath;
+  readonly #scratch = new Map<string, unknown>();
   #queries = new Map<string, Query>();
   #missing = new Set<string>();
 
@@ -55,17 +60,22 @@ export class TaskTemplate {
     const wallNs = () => clock.wallNs();
     this.block = block;
     this.#file = taskPath(block.DestPath ?? "", context);
-    const read = (path: string) => {
-      const source = taskPath(path, context);
-      return readInside(source.root, source.path, FILE_BYTES_MAX);
-    };
     const ask: Ask = (query, isEnough) => {
       this.#queries.set(query.name, query);
       const answer = answers.recall(query);
       if (answer === undefined || isEnough?.(answer.value) === false) this.#missing.add(query.name);
       return answer?.value;
     };
-    this.#template = parseTemplate(block.SourcePath ? read(block.SourcePath) : (block.EmbeddedTmpl ?? ""), {
+    const read = (path: string) => {
+      const file = taskPath(path, context);
+      // Read here as well, so that a file that may not be read fails the task at once.
+      const text = readIfRendered(file);
+      ask(fileQuery(path, file, clock), () => text !== undefined);
+      return text ?? "";
+    };
+    const own = { path: this.#file.path, read: () => this.#written() };
+    const source = block.SourcePath ? readText(taskPath(block.SourcePath, context)) : (block.EmbeddedTmpl ?? "");
+    this.#template = parseTemplate(source, {
       functions: {
         ...TEXT_FUNCTIONS,
         ...VALUE_FUNCTIONS,
@@ -73,11 +83,14 @@ export class TaskTemplate {
         ...timeFunctions(wallNs),
         ...sprigFunctions(wallNs),
         ...sockaddrFunction(),
+        ...scratchFunction(this.#scratch),
+        ...SPEW_FUNCTIONS,
         ...environmentFunctions(context.variables, read),
         ...REFUSED_FUNCTIONS,
         ...dataFunctions(queries, ask),
         ...consulFunctions(consul === undefined ? regionAsConsul(queries, ask) : consulData(consul, ask)),
-        ...(vault === undefined ? WITHOUT_VAULT : vaultFunctions(vault, clock, ask)),
+        ...(consul === undefined ? WITHOUT_CONSUL : catalogFunctions(consul, ask)),
+        ...(vault === undefined ? WITHOUT_VAULT : vaultFunctions(vault, own, ask)),
       },
       leftDelimiter: block.LeftDelim ?? "",
       rightDelimiter: block.RightDelim ?? "",
@@ -89,6 +102,7 @@ export class TaskTemplate {
   render(): Rendering {
     this.#queries = new Map();
     this.#missing = new Set();
+    this.#scratch.clear();
     let text: string | undefined;
     try {
       text = this.#template.render(undefined);
@@ -102,11 +116,12 @@ export class TaskTemplate {
   /** False when the file has this text already. */
   write(text: string): boolean {
     const { root, path } = this.#file;
-    if (this.#written() === text) return false;
+    const bytes = bytesOf(text);
+    if (this.#written() === textOfBytes(bytes)) return false;
     const { Perms, Uid, Gid } = this.block;
     const mode = Number.parseInt(Perms || "0644", 8) & ~SETUID_AND_STICKY;
     const [uid, gid] = [Uid ?? -1, Gid ?? -1];
-    writeInside(root, path, text, { mode, ...(uid >= 0 && { uid }), ...(gid >= 0 && { gid }) });
+    writeInside(root, path, bytes, { mode, ...(uid >= 0 && { uid }), ...(gid >= 0 && { gid }) });
     return true;
   }
 
@@ -117,9 +132,31 @@ export class TaskTemplate {
 
   #written(): string | undefined {
     try {
-      return readInside(this.#file.root, this.#file.path, FILE_BYTES_MAX * 4);
+      return readText(this.#file, FILE_BYTES_MAX * 4);
     } catch {
       return undefined;
     }
   }
+}
+
+function readText({ root, path }: TaskPath, bytesMax = FILE_BYTES_MAX): string {
+  return textOfBytes(readInside(root, path, bytesMax));
+}
+
+/** Undefined while there is none: another template or task may still write it. */
+function readIfRendered(file: TaskPath): string | undefined {
+  return existsSync(file.path) ? readText(file) : undefined;
+}
+
+function fileQuery(name: string, file: TaskPath, clock: Clock): Query<string | undefined> {
+  let value: string | undefined;
+  return {
+    name: `file(${name})`,
+    fetch: async (index, signal) => {
+      const before = value;
+      if (index > 0) await clock.after(FILE_POLL_MS, signal);
+      value = readIfRendered(file);
+      return { value, index: index === 0 || value !== before ? index + 1 : index };
+    },
+  };
 }

@@ -9,6 +9,7 @@ import type { ConsulApi } from "../consul/consul-api.ts";
 import type { Query } from "../query.ts";
 import * as happen from "../task/events.ts";
 import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
+import { SecretQueries } from "../vault/secret-queries.ts";
 import type { VaultAccess } from "../vault/vault-api.ts";
 import { Answers } from "./answers.ts";
 import { Queries, type ReadContext } from "./queries.ts";
@@ -20,6 +21,7 @@ export interface TemplateStepParts extends ReadContext {
   readonly consul: ConsulApi | undefined;
   /** Undefined: the task has no token. */
   readonly vault: VaultAccess | undefined;
+  readonly refusalsMax?: number | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -55,6 +57,11 @@ class TemplateStep implements PrestartStep {
     this.#parts = parts;
     const changed = () => this.#changed.resolve();
     this.#answers = new Answers({ ...parts, changed });
+    // Before the task is told of the new token, or it would start again with revoked credentials.
+    parts.vault?.onNewToken(async () => {
+      await this.#answers.replaceLeased();
+      this.#renderAgain();
+    });
   }
 
   async run(request: PrestartRequest): Promise<Additions> {
@@ -79,7 +86,8 @@ class TemplateStep implements PrestartStep {
 
   async #begin(request: PrestartRequest): Promise<void> {
     const { context, recovered, signal } = request;
-    const { task, clock, consul, vault } = this.#parts;
+    const { task, clock, consul } = this.#parts;
+    const vault = this.#parts.vault && new SecretQueries(this.#parts.vault, clock);
     const queries = new Queries(this.#parts);
     try {
       const shared = { context, queries, consul, vault, answers: this.#answers, clock };
@@ -114,6 +122,7 @@ class TemplateStep implements PrestartStep {
       this.#changed = Promise.withResolvers();
       const missing = this.#render(templates);
       if (missing.length === 0) break;
+      this.#answers.throwIfRefused();
       const text = this.#describe(missing);
       if (mayTell && text !== told) note(happen.templateWaits(text));
       if (mayTell) told = text;
@@ -128,6 +137,7 @@ class TemplateStep implements PrestartStep {
     const queries = new Map<string, Query>();
     const missing = new Set<string>();
     for (const template of templates) {
+      if (template.block.Once === true && this.#env.has(template)) continue;
       const rendering = template.render();
       for (const [name, query] of rendering.queries) queries.set(name, query);
       for (const name of rendering.missing) missing.add(name);
@@ -142,10 +152,7 @@ class TemplateStep implements PrestartStep {
 
   #describe(missing: readonly string[]): string {
     const shown = missing.toSorted().slice(0, MISSING_SHOWN_MAX);
-    const lines = shown.map((name) => {
-      const problem = this.#answers.problem(name);
-      return problem === "" ? name : `${name} (${problem})`;
-    });
+    const lines = shown.map((name) => this.#answers.describe(name));
     const more = missing.length - shown.length;
     return more > 0 ? `${lines.join(", ")}, and ${more} more` : lines.join(", ");
   }

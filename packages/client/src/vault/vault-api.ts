@@ -8,6 +8,8 @@ export interface VaultAccess {
   readonly api: VaultApi;
   /** As it is now. */
   readonly token: () => string;
+  /** The task is told of a new token once the listener's promise has resolved. */
+  onNewToken(listener: () => Promise<void>): void;
 }
 
 export interface VaultToken {
@@ -18,14 +20,24 @@ export interface VaultToken {
 }
 
 /** Durations are in seconds. */
+const TOKEN = is.object({
+  client_token: is.id,
+  renewable: is.boolean,
+  lease_duration: is.count,
+  accessor: is.optional(is.string),
+  policies: is.optional(is.array(is.string)),
+  metadata: is.optional(is.map(is.string)),
+});
 const SECRET = is.object({
   request_id: is.string,
   lease_id: is.string,
   lease_duration: is.count,
   renewable: is.boolean,
   data: is.optional(is.map(is.anything)),
+  warnings: is.optional(is.array(is.string)),
+  auth: is.optional(TOKEN),
 });
-const AUTH = is.object({ auth: is.object({ client_token: is.id, renewable: is.boolean, lease_duration: is.count }) });
+const AUTH = is.object({ auth: TOKEN });
 const LIST = is.object({ data: is.object({ keys: is.optional(is.array(is.string)) }) });
 const MOUNT = is.object({
   data: is.object({ path: is.string, options: is.optional(is.object({ version: is.optional(is.string) })) }),
@@ -73,8 +85,8 @@ export class VaultApi {
   }
 
   /** Throws `ApiError` 404 where there is none. */
-  async read(path: string, token: string, signal: AbortSignal): Promise<VaultSecret> {
-    return this.#call("GET", urlPath(path), token, SECRET, { signal });
+  async read(path: string, token: string, signal: AbortSignal, query: ApiCall["query"] = {}): Promise<VaultSecret> {
+    return this.#call("GET", urlPath(path), token, SECRET, { signal, query });
   }
 
   /** Undefined for a write that returns nothing. */

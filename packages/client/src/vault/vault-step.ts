@@ -24,12 +24,14 @@ export interface VaultStepParts {
 const RETRY = { baseMs: 5_000, maxMs: 180_000 };
 /** Of one that an earlier life of the agent got: how much of its lease is left is not known. */
 const RECOVERED_LEASE_MS = 30_000;
+const REPLACE_WITHIN_MS = 60_000;
 const KEPT_BYTES_MAX = 64 * 1024;
 
 export class VaultStep implements PrestartStep, VaultAccess {
   readonly name = "vault";
   readonly #parts: VaultStepParts;
   readonly #closing = new AbortController();
+  readonly #listeners: (() => Promise<void>)[] = [];
   #current: VaultToken | undefined;
   #request: PrestartRequest | undefined;
 
@@ -42,6 +44,10 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 
   readonly token = (): string => this.#current?.token ?? "";
+
+  onNewToken(listener: () => Promise<void>): void {
+    this.#listeners.push(listener);
+  }
 
   async run(request: PrestartRequest): Promise<Additions> {
     const { vault } = this.#parts;
@@ -98,12 +104,15 @@ export class VaultStep implements PrestartStep, VaultAccess {
     const { clock, logger } = this.#parts;
     const { signal } = this.#closing;
     try {
-      while (this.#current?.renewable === true && this.#current.leaseMs > 0) {
+      for (let longestMs = 0; this.#current?.renewable === true && this.#current.leaseMs > 0; ) {
+        longestMs = Math.max(longestMs, this.#current.leaseMs);
         await clock.after(this.#current.leaseMs / 2, signal);
         const renewed = await this.#patiently(() => this.api.renew(this.token())).catch(() => undefined);
         signal.throwIfAborted();
-        if (renewed === undefined) await this.#replace();
-        else this.#current = renewed;
+        // Close to its maximum TTL it gets less and less. The next one must be in use before Vault revokes its secrets.
+        if (renewed !== undefined && renewed.leaseMs >= Math.min(longestMs / 2, REPLACE_WITHIN_MS))
+          this.#current = renewed;
+        else await this.#replace();
       }
     } catch (error) {
       if (signal.aborted) return;
@@ -126,6 +135,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
   async #replace(): Promise<void> {
     const { ChangeMode, ChangeSignal } = this.#parts.vault;
     this.#current = await this.#patiently(() => this.#derive());
+    await Promise.all(this.#listeners.map((listener) => listener()));
     const task = this.#request?.task;
     if (task?.isRunning !== true) return;
     const reason = "Vault: new Vault token acquired";
@@ -143,7 +153,7 @@ const formerlyKeptIn = ({ supervisorDir, taskName }: TaskContext): string =>
 function recoveredToken(context: TaskContext): VaultToken | undefined {
   const path = keptIn(context);
   const text = existsSync(path)
-    ? readInside(context.taskDir, path, KEPT_BYTES_MAX)
+    ? readInside(context.taskDir, path, KEPT_BYTES_MAX).toString()
     : readIfThere(formerlyKeptIn(context));
   if (text === undefined) return undefined;
   const kept = JSON.parse(text) as VaultToken;

@@ -36,7 +36,13 @@ class Region {
 
   drain(n: number): void {
     const DrainSpec = { Deadline: 0, IgnoreSystemJobs: false };
-    const value = { NodeID: this.nodes[n % this.nodes.length] ?? "", DrainSpec, MarkEligible: false, Meta: {} };
+    const value = {
+      NodeID: this.nodes[n % this.nodes.length] ?? "",
+      DrainSpec,
+      AccessorID: "",
+      MarkEligible: false,
+      Meta: {},
+    };
     this.ledger.run({ $case: "UpdateNodeDrain", value });
   }
 

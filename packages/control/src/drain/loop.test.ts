@@ -27,6 +27,7 @@ async function led(nodes: number) {
       $case: "UpdateNodeDrain",
       value: {
         NodeID: idOf(n),
+        AccessorID: "",
         MarkEligible: false,
         Meta: {},
         DrainSpec: spec && { Deadline: 0, IgnoreSystemJobs: false, ...spec },
@@ -157,7 +158,13 @@ describe("drain", () => {
     agents.keepsQuiet = true;
     await drain(0, {});
     await settle();
-    const value = { NodeID: idOf(0), DrainSpec: undefined, MarkEligible: true, Meta: { why: "wrong one" } };
+    const value = {
+      NodeID: idOf(0),
+      DrainSpec: undefined,
+      AccessorID: "",
+      MarkEligible: true,
+      Meta: { why: "wrong one" },
+    };
     expect((await cluster.write({ $case: "UpdateNodeDrain", value })).EvalIDs).toHaveLength(1);
     await settle();
     expect(on(0)).toHaveLength(3);

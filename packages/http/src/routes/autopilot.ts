@@ -22,18 +22,14 @@ async function health(request: RouteRequest): Promise<HttpReply> {
     operator.getAutopilotConfiguration({ Query }, request),
   ]);
   const config = Config ?? AutopilotConfiguration.create();
-  const current = Replicas.filter((replica) => isCurrent(replica, config)).length;
-  // Most of the log's replicas must be there for a write to be taken.
-  const spareReplicas = current - (Math.floor(Replicas.length / 2) + 1);
   await needs.learnMembers(request);
   const members = needs.members().filter((it) => it.Region === (Query.Region || needs.region) && it.Status !== "left");
   const Servers = members.map((member) => serverHealth(member, leader));
-  const well = Servers.filter(({ Healthy }) => Healthy).length;
-  const Healthy = well === Servers.length && current === Replicas.length && leader !== "";
+  const { isWhole, tolerance } = regionHealth(members, Replicas, config);
+  const Healthy = isWhole && leader !== "";
   const body = {
     Healthy,
-    // Any one server that is well does all the work there is, as long as the log takes writes.
-    FailureTolerance: Math.max(0, Math.min(well - 1, Replicas.length > 1 ? spareReplicas : well - 1)),
+    FailureTolerance: tolerance,
     Leader: Servers.find((it) => it.Leader)?.ID ?? "",
     Voters: Servers.map(({ ID }) => ID),
     Servers,
@@ -42,6 +38,20 @@ async function health(request: RouteRequest): Promise<HttpReply> {
     LogReplicas: Replicas.map((replica) => ({ ...replica, Healthy: isCurrent(replica, config) })),
   };
   return { ...json(body), status: Healthy ? 200 : 429, type: "application/json" };
+}
+
+/** `tolerance`: how many more machines the region can lose. */
+export function regionHealth(
+  servers: readonly Member[],
+  replicas: readonly LogReplica[],
+  config: AutopilotConfiguration,
+): { readonly isWhole: boolean; readonly tolerance: number } {
+  const alive = servers.filter(({ Status }) => Status === "alive").length;
+  const current = replicas.filter((replica) => isCurrent(replica, config)).length;
+  // A write needs a majority of the log's replicas, and any one server.
+  const spareReplicas = replicas.length > 1 ? current - (Math.floor(replicas.length / 2) + 1) : Infinity;
+  const isWhole = alive === servers.length && current === replicas.length;
+  return { isWhole, tolerance: Math.max(0, Math.min(alive - 1, spareReplicas)) };
 }
 
 /** As autopilot's configuration says how far one may be behind, where it says so. */

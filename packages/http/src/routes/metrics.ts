@@ -16,8 +16,8 @@ export const metricsRoute: AgentRoute = {
   summary: "Figures of this agent",
   params: { format: "`prometheus` for its text format." },
   access: "public",
-  handle: (request) =>
-    request.params.region === "*" ? metricsOfAll(request) : formatted(request, request.needs.agent.metrics()),
+  handle: async (request) =>
+    request.params.region === "*" ? metricsOfAll(request) : formatted(request, await request.needs.agent.metrics()),
 };
 
 function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpReply {

@@ -33,6 +33,7 @@ describe("scheduler configuration", () => {
         MemoryOversubscriptionEnabled: false,
         RejectJobRegistration: false,
         PauseEvalBroker: false,
+        NodeLimitForFeasibilityChecks: 0,
         CreateIndex: 5,
         ModifyIndex: 7,
       },

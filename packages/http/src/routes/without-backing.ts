@@ -5,15 +5,16 @@ import { ANY, json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 
 export const routesWithoutBacking: readonly AgentRoute[] = [
-  { route: "GET /v1/volumes", summary: "List volumes: always empty", access: "delegated", handle: nothing },
   { route: "GET /v1/volumes/claims", summary: "List claims: always empty", access: "delegated", handle: nothing },
   { route: "GET /v1/plugins", summary: "List plugins: always empty", access: "delegated", handle: nothing },
-  refusing("PUT|POST /v1/volumes", "refused", "volumes are not supported by this version"),
+  refusing("PUT|POST /v1/volumes", "refused", "CSI volumes are not supported by this version"),
   refusing("GET /v1/volumes/external", "refused", "missing plugin ID"),
   refusing(`${ANY} /v1/volumes/snapshot`, "refused", "missing plugin ID"),
   refusing("DELETE /v1/volumes/claim/{id}", "not-found", "volume claim not found"),
   refusing(`${ANY} /v1/volume/csi/{id}`, "not-found", "volume not found"),
-  refusing(`${ANY} /v1/volume/host/{id}`, "not-found", "volume not found"),
+  ...["GET /v1/client/identity", "PUT|POST /v1/client/identity/renew"].map((route) =>
+    refusing(route, "unserved", "nodes have no identity token: they authenticate by their secret ID"),
+  ),
   refusing("GET /v1/plugin/csi/{id}", "not-found", "plugin not found"),
   ...[
     ...["sentinel/policies", "sentinel/policy/{id}"],

@@ -6,12 +6,12 @@ import { networkChecks } from "./network.ts";
 import { volumeChecks } from "./volume.ts";
 
 /** What a group needs of a node besides its constraints. */
-export function groupChecks(group: TaskGroup): Check[] {
-  return [driverCheck(group), ...deviceChecks(group), ...networkChecks(group), ...volumeChecks(group)];
+export function groupChecks(group: TaskGroup, namespace: string): Check[] {
+  return [driverCheck(group), ...deviceChecks(group), ...networkChecks(group), ...volumeChecks(group, namespace)];
 }
 
 /** Tells apart groups with other checks. */
-export function describeNeeds({ Networks, Volumes, Tasks }: TaskGroup): unknown {
+export function describeNeeds({ Networks, Volumes, Tasks }: TaskGroup, namespace: string): unknown {
   const devices = Tasks.flatMap((task) => task.Resources?.Devices ?? []);
-  return [Networks, Volumes, devices];
+  return [Networks, Volumes, devices, Object.keys(Volumes).length > 0 && namespace];
 }

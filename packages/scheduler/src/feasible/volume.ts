@@ -1,24 +1,27 @@
 import { own } from "@steppe/model";
 import type { Node, TaskGroup, VolumeRequest } from "@steppe/proto";
+import { dynamicVolume } from "@steppe/state";
 import type { Check } from "./check.ts";
 
 export const MISSING_VOLUMES = "missing compatible host volumes";
+const READER = "single-node-reader-only";
+const WRITER = "single-node-writer";
 
 /** The volumes of the group that are mounted from the node. */
-export function volumeChecks(group: TaskGroup): Check[] {
+export function volumeChecks(group: TaskGroup, namespace: string): Check[] {
   const requests = Object.values(group.Volumes);
   const host = requests.filter(({ Type }) => Type === "host");
   const csi = requests.some(({ Type }) => Type === "csi");
-  return [...(host.length > 0 ? [hostVolumeCheck(host)] : []), ...(csi ? [NO_CSI] : [])];
+  return [...(host.length > 0 ? [hostVolumeCheck(host, namespace)] : []), ...(csi ? [NO_CSI] : [])];
 }
 
 /** Not by class: the computed class does not know of volumes. */
-function hostVolumeCheck(requests: readonly VolumeRequest[]): Check {
+function hostVolumeCheck(requests: readonly VolumeRequest[], namespace: string): Check {
   return {
     reason: MISSING_VOLUMES,
     byClass: false,
     accepts: (node) =>
-      requests.every((it) => (it.PerAlloc ? hasAnyOf(it, node) : hasVolume(it.Source, it.ReadOnly, node))),
+      requests.every((it) => (it.PerAlloc ? hasAnyOf(it, node, namespace) : hasVolume(it, it.Source, node, namespace))),
   };
 }
 
@@ -28,18 +31,18 @@ const NO_CSI: Check = {
   accepts: () => false,
 };
 
-/** The node has the volume, and lets it be written where that is wanted. */
-export function hasVolume(source: string, readOnly: boolean, { HostVolumes }: Node): boolean {
-  const volume = own(HostVolumes, source);
-  return volume !== undefined && (readOnly || !volume.ReadOnly);
-}
-
-/** The source of one allocation where each has its own. */
-export function sourceOf({ Source, PerAlloc }: VolumeRequest, nameIndex: number): string {
-  return PerAlloc ? `${Source}[${nameIndex}]` : Source;
+/** The node has the volume, and lets it be used as the request says. A dynamic one is for its own namespace. */
+export function hasVolume(request: VolumeRequest, name: string, node: Node, namespace: string): boolean {
+  const [volume, dynamic] = [own(node.HostVolumes, name), dynamicVolume(node, name)];
+  if (dynamic === undefined) return volume !== undefined && (request.ReadOnly || !volume.ReadOnly);
+  const access = request.AccessMode || (request.ReadOnly ? READER : WRITER);
+  const attachment = request.AttachmentMode || "file-system";
+  if (dynamic.Namespace !== namespace || access === (request.ReadOnly ? WRITER : READER)) return false;
+  return dynamic.RequestedCapabilities.some((it) => it.AccessMode === access && it.AttachmentMode === attachment);
 }
 
 /** The volume of some allocation; of which one is looked at when that is placed. */
-function hasAnyOf({ Source, ReadOnly }: VolumeRequest, node: Node): boolean {
-  return Object.keys(node.HostVolumes).some((name) => name.startsWith(`${Source}[`) && hasVolume(name, ReadOnly, node));
+function hasAnyOf(request: VolumeRequest, node: Node, namespace: string): boolean {
+  const isOne = (name: string) => name.startsWith(`${request.Source}[`) && hasVolume(request, name, node, namespace);
+  return Object.keys(node.HostVolumes).some(isOne);
 }

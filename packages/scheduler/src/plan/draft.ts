@@ -11,6 +11,7 @@ import {
   Plan,
   PlanAnnotations,
   PlanResult,
+  Resources,
   Stops,
   type TaskGroup,
 } from "@steppe/proto";
@@ -128,6 +129,18 @@ export class Draft {
   /** So many allocations of the group wait for a place. */
   fallShort(group: string, waiting: number, metric: AllocMetric, verdicts: Verdicts): void {
     metric.CoalescedFailures = waiting - 1;
+    const { cpu = 0, memory = 0 } = metric.DimensionExhausted;
+    for (const task of cpu + memory > 0
+      ? (this.#job?.TaskGroups.find(({ Name }) => Name === group)?.Tasks ?? [])
+      : []) {
+      const lacking = (nodes: number, amount = 0) => (nodes > 0 ? amount * waiting : 0);
+      const { CPU, MemoryMB } = task.Resources ?? {};
+      setOwn(
+        metric.ResourcesExhausted,
+        task.Name,
+        Resources.create({ CPU: lacking(cpu, CPU), MemoryMB: lacking(memory, MemoryMB) }),
+      );
+    }
     this.#queued.set(group, (this.#queued.get(group) ?? 0) + waiting);
     this.#shortfalls.set(group, { metric, verdicts });
   }
@@ -189,9 +202,7 @@ export class Draft {
       Status: "complete",
       StatusDescription: this.#note,
       DeploymentID: this.#deploymentId,
-      ...(this.#evaluation.AnnotatePlan && {
-        Annotations: PlanAnnotations.create({ DesiredTGUpdates: Object.fromEntries(this.#desired) }),
-      }),
+      Annotations: PlanAnnotations.create({ DesiredTGUpdates: Object.fromEntries(this.#desired) }),
       QueuedAllocations: Object.fromEntries(this.#queued),
       FailedTGAllocs: Object.fromEntries([...this.#shortfalls].map(([group, { metric }]) => [group, metric])),
     };

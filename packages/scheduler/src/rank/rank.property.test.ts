@@ -157,7 +157,7 @@ class Oracle {
     if (percent === 0) return this.#lowest[b] as number;
     const desired = (percent / 100) * count;
     const ahead = new Map(targets).has(value) ? current : this.#ofOthers(attribute, new Map(targets), used, current);
-    return ((desired - (ahead + 1)) / desired) * share;
+    return ((desired - (ahead + 1)) / desired) * share || Number.MIN_VALUE;
   }
 
   /** What all values without a target have, and by what this one is ahead of the least used. */
@@ -209,11 +209,14 @@ describe("ranking", () => {
     },
   );
 
-  it("a target of 50 % and two datacenters without one: they share the rest evenly", () => {
+  it.each([
+    [3, 20],
+    [9, 100],
+  ])("a target of 50 %% and two datacenters without one, %i nodes: they share the rest evenly", (length, cpu) => {
     const world = new World(1);
-    world.addNodes(...Array.from({ length: 9 }, (_, i) => nodeOf(i)));
+    world.addNodes(...Array.from({ length }, (_, i) => nodeOf(i)));
     const spreads = [{ attribute: "dc", weight: 100, targets: [["a", 50]] as [string, number][] }];
-    const job = jobOf({ count: 12, cpu: 100, spreads, affinities: [] } as unknown as Shape);
+    const job = jobOf({ count: 12, cpu, spreads, affinities: [] } as unknown as Shape);
     world.process(world.register(job));
     const on = world.live(job).map(({ NodeID }) => world.state.nodes.get(NodeID)?.Meta.dc);
     expect(["a", "b", "c"].map((dc) => on.filter((it) => it === dc).length)).toEqual([6, 3, 3]);

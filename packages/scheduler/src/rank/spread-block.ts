@@ -81,7 +81,8 @@ class TargetedSpread implements SpreadBlock {
     if (desired === 0) return this.#lowest;
     const own = this.#used.get(value) ?? 0;
     const used = this.#isOther(value) ? this.#usedByOthers + Math.max(0, own - this.#leastOfOthers) : own;
-    return ((desired - used - 1) / desired) * this.#share;
+    // 0 would mean that the block has nothing to say, and the last one that a target wants would go elsewhere.
+    return ((desired - used - 1) / desired) * this.#share || Number.MIN_VALUE;
   }
 
   add(value: number): Affected {

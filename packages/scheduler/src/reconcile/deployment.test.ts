@@ -173,13 +173,13 @@ describe("deployments", () => {
     expect(world.deployment(job).StatusDescription).toBe("Cancelled because job is stopped");
   });
 
-  it("an evaluation that asks for annotations: the counts by group", () => {
+  it("an evaluation has the counts by group, whether or not it asks for annotations", () => {
     const { world, job } = rolledOut(5, { MaxParallel: 2 });
     const evaluation = world.register(changed(job));
     const plan = world.plan({ ...evaluation, AnnotatePlan: true });
     const counts: Partial<DesiredUpdates> = { DestructiveUpdate: 2, Ignore: 3, Place: 0, Stop: 0 };
     expect(plan.Result?.Annotations?.DesiredTGUpdates.web).toMatchObject(counts);
-    expect(world.plan(evaluation).Result?.Annotations).toBeUndefined();
+    expect(world.plan(evaluation).Result?.Annotations).toEqual(plan.Result?.Annotations);
   });
 });
 

@@ -55,7 +55,10 @@ export class World {
 
   drain(node: string, deadline = 0, ignoreSystemJobs = false): void {
     const spec = { Deadline: deadline, IgnoreSystemJobs: ignoreSystemJobs };
-    this.run({ $case: "UpdateNodeDrain", value: { NodeID: node, DrainSpec: spec, MarkEligible: false, Meta: {} } });
+    this.run({
+      $case: "UpdateNodeDrain",
+      value: { NodeID: node, DrainSpec: spec, AccessorID: "", MarkEligible: false, Meta: {} },
+    });
   }
 
   /** As the leader's drainer does. */
@@ -99,6 +102,7 @@ export class World {
       TaskStates: tasks,
       NetworkStatus: undefined,
       FailingChecks: undefined,
+      Services: [],
     };
     const health = { Healthy: healthy, Timestamp: this.now, Canary: false, ModifyIndex: 0 };
     const DeploymentStatus = healthy === undefined ? undefined : health;

@@ -63,6 +63,9 @@ export class Identities {
       nomad_job_id: jobId,
       nomad_allocation_id: allocation.ID,
       nomad_task: taskName,
+      // Vault's roles may be bound to these.
+      ...(task.Vault?.Role && { vault_role: task.Vault.Role }),
+      ...(task.Vault?.Namespace && { vault_namespace: task.Vault.Namespace }),
     };
     const subject = [this.#parts.region, Namespace, jobId, TaskGroup, taskName, identity.Name];
     return { JWT: await this.#signed(claims, subject, identity.Audience, identity.TTL), TTL: identity.TTL };

@@ -2,6 +2,7 @@ import { formatId } from "@steppe/model";
 import type { Claims, Job, Node, Placements, Plan, TaskGroup } from "@steppe/proto";
 import type { State } from "../state.ts";
 import { type AllocationState, type Ask, askOf, groupOf } from "../tables/allocations.ts";
+import { type VolumeUser, volumeUserOf, writersConflict } from "../tables/host-volumes.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { ClaimCheck } from "./check-claims.ts";
 
@@ -31,7 +32,7 @@ export interface CheckedPlan {
 /**
  * Decides which placements of a plan take effect, in the state at this point of the log: the node
  * is there, takes placements and has room once the plan's own stops and the row's evictions are
- * done; the ports and devices that the row names are free there; the allocation's name is free; its
+ * done; the ports and devices that the row names are free there, and so is a volume with a single writer; the allocation's name is free; its
  * id is new. This, and not the worker, is what keeps nodes from being over-committed and names from
  * being doubled.
  */
@@ -63,7 +64,11 @@ export function checkPlan(
       const victims = victimsOf(state, placements, row, nodeId, gone);
       room.free(slot, victims);
       claiming.free(slot, victims);
-      const fits = slot >= 0 && state.nodes.usable[slot] === 1 && room.fits(slot, ask);
+      const fits =
+        slot >= 0 &&
+        state.nodes.usable[slot] === 1 &&
+        room.fits(slot, ask) &&
+        !hasOtherWriter(state, slot, { group, nameIndex }, rows, gone);
       const claimed = fits ? claiming.read(group, placements, row, slot) : "refused";
       if (
         claimed !== "refused" &&
@@ -84,6 +89,23 @@ export function checkPlan(
     }
   }
   return { rows, rejectedNodes };
+}
+
+/** `rows`: accepted so far. */
+function hasOtherWriter(
+  { nodes }: State,
+  slot: number,
+  next: VolumeUser,
+  rows: readonly Row[],
+  gone: ReadonlySet<AllocationState>,
+): boolean {
+  const node = nodes.nodes[slot];
+  if (node === undefined || node.DynamicVolumes.length === 0 || Object.keys(next.group.Volumes).length === 0)
+    return false;
+  const staying = [...nodes.allocationsOf(node.ID)].filter((it) => !it.terminal && !gone.has(it));
+  return [...staying.map(volumeUserOf), ...rows.filter((it) => it.slot === slot)].some((it) =>
+    writersConflict(node, next, it),
+  );
 }
 
 /** What a row evicts, as far as it still holds room on the row's node. */

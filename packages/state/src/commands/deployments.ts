@@ -26,7 +26,7 @@ import { awaitsPromotion, deadlineFrom, decide, rollbackTarget, succeed } from "
 import { takeHealth } from "./deployment-health.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
-import { putJob } from "./register-job.ts";
+import { carrySource, putJob } from "./register-job.ts";
 
 /** Canaries that are all healthy become ordinary allocations; the next evaluation replaces the others. */
 export function promoteDeployment(state: State, step: Step, command: PromoteDeployment): Outcome {
@@ -131,7 +131,8 @@ function fail(state: State, step: Step, entry: DeploymentEntry, description: str
     StatusDescription: rollbackText(description, stable?.Version, differs),
   });
   if (stable === undefined || !differs) return evaluated(state, step, entry);
-  putJob(state, step, stable, job);
+  const source = job.sourceOf(stable.Version);
+  carrySource(state, putJob(state, step, stable, job), source);
   return { ...evaluated(state, step, entry), RevertedJobVersion: stable.Version };
 }
 

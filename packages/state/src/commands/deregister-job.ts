@@ -7,6 +7,7 @@ import type { JobState } from "../tables/jobs.ts";
 import { cancelWaiting } from "./blocked-evaluations.ts";
 import { cancelActive } from "./deployment-course.ts";
 import { createEvaluation } from "./evaluations.ts";
+import { carrySource } from "./register-job.ts";
 
 /** Stops a job, or with Purge removes it and all it had. An unknown job is no error. */
 export function deregisterJob(state: State, step: Step, command: DeregisterJob): Outcome {
@@ -45,6 +46,7 @@ function stop(state: State, step: Step, job: JobState): void {
     VersionTag: undefined,
     Stable: false,
   });
+  carrySource(state, job, job.sourceOf(Version));
   state.jobs.classify(job);
   state.touchJob(step, job);
 }

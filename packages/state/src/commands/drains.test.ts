@@ -23,7 +23,7 @@ function world() {
     fields: { MarkEligible?: boolean; Meta?: Record<string, string> } = {},
   ) => {
     const DrainSpec = Deadline === undefined ? undefined : { Deadline, IgnoreSystemJobs: false };
-    const value = { NodeID: node.ID, DrainSpec, MarkEligible: false, Meta: {}, ...fields };
+    const value = { NodeID: node.ID, DrainSpec, AccessorID: "", MarkEligible: false, Meta: {}, ...fields };
     return ledger.run({ $case: "UpdateNodeDrain", value });
   };
   const allocations = () => [...(ledger.state.jobs.get("default", "web")?.allocations ?? [])];
@@ -101,7 +101,10 @@ describe("node drain", () => {
     const { ledger } = world();
     const NodeID = ledger.id();
     const kinds: Parameters<Ledger["run"]>[0][] = [
-      { $case: "UpdateNodeDrain", value: { NodeID, DrainSpec: undefined, MarkEligible: false, Meta: {} } },
+      {
+        $case: "UpdateNodeDrain",
+        value: { NodeID, DrainSpec: undefined, AccessorID: "", MarkEligible: false, Meta: {} },
+      },
       { $case: "UpdateNodeEligibility", value: { NodeID, Eligibility: "eligible" } },
       { $case: "EvaluateNode", value: { NodeID } },
       { $case: "DeregisterNodes", value: { NodeIDs: [NodeID] } },

@@ -23,7 +23,7 @@ export function updateNodeDrain(state: State, step: Step, command: UpdateNodeDra
   const node = state.nodes.get(command.NodeID);
   if (node === undefined) return refuse(step, "refused", "node not found");
   const { DrainSpec: spec } = command;
-  const next = spec === undefined ? undrained(node, step, command) : drained(node, step, spec, command.Meta);
+  const next = spec === undefined ? undrained(node, step, command) : drained(node, step, spec, command);
   state.putNode(step, next);
   const opened = spec === undefined && node.SchedulingEligibility === "ineligible" && command.MarkEligible;
   const evaluations = new NodeEvaluations(state, step);
@@ -31,7 +31,7 @@ export function updateNodeDrain(state: State, step: Step, command: UpdateNodeDra
   return done(step, evaluations.outcome());
 }
 
-function drained(node: Node, step: Step, spec: DrainSpec, meta: Record<string, string>): Node {
+function drained(node: Node, step: Step, spec: DrainSpec, { Meta, AccessorID }: UpdateNodeDrain): Node {
   const before = node.DrainStrategy;
   const strategy: DrainStrategy = {
     ...DrainStrategy.create(),
@@ -44,7 +44,8 @@ function drained(node: Node, step: Step, spec: DrainSpec, meta: Record<string, s
     StartedAt: strategy.StartedAt,
     UpdatedAt: step.time,
     Status: "draining",
-    Meta: meta,
+    Meta,
+    AccessorID,
   };
   const fields = { DrainStrategy: strategy, Drain: true, SchedulingEligibility: "ineligible", LastDrain: metadata };
   const message = before === undefined ? "Node drain strategy set" : "Node drain strategy updated";

@@ -4,7 +4,7 @@ import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { markStable } from "./deployment-course.ts";
 import { createEvaluation } from "./evaluations.ts";
-import { putJob } from "./register-job.ts";
+import { carrySource, putJob } from "./register-job.ts";
 
 /** Registers an older version again. Its specification becomes the newest version. */
 export function revertJob(state: State, step: Step, command: RevertJob): Outcome {
@@ -18,7 +18,9 @@ export function revertJob(state: State, step: Step, command: RevertJob): Outcome
   if (EnforcePriorVersion !== undefined && EnforcePriorVersion !== Version) {
     return refuse(step, "refused", `Current job has version ${Version}; enforcing version ${EnforcePriorVersion}`);
   }
+  const source = job.sourceOf(JobVersion);
   const stored = putJob(state, step, target, job);
+  carrySource(state, stored, source);
   const evaluates = stored.job.Periodic === undefined && stored.job.ParameterizedJob === undefined;
   const evaluation = evaluates ? createEvaluation(state, step, stored.job, "job-register") : undefined;
   state.refreshStatus(step, stored);

@@ -1,6 +1,7 @@
 import { DEPLOYMENT_DESCRIPTIONS, specChanged } from "@steppe/model";
-import { type Job, JobSummary, type Outcome, type RegisterJob } from "@steppe/proto";
+import { type Job, type JobSubmission, JobSummary, type Outcome, type RegisterJob } from "@steppe/proto";
 import { groupSummary } from "../job-summary.ts";
+import { AUTHORS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
@@ -65,6 +66,12 @@ export function putJob(state: State, step: Step, job: Job, existing: JobState | 
   state.jobs.classify(existing);
   state.touchJob(step, existing);
   return existing;
+}
+
+/** Gives the newest version the source of the one that a stop, a scaling or a revert has made it from. */
+export function carrySource({ logVersion }: State, job: JobState, from: JobSubmission | undefined): void {
+  const { Version, JobModifyIndex } = job.job;
+  if (from !== undefined && logVersion >= AUTHORS_LOG_VERSION) job.submit({ ...from, Version, JobModifyIndex });
 }
 
 /** The job as a registration at this index makes it. `before`, itself, when nothing of its specification changes. */

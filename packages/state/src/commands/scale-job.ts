@@ -3,14 +3,18 @@ import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { activeDeployment } from "./deployment-course.ts";
 import { createEvaluation } from "./evaluations.ts";
-import { putJob } from "./register-job.ts";
+import { carrySource, putJob } from "./register-job.ts";
 
 /** Sets a group's count as a new version of its job, and keeps what happened as an event of the group. */
 export function scaleJob(state: State, step: Step, command: ScaleJob): Outcome {
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job === undefined) return refuse(step, "not-found", `job ${JSON.stringify(command.JobID)} not found`);
   const spec = job.job;
-  const count = command.Count;
+  const { Count: count, JobModifyIndex: expected = spec.JobModifyIndex } = command;
+  if (expected !== spec.JobModifyIndex) {
+    const conflict = `job exists with conflicting job modify index: ${spec.JobModifyIndex}`;
+    return refuse(step, "refused", `Enforcing job modify index ${expected}: ${conflict}`);
+  }
   if (count !== undefined && count > 1 && spec.Type === "system") {
     return refuse(step, "invalid", 'jobs of type "system" can only be scaled to 1 or 0');
   }
@@ -29,6 +33,7 @@ export function scaleJob(state: State, step: Step, command: ScaleJob): Outcome {
       return refuse(step, "invalid", "job scaling blocked due to active deployment");
     }
     putJob(state, step, withCount(spec, command.Group, count), job);
+    carrySource(state, job, job.sourceOf(spec.Version));
     const evaluates = spec.Periodic === undefined && (spec.ParameterizedJob === undefined || spec.Dispatched);
     if (evaluates) evaluation = createEvaluation(state, step, job.job, "job-scaling");
     event.EvalID = evaluation?.ID;

@@ -17,6 +17,7 @@ export function defaultSchedulerConfiguration(): SchedulerConfiguration {
     MemoryOversubscriptionEnabled: false,
     RejectJobRegistration: false,
     PauseEvalBroker: false,
+    NodeLimitForFeasibilityChecks: 0,
     CreateIndex: 0,
     ModifyIndex: 0,
   };

@@ -93,13 +93,13 @@ function isNews(allocation: AllocationState, update: AllocationUpdate): boolean 
 
 function take(state: State, allocation: AllocationState, update: AllocationUpdate, tasks: PackedTasks): void {
   const { texts, logVersion } = state;
-  const { FailingChecks } = update;
+  const { FailingChecks, Services } = update;
   allocation.ClientStatus = texts.of(update.ClientStatus);
   allocation.ClientDescription = texts.of(update.ClientDescription);
   allocation.report(tasks);
   if (update.NetworkStatus !== undefined) allocation.amend({ NetworkStatus: update.NetworkStatus });
-  if (FailingChecks !== allocation.FailingChecks && logVersion >= CHECKS_LOG_VERSION)
-    allocation.amend({ FailingChecks });
+  const hasNews = FailingChecks !== allocation.FailingChecks || Services.length + allocation.Services.length > 0;
+  if (hasNews && logVersion >= CHECKS_LOG_VERSION) allocation.amend({ FailingChecks, Services });
 }
 
 /**

@@ -7,6 +7,7 @@ import type {
   FailingChecks,
   Job,
   RescheduleTracker,
+  ResolvedService,
   TaskGroup,
 } from "@steppe/proto";
 import { type PackedClaims, packClaims, unpackClaims } from "./claims.ts";
@@ -27,6 +28,7 @@ export interface Course {
   readonly DesiredDescription: string;
   readonly NetworkStatus: AllocNetworkStatus | undefined;
   readonly FailingChecks: FailingChecks | undefined;
+  readonly Services: readonly ResolvedService[];
   readonly PreviousAllocation: string;
   readonly NextAllocation: string;
   readonly FollowupEvalID: string;
@@ -49,6 +51,7 @@ const UNEVENTFUL: Course = Object.freeze({
   DesiredDescription: "",
   NetworkStatus: undefined,
   FailingChecks: undefined,
+  Services: [],
   PreviousAllocation: "",
   NextAllocation: "",
   FollowupEvalID: "",
@@ -238,6 +241,10 @@ export class AllocationState {
 
   get FailingChecks(): FailingChecks | undefined {
     return this.#course.FailingChecks;
+  }
+
+  get Services(): readonly ResolvedService[] {
+    return this.#course.Services;
   }
 
   get PreviousAllocation(): string {

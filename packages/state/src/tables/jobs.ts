@@ -123,6 +123,10 @@ export class JobState {
     }
   }
 
+  sourceOf(version: number): JobSubmission | undefined {
+    return this.submissions.find(({ Version }) => Version === version);
+  }
+
   /** Keeps a source in place of the one that its version had. */
   submit(submission: JobSubmission): void {
     const at = this.submissions.findIndex(({ Version }) => Version === submission.Version);

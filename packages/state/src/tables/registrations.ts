@@ -1,8 +1,9 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
 // Which services of the provider `nomad` an allocation offers. They follow from the state alone: what runs, where,
-// and what its job says. So no node agent has to report them, and none can forget to take one back.
+// and what its job says. So no node agent can forget to take one back. A node reports only the texts and addresses that
+// it alone knows; for an older agent, references are filled in here as far as the state allows.
 import { checkedService, type GivenPort, givenPorts, own, resolveTarget } from "@steppe/model";
-import { type Node, type Service, ServiceRegistration, type TaskGroup } from "@steppe/proto";
+import { type Node, type ResolvedService, type Service, ServiceRegistration, type TaskGroup } from "@steppe/proto";
 import type { AllocationView, StateView } from "../view.ts";
 import { groupOf } from "./allocations.ts";
 
@@ -26,17 +27,22 @@ export function servicesOf(
   if (group === undefined || !offersServices(group)) return found;
   if (allocation.DesiredStatus !== "run" || allocation.ClientStatus !== "running" || node === undefined) return found;
   const ports = portsByTask(givenPorts(group, allocation.Claims));
-  const add = (service: Service, owner: string, task: string) => {
+  const add = (service: Service, owner: string, task: string, key: string) => {
     if (!isOurs(service)) return;
     // A task's own ports come before those of the group's network.
     const port = ports.get(task)?.get(service.PortLabel) ?? ports.get("")?.get(service.PortLabel);
-    const made = registrationOf(service, owner, { allocation, node, port });
+    const resolved = allocation.Services.find(({ Key }) => Key === key);
+    const made = registrationOf(service, owner, { allocation, node, port }, resolved);
     found.set(made.ID, made);
   };
-  for (const service of group.Services) if (where("", service)) add(service, `group-${group.Name}`, service.TaskName);
+  for (const service of group.Services) {
+    if (where("", service)) add(service, `group-${group.Name}`, service.TaskName, checkedService("", service));
+  }
   for (const task of group.Tasks) {
     if (task.Services.length === 0 || own(allocation.TaskStates, task.Name)?.State !== "running") continue;
-    for (const service of task.Services) if (where(task.Name, service)) add(service, task.Name, task.Name);
+    for (const service of task.Services) {
+      if (where(task.Name, service)) add(service, task.Name, task.Name, checkedService(task.Name, service));
+    }
   }
   return found;
 }
@@ -66,9 +72,10 @@ interface Place {
   readonly port: GivenPort | undefined;
 }
 
-function registrationOf(service: Service, owner: string, place: Place): ServiceRegistration {
+function registrationOf(given: Service, owner: string, place: Place, resolved?: ResolvedService): ServiceRegistration {
   const { allocation, node } = place;
-  const fill = (text: string) => filled(text, place);
+  const service = { ...given, ...resolved };
+  const fill = (text: string) => (resolved === undefined ? filled(text, place) : text);
   const name = fill(service.Name);
   const tags = allocation.isCanary && service.CanaryTags.length > 0 ? service.CanaryTags : service.Tags;
   return {
@@ -82,6 +89,7 @@ function registrationOf(service: Service, owner: string, place: Place): ServiceR
     AllocID: allocation.ID,
     Tags: tags.map(fill),
     ...addressOf(service, place, fill),
+    ...(resolved?.Port && { Port: resolved.Port }),
   };
 }
 

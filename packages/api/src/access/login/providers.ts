@@ -1,18 +1,10 @@
 // Who signs the identities that people and programs log in with.
-import { request as requestInClear } from "node:http";
-import { request } from "node:https";
-import { excerpt, readBody, replyTo } from "@steppe/client";
+import { createPublicKey } from "node:crypto";
+import { getCACertificates } from "node:tls";
+import { excerpt, readBody, requestOutside } from "@steppe/client";
 import { type Clock, SteppeError } from "@steppe/model";
 import type { AclAuthMethodConfig } from "@steppe/proto";
-import {
-  createRemoteJWKSet,
-  customFetch,
-  errors,
-  importSPKI,
-  type JWTPayload,
-  type JWTVerifyGetKey,
-  jwtVerify,
-} from "jose";
+import { createRemoteJWKSet, customFetch, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
 import * as openid from "openid-client";
 import { ANY_TIME_S, checkLoginTimes, ID_TOKEN_NOT_BEFORE_SKEW_S } from "./token-times.ts";
 
@@ -40,28 +32,26 @@ async function signedClaims(config: AclAuthMethodConfig, token: string): Promise
     ...(config.BoundAudiences.length > 0 && { audience: config.BoundAudiences }),
     ...(config.BoundIssuer.length > 0 && { issuer: config.BoundIssuer }),
   };
-  const problems: string[] = [];
-  for (const keys of await keysOf(config, algorithms[0] ?? "RS256")) {
+  const problems: unknown[] = [];
+  for (const keys of await keysOf(config)) {
     try {
       return (await jwtVerify(token, keys, options)).payload;
     } catch (error) {
-      if (!(error instanceof errors.JOSEError)) throw error;
-      problems.push(error.message);
+      // Also where the key does not fit the token's algorithm: the next one may.
+      problems.push(error);
     }
   }
-  throw new Error(problems[0] ?? "no key is configured");
+  throw problems[0] ?? new Error("no key is configured");
 }
 
 function algorithmsOf({ SigningAlgs }: AclAuthMethodConfig): string[] {
   return SigningAlgs.length === 0 ? ["RS256"] : [...SigningAlgs];
 }
 
-async function keysOf(config: AclAuthMethodConfig, algorithm: string): Promise<JWTVerifyGetKey[]> {
+async function keysOf(config: AclAuthMethodConfig): Promise<JWTVerifyGetKey[]> {
   const { JWTValidationPubKeys: pems, JWKSURL, JWKSCACert } = config;
-  if (pems.length > 0) {
-    const keys = await Promise.all(pems.map((pem) => importSPKI(pem, algorithm)));
-    return keys.map((key) => async () => key);
-  }
+  // Each may be a bare key or a certificate.
+  if (pems.length > 0) return pems.map((pem) => async () => createPublicKey(pem));
   if (JWKSURL !== "") return [remoteKeys(JWKSURL, JWKSCACert)];
   const { jwks_uri: url } = (await openidProvider(config)).serverMetadata();
   return url === undefined ? [] : [remoteKeys(url, config.DiscoveryCaPem.join("\n"))];
@@ -87,7 +77,8 @@ export async function openidProvider(config: AclAuthMethodConfig): Promise<openi
   // Tokens may come by connections that somebody else can write to, so their signatures are checked.
   const execute = [openid.enableNonRepudiationChecks];
   if (url.protocol === "http:") execute.push(openid.allowInsecureRequests);
-  const options = { timeout: TIMEOUT_S, execute, [openid.customFetch]: fetchTrusting(DiscoveryCaPem.join("\n")) };
+  const send = withBasicFallback(fetchTrusting(DiscoveryCaPem.join("\n")));
+  const options = { timeout: TIMEOUT_S, execute, [openid.customFetch]: send };
   try {
     return await openid.discovery(url, OIDCClientID || "steppe", metadata, authentication, options);
   } catch (cause) {
@@ -99,6 +90,21 @@ export async function openidProvider(config: AclAuthMethodConfig): Promise<openi
       },
     );
   }
+}
+
+/** Basic authentication is the only one that a provider must take, so it is tried where a posted secret is refused. */
+function withBasicFallback(send: Fetch): Fetch {
+  return async (url, options) => {
+    const response = await send(url, options);
+    const body = new URLSearchParams(options.body instanceof URLSearchParams ? options.body : "");
+    if (![400, 401].includes(response.status) || !body.has("client_secret")) return response;
+    const login = ["client_id", "client_secret"].map((name) => encodeURIComponent(body.get(name) ?? "")).join(":");
+    const headers = new Headers(options.headers);
+    headers.set("authorization", `Basic ${btoa(login)}`);
+    body.delete("client_secret");
+    const second = await send(url, { ...options, headers, body });
+    return second.ok ? second : response;
+  };
 }
 
 /** Where the browser logs in. Throws `refused` when the provider names no usable address. */
@@ -123,13 +129,19 @@ interface FetchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Node's own `fetch` cannot be told of another authority. Redirects are not followed: a provider names its addresses. */
-function fetchTrusting(authority: string): (url: string, options: FetchOptions) => Promise<Response> {
+type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
+
+/** Node's own `fetch` cannot be told of another authority. Without one, the machine's own are trusted too. */
+function fetchTrusting(authority: string): Fetch {
   return async (url, { method = "GET", headers, body, signal }) => {
-    const shared = { method, headers: Object.fromEntries(new Headers(headers)), ...(signal && { signal }) };
-    const send = url.startsWith("https:") ? request : requestInClear;
-    const sent = send(url, { ...shared, ...(authority !== "" && { ca: authority }) });
-    const reply = await replyTo(sent.end(body === undefined || body === null ? undefined : String(body)));
+    const reply = await requestOutside(url, {
+      method,
+      headers: Object.fromEntries(new Headers(headers)),
+      signal,
+      environment: process.env,
+      body: body === undefined || body === null ? undefined : String(body),
+      tls: { ca: authority || [...getCACertificates("default"), ...getCACertificates("system")] },
+    });
     const received = await readBody(reply, REPLY_BYTES_MAX);
     const fields = Object.entries(reply.headers).map(([name, value]) => [name, String(value)] as [string, string]);
     // `Response` refuses even an empty body with the statuses 204, 205 and 304.

@@ -4,7 +4,7 @@ import { quote } from "@steppe/model";
 import { DriverError, type TaskContext } from "../driver.ts";
 import { capability, DEFAULT_CAPS, type DockerOptions } from "./plugin-options.ts";
 import { type PortBindings, publishedPorts } from "./published-ports.ts";
-import type { DockerTask } from "./task-options.ts";
+import type { ContainerTask, DockerTask } from "./task-options.ts";
 import { bindsOf, mountsOf } from "./volumes.ts";
 
 export const LABELS = {
@@ -41,10 +41,10 @@ export function containerName(context: TaskContext): string {
 }
 
 /** The body of a request to create the container. Throws `DriverError` for what the agent does not allow. */
-export function containerOf(context: TaskContext, task: DockerTask, place: ContainerPlace): object {
+export function containerOf(context: TaskContext, task: ContainerTask, place: ContainerPlace): object {
   const { options } = place;
   const networkMode = task.network_mode || (context.network ? `container:${context.network.container}` : "default");
-  const ports = networkMode === "host" || networkMode.startsWith("container:") ? {} : publishedPorts(context, task);
+  const ports = networkMode === "host" || isJoined(networkMode) ? {} : publishedPorts(context, task);
   return {
     Image: task.image?.replace(/^https:\/\//, ""),
     Hostname: networkMode.startsWith("container:") ? undefined : task.hostname,
@@ -58,9 +58,14 @@ export function containerOf(context: TaskContext, task: DockerTask, place: Conta
     Labels: labelsOf(context, task, options),
     ExposedPorts: Object.fromEntries(Object.keys(ports).map((port) => [port, {}])),
     Healthcheck: task.healthchecks?.disable === true ? { Test: ["NONE"] } : undefined,
-    HostConfig: hostConfigOf(context, task, place, networkMode, ports),
+    HostConfig: { ...hostConfigOf(context, task, place, networkMode, ports), ...task.podman?.hostConfig },
     NetworkingConfig: networkingOf(task, networkMode),
   };
+}
+
+/** The network is another container's, or the group's. */
+function isJoined(networkMode: string): boolean {
+  return /^(container|ns):/.test(networkMode);
 }
 
 function hostConfigOf(
@@ -85,14 +90,14 @@ function hostConfigOf(
     ...cpuOf(context, task, place),
     ...capabilitiesOf(task, options),
     ...modesOf(task, options),
-    ...dnsOf(task),
+    ...(!isJoined(networkMode) && dnsOf(task)),
     Privileged: task.privileged ?? false,
     PidsLimit: pidsOf(task, options),
     Binds: bindsOf(context, task, options),
     Mounts: mountsOf(context, task, options),
     NetworkMode: networkMode,
     PortBindings: ports,
-    ExtraHosts: networkMode.startsWith("container:") ? undefined : task.extra_hosts,
+    ExtraHosts: isJoined(networkMode) ? undefined : task.extra_hosts,
     LogConfig: loggingOf(task, options),
     CgroupnsMode: task.cgroupns,
     OomScoreAdj: task.oom_score_adj ?? options.oomScoreAdj,

@@ -10,11 +10,14 @@ import {
   type DriverStanding,
   type Endpoint,
   type ExitResult,
+  type HandleState,
+  type Mount,
   type StartRequest,
   type TaskContext,
   type TaskHandle,
   type TaskUsed,
 } from "../driver.ts";
+import { hostsMount, resolverMounts } from "../name-files.ts";
 import { prepareOwnDirectories } from "../own-directories.ts";
 import { readOptions } from "../read-options.ts";
 import { containerName, containerOf } from "./container.ts";
@@ -24,10 +27,10 @@ import { Engine, EngineError } from "./engine.ts";
 import { execInContainer } from "./exec.ts";
 import { watchEngine } from "./health.ts";
 import { Images } from "./images.ts";
-import { DockerNetworks } from "./networks.ts";
+import { addressOf, type ContainerFacts, DockerNetworks } from "./networks.ts";
 import { ContainerOutput } from "./output.ts";
 import type { DockerOptions } from "./plugin-options.ts";
-import { type DockerTask, TASK_OPTIONS } from "./task-options.ts";
+import { type ContainerTask, TASK_OPTIONS } from "./task-options.ts";
 
 export interface DockerParts {
   readonly options: DockerOptions;
@@ -39,10 +42,7 @@ export interface DockerParts {
   readonly stateDir?: string;
 }
 
-interface ContainerFacts {
-  readonly Id: string;
-  readonly Image: string;
-  readonly Config: { readonly Tty: boolean };
+interface ExitFacts {
   readonly State: { readonly Running: boolean; readonly ExitCode: number; readonly OOMKilled: boolean };
 }
 
@@ -55,7 +55,7 @@ export class DockerDriver implements Driver {
   readonly filesystem = "image";
   readonly networks: DockerNetworks;
   readonly #parts: DockerParts;
-  readonly #engine: Engine;
+  readonly engine: Engine;
   readonly #host: ContainerHost;
   readonly #images: Images;
   /** By allocation, how many of its tasks are here. */
@@ -65,26 +65,38 @@ export class DockerDriver implements Driver {
   constructor(parts: DockerParts) {
     const { options, clock, logger } = parts;
     this.#parts = parts;
-    this.#engine = new Engine(options.endpoint, options.tls);
-    this.#host = new ContainerHost(this.#engine, parts);
-    this.networks = new DockerNetworks(this.#engine, options, this.#host);
-    this.#images = new Images(this.#engine, options, clock, logger, parts.stateDir);
+    this.engine = new Engine(options.endpoint, options.tls);
+    this.#host = new ContainerHost(this.engine, parts);
+    this.#images = new Images(this.engine, options, clock, logger, parts.stateDir);
+    this.networks = new DockerNetworks(this.engine, options, this.#host, this.#images);
   }
 
   async start(context: TaskContext, request: StartRequest): Promise<TaskHandle> {
     const task = readOptions(context.config, TASK_OPTIONS, "config");
     if (task.image === undefined) throw new DriverError("image name required for docker driver", false);
+    return this.run(context, task, request);
+  }
+
+  /** Starts a task whose options have been read. */
+  async run(context: TaskContext, task: ContainerTask, request: StartRequest): Promise<TaskHandle> {
     const image = await this.#images.provide(context, task, request);
     const user = containerName(context);
     this.#images.use(image, user);
     try {
       prepareOwnDirectories(context);
       const { options, machine } = this.#parts;
-      const body = containerOf(context, task, { options, ...machine });
-      const container = await this.#create(context, task, body);
+      const mounts = [...nameMounts(context, task), ...context.mounts];
+      const body = containerOf({ ...context, mounts }, task, { options, ...machine });
+      // Podman would resolve a short name in another way than its pull did.
+      const container = await this.#create(context, task, task.podman ? { ...body, Image: image } : body);
       await this.#launch(container, this.#output(context, container, task.tty ?? false));
       await this.#host.relays?.open(container);
-      return this.#handle(context, container, image, task.tty ?? false);
+      return this.#handle(context, {
+        container,
+        image,
+        tty: task.tty ? "yes" : "no",
+        ...(await this.#place(container, task)),
+      });
     } catch (error) {
       this.#images.release(image, user);
       throw error;
@@ -96,13 +108,13 @@ export class DockerDriver implements Driver {
     const image = String(state.image);
     this.#images.use(image, containerName(context));
     try {
-      await this.#engine.get(`/containers/${id}/json`);
+      await this.engine.get(`/containers/${id}/json`);
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return undefined;
       // Rule 2.
     }
     await this.#host.relays?.open(id);
-    return this.#handle(context, id, image, state.tty === "yes");
+    return this.#handle(context, state);
   }
 
   async close(): Promise<void> {
@@ -111,22 +123,40 @@ export class DockerDriver implements Driver {
   }
 
   exec(context: TaskContext, command: readonly string[], tty: boolean): ReturnType<typeof execInContainer> {
-    return execInContainer(this.#engine, containerName(context), command, tty);
+    return execInContainer(this.engine, containerName(context), command, tty);
   }
 
   relayTarget(port: number): Endpoint | undefined {
     return this.#host.relays?.targetOf(port);
   }
 
+  reclaim(path: string): Promise<void> {
+    return this.networks.reclaim(path);
+  }
+
   watch(tell: (standing: DriverStanding) => void, signal: AbortSignal): void {
+    void watchEngine(this.engine, this.#parts.options, this.#parts.clock, tell, signal);
+    this.removeDangling(signal);
+  }
+
+  /** Until the signal aborts. */
+  removeDangling(signal: AbortSignal): void {
     const { options, nodeId, clock, logger } = this.#parts;
-    void watchEngine(this.#engine, options, clock, tell, signal);
     const isKnown = (allocId: string) => this.#allocations.has(allocId) || this.networks.holds(allocId);
-    const dangling = { engine: this.#engine, options: options.gc.dangling, nodeId, isKnown, clock, logger };
+    const dangling = { engine: this.engine, options: options.gc.dangling, nodeId, isKnown, clock, logger };
     void removeDangling(dangling, signal);
   }
 
-  async #create(context: TaskContext, task: DockerTask, body: object): Promise<string> {
+  /** As in Nomad, services have the container's address by default unless it is on Docker's own bridge. */
+  async #place(container: string, task: ContainerTask): Promise<HandleState> {
+    // The container runs, and must get its handle whatever the engine says now.
+    const facts = await this.engine.get<ContainerFacts>(`/containers/${container}/json`).catch(() => undefined);
+    const address = facts === undefined ? "" : addressOf(facts, task.advertise_ipv6_address);
+    const isOnBridge = task.podman === undefined && ["bridge", "default"].includes(task.network_mode || "bridge");
+    return { address, advertised: isOnBridge && !task.advertise_ipv6_address ? "no" : "yes" };
+  }
+
+  async #create(context: TaskContext, task: ContainerTask, body: object): Promise<string> {
     const name = containerName(context);
     const attempts = task.container_exists_attempts ?? this.#parts.options.containerExistsAttempts;
     for (let attempt = 0; ; attempt += 1) {
@@ -145,13 +175,13 @@ export class DockerDriver implements Driver {
   #output(context: TaskContext, container: string, tty: boolean): ContainerOutput | undefined {
     const { options, clock, logger } = this.#parts;
     if (!options.collectLogs || context.logs.disabled) return undefined;
-    return new ContainerOutput({ engine: this.#engine, container, tty, clock, logger }, context);
+    return new ContainerOutput({ engine: this.engine, container, tty, clock, logger }, context);
   }
 
   async #launch(container: string, output: ContainerOutput | undefined): Promise<void> {
     try {
       await output?.attach();
-      await this.#engine.post(`/containers/${container}/start`);
+      await this.engine.post(`/containers/${container}/start`);
     } catch (error) {
       output?.discard();
       await this.#remove(container);
@@ -161,15 +191,16 @@ export class DockerDriver implements Driver {
 
   async #remove(container: string): Promise<void> {
     try {
-      await this.#engine.delete(`/containers/${container}`, { query: { force: true, v: true } });
+      await this.engine.delete(`/containers/${container}`, { query: { force: true, v: true } });
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return;
       this.#parts.logger.warn({ err: error, container }, "container not removed");
     }
   }
 
-  #handle(context: TaskContext, container: string, image: string, tty: boolean): TaskHandle {
+  #handle(context: TaskContext, state: HandleState): TaskHandle {
     const { options } = this.#parts;
+    const [container, image, tty] = [String(state.container), String(state.image), state.tty === "yes"];
     const count = (change: number) => {
       const tasks = (this.#allocations.get(context.allocId) ?? 0) + change;
       if (tasks > 0) this.#allocations.set(context.allocId, tasks);
@@ -187,7 +218,8 @@ export class DockerDriver implements Driver {
       return result;
     });
     return {
-      state: { container, image, tty: tty ? "yes" : "no" },
+      state,
+      network: state.address ? { address: String(state.address), isAdvertised: state.advertised === "yes" } : undefined,
       exited,
       stop: async (signal, timeoutMs) => {
         await this.#stop(container, signal, timeoutMs, exited);
@@ -215,8 +247,8 @@ export class DockerDriver implements Driver {
   async #untilEnd(container: string, left: AbortSignal): Promise<ExitResult> {
     for (;;) {
       try {
-        await this.#engine.post(`/containers/${container}/wait`, { signal: left, timeoutMs: WAIT_MS });
-        const { State } = await this.#engine.get<ContainerFacts>(`/containers/${container}/json`);
+        await this.engine.post(`/containers/${container}/wait`, { signal: left, timeoutMs: WAIT_MS });
+        const { State } = await this.engine.get<ExitFacts>(`/containers/${container}/json`);
         if (!State.Running) return exitOf(State);
       } catch (error) {
         if (left.aborted) return new Promise(() => {});
@@ -240,7 +272,7 @@ export class DockerDriver implements Driver {
     const seconds = signal === "" ? Math.ceil(timeoutMs / 1000) : 0;
     const call = { query: { t: seconds }, timeoutMs: seconds * 1000 + 60_000 };
     const stop = () =>
-      this.#engine.post(`/containers/${container}/stop`, call).catch((error: unknown) => {
+      this.engine.post(`/containers/${container}/stop`, call).catch((error: unknown) => {
         if (!(error instanceof EngineError && error.status === 404)) throw error;
       });
     await retry(clock, done.signal, stop, (err) => {
@@ -251,7 +283,7 @@ export class DockerDriver implements Driver {
 
   async #kill(container: string, signal: string): Promise<void> {
     try {
-      await this.#engine.post(`/containers/${container}/kill`, { query: { signal } });
+      await this.engine.post(`/containers/${container}/kill`, { query: { signal } });
     } catch (error) {
       // 409: it has ended meanwhile.
       if (error instanceof EngineError && error.status === 409) return;
@@ -262,7 +294,7 @@ export class DockerDriver implements Driver {
   async #usage(container: string): Promise<TaskUsed | undefined> {
     try {
       const query = { stream: false, "one-shot": true };
-      const { memory_stats: memory, cpu_stats: cpu } = await this.#engine.get<Stats>(`/containers/${container}/stats`, {
+      const { memory_stats: memory, cpu_stats: cpu } = await this.engine.get<Stats>(`/containers/${container}/stats`, {
         query,
       });
       const cache = memory.stats?.inactive_file ?? memory.stats?.total_inactive_file ?? 0;
@@ -279,6 +311,28 @@ export class DockerDriver implements Driver {
   }
 }
 
+/** Not those that the task's own options set, or mount something on. */
+function nameMounts(context: TaskContext, task: ContainerTask): Mount[] {
+  const hasOwnDns = [task.dns_servers, task.dns_search_domains, task.dns_options].some((it) => it !== undefined);
+  const joined = !task.network_mode || task.podman ? context.network : undefined;
+  const ownDns = {
+    servers: task.dns_servers ?? [],
+    searches: task.dns_search_domains ?? [],
+    options: task.dns_options ?? [],
+  };
+  const dns = hasOwnDns ? joined && ownDns : context.dns;
+  const taken = [
+    ...context.mounts.map(({ taskPath }) => taskPath),
+    ...[...(task.mount ?? []), ...(task.mounts ?? [])].map(({ target }) => target),
+    ...(task.volumes ?? []).map((volume) => volume.split(":")[1]),
+  ];
+  const all = [
+    ...resolverMounts({ ...context, dns }),
+    ...(joined ? [hostsMount(context, joined, task.extra_hosts)] : []),
+  ];
+  return all.filter(({ taskPath }) => !taken.includes(taskPath));
+}
+
 interface Stats {
   readonly memory_stats: { readonly usage?: number; readonly stats?: Readonly<Record<string, number>> };
   readonly cpu_stats: {
@@ -286,7 +340,7 @@ interface Stats {
   };
 }
 
-function exitOf({ ExitCode, OOMKilled }: ContainerFacts["State"]): ExitResult {
+function exitOf({ ExitCode, OOMKilled }: ExitFacts["State"]): ExitResult {
   if (OOMKilled) return { exitCode: ExitCode, signal: 0, message: "OOM Killed", oomKilled: true };
   const message = ExitCode === 0 ? "" : `Docker container exited with non-zero exit code: ${ExitCode}`;
   return { exitCode: ExitCode, signal: 0, message };

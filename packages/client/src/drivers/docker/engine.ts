@@ -35,11 +35,15 @@ const UPLOAD_TIMEOUT_MS = 30 * 60_000;
 const REPLY_BYTES_MAX = 16 * 2 ** 20;
 /** The engine's reply to starting a running container, or stopping a stopped one. */
 const NOT_MODIFIED = 304;
+/** The driver is written to this version of the API. Of an engine that does not have it, the nearest is taken. */
+const API_MINOR_VERSION = 44;
 
 export class Engine {
   readonly endpoint: string;
   readonly #options: RequestOptions;
   readonly #isTls: boolean;
+  /** As in `/v1.44`. Unknown again after a call that failed, as the engine may have been replaced. */
+  #prefix: string | undefined;
 
   /** Throws when the endpoint is none, or a certificate cannot be read. */
   constructor(endpoint: string, tls: { readonly cert?: string; readonly key?: string; readonly ca?: string }) {
@@ -64,6 +68,11 @@ export class Engine {
     return this.#options.socketPath !== undefined;
   }
 
+  /** Throws `EngineError` unless the engine answers. */
+  async ping(): Promise<void> {
+    await textOf(await this.stream("GET", "/_ping", { signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }), this.endpoint);
+  }
+
   async get<T>(path: string, call: EngineCall = {}): Promise<T> {
     return (await this.#json("GET", path, call)) as T;
   }
@@ -77,23 +86,23 @@ export class Engine {
   }
 
   /** Sends a file, and waits for the answer. */
-  async upload(path: string, content: Readable): Promise<void> {
+  async upload(path: string, content: Readable): Promise<string> {
     const headers = { "Content-Type": "application/x-tar" };
-    const request = this.#request("POST", path, { headers }, AbortSignal.timeout(UPLOAD_TIMEOUT_MS));
+    const request = await this.#request("POST", path, { headers }, AbortSignal.timeout(UPLOAD_TIMEOUT_MS));
     const [answer] = await Promise.all([answerTo(request, undefined, this.endpoint), pipeline(content, request)]);
-    await textOf(answer, this.endpoint);
+    return textOf(answer, this.endpoint);
   }
 
   /** An answer that comes bit by bit, for as long as the signal lets it. */
   async stream(method: string, path: string, call: EngineCall = {}): Promise<IncomingMessage> {
-    const request = this.#request(method, path, call, call.signal);
+    const request = await this.#request(method, path, call, call.signal);
     return answerTo(request, call.body ?? null, this.endpoint);
   }
 
   /** Turns the connection into the input and output of a command. */
   async attach(path: string, body: object): Promise<Duplex> {
     const headers = { Connection: "Upgrade", Upgrade: "tcp" };
-    const request = this.#request("POST", path, { body, headers }, undefined);
+    const request = await this.#request("POST", path, { body, headers }, undefined);
     // Not the request's own signal: the deadline is for connecting, and the command may run for as long as it likes.
     const limit = AbortSignal.timeout(CALL_TIMEOUT_MS);
     const giveUp = (): void => void request.destroy(limit.reason);
@@ -115,7 +124,7 @@ export class Engine {
   async #json(method: string, path: string, call: EngineCall): Promise<unknown> {
     const limit = AbortSignal.timeout(call.timeoutMs ?? CALL_TIMEOUT_MS);
     const signal = call.signal === undefined ? limit : AbortSignal.any([limit, call.signal]);
-    const answer = await answerTo(this.#request(method, path, call, signal), call.body ?? null, this.endpoint);
+    const answer = await answerTo(await this.#request(method, path, call, signal), call.body ?? null, this.endpoint);
     const text = await textOf(answer, this.endpoint);
     try {
       return replyShape(method, path)(parseJson(text));
@@ -124,21 +133,37 @@ export class Engine {
     }
   }
 
-  #request(method: string, path: string, call: EngineCall, signal: AbortSignal | undefined): ClientRequest {
+  /** Without a version, calls get the engine's newest API, whose replies change from release to release. */
+  async #negotiate(signal: AbortSignal | undefined): Promise<string> {
+    const call = signal === undefined ? {} : { signal };
+    const range = (await this.#json("GET", "/version", call)) as { ApiVersion?: string; MinAPIVersion?: string };
+    const [oldest = 0, newest] = [range.MinAPIVersion, range.ApiVersion].map((it) => /^1\.(\d+)$/.exec(it ?? "")?.[1]);
+    return newest === undefined ? "" : `/v1.${Math.max(Number(oldest), Math.min(Number(newest), API_MINOR_VERSION))}`;
+  }
+
+  async #request(method: string, route: string, call: EngineCall, signal?: AbortSignal): Promise<ClientRequest> {
+    if (route !== "/version") this.#prefix ??= await this.#negotiate(signal);
+    const path = route === "/version" ? route : `${this.#prefix}${route}`;
     const query = Object.entries(call.query ?? {}).map(([name, value]) => [name, String(value)]);
     const options: RequestOptions = {
       ...this.#options,
       method,
       path: query.length === 0 ? path : `${path}?${new URLSearchParams(query)}`,
       headers: {
-        Host: "docker",
+        // Node checks a certificate against this header.
+        ...(this.isLocal && { Host: "docker" }),
         ...(call.body !== undefined && { "Content-Type": "application/json" }),
         ...call.headers,
       },
       agent: false,
       ...(signal !== undefined && { signal }),
     };
-    return this.#isTls ? httpsRequest(options) : httpRequest(options);
+    const forget = () => {
+      this.#prefix = undefined;
+    };
+    return (this.#isTls ? httpsRequest(options) : httpRequest(options))
+      .once("error", (error) => error.name === "AbortError" || forget())
+      .prependOnceListener("response", ({ statusCode }) => statusCode === 400 && forget());
   }
 }
 

@@ -3,16 +3,17 @@
 // 1. Tasks that want the same image at the same time wait for one pull.
 // 2. An image is removed only when no task has used it for the delay, and only under the names that this agent
 //    brought to the engine: what someone built or tagged on the machine could not be had again.
-import { createReadStream } from "node:fs";
-import { join } from "node:path";
+import { createReadStream, realpathSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { type Clock, type Logger, quote } from "@steppe/model";
+import { isInside } from "../../inside-dir.ts";
 import { DriverError, type StartRequest, type TaskContext } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import { type DockerOptions, durationMs } from "./plugin-options.ts";
 import { pullImage } from "./pull.ts";
 import { PulledImages } from "./pulled-images.ts";
 import { credentialsFor } from "./registry-auth.ts";
-import type { DockerTask } from "./task-options.ts";
+import type { ContainerTask } from "./task-options.ts";
 
 interface ImageFacts {
   readonly Id: string;
@@ -24,6 +25,8 @@ export interface ImageName {
   readonly repository: string;
   /** Empty with a digest. */
   readonly tag: string;
+  /** What Podman is asked beside it. */
+  readonly podman?: Readonly<Record<string, string | boolean>> | undefined;
 }
 
 export class Images {
@@ -46,15 +49,17 @@ export class Images {
   }
 
   /** The image's ID, once it is there. Throws `DriverError`. */
-  async provide(context: TaskContext, task: DockerTask, request: StartRequest): Promise<string> {
+  async provide(context: Pick<TaskContext, "taskDir">, task: ContainerTask, request: StartRequest): Promise<string> {
     const name = (task.image ?? "").replace(/^https:\/\//, "");
+    if (task.podman !== undefined && task.load !== undefined) return this.#load(context, task.load);
     const { repository, tag } = parseImageName(name);
     const here = await this.#find(name);
-    if (here !== undefined && tag !== "latest" && task.force_pull !== true) return here.Id;
+    const isPulledAnew = task.force_pull === true || (tag === "latest" && task.podman === undefined);
+    if (here !== undefined && !isPulledAnew) return here.Id;
     if (task.load !== undefined) return this.#load(context, task.load, name);
     request.note("Downloading image");
     try {
-      await this.#pull(name, { repository, tag }, task, request);
+      await this.#pull(name, { repository, tag, podman: task.podman?.pull }, task, request);
     } catch (error) {
       // A registry that cannot be reached says nothing against the image that is here.
       if (here === undefined || !(error instanceof EngineError) || isRefusal(error)) throw pullFailure(name, error);
@@ -123,24 +128,28 @@ export class Images {
     }
   }
 
-  async #load(context: TaskContext, archive: string, name: string): Promise<string> {
-    const path = join(context.taskDir, "local", archive);
+  /** Without a name: whichever image the archive holds. */
+  async #load({ taskDir }: Pick<TaskContext, "taskDir">, archive: string, name?: string): Promise<string> {
+    const path = join(taskDir, "local", archive);
+    let reply: string;
     try {
-      await this.#engine.upload("/images/load", createReadStream(path));
+      if (!isInside(realpathSync(dirname(taskDir)), realpathSync(path))) throw new Error("it is not the allocation's");
+      reply = await this.#engine.upload("/images/load", createReadStream(path));
     } catch (error) {
       throw new DriverError(`unable to load image archive: ${(error as Error).message}`, false, { cause: error });
     }
-    const loaded = await this.#find(name);
-    if (loaded === undefined) throw new DriverError(`${quote(archive)} does not hold the image ${name}`, false);
+    const wanted = name ?? /Loaded image(?: ID|\(s\))?: ([^\s",\\]+)/.exec(reply)?.[1] ?? "";
+    const loaded = wanted === "" ? undefined : await this.#find(wanted);
+    if (loaded === undefined) throw new DriverError(`${quote(archive)} does not hold the image ${wanted}`, false);
     return loaded.Id;
   }
 
-  async #pull(name: string, image: ImageName, task: DockerTask, request: StartRequest): Promise<void> {
+  async #pull(name: string, image: ImageName, task: ContainerTask, request: StartRequest): Promise<void> {
     const credentials = await credentialsFor(image.repository, task, this.#options).catch((error) => {
       if (task.auth_soft_fail === true) return undefined;
       throw error;
     });
-    const key = JSON.stringify([name, credentials]);
+    const key = JSON.stringify([name, credentials, image.podman]);
     const underway = this.#pulls.get(key) ?? this.#begin(key, image, credentials, task);
     underway.listeners.add(request.note);
     const gone = new Promise<never>((_, reject) => {
@@ -157,7 +166,7 @@ export class Images {
     }
   }
 
-  #begin(key: string, image: ImageName, credentials: object | undefined, task: DockerTask): Pull {
+  #begin(key: string, image: ImageName, credentials: object | undefined, task: ContainerTask): Pull {
     const { timeoutMs, silentMs } = this.#options.pull;
     const listeners = new Set<StartRequest["note"]>();
     const stop = new AbortController();

@@ -7,6 +7,7 @@ import { DriverError, type GroupNetwork, type GroupNetworkRequest, type NetworkM
 import { LABELS } from "./container.ts";
 import type { ContainerHost } from "./container-host.ts";
 import { type Engine, EngineError } from "./engine.ts";
+import type { Images } from "./images.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import { bindingsOf } from "./published-ports.ts";
 
@@ -17,12 +18,12 @@ const HOST_PROGRAMS = ["/usr", "/bin", "/lib", "/lib64"];
 /** An agent in a container cannot see the host's programs. Not every busybox knows `infinity`. */
 const SLEEP_IN_AGENT_IMAGE = { Entrypoint: ["sleep", String(2 ** 31 - 1)], Healthcheck: { Test: ["NONE"] } };
 
-interface HolderFacts {
+export interface ContainerFacts {
   readonly Id: string;
+  readonly Config?: { readonly Hostname?: string };
   readonly State: { readonly Running: boolean; readonly Pid: number };
   readonly NetworkSettings: {
-    readonly IPAddress?: string;
-    readonly Networks?: Readonly<Record<string, { readonly IPAddress?: string }>>;
+    readonly Networks?: Readonly<Record<string, { readonly IPAddress?: string; readonly GlobalIPv6Address?: string }>>;
   };
 }
 
@@ -30,9 +31,11 @@ export class DockerNetworks implements NetworkMaker {
   readonly #engine: Engine;
   readonly #options: DockerOptions;
   readonly #host: ContainerHost;
+  readonly #images: Images;
   readonly #held = new Set<string>();
 
-  constructor(engine: Engine, options: DockerOptions, host: ContainerHost) {
+  constructor(engine: Engine, options: DockerOptions, host: ContainerHost, images: Images) {
+    this.#images = images;
     this.#host = host;
     this.#engine = engine;
     this.#options = options;
@@ -69,7 +72,7 @@ export class DockerNetworks implements NetworkMaker {
     }
   }
 
-  async #start(name: string, request: GroupNetworkRequest, replace: boolean): Promise<HolderFacts> {
+  async #start(name: string, request: GroupNetworkRequest, replace: boolean): Promise<ContainerFacts> {
     if (replace) await this.#engine.delete(`/containers/${name}`, { query: { force: true } });
     await this.#host.create(name, await this.#holder(request));
     await this.#engine.post(`/containers/${name}/start`);
@@ -80,11 +83,33 @@ export class DockerNetworks implements NetworkMaker {
 
   /** What the holder runs, and the host's directories that this needs. */
   async #program(): Promise<readonly [program: object, hostPaths: readonly string[]]> {
-    if (this.#options.infraImage !== undefined) return [{ Image: this.#options.infraImage }, []];
+    const { infraImage: image, infraPullTimeout } = this.#options;
+    if (image !== undefined) {
+      const request = { signal: new AbortController().signal, note: () => {} };
+      await this.#images.provide({ taskDir: "" }, { image, image_pull_timeout: infraPullTimeout }, request);
+      return [{ Image: image }, []];
+    }
     const agent = await this.#host.agentContainer();
     if (agent !== undefined) return [{ Image: agent.image, ...SLEEP_IN_AGENT_IMAGE }, []];
-    const program = { Image: await this.#emptyImage(), Entrypoint: ["/usr/bin/sleep", "infinity"] };
-    return [program, HOST_PROGRAMS.filter((path) => existsSync(path))];
+    if (process.platform !== "linux") throw new Error('set infra_image in plugin "docker" to an image that only waits');
+    return [{ Image: await this.#emptyImage(), Entrypoint: ["/usr/bin/sleep", "infinity"] }, hostPrograms()];
+  }
+
+  /** The same image serves to run the host's `chown` as root, on a folder without what is mounted in it. */
+  async reclaim(path: string): Promise<void> {
+    const folder = { Type: "bind", Source: path, Target: "/files", BindOptions: { NonRecursive: true } };
+    const body = {
+      Image: await this.#emptyImage(),
+      Entrypoint: ["/bin/chown", "-hR", String(process.getuid?.()), "/files"],
+      HostConfig: { NetworkMode: "none", Mounts: [...readOnlyMounts(hostPrograms()), folder] },
+    };
+    const { Id } = await this.#engine.post<{ readonly Id: string }>("/containers/create", { body });
+    try {
+      await this.#engine.post(`/containers/${Id}/start`);
+      await this.#engine.post(`/containers/${Id}/wait`);
+    } finally {
+      await this.#engine.delete(`/containers/${Id}`, { query: { force: true } });
+    }
   }
 
   async #holder({ allocId, nodeId, mode, ports, hostname, dns }: GroupNetworkRequest): Promise<object> {
@@ -102,7 +127,7 @@ export class DockerNetworks implements NetworkMaker {
         DnsSearch: dns.searches,
         DnsOptions: dns.options,
         RestartPolicy: { Name: "unless-stopped" },
-        Mounts: hostPaths.map((path) => ({ Type: "bind", Source: path, Target: path, ReadOnly: true })),
+        Mounts: readOnlyMounts(hostPaths),
       },
     };
   }
@@ -119,9 +144,9 @@ export class DockerNetworks implements NetworkMaker {
     return name;
   }
 
-  async #find(name: string): Promise<HolderFacts | undefined> {
+  async #find(name: string): Promise<ContainerFacts | undefined> {
     try {
-      return await this.#engine.get<HolderFacts>(`/containers/${name}/json`);
+      return await this.#engine.get<ContainerFacts>(`/containers/${name}/json`);
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return undefined;
       throw error;
@@ -131,7 +156,20 @@ export class DockerNetworks implements NetworkMaker {
 
 const holderName = (allocId: string): string => `nomad_init_${allocId}`;
 
-function networkOf({ Id, State, NetworkSettings }: HolderFacts): GroupNetwork {
-  const address = NetworkSettings.IPAddress || Object.values(NetworkSettings.Networks ?? {})[0]?.IPAddress || "";
-  return { namespace: `/proc/${State.Pid}/ns/net`, container: Id, address };
+const hostPrograms = (): string[] => HOST_PROGRAMS.filter((path) => existsSync(path));
+
+function readOnlyMounts(paths: readonly string[]): object[] {
+  return paths.map((path) => ({ Type: "bind", Source: path, Target: path, ReadOnly: true }));
+}
+
+function networkOf(facts: ContainerFacts): GroupNetwork {
+  const { Id, State, Config } = facts;
+  const hostname = Config?.Hostname ?? "";
+  return { namespace: `/proc/${State.Pid}/ns/net`, container: Id, address: addressOf(facts), hostname };
+}
+
+/** Empty for a container without a network of its own. */
+export function addressOf({ NetworkSettings }: ContainerFacts, isIpv6 = false): string {
+  const all = Object.values(NetworkSettings.Networks ?? {});
+  return all.map((it) => (isIpv6 ? it.GlobalIPv6Address : it.IPAddress)).find(Boolean) ?? "";
 }

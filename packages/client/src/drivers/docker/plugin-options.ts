@@ -1,6 +1,9 @@
 // What the agent's configuration says of Docker: `plugin "docker" { config { … } }`.
+import { existsSync } from "node:fs";
 import { isIP } from "node:net";
+import { join } from "node:path";
 import { parseDuration } from "@steppe/model";
+import { DEFAULT_CAPABILITIES } from "../capabilities.ts";
 import { DriverError } from "../driver.ts";
 import { type OptionTable, readOptions } from "../read-options.ts";
 
@@ -61,6 +64,7 @@ export interface DockerOptions {
   readonly allowRuntimes: readonly string[];
   /** Undefined: an image of no content, in which the host's own `sleep` holds a group's network. */
   readonly infraImage: string | undefined;
+  readonly infraPullTimeout: string;
   readonly pull: { readonly timeoutMs: number; readonly silentMs: number };
   readonly containerExistsAttempts: number;
   readonly oomScoreAdj: number;
@@ -71,10 +75,7 @@ export interface DockerOptions {
 }
 
 /** Docker's own default without NET_RAW, with which a container could pose as another. */
-export const DEFAULT_CAPS =
-  "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID SYS_CHROOT".split(
-    " ",
-  );
+export const DEFAULT_CAPS: readonly string[] = DEFAULT_CAPABILITIES.map(capability);
 
 /** `environment`: DOCKER_HOST names the engine where the options do not. Throws `DriverError`. */
 export function compileDockerOptions(
@@ -87,7 +88,7 @@ export function compileDockerOptions(
   return {
     endpoint: options.endpoint || environment.DOCKER_HOST || "unix:///var/run/docker.sock",
     publishAddress: publishAddressOf(environment.STEPPE_DOCKER_PUBLISH),
-    tls: options.tls ?? {},
+    tls: options.tls ?? (options.endpoint ? {} : certificatesIn(environment.DOCKER_CERT_PATH)),
     auth: options.auth ?? {},
     extraLabels: options.extra_labels ?? [],
     logging: {
@@ -109,6 +110,7 @@ export function compileDockerOptions(
     allowCaps: (options.allow_caps ?? DEFAULT_CAPS).map(capability),
     allowRuntimes: options.allow_runtimes ?? ["runc", "nvidia"],
     infraImage: options.infra_image,
+    infraPullTimeout: options.infra_image_pull_timeout ?? "5m",
     pull: {
       timeoutMs: durationMs(options.image_pull_timeout ?? "5m", "image_pull_timeout"),
       silentMs: durationMs(options.pull_activity_timeout ?? "2m", "pull_activity_timeout"),
@@ -124,6 +126,12 @@ export function compileDockerOptions(
       uts: modes.uts ?? [],
     },
   };
+}
+
+/** As Docker's command finds them. */
+function certificatesIn(folder = ""): DockerOptions["tls"] {
+  const files = ["ca", "cert", "key"].map((name) => [name, join(folder, `${name}.pem`)] as const);
+  return Object.fromEntries(files.filter(([, path]) => folder !== "" && existsSync(path)));
 }
 
 function publishAddressOf(text = ""): string | undefined {

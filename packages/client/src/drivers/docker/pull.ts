@@ -29,7 +29,7 @@ const FIRST_AFTER_MS = 10_000;
 /** Throws `EngineError`. `tell` is called now and then while it takes long. */
 export async function pullImage(
   engine: Engine,
-  { repository, tag }: ImageName,
+  image: ImageName,
   credentials: object | undefined,
   limits: PullLimits,
   clock: Clock,
@@ -55,8 +55,9 @@ export async function pullImage(
   };
   void watch();
   try {
-    const answer = await engine.stream("POST", "/images/create", {
-      query: tag === "" ? { fromImage: repository } : { fromImage: repository, tag },
+    const [path, query] = pullCall(image);
+    const answer = await engine.stream("POST", path, {
+      query,
       ...(credentials !== undefined && { headers: { "X-Registry-Auth": base64url(credentials) } }),
       signal,
     });
@@ -75,6 +76,12 @@ export async function pullImage(
   } finally {
     given.abort();
   }
+}
+
+/** Podman's own route resolves short names by the host's configuration, and can choose a platform. */
+function pullCall({ repository, tag, podman }: ImageName): [path: string, query: Record<string, string | boolean>] {
+  if (podman === undefined) return ["/images/create", { fromImage: repository, ...(tag !== "" && { tag }) }];
+  return ["/libpod/images/pull", { reference: tag === "" ? repository : `${repository}:${tag}`, ...podman }];
 }
 
 class Progress {

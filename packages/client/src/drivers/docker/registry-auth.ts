@@ -10,12 +10,12 @@ export interface Credentials {
   readonly username: string;
   readonly password: string;
   readonly serveraddress?: string;
+  /** In place of a password, with registries that log in by OAuth. */
+  readonly identitytoken?: string;
 }
 
 interface DockerConfigFile {
-  readonly auths?: Readonly<
-    Record<string, { readonly auth?: string; readonly username?: string; readonly password?: string }>
-  >;
+  readonly auths?: Readonly<Record<string, Partial<Credentials> & { readonly auth?: string }>>;
   readonly credHelpers?: Readonly<Record<string, string>>;
   readonly credsStore?: string;
 }
@@ -53,11 +53,13 @@ async function fromFile(path: string, registry: string): Promise<Credentials | u
   const file = JSON.parse(readFileSync(path, "utf8")) as DockerConfigFile;
   const entries = Object.entries(file.auths ?? {});
   const [, found] = entries.find(([name]) => name === registry || hostOf(name) === hostOf(registry)) ?? [];
-  if (found?.auth !== undefined) {
-    const [username = "", ...rest] = Buffer.from(found.auth, "base64").toString("utf8").split(":");
-    return { username, password: rest.join(":") };
+  const { auth, username, password = "", identitytoken } = found ?? {};
+  const token = identitytoken ? { identitytoken } : undefined;
+  if (auth) {
+    const [name = "", ...rest] = Buffer.from(auth, "base64").toString("utf8").split(":");
+    return { username: name, password: rest.join(":"), ...token };
   }
-  if (found?.username !== undefined) return { username: found.username, password: found.password ?? "" };
+  if (username || token) return { username: username ?? "", password, ...token };
   const helpers = new Map(Object.entries(file.credHelpers ?? {}));
   const helper = helpers.get(registry) ?? file.credsStore;
   return helper === undefined ? undefined : fromHelper(helper, registry);
@@ -71,5 +73,6 @@ async function fromHelper(name: string, registry: string): Promise<Credentials |
   run.child.stdin?.end(registry);
   const answer = JSON.parse((await run).stdout) as { readonly Username?: string; readonly Secret?: string };
   if (answer.Username === undefined && answer.Secret === undefined) return undefined;
+  if (answer.Username === "<token>") return { username: "", password: "", identitytoken: answer.Secret ?? "" };
   return { username: answer.Username ?? "", password: answer.Secret ?? "" };
 }

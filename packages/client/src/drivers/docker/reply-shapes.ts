@@ -2,11 +2,13 @@
 import * as is from "../../shape.ts";
 
 const names = is.optional(is.array(is.name));
-const address = { IPAddress: is.optional(is.name) };
+const address = { IPAddress: is.optional(is.name), GlobalIPv6Address: is.optional(is.name) };
+const version = is.optional(is.name);
 const figure = is.optional(is.number);
 
 const CONTAINER = is.object({
   Id: is.id,
+  Config: is.optional(is.object({ Hostname: is.optional(is.name) })),
   State: is.object({ Running: is.boolean, ExitCode: is.int32, OOMKilled: is.boolean, Pid: is.count }),
   NetworkSettings: is.object({ ...address, Networks: is.optional(is.map(is.object(address))) }),
 });
@@ -19,9 +21,14 @@ const STATS = is.object({
 });
 const EXEC = is.object({ Running: is.boolean, ExitCode: is.optional(is.int32), Pid: is.count, ContainerID: is.id });
 const IPAM = is.object({ Config: is.optional(is.array(is.object({ Gateway: is.optional(is.name) }))) });
+const PODMAN = is.object({
+  host: is.object({ cgroupVersion: is.name, security: is.object({ rootless: is.boolean }) }),
+  version: is.object({ Version: is.name }),
+});
 
 const SHAPES: readonly (readonly [call: RegExp, shape: is.Shape<unknown>])[] = [
-  [/^GET \/version$/, is.object({ Version: is.name })],
+  [/^GET \/version$/, is.object({ Version: is.name, ApiVersion: version, MinAPIVersion: version })],
+  [/^GET \/libpod\/info$/, PODMAN],
   [/^GET \/info$/, is.object({ OSType: is.name, Runtimes: is.optional(is.map(is.anything)) })],
   [/^GET \/networks\/[^/]+$/, is.object({ IPAM: is.optional(IPAM) })],
   [/^GET \/images\/.+\/json$/, is.object({ Id: is.id, RepoTags: names, RepoDigests: names })],

@@ -76,3 +76,12 @@ export const TASK_OPTIONS = {
 
 export type DockerTask = Options<typeof TASK_OPTIONS>;
 export type DockerMount = Options<typeof MOUNT>;
+
+/** What is run, by either driver. */
+export type ContainerTask = DockerTask & {
+  /** Where the engine is Podman: what its pulls are asked, and what Docker's options cannot say. */
+  readonly podman?: {
+    readonly pull: Readonly<Record<string, string | boolean>>;
+    readonly hostConfig: object;
+  };
+};

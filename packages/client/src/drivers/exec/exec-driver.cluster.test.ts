@@ -8,7 +8,7 @@ import { contextOf, silent } from "../../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "../driver.ts";
 import { ExecDriver } from "./exec-driver.ts";
 
-const driver = new ExecDriver(createClock(), silent);
+const driver = new ExecDriver({ clock: createClock(), logger: silent });
 let dir: string;
 let handles: TaskHandle[];
 

@@ -1,100 +1,128 @@
 // Runs a command of the host in a root, namespaces and control groups of its own. Needs root.
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import type { Clock, Logger } from "@steppe/model";
+import { chmodSync, chownSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { quote } from "@steppe/model";
+import { makeExecutableInside } from "../../inside-dir.ts";
+import { accountOf } from "../../users.ts";
+import { capabilitiesOf } from "../capabilities.ts";
+import { heldBy, inGroups, taskGroups } from "../cgroups.ts";
+import { DENIED_USERS, userCheck } from "../denied-users.ts";
 import {
   type Driver,
   DriverError,
   type DriverStanding,
+  type ExecProcess,
   type Filesystem,
   type HandleState,
   type TaskContext,
   type TaskHandle,
 } from "../driver.ts";
-import { OWN_ROOT } from "../environment.ts";
 import { execProcess } from "../exec-process.ts";
+import { resolverMounts } from "../name-files.ts";
 import { prepareOwnDirectories } from "../own-directories.ts";
-import { firstChild } from "../process-table.ts";
-import { type OptionTable, readOptions } from "../read-options.ts";
-import { recoverProcess, signalOf, startProcess } from "../supervised-process.ts";
-import { isUnified, type TaskGroups, taskGroups } from "./cgroups.ts";
-import { AS_USER_SCRIPT, CLEAN, ENVIRONMENT, environmentScript, HOST_PATHS, OWN_ROOT_SCRIPT } from "./own-root.ts";
+import { descendant } from "../process-table.ts";
+import { type Options, readOptions } from "../read-options.ts";
+import { type ProcessContext, recoverProcess, startProcess } from "../supervised-process.ts";
+import { CLEAN, ENTER, prepareRoot } from "./own-root.ts";
 
-const TASK_OPTIONS = {
-  command: "string",
+export const ISOLATED_PLUGIN = {
+  ...DENIED_USERS,
+  no_pivot_root: "bool",
+  default_pid_mode: "string",
+  default_ipc_mode: "string",
+  allow_caps: "strings",
+} as const;
+
+/** What tasks of `exec` and `java` have in common. */
+export const ISOLATED_TASK = {
   args: "strings",
   work_dir: "string",
+  pid_mode: "string",
+  ipc_mode: "string",
   cap_add: "strings",
   cap_drop: "strings",
-} as const satisfies OptionTable;
+} as const;
 
-/** Of the task's root, whoever it runs as. */
+const TASK_OPTIONS = { ...ISOLATED_TASK, command: "string" } as const;
+
 const DEFAULT_USER = "nobody";
-const CAPABILITIES =
-  "audit_write chown dac_override fowner fsetid kill mknod net_bind_service setfcap setgid setpcap setuid sys_chroot".split(
-    " ",
-  );
-
-/** Joins the control groups, then becomes the rest of the line. No file of the host stays open for the task. */
-const JOIN = 'n=$1; shift; while [ "$n" -gt 0 ]; do echo $$ >"$1"; shift; n=$((n - 1)); done; exec "$@" 9>&-';
-
-export interface IsolatedCommand {
-  readonly command: string;
-  readonly args: readonly string[];
-  readonly workDir: string;
-  readonly capAdd: readonly string[];
-  readonly capDrop: readonly string[];
-}
+/** Below the supervising shell come unshare, the first process, and then the command. */
+const COMMAND_DEPTH = 3;
 
 export class ExecDriver implements Driver {
   readonly name: string = "exec";
   readonly filesystem: Filesystem = "chroot";
-  readonly #parts: { readonly clock: Clock; readonly logger: Logger };
+  readonly #parts: ProcessContext;
+  readonly #plugin: Options<typeof ISOLATED_PLUGIN>;
+  readonly #checkUser: ReturnType<typeof userCheck>;
+  /** By task directory, the supervising shell of each task that runs. */
+  readonly #supervisors = new Map<string, number>();
 
-  constructor(clock: Clock, logger: Logger) {
-    this.#parts = { clock, logger };
+  constructor(parts: ProcessContext, plugin: Options<typeof ISOLATED_PLUGIN> = {}) {
+    this.#parts = parts;
+    this.#plugin = plugin;
+    this.#checkUser = userCheck(plugin);
+    for (const name of ["default_pid_mode", "default_ipc_mode"] as const) isPrivate(name, plugin[name]);
   }
 
   async start(context: TaskContext): Promise<TaskHandle> {
-    const { command = "", args = [], ...options } = readOptions(context.config, TASK_OPTIONS, "config");
+    const { command = "", ...options } = readOptions(context.config, TASK_OPTIONS, "config");
     if (command === "") throw new DriverError(`missing command for ${this.name} driver`, false);
-    const { work_dir: workDir = "/", cap_add: capAdd = [], cap_drop: capDrop = [] } = options;
-    return this.startIsolated(context, { command, args, workDir, capAdd, capDrop });
+    const found = ownCommand(command, context, options.work_dir ?? "/") ?? command;
+    return this.startIsolated(context, [found, ...(options.args ?? [])], options);
   }
 
-  async startIsolated(context: TaskContext, wanted: IsolatedCommand): Promise<TaskHandle> {
-    if (["root", "0"].includes(context.user))
-      throw new DriverError(`user "root" is not allowed for ${this.name}`, false);
+  async startIsolated(
+    context: TaskContext,
+    command: readonly string[],
+    options: Options<typeof ISOLATED_TASK>,
+  ): Promise<TaskHandle> {
+    const account = accountOf(context.user || DEFAULT_USER);
+    if (account.uid === 0) throw new DriverError(`user "root" is not allowed for ${this.name}`, false);
+    this.#checkUser(account);
+    const capabilities = capabilitiesOf(options.cap_add, options.cap_drop, this.#plugin.allow_caps);
+    const namespaces = (["pid", "ipc"] as const).flatMap((kind) =>
+      isPrivate(`${kind}_mode`, options[`${kind}_mode`] || this.#plugin[`default_${kind}_mode`]) ? `--${kind}` : [],
+    );
     prepareOwnDirectories(context);
-    const groups = groupsOf(context);
-    const line = [
-      "/bin/sh",
-      "-c",
-      JOIN,
-      "sh",
-      String(groups.joinFiles.length),
-      ...groups.joinFiles,
-      ...["/usr/bin/unshare", "--mount", "--pid", "--ipc", "--fork", "--kill-child=KILL"],
-      ...["/bin/sh", "-c", OWN_ROOT_SCRIPT, "steppe-task"],
-      ...rootArguments(context, wanted),
-      wanted.command,
-      ...wanted.args,
-    ];
-    rmSync(environmentFile(context), { force: true });
-    writeFileSync(environmentFile(context), environmentScript(context.env), { mode: 0o444 });
-    return limited(await startProcess(this.#parts, { ...context, env: CLEAN }, line), groups);
+    chownSync(context.taskDir, account.uid, account.gid);
+    // The task may change its user. Its root stays closed only where others can get to it on the host.
+    if ((statSync(dirname(context.taskDir)).mode & 0o001) === 0) chmodSync(context.taskDir, 0o755);
+    const groups = taskGroups(context);
+    const mounts = [...resolverMounts(context), ...context.mounts];
+    const line = inGroups(groups, [
+      // No file of the host stays open for the task.
+      ...["/bin/sh", "-c", 'exec "$@" 9>&-', "sh"],
+      ...["/usr/bin/unshare", "--mount", "--propagation=slave", ...namespaces, "--fork", "--kill-child=KILL"],
+      ...prepareRoot({ ...context, mounts }, { account, capabilities, workDir: options.work_dir ?? "/" }),
+      ...command,
+    ]);
+    const handle = await startProcess(this.#parts, { ...context, env: CLEAN }, line, { depth: COMMAND_DEPTH });
+    return heldBy(groups, this.#remember(context, handle), this.#parts.clock);
   }
 
   async recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined> {
-    const handle = recoverProcess(this.#parts, context, state);
-    return handle === undefined ? undefined : limited(handle, groupsOf(context));
+    const handle = recoverProcess(this.#parts, context, { ...state, depth: COMMAND_DEPTH });
+    return handle && heldBy(taskGroups(context), this.#remember(context, handle), this.#parts.clock);
   }
 
-  exec(context: TaskContext, command: readonly string[], tty: boolean): ReturnType<typeof execProcess> {
-    const pid = firstProcess(groupsOf(context));
-    const enter = ["--target", String(pid), "--mount", "--pid", "--ipc", "--net", "--root", "--wd", "--"];
-    const as = ["/bin/sh", "-c", AS_USER_SCRIPT, "sh", context.user || DEFAULT_USER];
-    return execProcess({ ...context, env: CLEAN }, "/usr/bin/nsenter", [...enter, ...as, ...command], tty);
+  #remember({ taskDir }: TaskContext, handle: TaskHandle): TaskHandle {
+    this.#supervisors.set(taskDir, Number(handle.state.pid));
+    void handle.exited.then(() => this.#supervisors.delete(taskDir));
+    return handle;
+  }
+
+  exec(context: TaskContext, command: readonly string[], tty: boolean): ExecProcess {
+    const supervisor = this.#supervisors.get(context.taskDir);
+    const first = supervisor === undefined ? undefined : descendant(supervisor, COMMAND_DEPTH - 1);
+    if (first === undefined) throw new DriverError("Task not running", false);
+    const [name = "", ...rest] = command;
+    const [program = "", ...args] = inGroups(taskGroups(context), [
+      ...["/usr/bin/nsenter", "--target", String(first), "--mount", "--pid", "--ipc", "--net", "--root", "--wd", "--"],
+      ...["/bin/sh", "-c", ENTER, "sh", context.user || DEFAULT_USER],
+      ...[(name.includes("/") && ownCommand(name, context, "/")) || name, ...rest],
+    ]);
+    return execProcess({ ...context, env: CLEAN }, program, args, tty);
   }
 
   watch(tell: (standing: DriverStanding) => void): void {
@@ -104,88 +132,17 @@ export class ExecDriver implements Driver {
   }
 }
 
-function rootArguments(context: TaskContext, { workDir, capAdd, capDrop }: IsolatedCommand): string[] {
-  const { sharedDir, taskDir, supervisorDir, taskName } = context;
-  const mounts = [
-    [sharedDir, OWN_ROOT.NOMAD_ALLOC_DIR, "rw"],
-    [join(taskDir, "local"), OWN_ROOT.NOMAD_TASK_DIR, "rw"],
-    [join(taskDir, "secrets"), OWN_ROOT.NOMAD_SECRETS_DIR, "rw"],
-    [join(taskDir, "tmp"), "/tmp", "rw"],
-    [environmentFile(context), ENVIRONMENT, "ro"],
-    ...context.mounts.map(({ hostPath, taskPath, readOnly }) => [hostPath, taskPath, readOnly ? "ro" : "rw"]),
-  ];
-  return [
-    join(supervisorDir, `${taskName}.root`),
-    context.user || DEFAULT_USER,
-    String(HOST_PATHS.length),
-    ...HOST_PATHS,
-    String(mounts.length),
-    ...mounts.flat(),
-    workDir,
-    capabilities(capAdd, capDrop),
-  ];
+function isPrivate(option: string, mode = "private"): boolean {
+  if (mode === "private" || mode === "host") return mode === "private";
+  throw new DriverError(`${option} must be "private" or "host", not ${quote(mode)}`, false);
 }
 
-/** Nobody but root comes as far on the host; in the root the task's user reads it. */
-function environmentFile({ supervisorDir, taskName }: TaskContext): string {
-  return join(supervisorDir, `${taskName}.env`);
-}
-
-/** As setpriv wants them: none but these. Throws `DriverError` for one that tasks may not have. */
-function capabilities(added: readonly string[], dropped: readonly string[]): string {
-  const plain = (names: readonly string[]) => names.map((name) => name.toLowerCase().replace(/^cap_/, ""));
-  const denied = plain(added).filter((name) => !CAPABILITIES.includes(name));
-  if (denied.length > 0) {
-    throw new DriverError(`driver does not allow the following capabilities: ${denied.join(", ")}`, false);
-  }
-  const without = plain(dropped);
-  const kept = without.includes("all") ? [] : CAPABILITIES.filter((name) => !without.includes(name));
-  return ["-all", ...new Set([...kept, ...plain(added)])]
-    .map((name) => (name === "-all" ? name : `+${name}`))
-    .join(",");
-}
-
-function groupsOf(context: TaskContext): TaskGroups {
-  try {
-    return taskGroups(context);
-  } catch (error) {
-    const version = isUnified() ? 2 : 1;
-    const message = `cannot limit the task by control groups (version ${version}): ${(error as Error).message}`;
-    throw new DriverError(message, false, { cause: error });
-  }
-}
-
-function limited(handle: TaskHandle, groups: TaskGroups): TaskHandle {
-  const exited = handle.exited.then((result) =>
-    groups.ranOutOfMemory() ? { ...result, message: "OOM Killed", oomKilled: true } : result,
+/** The command among the task's own files, made executable, as the task sees it. */
+function ownCommand(command: string, { taskDir, sharedDir }: TaskContext, workDir: string): string | undefined {
+  const written = command.includes("/") ? [resolve(workDir, command)] : [];
+  return [...written, join("/local", command), join("/", command)].find((path) =>
+    path.startsWith("/alloc/")
+      ? makeExecutableInside(sharedDir, join(sharedDir, path.slice("/alloc".length)))
+      : makeExecutableInside(taskDir, join(taskDir, path)),
   );
-  return {
-    ...handle,
-    exited,
-    signal: (name) => {
-      const signal = signalOf(name);
-      const command = firstChild(firstProcess(groups));
-      if (command !== undefined) process.kill(command, signal);
-    },
-    discard: () => {
-      handle.discard?.();
-      try {
-        groups.remove();
-      } catch {
-        // A process is still ending: the next start of the task takes the group as it is.
-      }
-    },
-  };
-}
-
-/** The one that is the task's first in its own namespace. */
-function firstProcess({ joinFiles: [file = ""] }: TaskGroups): number {
-  const pids = readFileSync(file, "utf8").trim().split("\n");
-  const inner = pids.find((pid) => /^NSpid:\s+\d+\s+1$/m.test(statusOf(pid)));
-  if (inner === undefined) throw new DriverError("Task not running", false);
-  return Number(inner);
-}
-
-function statusOf(pid: string): string {
-  return readdirSync("/proc").includes(pid) ? readFileSync(`/proc/${pid}/status`, "utf8") : "";
 }

@@ -6,19 +6,16 @@ import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { readIfThere } from "../../durable-files.ts";
 import { DriverError, type DriverStanding, type TaskContext, type TaskHandle } from "../driver.ts";
-import { type OptionTable, readOptions } from "../read-options.ts";
-import { ExecDriver } from "./exec-driver.ts";
+import { readOptions } from "../read-options.ts";
+import { ExecDriver, ISOLATED_TASK } from "./exec-driver.ts";
 
 const TASK_OPTIONS = {
+  ...ISOLATED_TASK,
   class: "string",
   class_path: "string",
   jar_path: "string",
   jvm_options: "strings",
-  args: "strings",
-  work_dir: "string",
-  cap_add: "strings",
-  cap_drop: "strings",
-} as const satisfies OptionTable;
+} as const;
 
 export class JavaDriver extends ExecDriver {
   override readonly name = "java";
@@ -34,8 +31,9 @@ export class JavaDriver extends ExecDriver {
       ...(main === undefined ? [] : [main]),
       ...args,
     ];
-    const { work_dir: workDir = "/", cap_add: capAdd = [], cap_drop: capDrop = [] } = options;
-    return this.startIsolated(context, { command: "java", args: line, workDir, capAdd, capDrop });
+    // With `-jar` Java ignores `-cp`, but programs still read the variable.
+    const env = path === undefined ? context.env : { ...context.env, CLASSPATH: path };
+    return this.startIsolated({ ...context, env }, ["java", ...line], options);
   }
 
   override watch(tell: (standing: DriverStanding) => void): void {

@@ -51,6 +51,44 @@ export function formatGoTime(layout: string, wallNs: number): string {
   return text;
 }
 
+/** The parts of a layout that are read: what each matches, and which field of a time it is. */
+const READ_PARTS: readonly (readonly [part: string, pattern: string, field: string])[] = [
+  ["January|Jan", "[A-Z][a-z]+", "month"],
+  ["Monday|Mon|MST", "[A-Za-z]+", "ignored"],
+  ["2006", "\\d{4}", "year"],
+  ["[Z-]07:?00", "Z|[+-]\\d\\d:?\\d\\d", "zone"],
+  ["15", "\\d\\d?", "hour"],
+  ["0?1", "\\d\\d?", "month"],
+  ["[0_]?2", " ?\\d\\d?", "day"],
+  ["0?4", "\\d\\d?", "minute"],
+  ["0?5(?:\\.[09]+)?", "\\d\\d?(?:\\.\\d+)?", "second"],
+];
+
+/** Unix nanoseconds. Throws for a text that does not have the layout. */
+export function parseGoTime(layout: string, text: string): number {
+  const fields: string[] = [];
+  const anyPart = new RegExp(`${READ_PARTS.map(([part]) => `(${part})`).join("|")}|\\W`, "g");
+  const pattern = layout.replace(anyPart, (mark, ...groups: unknown[]) => {
+    const [, source, field] = READ_PARTS.find((_, n) => groups[n] !== undefined) ?? [];
+    if (field === undefined) return `\\${mark}`;
+    fields.push(field);
+    return `(${source})`;
+  });
+  const found = new RegExp(`^${pattern}$`).exec(text)?.slice(1);
+  if (found === undefined) throw new Error(`cannot parse ${JSON.stringify(text)} as ${JSON.stringify(layout)}`);
+  const at = (field: string, otherwise: string) => found[fields.indexOf(field)] ?? otherwise;
+  const month =
+    Number(at("month", "1")) - 1 ||
+    Math.max(
+      0,
+      MONTHS.findIndex((it) => it.startsWith(at("month", ""))),
+    );
+  const [, sign = "", hours = "0", minutes = "0"] = /([+-])(\d\d):?(\d\d)/.exec(at("zone", "")) ?? [];
+  const minute = Number(at("minute", "0")) - Number(`${sign}${Number(hours) * 60 + Number(minutes)}`);
+  const wholeMs = Date.UTC(Number(at("year", "1970")), month, Number(at("day", "1")), Number(at("hour", "0")), minute);
+  return wholeMs * 1e6 + Number(at("second", "0")) * 1e9;
+}
+
 function partAt(layout: string, at: number, date: Date): readonly [string, string] | undefined {
   for (const [pattern, value] of PARTS) {
     pattern.lastIndex = at;

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { formatGoTime } from "./dates.ts";
 import { MATH_FUNCTIONS, TEXT_FUNCTIONS, timeFunctions, VALUE_FUNCTIONS } from "./general.ts";
 import { type Interfaces, sockaddrFunction } from "./sockaddr.ts";
-import { sprigFunctions } from "./sprig.ts";
+import { sprigFunctions } from "./sprig/sprig.ts";
 
 /** 2026-03-05 14:07:09.12 UTC. */
 const wallNs = Date.UTC(2026, 2, 5, 14, 7, 9, 120) * 1e6;
@@ -37,9 +37,9 @@ test.each([
 
 test.each([
   ['(parseJSON "{\\"a\\":{\\"b\\":[1,2.5]}}").a.b', "[1 2.5]"],
-  ['(parseYAML "a: 1\\nb: [x, y]").b', "[x y]"],
+  ['(parseYAML "a: 1\\nb: [x, y]").b', "[x true]"],
   ['parseJSON "{\\"b\\":\\"<1>\\",\\"a\\":null}" | toJSON', '{"a":null,"b":"\\u003c1\\u003e"}'],
-  ['parseJSON "{\\"b\\":1,\\"a\\":[2]}" | toYAML', "a:\n  - 2\nb: 1"],
+  ['parseJSON "{\\"b\\":1,\\"a\\":[2]}" | toYAML', "a:\n- 2\nb: 1"],
   ['explodeMap (parseJSON "{\\"a/b\\":\\"1\\",\\"a/c\\":\\"2\\"}")', "map[a:map[b:1 c:2]]"],
   ['if (split "," "a,b" | contains "b") }}yes{{ end', "yes"],
   ["range loop 2 4 }}{{ . }};{{ end", "2;3;"],

@@ -1,32 +1,50 @@
 // The functions of consul-template that work on their arguments alone.
-import { createHash, createHmac } from "node:crypto";
+import { createHmac, hash } from "node:crypto";
 import { compileRegexp, type Regexp } from "@steppe/model";
-import { compare, type Functions, goString, isEqual, kindOf, sortedEntries } from "@steppe/template";
+import {
+  bytesOf,
+  compare,
+  type Functions,
+  goString,
+  isEqual,
+  isTrue,
+  kindOf,
+  sortedEntries,
+  textOfBytes,
+} from "@steppe/template";
 import { floatOf, listOf, mapOf, textOf, wholeOf } from "./arguments.ts";
 import { formatGoTime, RFC3339 } from "./dates.ts";
-import { fromJson, fromYaml, toJson, toYaml } from "./json.ts";
+import { fromJson, fromYaml, toJson, toToml, toYaml } from "./json.ts";
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
 export function fromBase64(text: string): string {
   const joined = text.replace(/[\r\n]/g, "");
   if (!BASE64.test(joined)) throw new Error("illegal base64 data");
-  return Buffer.from(joined, "base64").toString();
+  return textOfBytes(Buffer.from(joined, "base64"));
 }
+
+const bytes = (text: unknown): Buffer => bytesOf(textOf(text));
+/** Between the standard alphabet and that of URLs, either way. */
+const swapAlphabet = (text: string): string => text.replace(/[-_+/]/g, (it) => "+/-_"["-_+/".indexOf(it)] ?? it);
 
 export const TEXT_FUNCTIONS: Functions = {
   base64Decode: (text) => fromBase64(textOf(text)),
-  base64Encode: (text) => Buffer.from(textOf(text)).toString("base64"),
-  base64URLDecode: (text) => Buffer.from(textOf(text), "base64url").toString(),
-  base64URLEncode: (text) => Buffer.from(textOf(text)).toString("base64").replaceAll("+", "-").replaceAll("/", "_"),
-  hmacSHA256Hex: (message, key) => createHmac("sha256", textOf(key)).update(textOf(message)).digest("hex"),
+  base64Encode: (text) => bytes(text).toString("base64"),
+  base64URLDecode: (text) => {
+    // Go wants the padding, which tokens leave out.
+    const standard = swapAlphabet(textOf(text).replace(/[\r\n]/g, ""));
+    return fromBase64(standard.padEnd(Math.ceil(standard.length / 4) * 4, "="));
+  },
+  base64URLEncode: (text) => swapAlphabet(bytes(text).toString("base64")),
+  hmacSHA256Hex: (message, key) => createHmac("sha256", bytes(key)).update(bytes(message)).digest("hex"),
   indent: (spaces, text) => indented(Number(wholeOf(spaces)), textOf(text)),
   join: (separator, list) => listOf(list).map(goString).join(textOf(separator)),
-  md5sum: (text) => createHash("md5").update(textOf(text)).digest("hex"),
+  md5sum: (text) => hash("md5", bytes(text)),
   regexMatch: (pattern, text) => regexp(textOf(pattern)).matches(textOf(text)),
-  regexReplaceAll: (pattern, to, text) => replacedAll(textOf(pattern), textOf(to), textOf(text)),
-  replaceAll: (from, to, text) => textOf(text).replaceAll(textOf(from), () => textOf(to)),
-  sha256Hex: (text) => createHash("sha256").update(textOf(text)).digest("hex"),
+  regexReplaceAll: (pattern, to, text) => regexp(textOf(pattern)).replaceAll(textOf(text), textOf(to)),
+  replaceAll: replaced,
+  sha256Hex: (text) => hash("sha256", bytes(text)),
   split: (separator, text) => {
     const trimmed = textOf(text).trim();
     return trimmed === "" ? [] : trimmed.split(textOf(separator));
@@ -36,10 +54,10 @@ export const TEXT_FUNCTIONS: Functions = {
       textOf(text)
         .trim()
         .split(textOf(between))
-        .filter((pair) => pair !== "")
+        .filter((pair) => pair.includes(textOf(within)))
         .map((pair) => {
           const at = pair.indexOf(textOf(within));
-          return at < 0 ? [pair, ""] : [pair.slice(0, at), pair.slice(at + textOf(within).length)];
+          return [pair.slice(0, at), pair.slice(at + textOf(within).length)];
         }),
     ),
   toLower: (text) => textOf(text).toLowerCase(),
@@ -63,8 +81,8 @@ export const VALUE_FUNCTIONS: Functions = {
     const [from, to] = second === undefined ? [0n, wholeOf(first)] : [wholeOf(first), wholeOf(second)];
     return Array.from({ length: countOf(to - from) }, (_, i) => from + BigInt(i));
   },
-  mergeMap: (target, source) => new Map([...mapOf(source), ...mapOf(target)]),
-  mergeMapWithOverride: (target, source) => new Map([...mapOf(target), ...mapOf(source)]),
+  mergeMap: (target, source) => mergeInto(target, source, false),
+  mergeMapWithOverride: (target, source) => mergeInto(target, source, true),
   parseBool: (text) => {
     if (/^(1|t|T|true|TRUE|True)$/.test(textOf(text))) return true;
     if (/^(0|f|F|false|FALSE|False|)$/.test(textOf(text))) return false;
@@ -77,6 +95,7 @@ export const VALUE_FUNCTIONS: Functions = {
   parseYAML: (text) => fromYaml(textOf(text)),
   toJSON: (value) => toJson(value),
   toJSONPretty: (value) => toJson(value, "  "),
+  toTOML: toToml,
   toUnescapedJSON: (value) => toJson(value, "", false),
   toUnescapedJSONPretty: (value) => toJson(value, "  ", false),
   toYAML: toYaml,
@@ -156,30 +175,33 @@ export function countOf(count: bigint): number {
 
 export function indented(spaces: number, text: string): string {
   if (spaces < 0) throw new Error("indent value must be a positive integer");
-  return text.replace(/^(?=[^\n])/gm, " ".repeat(spaces));
+  return text.replace(/(?<=^|\n)(?=[^\n])/g, " ".repeat(spaces));
 }
 
-function regexp(pattern: string): Regexp {
+export function regexp(pattern: string): Regexp {
   const compiled = compileRegexp(pattern);
   if ("error" in compiled) throw new Error(compiled.error);
   return compiled;
 }
 
-/** The first so many; below 0, all. */
-export function matchesOf(pattern: string, text: string, most: number): string[] {
-  const limit = most < 0 ? Number.POSITIVE_INFINITY : most;
-  return regexp(pattern)
-    .find(text, limit)
-    .map(([whole]) => whole ?? "");
+export function replaced(from: unknown, to: unknown, text: unknown): string {
+  return textOf(text).replaceAll(textOf(from), () => textOf(to));
 }
 
-export function replacedAll(pattern: string, to: string, text: string): string {
-  return regexp(pattern).replaceAll(text, to);
+/** Changes `target`, and the maps in it. Without `overrides` only what it lacks or has empty is taken. */
+export function mergeInto(target: unknown, source: unknown, overrides: boolean): Map<string, unknown> {
+  const merged = mapOf(target) as Map<string, unknown>;
+  for (const [key, value] of mapOf(source)) {
+    const known = merged.get(key);
+    if (known instanceof Map && value instanceof Map) mergeInto(known, value, overrides);
+    else if (overrides || !isTrue(known)) merged.set(key, value);
+  }
+  return merged;
 }
 
 export function titled(text: string): string {
   return text.replace(
-    /(^|[^\p{L}\p{N}_'])(\p{Ll})/gu,
+    /(^|[^\p{L}\p{N}_])(\p{Ll})/gu,
     (_, before: string, letter: string) => before + letter.toUpperCase(),
   );
 }

@@ -5,6 +5,7 @@ import { own } from "@steppe/model";
 import { type Functions, parseTemplate } from "@steppe/template";
 import { isInNetwork } from "../../fingerprint/in-network.ts";
 import { listOf, textOf, wholeOf } from "./arguments.ts";
+import { regexp } from "./general.ts";
 
 /** An address of an interface, with its attributes by their names. */
 interface Address {
@@ -19,29 +20,31 @@ interface Address {
 
 export type Interfaces = NodeJS.Dict<NetworkInterfaceInfo[]>;
 
-const PRIVATE = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"];
+const RFC_1918 = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"];
+const RFC_6598 = ["100.64.0.0/10"];
+const PRIVATE = [...RFC_1918, ...RFC_6598, "fc00::/7"];
 /** Neither private nor reachable from elsewhere. */
-const SPECIAL = [
-  "0.0.0.0/8",
-  "100.64.0.0/10",
-  "127.0.0.0/8",
-  "169.254.0.0/16",
-  "192.0.2.0/24",
-  "198.18.0.0/15",
-  "::1/128",
-  "fe80::/10",
-];
+const SPECIAL = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "192.0.2.0/24", "198.18.0.0/15", "::1/128", "fe80::/10"];
+const RFCS = { 1918: RFC_1918, 4193: ["fc00::/7"], 6598: RFC_6598, 6890: [...PRIVATE, ...SPECIAL] };
 
 /** `defaultInterface`: the one that the machine's default route goes through. */
 export function sockaddrFunction(interfaces = networkInterfaces, defaultInterface = readDefaultInterface): Functions {
   return {
     sockaddr: (...words) => {
-      const source = words.length === 0 ? "GetPrivateIP" : words.map(textOf).join("");
-      return parseTemplate(`{{${source}}}`, { functions: functionsOf(addressesOf(interfaces()), defaultInterface()) })
-        .render(undefined)
-        .replace("<no value>", "");
+      const source = words.length === 0 ? "GetPrivateIP" : words.map(textOf).join(" ");
+      return renderAddressTemplate(`{{${source}}}`, interfaces(), defaultInterface());
     },
   };
+}
+
+/** Also for the addresses of an agent's configuration. Throws `TemplateError`. */
+export function renderAddressTemplate(
+  source: string,
+  interfaces: Interfaces = networkInterfaces(),
+  defaultInterface: string | undefined = readDefaultInterface(),
+): string {
+  const functions = functionsOf(addressesOf(interfaces), defaultInterface);
+  return parseTemplate(source, { functions }).render(undefined).replace("<no value>", "");
 }
 
 function functionsOf(all: readonly Address[], defaultName: string | undefined): Functions {
@@ -53,7 +56,11 @@ function functionsOf(all: readonly Address[], defaultName: string | undefined): 
     usable.filter((it) => isInNetwork(it.address, PRIVATE)),
     usable.filter((it) => !isInNetwork(it.address, PRIVATE)),
   ];
-  const named = (name: unknown) => all.filter((it) => it.name === textOf(name));
+  const named = (name: unknown) =>
+    sorted(
+      all.filter((it) => matches(it, "name", `^(?:${textOf(name)})$`)),
+      "type",
+    );
   const joined = (addresses: readonly Address[]) => addresses.map(({ address }) => address).join(" ");
   return {
     GetAllInterfaces: () => all,
@@ -75,7 +82,7 @@ function functionsOf(all: readonly Address[], defaultName: string | undefined): 
         .join(textOf(separator)),
     limit: (most, list) => listOf(list).slice(0, Number(wholeOf(most))),
     offset: (from, list) => listOf(list).slice(Number(wholeOf(from))),
-    sort: (by, list) => sorted(addressesIn(list), textOf(by)),
+    sort: (by, list) => sorted(addressesIn(list), textOf(by), ofDefault),
     unique: (by, list) => {
       const keyOf = (it: Address) => attributeOf(it, textOf(by));
       return addressesIn(list).filter((it, i, rest) => rest.findIndex((other) => keyOf(other) === keyOf(it)) === i);
@@ -94,28 +101,44 @@ function attributeOf(of: unknown, name: string): string {
   return value;
 }
 
-/** `network`: within it; `flags`: has them all, separated by `|`; the others are regular expressions in Go, mostly names here. */
+/** `network`: within it; `flags`: has them all, separated by `|`; `name` and `address`: regular expressions. */
 function matches(it: Address, by: string, value: string): boolean {
   switch (by) {
     case "network":
       return value.split("|").some((network) => isInNetwork(it.address, [network]));
+    case "flag":
     case "flags":
-      return value.split("|").every((flag) => it.flags.split("|").includes(flag));
+      return value.split("|").every((flag) => flagsOf(it).includes(flag.trim()));
     case "rfc":
-      return isInNetwork(it.address, value === "6890" ? [...PRIVATE, ...SPECIAL] : value === "1918" ? PRIVATE : []);
+      return value.split("|").some((rfc) => isInNetwork(it.address, own(RFCS, rfc) ?? []));
     case "type":
-      return value === "IP" || it.type.toLowerCase() === value.toLowerCase();
+      return value
+        .toLowerCase()
+        .split("|")
+        .some((type) => type === "ip" || it.type.toLowerCase() === type);
+    case "name":
+    case "address":
+      return regexp(value).matches(attributeOf(it, by));
     default:
       return value.split("|").includes(attributeOf(it, by));
   }
 }
 
-function sorted(list: readonly Address[], by: string): readonly Address[] {
+function flagsOf({ flags, address }: Address): string[] {
+  if (isInNetwork(address, ["169.254.0.0/16", "fe80::/10"])) return [...flags.split("|"), "link-local unicast"];
+  return flags.includes("loopback") ? flags.split("|") : [...flags.split("|"), "forwardable", "global unicast"];
+}
+
+function sorted(list: readonly Address[], by: string, ofDefault: readonly Address[] = []): readonly Address[] {
+  const keyOf = (it: Address, name: string) => {
+    if (name === "default") return String(Number(!ofDefault.includes(it)));
+    return name === "private" ? String(Number(!isInNetwork(it.address, PRIVATE))) : attributeOf(it, name);
+  };
   const keys = by.split(",").map((key) => key.trim());
   return list.toSorted((a, b) => {
     for (const key of keys) {
       const name = key.replace(/^[+-]/, "");
-      const order = attributeOf(a, name).localeCompare(attributeOf(b, name), "en", { numeric: true });
+      const order = keyOf(a, name).localeCompare(keyOf(b, name), "en", { numeric: true });
       if (order !== 0) return key.startsWith("-") ? -order : order;
     }
     return 0;

@@ -29,7 +29,7 @@ export const group = (): BlockSchema => ({
     update: one("Update", policies.update),
     migrate: one("Migrate", policies.migrate),
     network: list("Networks", network),
-    scaling: one("Scaling", policies.scaling),
+    scaling: one("Scaling", () => ({ ...policies.scaling(), finish: (fields) => ({ Type: "horizontal", ...fields }) })),
     consul: one("Consul", consul),
     vault: one("vault", vault),
     secret: named("secrets", secret),

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { contextOf } from "../../testing/fixtures.ts";
+import { contextOf } from "../testing/fixtures.ts";
 import { taskGroups } from "./cgroups.ts";
 
 let root: string;

@@ -1,0 +1,163 @@
+// Dynamic host volumes. A write is a call to the volume's node, which makes the change and registers again.
+import { hash } from "node:crypto";
+import { deriveId, fromJson, orderBy, quote, SteppeError, toJson } from "@steppe/model";
+import {
+  type HostVolume,
+  type HostVolumeWriteRequest,
+  type HostVolumeWriteResponse,
+  QueryOptions,
+} from "@steppe/proto";
+import { namespaceOf } from "@steppe/server";
+import { HOST_VOLUMES_LOG_VERSION } from "@steppe/state";
+import { type AccessRule, may, requireIn } from "../access/rules.ts";
+import type { WriteCall } from "../calls.ts";
+import type { Binding } from "../http/binding.ts";
+import { boolParam, textParam } from "../http/params.ts";
+import { fields, one, rows } from "../http/replies.ts";
+import { requiredBody } from "../http/target.ts";
+import { AllocationRow } from "../lists/stubs.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
+import { admitVolume } from "../volumes/admit.ts";
+import { allVolumes, findVolume, usersOf } from "../volumes/find.ts";
+
+export const hostVolumes: Methods<"hostVolumes"> = {
+  list: {
+    kind: "list",
+    summary: "List dynamic host volumes. There are no CSI volumes",
+    access: (access, request, view) =>
+      request.Type === "host" ? may("host-volume-read")(access, request, view) : undefined,
+    rows: "Volumes",
+    paging: { filter: "HostVolume", order: orderBy("Namespace", "ID") },
+    merged: true,
+    fromCopy: true,
+    http: {
+      route: "GET /v1/volumes",
+      params: {
+        Type: ["type", textParam, "`host`; any other type has no volumes."],
+        NodeID: ["node_id", textParam, "Only those of this node."],
+        NodePool: ["node_pool", textParam, "Only those in this pool."],
+      },
+      reply: rows("Volumes", "HostVolumeStub"),
+    },
+    handle({ Type, NodeID, NodePool }, call) {
+      const isAsked = call.isAsked("host-volume-read");
+      const where = (it: HostVolume) =>
+        (isAsked(it) || isAsked({ ...it, ID: it.Name })) &&
+        it.NodeID === (NodeID || it.NodeID) &&
+        it.NodePool === (NodePool || it.NodePool);
+      return call.listTable("nodes", (view, page) => page(Type === "host" ? allVolumes(view) : [], { where }));
+    },
+  },
+
+  get: {
+    kind: "read",
+    summary: "Read a dynamic host volume, with the allocations that use it",
+    access: may("host-volume-read"),
+    merged: false,
+    fromCopy: true,
+    http: { route: "GET /v1/volume/host/{id}", id: "ID", reply: one("Volume", "volume not found", "HostVolume") },
+    handle: ({ ID }, call) =>
+      call.readTables(["nodes", "allocations"], (view) => {
+        const volume = findVolume(view, call.namespace, ID);
+        return {
+          Volume: volume && { ...volume, Allocations: usersOf(view, volume).map((it) => new AllocationRow(view, it)) },
+        };
+      }),
+  },
+
+  create: {
+    kind: "write",
+    summary: "Create or update a dynamic host volume by a plugin",
+    access: ofVolume("host-volume-create"),
+    queueable: false,
+    authoritative: false,
+    http: writeBinding("create"),
+    handle: (request, call, region) => write("create", request, call, region),
+  },
+
+  register: {
+    kind: "write",
+    summary: "Register a folder of a node as a dynamic host volume",
+    access: ofVolume("host-volume-register"),
+    queueable: false,
+    authoritative: false,
+    http: writeBinding("register"),
+    handle: (request, call, region) => write("register", request, call, region),
+  },
+
+  delete: {
+    kind: "write",
+    summary: "Delete a dynamic host volume that no allocation uses",
+    access: may("host-volume-delete"),
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "DELETE /v1/volume/host/{id}",
+      id: "ID",
+      params: {
+        Force: ["force", boolParam, "Accepted, but a volume goes only with its node's help or with its node."],
+      },
+      reply: fields("Index"),
+    },
+    async handle({ ID }, call, region) {
+      await call.catchUp();
+      const volume = findVolume(call.view, call.namespace, ID);
+      if (volume === undefined) throw new SteppeError("refused", `no such volume: ${ID}`);
+      const users = usersOf(call.view, volume).map((it) => it.ID);
+      if (users.length > 0)
+        throw new SteppeError("refused", `volume ${ID} in use by allocations: [${users.join(" ")}]`);
+      if (volume.State !== "ready") {
+        const remedy = "start it again, or purge it to forget its volumes";
+        throw new SteppeError("refused", `the volume's node ${quote(volume.NodeID)} is down: ${remedy}`);
+      }
+      return { Index: await callNode("delete", volume, call, region) };
+    },
+  },
+};
+
+function ofVolume(capability: string): AccessRule<HostVolumeWriteRequest> {
+  return (access, { Volume, Write }) => requireIn(access, Volume?.Namespace || namespaceOf(Write), [capability]);
+}
+
+function writeBinding(action: string): Binding<HostVolumeWriteRequest, HostVolumeWriteResponse> {
+  return {
+    route: `PUT|POST /v1/volume/host/${action}`,
+    body: "HostVolumeWriteRequest",
+    request: async (http) => ({
+      Volume: fromJson<HostVolumeWriteRequest>("HostVolumeWriteRequest", await requiredBody(http)).Volume,
+    }),
+    reply: (response) => toJson("HostVolumeWriteResponse", response),
+  };
+}
+
+async function write(
+  action: "create" | "register",
+  { Volume: given, Write }: HostVolumeWriteRequest,
+  call: WriteCall,
+  region: Region,
+): Promise<HostVolumeWriteResponse> {
+  if (given === undefined) throw new SteppeError("refused", "missing volume definition");
+  await call.catchUp();
+  const { view } = call;
+  if (view.logVersion < HOST_VOLUMES_LOG_VERSION) {
+    throw new SteppeError("refused", "dynamic host volumes need all servers and workers of the region upgraded");
+  }
+  // A request that is sent again then finds the volume that it made.
+  const newId = deriveId(hash("sha256", Write?.RequestID || region.random.id(), "buffer"), 0);
+  const stamp = { newId, now: region.clock.wallNs() };
+  const volume = admitVolume(action, { ...given, Namespace: given.Namespace || call.namespace }, view, stamp);
+  const Index = await callNode(action, volume, call, region);
+  return { Volume: findVolume(view, volume.Namespace, volume.ID), Warnings: "", Index };
+}
+
+/** Resolves with an index at which the change shows. */
+async function callNode(action: string, volume: HostVolume, call: WriteCall, region: Region): Promise<number> {
+  const Query = QueryOptions.create({ ...call.options, Namespace: volume.Namespace });
+  const request = { Query, CallID: region.random.id(), NodeID: volume.NodeID, AllocID: "", Local: false };
+  const Arguments = toJson("HostVolume", volume);
+  // The answer has no frames: its end is the node's word that it is done.
+  for await (const _ of region.clientCalls.open({ ...request, Method: `volume.${action}`, Arguments }, call));
+  await call.catchUp();
+  return call.view.index;
+}

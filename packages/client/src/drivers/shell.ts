@@ -1,0 +1,29 @@
+// Passing a task's text through /bin/sh unchanged.
+import type { Variables } from "./interpolate.ts";
+
+export function shellQuote(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** A shell drops variables with other names, such as `a.b`. Programs take them. */
+export function isShellName(name: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(name);
+}
+
+export interface Launch {
+  readonly line: readonly string[];
+  readonly env: Variables;
+}
+
+/** Carries such variables through the shells before the command under other names. Arguments would show them in `ps`. */
+export function keepingAllVariables({ line, env }: Launch): Launch {
+  const dropped = Object.entries(env).filter(([name]) => !isShellName(name));
+  if (dropped.length === 0) return { line, env };
+  const carriers = dropped.map(([name, value], n) => [`STEPPE_CARRIED_${n}`, `${name}=${value}`] as const);
+  const unset = carriers.map(([name]) => `-u ${name}`).join(" ");
+  const set = carriers.map(([name]) => `"$${name}"`).join(" ");
+  return {
+    line: ["/bin/sh", "-c", `exec /usr/bin/env ${unset} -- ${set} "$@"`, "sh", ...line],
+    env: { ...env, ...Object.fromEntries(carriers) },
+  };
+}

@@ -1,0 +1,117 @@
+// The services of one allocation: their checks, their entries in Consul, and what the servers need to register them.
+import { type Clock, checkedService } from "@steppe/model";
+import type { AssignedAllocation, Node, ResolvedService, TaskGroup } from "@steppe/proto";
+import { AllocationChecks, type CheckStanding } from "../checks/allocation-checks.ts";
+import { driverPlace, nodeAddress, type PlacedService, plansOf, servicesIn } from "../checks/check-plan.ts";
+import type { NetworkProbe, Probe } from "../checks/probe.ts";
+import { probeScript } from "../checks/script-probe.ts";
+import { ConsulOffers } from "../consul/consul-offers.ts";
+import type { ConsulRegistry } from "../consul/registry.ts";
+import type { Driver, DriverNetwork, ExecProcess } from "../drivers/driver.ts";
+import type { Variables } from "../drivers/interpolate.ts";
+
+export interface ServicesParts {
+  readonly node: Node;
+  readonly drivers: ReadonlyMap<string, Driver>;
+  readonly probe: NetworkProbe;
+  readonly consul?: ConsulRegistry | undefined;
+  readonly clock: Clock;
+}
+
+/** The allocation, as its services see it. A task's name is empty for the group. */
+export interface ServiceOwner {
+  group(): TaskGroup;
+  assigned(): AssignedAllocation;
+  /** Inside the group's own network; empty: it has none. */
+  address(): string;
+  runs(task: string): boolean;
+  variables(task: string): Variables;
+  driverNetwork(task: string): DriverNetwork | undefined;
+  exec(task: string, command: readonly string[]): ExecProcess;
+  restart(task: string, reason: string): void;
+  /** As an event of the task, or of all. */
+  tell(task: string, message: string): void;
+  changed(): void;
+}
+
+export class AllocationServices {
+  readonly checks: AllocationChecks;
+  /** As of the last `follow`. */
+  resolved: ResolvedService[] = [];
+  readonly #owner: ServiceOwner;
+  readonly #parts: ServicesParts;
+  readonly #offers: ConsulOffers | undefined;
+
+  constructor(owner: ServiceOwner, parts: ServicesParts) {
+    this.#owner = owner;
+    this.#parts = parts;
+    const { ID: allocId, Name: allocName } = owner.assigned();
+    this.#offers = parts.consul && new ConsulOffers(allocId, parts.consul, owner);
+    this.checks = new AllocationChecks({
+      allocId,
+      allocName,
+      probe: this.#probe,
+      clock: parts.clock,
+      changed: () => owner.changed(),
+      restart: (task, reason) => owner.restart(task, reason),
+      answered: (plan, answer) => this.#offers?.answered(plan, answer),
+    });
+  }
+
+  /** To be called whenever the job or a task's state changes. */
+  follow(): void {
+    const owner = this.#owner;
+    const [group, assigned] = [owner.group(), owner.assigned()];
+    const placed = servicesIn(group, assigned, this.#parts.node, owner.variables, owner.driverNetwork);
+    const running = placed.filter(({ task }) => owner.runs(task));
+    this.resolved = running.flatMap((it) => (it.service.Provider === "nomad" && resolve(it)) || []);
+    this.#offers?.follow(group, assigned, owner.address(), placed, owner.runs);
+    const isChecked = ({ service }: PlacedService) => service.Provider === "nomad" || this.#offers !== undefined;
+    const plans = placed.filter(isChecked).flatMap(plansOf);
+    if (plans.length > 0 || !this.checks.isEmpty) this.checks.follow(plans, owner.runs);
+  }
+
+  /** What a rollout waits for. Consul has the last word on its own services, as it routes their traffic. */
+  standing(): CheckStanding[] {
+    const own = this.checks.standing(
+      ({ provider, serviceKey }) => provider === "nomad" || !this.#offers?.has(serviceKey),
+    );
+    return [...own, ...(this.#offers?.standing() ?? [])];
+  }
+
+  /** Consul is asked often only while a verdict is due. */
+  awaitHealth(isAwaited: boolean): void {
+    this.#offers?.watch(isAwaited);
+  }
+
+  close(): void {
+    this.awaitHealth(false);
+    this.checks.close();
+  }
+
+  readonly #probe: Probe = (question, timeoutMs, signal) => {
+    if (question.kind === "script") return probeScript(question, this.#owner.exec, timeoutMs, signal);
+    const { node, drivers, probe } = this.#parts;
+    const host = question.host || this.#owner.address() || nodeAddress(node);
+    // A relay accepts connections even when nothing listens behind it.
+    const isOfNode = this.#owner.assigned().Claims?.HostIPs.includes(host);
+    const target = isOfNode ? drivers.get("docker")?.relayTarget?.(question.port) : undefined;
+    return probe({ ...question, host, ...target }, timeoutMs, signal);
+  };
+}
+
+/** Undefined where the job says it all. */
+function resolve(placed: PlacedService): ResolvedService | undefined {
+  const { service, task, fill } = placed;
+  const { Name, Tags, CanaryTags, Address } = service;
+  const ofDriver = driverPlace(placed, service.AddressMode, service.PortLabel);
+  if (ofDriver === undefined && ![Name, Address, ...Tags, ...CanaryTags].some((it) => it.includes("${"))) return;
+  return {
+    Key: checkedService(task, service),
+    Name: fill(Name),
+    Tags: Tags.map(fill),
+    CanaryTags: CanaryTags.map(fill),
+    Address: ofDriver?.host ?? fill(Address),
+    Port: ofDriver?.port ?? 0,
+  };
+}

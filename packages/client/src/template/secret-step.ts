@@ -1,0 +1,96 @@
+// A task's `secret` blocks: read once before its first start, and then known as `${secret.NAME.KEY}`.
+import { execFile } from "node:child_process";
+import { basename, join } from "node:path";
+import { promisify } from "node:util";
+import { quote } from "@steppe/model";
+import type { Secret } from "@steppe/proto";
+import { goString } from "@steppe/template";
+import { interpolate, type Variables } from "../drivers/interpolate.ts";
+import { excerpt, parseJson } from "../http-reply.ts";
+import type { Query } from "../query.ts";
+import * as is from "../shape.ts";
+import * as happen from "../task/events.ts";
+import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
+import { SecretQueries } from "../vault/secret-queries.ts";
+import { Answers } from "./answers.ts";
+import { fromPlain } from "./functions/json.ts";
+import { Queries } from "./queries.ts";
+import type { TemplateStepParts } from "./template-step.ts";
+
+const PLUGIN_TIMEOUT_MS = 10_000;
+const PLUGIN_REPLY = is.object({ result: is.optional(is.map(is.string)), error: is.optional(is.string) });
+
+type Items = Readonly<Record<string, unknown>>;
+
+/** `pluginDir`: holds `secrets/PROVIDER` for providers other than nomad and vault. */
+export function secretStep(parts: TemplateStepParts, pluginDir: string): PrestartStep {
+  const secrets: Record<string, string> = {};
+  const waiting = [...parts.task.Secrets];
+  return {
+    name: "secret",
+    run: async (request) => {
+      for (const secret of [...waiting]) {
+        const items = await itemsOf(secret, parts, pluginDir, request, { ...request.context.variables, ...secrets });
+        if (request.signal.aborted) break;
+        for (const [key, value] of Object.entries(items))
+          secrets[`secret.${secret.Name}.${key}`] = goString(fromPlain(value, true));
+        waiting.shift();
+      }
+      return { secrets };
+    },
+  };
+}
+
+async function itemsOf(
+  { Provider, Path, Config = {}, Env }: Secret,
+  parts: TemplateStepParts,
+  pluginDir: string,
+  request: PrestartRequest,
+  known: Variables,
+): Promise<Items> {
+  if (Provider === "nomad") {
+    const variable = new Queries(parts).variable(`${Path}@${Config.namespace ?? parts.namespace}`);
+    return (await untilThere(variable, parts, request))?.Items ?? {};
+  }
+  if (Provider === "vault") {
+    if (parts.vault === undefined) throw new Error("the provider vault needs a Vault in the node's configuration");
+    const { data } = (await untilThere(new SecretQueries(parts.vault, parts.clock).read(Path), parts, request)) ?? {};
+    return ((Config.engine === "kv_v2" ? data?.data : data) ?? {}) as Items;
+  }
+  const asked = Object.entries(Env).map(([name, value]) => [name, interpolate(value, known)]);
+  const ofJob = { NOMAD_NAMESPACE: parts.namespace, NOMAD_JOB_ID: known.NOMAD_JOB_ID };
+  const env = { ...Object.fromEntries(asked), ...ofJob, CPI_OPERATION: "fetch" };
+  const program = join(pluginDir, "secrets", basename(Provider));
+  const { stdout } = await promisify(execFile)(program, ["fetch", Path], { env, timeout: PLUGIN_TIMEOUT_MS });
+  const { result, error } = PLUGIN_REPLY(parseJson(stdout));
+  if (error) throw new Error(`the provider ${quote(Provider)} answered: ${excerpt(error)}`);
+  return result ?? {};
+}
+
+/** Undefined if the task is killed first. */
+async function untilThere<T>(
+  query: Query<T>,
+  parts: TemplateStepParts,
+  request: PrestartRequest,
+): Promise<T | undefined> {
+  const { signal, note } = request;
+  let changed = Promise.withResolvers<void>();
+  const wake = () => changed.resolve();
+  const answers = new Answers({ ...parts, changed: wake });
+  signal.addEventListener("abort", wake);
+  try {
+    answers.follow(new Map([[query.name, query]]), false);
+    for (let isTold = false; !signal.aborted; isTold = true) {
+      await changed.promise;
+      changed = Promise.withResolvers();
+      answers.throwIfRefused();
+      const value = answers.recall(query)?.value;
+      if (value !== undefined) return value;
+      if (!isTold) note(happen.templateWaits(answers.describe(query.name)));
+    }
+    return undefined;
+  } finally {
+    answers.close();
+    signal.removeEventListener("abort", wake);
+  }
+}

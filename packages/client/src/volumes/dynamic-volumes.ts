@@ -1,0 +1,110 @@
+// The dynamic host volumes of this node. Its file is their only record: the servers learn of them from its registration.
+import { existsSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
+import { type Logger, own, quote, SteppeError } from "@steppe/model";
+import { HostVolume, type Node } from "@steppe/proto";
+import { readIfThere, writeAtomic } from "../durable-files.ts";
+import { findVolumePlugins, type VolumeFolders, type VolumePlugin } from "./volume-plugins.ts";
+
+export type VolumeAction = "create" | "register" | "delete";
+
+const FORMAT = 1;
+
+interface Stored {
+  readonly volume: HostVolume;
+  /** Its plugin made it, and makes it again at each start of the agent: it may be a mount. */
+  readonly isCreated: boolean;
+}
+
+export class DynamicVolumes {
+  readonly #node: Node;
+  readonly #configured: Node["HostVolumes"];
+  readonly #file: string;
+  readonly #folders: VolumeFolders;
+  readonly #logger: Logger;
+  #plugins: ReadonlyMap<string, VolumePlugin> = new Map();
+  #stored: readonly Stored[];
+  /** IDs of those that could not be restored. They stay on record, and are not offered. */
+  readonly #broken = new Set<string>();
+  #changing: Promise<unknown> = Promise.resolve();
+
+  /** Writes the volumes and the plugins' attributes into `node`. Throws for a file of a later version. */
+  constructor(node: Node, stateDir: string, folders: VolumeFolders, logger: Logger) {
+    this.#node = node;
+    this.#configured = node.HostVolumes;
+    this.#file = join(stateDir, "host-volumes.json");
+    this.#folders = folders;
+    this.#logger = logger;
+    const { format = FORMAT, volumes = [] } = JSON.parse(readIfThere(this.#file) ?? "{}");
+    if (format > FORMAT) throw new Error(`${this.#file} has format ${format}; this version reads up to ${FORMAT}`);
+    this.#stored = volumes.map((it: Stored) => ({ ...it, volume: HostVolume.create(it.volume) }));
+  }
+
+  /** Before the node registers. */
+  async restore(): Promise<void> {
+    const logger = this.#logger;
+    this.#plugins = await findVolumePlugins(this.#folders, (plugin, err) =>
+      logger.warn({ plugin, err }, "not a host volume plugin"),
+    );
+    const versions = [...this.#plugins].map(([name, { version }]) => [`plugins.host_volume.${name}.version`, version]);
+    this.#node.Attributes = { ...this.#node.Attributes, ...Object.fromEntries(versions) };
+    for (const { volume } of this.#stored.filter(({ isCreated }) => isCreated)) {
+      try {
+        await this.#pluginOf(volume).create(volume);
+      } catch (err) {
+        logger.error({ volume: volume.ID, err }, "cannot restore a host volume; no allocation is placed on it");
+        this.#broken.add(volume.ID);
+      }
+    }
+    this.#publish();
+  }
+
+  /** One change at a time. Rejects with `refused`. */
+  change(action: VolumeAction, volume: HostVolume): Promise<void> {
+    const done = this.#changing.then(() => this.#change(action, volume));
+    this.#changing = done.catch(() => {});
+    return done.catch((cause: Error) => {
+      throw new SteppeError("refused", `cannot ${action} volume ${quote(volume.Name)}: ${cause.message}`, { cause });
+    });
+  }
+
+  async #change(action: VolumeAction, volume: HostVolume): Promise<void> {
+    const { ID, Name, Namespace, HostPath } = volume;
+    const before = this.#stored.find((it) => it.volume.ID === ID);
+    const others = this.#stored.filter((it) => it !== before);
+    if (!/^[\da-f-]{36}$/.test(ID) || (before && before.volume.Namespace !== Namespace)) throw new Error("invalid ID");
+    if (action === "delete") {
+      if (before?.isCreated) await this.#pluginOf(before.volume).delete(before.volume);
+      return this.#store(others);
+    }
+    if (own(this.#configured, Name) !== undefined || others.some((it) => it.volume.Name === Name)) {
+      throw new Error("its node has another volume of that name");
+    }
+    if (action === "register" && !(isAbsolute(HostPath) && existsSync(HostPath))) {
+      throw new Error(`its node has no path ${quote(HostPath)}`);
+    }
+    const made = action === "create" ? await this.#pluginOf(volume).create(volume) : {};
+    this.#broken.delete(ID);
+    this.#store([...others, { volume: { ...volume, ...made }, isCreated: action === "create" }]);
+  }
+
+  #pluginOf({ PluginID }: HostVolume): VolumePlugin {
+    const plugin = this.#plugins.get(PluginID);
+    if (plugin === undefined) throw new Error(`its node has no plugin ${quote(PluginID)}`);
+    return plugin;
+  }
+
+  #store(volumes: readonly Stored[]): void {
+    writeAtomic(this.#file, JSON.stringify({ format: FORMAT, volumes }), { sync: true });
+    this.#stored = volumes;
+    this.#publish();
+  }
+
+  #publish(): void {
+    const volumes = this.#stored.map(({ volume }) => volume);
+    const usable = volumes.filter(({ ID }) => !this.#broken.has(ID));
+    const offered = usable.map(({ ID, Name, HostPath }) => [Name, { ID, Name, Path: HostPath, ReadOnly: false }]);
+    this.#node.HostVolumes = { ...Object.fromEntries(offered), ...this.#configured };
+    this.#node.DynamicVolumes = volumes;
+  }
+}

@@ -1,0 +1,101 @@
+// What makes and removes dynamic host volumes: the built-in `mkdir`, or a program of the operator's, called as Nomad does.
+import { execFile } from "node:child_process";
+import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { quote } from "@steppe/model";
+import type { HostVolume } from "@steppe/proto";
+import { removeTree } from "@steppe/runtime/remove-tree";
+import { excerpt, parseJson } from "../http-reply.ts";
+import * as is from "../shape.ts";
+
+export interface VolumePlugin {
+  readonly version: string;
+  /** May be called again for a volume that exists. */
+  create(volume: HostVolume): Promise<Pick<HostVolume, "HostPath" | "CapacityBytes">>;
+  delete(volume: HostVolume): Promise<void>;
+}
+
+export interface VolumeFolders {
+  readonly volumesDir: string;
+  readonly pluginDir: string;
+}
+
+const FINGERPRINT_TIMEOUT_MS = 5000;
+const OPERATION_TIMEOUT_MS = 60_000;
+const FINGERPRINT = is.object({ version: is.name });
+const CREATED = is.object({ path: is.string, bytes: is.optional(is.count) });
+
+/** By name. `unusable` is told of each file that does not answer as a plugin. */
+export async function findVolumePlugins(
+  folders: VolumeFolders,
+  unusable: (name: string, error: unknown) => void,
+): Promise<Map<string, VolumePlugin>> {
+  const plugins = new Map([["mkdir", mkdirPlugin(folders.volumesDir)]]);
+  for (const name of existsSync(folders.pluginDir) ? readdirSync(folders.pluginDir) : []) {
+    await externalPlugin(name, folders).then(
+      (plugin) => plugins.set(name, plugin),
+      (error) => unusable(name, error),
+    );
+  }
+  return plugins;
+}
+
+function mkdirPlugin(volumesDir: string): VolumePlugin {
+  return {
+    version: "0.0.1",
+    async create({ ID, Parameters }) {
+      const { mode = "0700", uid = "-1", gid = "-1", ...others } = Parameters;
+      const [unknown] = Object.keys(others);
+      if (unknown !== undefined) throw new Error(`unknown mkdir parameter: ${quote(unknown)}`);
+      if (!/^0?[0-7]{3}$/.test(mode)) throw new Error(`mode must be octal, such as "0755", not ${quote(mode)}`);
+      if (![uid, gid].every((it) => /^(-1|\d+)$/.test(it))) throw new Error("uid and gid must be numbers");
+      const HostPath = join(volumesDir, ID);
+      // Its users may have changed owner and mode since.
+      if (mkdirSync(HostPath, { recursive: true }) !== undefined) {
+        chmodSync(HostPath, Number.parseInt(mode, 8));
+        chownSync(HostPath, Number(uid), Number(gid));
+      }
+      return { HostPath, CapacityBytes: 0 };
+    },
+    delete: async ({ ID }) => void (await removeTree(join(volumesDir, ID))),
+  };
+}
+
+async function externalPlugin(name: string, { volumesDir, pluginDir }: VolumeFolders): Promise<VolumePlugin> {
+  const run = async (operation: string, env: object, timeout: number) => {
+    const options = { env: { DHV_OPERATION: operation, ...env }, timeout };
+    try {
+      return (await promisify(execFile)(join(pluginDir, name), [operation], options)).stdout;
+    } catch (cause) {
+      const { stdout = "", stderr = "", message } = cause as Error & { stdout?: string; stderr?: string };
+      throw new Error(`plugin ${quote(name)} failed: ${excerpt(stdout + stderr) || message}`, { cause });
+    }
+  };
+  const about = (volume: HostVolume) => ({
+    DHV_VOLUMES_DIR: volumesDir,
+    DHV_PLUGIN_DIR: pluginDir,
+    DHV_NODE_POOL: volume.NodePool,
+    DHV_NODE_ID: volume.NodeID,
+    DHV_NAMESPACE: volume.Namespace,
+    DHV_VOLUME_NAME: volume.Name,
+    DHV_VOLUME_ID: volume.ID,
+    DHV_PARAMETERS: JSON.stringify(volume.Parameters),
+  });
+  return {
+    version: FINGERPRINT(parseJson(await run("fingerprint", {}, FINGERPRINT_TIMEOUT_MS))).version,
+    async create(volume) {
+      mkdirSync(volumesDir, { recursive: true });
+      const sizes = {
+        DHV_CAPACITY_MIN_BYTES: String(volume.RequestedCapacityMinBytes),
+        DHV_CAPACITY_MAX_BYTES: String(volume.RequestedCapacityMaxBytes),
+      };
+      const { path, bytes } = CREATED(
+        parseJson(await run("create", { ...about(volume), ...sizes }, OPERATION_TIMEOUT_MS)),
+      );
+      return { HostPath: path, CapacityBytes: bytes ?? 0 };
+    },
+    delete: async (volume) =>
+      void (await run("delete", { ...about(volume), DHV_CREATED_PATH: volume.HostPath }, OPERATION_TIMEOUT_MS)),
+  };
+}
