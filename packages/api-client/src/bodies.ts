@@ -25,6 +25,7 @@ export type AllocMetric = Json<proto.AllocMetric>;
 export type Deployment = Json<proto.Deployment>;
 export type Evaluation = Json<proto.Evaluation>;
 export type FieldDiff = Json<proto.FieldDiff>;
+export type HostVolume = Json<proto.HostVolume>;
 export type Job = Json<proto.Job>;
 export type JobDiff = Json<proto.JobDiff>;
 export type JobListStub = Json<proto.JobListStub>;
@@ -67,6 +68,17 @@ export interface Member {
   readonly Status: string;
   readonly Tags: { readonly region: string; readonly build: string; readonly [name: string]: string };
 }
+
+export type AutopilotConfiguration = Reshaped<proto.AutopilotConfiguration, { LastContactThreshold: string }>;
+
+export interface AutopilotHealth
+  extends Record<"Servers" | "LogReplicas", { Name: string; Leader: boolean; Healthy: boolean }[]> {
+  readonly Healthy: boolean;
+  readonly FailureTolerance: number;
+}
+
+/** A dynamic value of null hides the static one. */
+export type NodeMeta = Readonly<Record<"Meta" | "Dynamic" | "Static", Readonly<Record<string, string | null>> | null>>;
 
 export interface RegionLog {
   readonly Index: number;

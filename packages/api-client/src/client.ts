@@ -24,15 +24,15 @@ export interface Connection extends Defaults {
 }
 
 interface CallOptions extends Defaults, Pick<HttpRequest, "signal" | "upload"> {
-  /** Replaces `{id}` in the route. */
-  readonly id?: string;
+  /** Replaces `{id}` in the route; a list is several segments of the path. */
+  readonly id?: string | readonly string[];
   readonly query?: Query;
   readonly body?: unknown;
 }
 
 /** A route with `{id}` requires one. */
 export type OptionsFor<R> =
-  | [options: CallOptions & { readonly id: string }]
+  | [options: CallOptions & Required<Pick<CallOptions, "id">>]
   | (R extends `${string}{id}${string}` ? never : [options?: CallOptions]);
 
 export interface Reply<Body> {
@@ -107,7 +107,7 @@ export class ApiClient<C extends Connection = Connection> {
       for (const value of [values ?? []].flat()) if (value !== "") search.append(name, String(value));
     }
     // A variable's ID is a path, and keeps its slashes.
-    const segments = route.endsWith("/var/{id}") ? id.split("/") : [id];
+    const segments = [id].flat().flatMap((it) => (route.endsWith("/var/{id}") ? it.split("/") : it));
     const path = route.slice(route.indexOf("/")).replace("{id}", segments.map(encodeURIComponent).join("/"));
     return `${baseUrl}${path}${search.size === 0 ? "" : `?${search}`}`;
   }

@@ -31,9 +31,15 @@ export interface Routes {
   "PUT /v1/job/{id}/periodic/force": Evaluated;
   "PUT /v1/job/{id}/plan": json.JobPlan;
   "PUT /v1/job/{id}/revert": Evaluated;
+  "GET /v1/job/{id}/scale": json.Json<proto.JobScaleStatus>;
   "PUT /v1/job/{id}/scale": Evaluated;
+  "PUT /v1/job/{id}/tag": unknown;
+  "DELETE /v1/job/{id}/tag": unknown;
+  "GET /v1/scaling/policies": json.Json<proto.ScalingPolicyListStub>[];
+  "GET /v1/scaling/policy/{id}": json.Json<proto.ScalingPolicy>;
 
   "GET /v1/evaluations": Rows<json.Evaluation>;
+  "DELETE /v1/evaluations": { Count: number };
   "GET /v1/evaluations/count": { Count: number };
   "GET /v1/evaluation/{id}": json.Evaluation;
   "GET /v1/evaluation/{id}/allocations": json.AllocListStub[];
@@ -54,6 +60,8 @@ export interface Routes {
   "PUT /v1/client/allocation/{id}/signal": unknown;
   "GET /v1/client/fs/ls/{id}": json.FileStat[];
   "GET /v1/client/fs/stat/{id}": json.FileStat;
+  "GET /v1/client/metadata": json.NodeMeta;
+  "PUT /v1/client/metadata": json.NodeMeta;
   "GET /v1/client/stats": json.HostStats;
 
   "GET /v1/nodes": Rows<json.NodeListStub>;
@@ -74,6 +82,12 @@ export interface Routes {
   "DELETE /v1/namespace/{id}": unknown;
   "GET /v1/services": Rows<{ Namespace: string; Services: json.Json<Omit<proto.ServiceStub, "Namespace">>[] }>;
   "GET /v1/service/{id}": Rows<json.ServiceRegistration>;
+  "DELETE /v1/service/{id}": unknown;
+  "GET /v1/volumes": Rows<json.Json<proto.HostVolumeStub>>;
+  "GET /v1/volume/host/{id}": json.HostVolume;
+  "DELETE /v1/volume/host/{id}": unknown;
+  "PUT /v1/volume/host/create": { Volume: json.HostVolume };
+  "PUT /v1/volume/host/register": { Volume: json.HostVolume };
   "GET /v1/vars": Rows<json.Json<proto.VariableMetadata>>;
   "GET /v1/var/{id}": json.Variable;
   "PUT /v1/var/{id}": json.Variable;
@@ -118,15 +132,28 @@ export interface Routes {
 
   "GET /v1/agent/members": { ServerName: string; ServerRegion: string; Members: json.Member[] };
   "PUT /v1/agent/force-leave": unknown;
+  "PUT /v1/agent/join": { num_joined: number; error: string };
+  "GET /v1/agent/servers": string[];
+  "PUT /v1/agent/servers": unknown;
+  "GET /v1/agent/host": unknown;
   "GET /v1/agent/self": { stats: Record<string, Record<string, string>> };
   "GET /v1/metrics": { Gauges: { Name: string; Value: number }[] };
   "GET /v1/regions": string[];
   "GET /v1/status/leader": string;
   "GET /v1/status/summary": json.RegionSummary;
   "GET /v1/queued-writes": proto.QueuedWrite[];
+  "GET /v1/operator/autopilot/configuration": json.AutopilotConfiguration;
+  "PUT /v1/operator/autopilot/configuration": boolean;
+  "GET /v1/operator/autopilot/health": json.AutopilotHealth;
+  "GET /v1/operator/scheduler/configuration": { SchedulerConfig: json.Json<proto.SchedulerConfiguration> };
+  "PUT /v1/operator/scheduler/configuration": { Updated: boolean };
+  "GET /v1/operator/keyring/keys": json.Json<proto.RootKeyMeta>[];
+  "DELETE /v1/operator/keyring/key/{id}": unknown;
+  "PUT /v1/operator/keyring/rotate": { Key: json.Json<proto.RootKeyMeta> };
   "GET /v1/operator/keyring/status": json.Json<proto.KeyringStatus>;
   "PUT /v1/operator/keyring/reset": { Key: json.Json<proto.RootKeyMeta> };
   "GET /v1/operator/raft/configuration": json.RegionLog;
+  "PUT /v1/operator/raft/transfer-leadership": unknown;
   "GET /v1/operator/regions": { Name: string; Reachable: boolean }[];
   "GET /v1/operator/regions/status": json.RegionStatus[];
   "GET /v1/operator/region/{id}": json.RegionStatus;
@@ -136,6 +163,7 @@ export interface Routes {
   "DELETE /v1/operator/region/{id}": unknown;
   "PUT /v1/operator/snapshot": { Index: number; Warnings?: string };
   "PUT /v1/system/gc": unknown;
+  "PUT /v1/system/reconcile/summaries": unknown;
   "GET /.well-known/jwks.json": { keys: unknown[] };
 }
 

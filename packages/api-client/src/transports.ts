@@ -54,7 +54,9 @@ export function nodeTransport(defaults: RequestOptions = {}): Transport {
       signal?.throwIfAborted();
       const { request } = process.getBuiltinModule(defaults.protocol === "https:" ? "node:https" : "node:http");
       const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-      const options = { ...defaults, method, headers, signal: timeout };
+      // Node would send the body of a DELETE without saying that there is one.
+      const length = body === undefined || upload !== undefined ? {} : { "content-length": Buffer.byteLength(body) };
+      const options = { ...defaults, method, headers: { ...length, ...headers }, signal: timeout };
       const sent = url.startsWith("/") ? request({ ...options, path: url }) : request(url, options);
       const abort = (): void => void sent.destroy(signal?.reason);
       signal?.addEventListener("abort", abort);

@@ -31,11 +31,21 @@ const alloc = () => import("./commands/alloc.ts");
 const jobStatus = () => import("./commands/job/status.ts");
 const jobSubmit = () => import("./commands/job/submit.ts");
 const jobChange = () => import("./commands/job/change.ts");
+const agentInfo = () => import("./commands/agent-info.ts");
+const nodeSettings = () => import("./commands/node-settings.ts");
+const operatorHealth = () => import("./commands/operator/health.ts");
+const operatorSettings = () => import("./commands/operator/settings.ts");
+const rootKeyring = () => import("./commands/operator/root-keyring.ts");
+const scaling = () => import("./commands/scaling.ts");
+const volume = () => import("./commands/volume.ts");
 const region = () => import("./commands/region.ts");
 const jobVersions = () => import("./commands/job/versions.ts");
 
 export const COMMANDS: Readonly<Record<string, Entry>> = {
   agent: lazy("Run a server, a node agent, or both", () => import("./commands/agent.ts"), "agent"),
+  "agent-info": lazy("Show an agent's statistics", agentInfo, "info"),
+  check: lazy("Check an agent's health", agentInfo, "check"),
+  "config validate": lazy("Check an agent's configuration", () => import("./commands/agent.ts"), "validate"),
   worker: lazy("Run a scheduling worker", () => import("./commands/worker.ts"), "worker"),
   "simulate-nodes": lazy(
     "Register many nodes that pretend to run what they are given",
@@ -46,6 +56,8 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "job plan": lazy("Tell what running a job file would change", jobSubmit, "plan"),
   "job status": lazy("List jobs, or tell all of one", jobStatus, "status"),
   "job stop": lazy("Stop jobs", jobChange, "stop"),
+  "job start": lazy("Start a stopped job", jobChange, "start"),
+  "job action": lazy("Run an action of a task", alloc, "action"),
   "job logs": lazy("Output of all allocations of a job", () => import("./commands/job/logs.ts"), "logs"),
   "job allocs": lazy("List a job's allocations", jobStatus, "allocs"),
   "job deployments": lazy("List a job's deployments", jobStatus, "deployments"),
@@ -57,10 +69,14 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "job promote": lazy("Go on from a job's canaries to all instances", jobVersions, "promote"),
   "job dispatch": lazy("Start an instance of a parameterized job", jobChange, "dispatch"),
   "job scale": lazy("Change how many instances a group has", jobChange, "scale"),
+  "job scaling-events": lazy("List a job's scaling events", scaling, "events"),
+  "job tag apply": lazy("Tag a version of a job", jobVersions, "tag"),
+  "job tag unset": lazy("Remove a version's tag", jobVersions, "untag"),
   "job inspect": lazy("Print a job as JSON, or its file", jobVersions, "inspect"),
   "job validate": lazy("Tell whether a job file would be taken", jobSubmit, "validate"),
   "job init": lazy("Write a first job file", jobSubmit, "init"),
   "alloc status": lazy("Tell all of an allocation", alloc, "status"),
+  "alloc checks": lazy("Show an allocation's service checks", alloc, "checks"),
   "alloc logs": lazy("Output of a task", alloc, "logs"),
   "alloc exec": lazy("Run a command beside a task", alloc, "exec"),
   "alloc fs": lazy("List and print files of an allocation", alloc, "fs"),
@@ -70,6 +86,9 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "node status": lazy("List nodes, or tell all of one", node, "status"),
   "node drain": lazy("Move allocations away from a node", node, "drain"),
   "node eligibility": lazy("Let a node take allocations, or not", node, "eligibility"),
+  "node meta apply": lazy("Set a node's dynamic metadata", nodeSettings, "applyMeta"),
+  "node meta read": lazy("Show a node's metadata", nodeSettings, "readMeta"),
+  "node config": lazy("List or replace a node agent's servers", nodeSettings, "config"),
   "node intro create": lazy(
     "Make a token that introduces a new node",
     () => import("./commands/node-intro.ts"),
@@ -90,12 +109,21 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "deployment unblock": lazy("Unblock a region's deployment of a multiregion job", deployment, "unblock"),
   "eval status": lazy("Tell what an evaluation came to", evaluate, "status"),
   "eval list": lazy("List evaluations", evaluate, "list"),
+  "eval delete": lazy("Delete evaluations", evaluate, "remove"),
+  "scaling policy list": lazy("List scaling policies", scaling, "list"),
+  "scaling policy info": lazy("Show a scaling policy", scaling, "info"),
+  "volume create": lazy("Create a dynamic host volume", volume, "create"),
+  "volume register": lazy("Register a folder as a dynamic host volume", volume, "register"),
+  "volume status": lazy("List dynamic host volumes, or show one", volume, "status"),
+  "volume delete": lazy("Delete a dynamic host volume", volume, "remove"),
   "var put": lazy("Write a variable", variable, "put"),
   "var get": lazy("Print a variable", variable, "get"),
   "var list": lazy("List variables", variable, "list"),
   "var purge": lazy("Delete a variable", variable, "purge"),
+  "var lock": lazy("Run a command while holding a lock", () => import("./commands/var-lock.ts"), "lock"),
   "service list": lazy("List services", service, "list"),
   "service info": lazy("Tell where a service is offered", service, "info"),
+  "service delete": lazy("Delete a service registration", service, "remove"),
   "namespace list": lazy("List namespaces", namespace, "list"),
   "namespace status": lazy("Tell all of a namespace", namespace, "status"),
   "namespace inspect": lazy("Print a namespace as JSON", namespace, "inspect"),
@@ -134,6 +162,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   fmt: lazy("Put job files in order", () => import("./commands/fmt.ts"), "fmt"),
   status: lazy("Tell all of what has a name or an ID", () => import("./commands/status.ts"), "status"),
   "server members": lazy("List servers of all regions", () => import("./commands/server-members.ts"), "members"),
+  "server join": lazy("Join a server to others", () => import("./commands/server-members.ts"), "join"),
   "server force-leave": lazy(
     "Mark a failed server as left",
     () => import("./commands/server-members.ts"),
@@ -146,7 +175,9 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "region fail": lazy("Declare an unreachable region lost", region, "fail"),
   "region remove": lazy("Forget a region that is gone", region, "remove"),
   monitor: lazy("Follow an agent's log", () => import("./commands/monitor.ts"), "monitor"),
-  "system gc": lazy("Take away what has ended", () => import("./commands/system-gc.ts"), "gc"),
+  "system gc": lazy("Run garbage collection", () => import("./commands/system.ts"), "gc"),
+  "system reconcile summaries": lazy("Recompute job summaries", () => import("./commands/system.ts"), "reconcile"),
+  ui: lazy("Open the web interface", () => import("./commands/ui.ts"), "ui"),
   cluster: lazy(
     "Run regions on this machine, and break them on purpose",
     () => import("./commands/cluster.ts"),
@@ -163,6 +194,23 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     () => import("./commands/operator.ts"),
     "operator",
   ),
+  "operator api": lazy("Send a request to the HTTP API", () => import("./commands/operator/api.ts"), "api"),
+  "operator debug": lazy(
+    "Collect state and logs for a bug report",
+    () => import("./commands/operator/debug.ts"),
+    "debug",
+  ),
+  "operator metrics": lazy("Print an agent's metrics", operatorHealth, "metrics"),
+  "operator scheduler get-config": lazy("Show the scheduler's configuration", operatorSettings, "getScheduler"),
+  "operator scheduler set-config": lazy("Change the scheduler's configuration", operatorSettings, "setScheduler"),
+  "operator autopilot get-config": lazy("Show the autopilot configuration", operatorSettings, "getAutopilot"),
+  "operator autopilot set-config": lazy("Change the autopilot configuration", operatorSettings, "setAutopilot"),
+  "operator autopilot health": lazy("Show the health of servers and log replicas", operatorHealth, "autopilot"),
+  "operator raft list-peers": lazy("List the replicas of a region's log", operatorHealth, "listPeers"),
+  "operator raft transfer-leadership": lazy("Make another server the leader", operatorHealth, "transferLeadership"),
+  "operator root keyring list": lazy("List root keys", rootKeyring, "list"),
+  "operator root keyring rotate": lazy("Create a new root key", rootKeyring, "rotate"),
+  "operator root keyring remove": lazy("Remove a root key", rootKeyring, "remove"),
   tls: lazy("Make certificates for mutual TLS", () => import("./commands/tls.ts"), "tls"),
   completion: lazy(
     "Complete commands, flags and names in a shell",
@@ -194,7 +242,7 @@ export const SHORT_FORMS: Readonly<Record<string, string>> = {
 export function findCommand(
   args: readonly string[],
 ): (Entry & { readonly name: string; readonly rest: readonly string[] }) | undefined {
-  for (const words of [3, 2, 1]) {
+  for (const words of [4, 3, 2, 1]) {
     const typed = args.slice(0, words).join(" ");
     const name = (Object.hasOwn(SHORT_FORMS, typed) ? SHORT_FORMS[typed] : undefined) ?? typed;
     const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;

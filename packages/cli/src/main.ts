@@ -14,7 +14,7 @@ async function main(args: CommandLine): Promise<number> {
   const { name, load, rest } = found;
   const command = await load();
   // What follows a command to run beside a task is that command's.
-  const own = name === "alloc exec" ? rest.slice(0, 1) : rest;
+  const own = ["alloc exec", "var lock"].includes(name) ? rest.slice(0, 1) : rest;
   if (asksHelp || own.some((arg) => HELP_FLAGS.includes(arg))) {
     const { helpOf } = await import("./help.ts");
     process.stdout.write(`${helpOf(command)}\n`);

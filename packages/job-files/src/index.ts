@@ -1,4 +1,12 @@
-export { formatHcl, type HclFunction, parseNamespace, parseNodePool } from "@steppe/jobspec";
+export {
+  formatHcl,
+  type HclFunction,
+  parseNamespace,
+  parseNodePool,
+  parseVariable,
+  parseVolume,
+  type VariableFile,
+} from "@steppe/jobspec";
 export { decodeUtf8 } from "@steppe/model";
 export { createParseJob } from "./parse-job.ts";
-export { readItems, readJob, syntaxOf } from "./read-files.ts";
+export { readJob } from "./read-job.ts";

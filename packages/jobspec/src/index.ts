@@ -28,4 +28,4 @@ export {
 export type { Value } from "./hcl/value.ts";
 export { type JobSource, parseJob } from "./job/parse-job.ts";
 export type { GivenVariables } from "./job/variables.ts";
-export { parseNamespace, parseNodePool } from "./object-files.ts";
+export { parseNamespace, parseNodePool, parseVariable, parseVolume, type VariableFile } from "./object-files.ts";

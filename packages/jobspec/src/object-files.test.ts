@@ -1,5 +1,6 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 import { expect, it } from "vitest";
-import { parseNamespace, parseNodePool } from "./object-files.ts";
+import { parseNamespace, parseNodePool, parseVariable, parseVolume } from "./object-files.ts";
 
 it("a namespace, has what its file says", () => {
   const text = `
@@ -41,4 +42,35 @@ it.each([
   ['node_pool "a" { size = 1 }', 'an option named "size" is not expected here'],
 ])("%j is refused", (text, message) => {
   expect(() => parseNodePool(text, "pool.hcl")).toThrow(message);
+});
+
+it.each([
+  ["HCL", 'path = "a"\nitems {\n  user = "me"\n  port = 80\n}', { Path: "a", Items: { user: "me", port: "80" } }],
+  ["JSON", '{"Path": "a", "ModifyIndex": 7, "Items": {"user": "me"}}', { ModifyIndex: 7, Items: { user: "me" } }],
+  ["only items", '{"user": "me"}', { Items: { user: "me" } }],
+  ["a dollar sign", 'items { "a.b" = "${x}" }', { Items: { "a.b": "${x}" } }],
+])("a variable's file with %s", (_, text, variable) => {
+  expect(parseVariable(text, "v")).toMatchObject(variable);
+});
+
+it.each(['{"a": {"b": 1}}', '{"Items": {"a": [1]}}', '{"a": null}', "items { a { b = 1 } }"])(
+  "a variable's file with an item that is no string is refused: %s",
+  (text) => {
+    expect(() => parseVariable(text, "v")).toThrow(/^v:1:.*must be a string/);
+  },
+);
+
+it.each([
+  ["10G", 10e9],
+  ["1.5 KiB", 1536],
+  ["7", 7],
+])("a volume's capacity of %s", (size, bytes) => {
+  expect(parseVolume(`type = "host"\ncapacity_max = "${size}"`, "v").RequestedCapacityMaxBytes).toBe(bytes);
+});
+
+it.each([
+  ['type = "csi"', "CSI volumes are not supported"],
+  ['type = "host"\ncapacity = "much"', 'capacity needs a size such as "10GiB"'],
+])("a volume's file is refused: %s", (text, message) => {
+  expect(() => parseVolume(text, "v")).toThrow(message);
 });

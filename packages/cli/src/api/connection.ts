@@ -38,6 +38,8 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
 export type Api = ApiClient<AgentConnection>;
 
 interface AgentConnection extends Connection {
+  /** The agent's URL. */
+  readonly address: string;
   /** For websockets. */
   readonly options: RequestOptions;
   readonly isSecure: boolean;
@@ -46,7 +48,7 @@ interface AgentConnection extends Connection {
   readonly token: string;
 }
 
-export function connect(flags: Flags<typeof AGENT_FLAGS>, env: NodeJS.ProcessEnv = process.env): Api {
+export function connect(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv = process.env): Api {
   const address = flags.address || env.NOMAD_ADDR || "http://127.0.0.1:4646";
   const url = URL.parse(address.includes("://") ? address : `http://${address}`);
   if (url === null) throw new UsageError(`-address or NOMAD_ADDR needs a URL, got ${JSON.stringify(address)}`);
@@ -55,6 +57,7 @@ export function connect(flags: Flags<typeof AGENT_FLAGS>, env: NodeJS.ProcessEnv
   const options = { ...place, ...(isSecure && tlsOptions(flags, env)) };
   return new ApiClient<AgentConnection>({
     transport: agentTransport(address, { ...options, protocol: isSecure ? "https:" : "http:" }),
+    address: url.href,
     options,
     isSecure,
     region: flags.region ?? env.NOMAD_REGION ?? "",
@@ -68,7 +71,7 @@ const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, "");
 
 const portOf = (url: URL): string => url.port || (url.protocol === "https:" ? "443" : "80");
 
-function tlsOptions(flags: Flags<typeof AGENT_FLAGS>, env: NodeJS.ProcessEnv): object {
+function tlsOptions(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv): object {
   const file = (path: string | undefined) => (path ? readFileSync(path) : undefined);
   const folder = flags["ca-path"] ?? env.NOMAD_CAPATH;
   const authority = file(flags["ca-cert"] ?? env.NOMAD_CACERT);

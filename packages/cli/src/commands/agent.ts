@@ -1,8 +1,48 @@
-import { loadConfig, runAgent } from "@steppe/agent";
+import { type ConfigOverrides, loadConfig, runAgent } from "@steppe/agent";
 import { command } from "../command.ts";
-import { type Flags, UsageError } from "../command-line.ts";
-import { flag } from "../flag.ts";
+import { assignmentOf, type Flag, type Flags, UsageError } from "../command-line.ts";
+import { flag, section } from "../flag.ts";
+import { print } from "../output/print.ts";
 import { LOG_FLAGS } from "../shared-flags.ts";
+
+/** Flags that each set one option of the configuration files, by its block and name. */
+const OPTION_FLAGS = {
+  "acl-enabled": ["acl.enabled", flag.toggle],
+  "acl-replication-token": ["acl.replication_token", text("SECRET")],
+  "authoritative-region": ["server.authoritative_region", text("NAME")],
+  "bootstrap-expect": ["server.bootstrap_expect", (description: string) => flag.number("N", description)],
+  "retry-join": ["server.retry_join", (description: string) => flag.list("ADDRESS", description)],
+  "node-pool": ["client.node_pool", text("NAME")],
+  "network-interface": ["client.network_interface", text("NAME")],
+  "alloc-dir": ["client.alloc_dir", text("PATH")],
+  "state-dir": ["client.state_dir", text("PATH")],
+  "host-volumes-dir": ["client.host_volumes_dir", text("PATH")],
+  "host-volume-plugin-dir": ["client.host_volume_plugin_dir", text("PATH")],
+  "consul-address": ["consul.address", text("ADDRESS")],
+  "consul-token": ["consul.token", text("SECRET")],
+  "consul-ssl": ["consul.ssl", flag.toggle],
+  "consul-verify-ssl": ["consul.verify_ssl", flag.toggle],
+  "consul-ca-file": ["consul.ca_file", text("PATH")],
+  "consul-cert-file": ["consul.cert_file", text("PATH")],
+  "consul-key-file": ["consul.key_file", text("PATH")],
+  "consul-auto-advertise": ["consul.auto_advertise", flag.toggle],
+  "consul-client-auto-join": ["consul.client_auto_join", flag.toggle],
+  "consul-server-auto-join": ["consul.server_auto_join", flag.toggle],
+  "vault-enabled": ["vault.enabled", flag.toggle],
+  "vault-address": ["vault.address", text("URL")],
+  "vault-token": ["vault.token", text("SECRET")],
+  "vault-namespace": ["vault.namespace", text("NAME")],
+  "vault-create-from-role": ["vault.create_from_role", text("NAME")],
+  "vault-ca-file": ["vault.ca_file", text("PATH")],
+  "vault-cert-file": ["vault.cert_file", text("PATH")],
+  "vault-key-file": ["vault.key_file", text("PATH")],
+  "vault-tls-server-name": ["vault.tls_server_name", text("NAME")],
+  "vault-tls-skip-verify": ["vault.tls_skip_verify", flag.toggle],
+} as const;
+
+function text(placeholder: string): (description: string) => Flag {
+  return (description) => flag.text(placeholder, description);
+}
 
 const FLAGS = {
   dev: flag.switch(
@@ -30,7 +70,14 @@ const FLAGS = {
     `NATS server of this region; repeatable. Without one, a server keeps its log in its data directory and is
     the only one of its region.`,
   ),
+  meta: flag.texts("NAME=VALUE", "Metadata of this node; repeatable."),
   ...LOG_FLAGS,
+  ...section(
+    "Options of the configuration files",
+    Object.fromEntries(
+      Object.entries(OPTION_FLAGS).map(([name, [option, make]]) => [name, make(`Sets ${option}.`)]),
+    ) as object as Record<never, Flag>,
+  ),
 };
 
 export const agent = command({
@@ -47,7 +94,30 @@ export const agent = command({
   },
 });
 
-function overridesOf(flags: Flags<typeof FLAGS>) {
+export const validate = command({
+  usage: "config validate PATH …",
+  description: "Checks an agent's configuration files, or folders of them, without starting it.",
+  flags: {},
+  async run({ names }) {
+    if (names.length === 0) throw new UsageError("PATH is needed");
+    const { warnings } = await loadConfig(names);
+    for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
+    print("Configuration is valid!");
+    return 0;
+  },
+});
+
+function optionsOf(flags: Flags<typeof FLAGS>): NonNullable<ConfigOverrides["others"]> {
+  const values = new Map<string, unknown>(Object.entries(flags));
+  const given = Object.entries(OPTION_FLAGS).map(([name, [option]]) => {
+    const [[block = "", member = ""], value] = [option.split("."), values.get(name)];
+    return [`-${name}`, [block, member], Array.isArray(value) && value.length === 0 ? undefined : value] as const;
+  });
+  const meta = Object.fromEntries(flags.meta.map((it) => assignmentOf("meta", it)));
+  return [...given, ["-meta", ["client", "meta"], flags.meta.length === 0 ? undefined : meta]];
+}
+
+function overridesOf(flags: Flags<typeof FLAGS>): ConfigOverrides {
   const set = <T>(value: T | undefined, name: string) => (value === undefined ? {} : { [name]: value });
   const many = (value: readonly string[], name: string) => (value.length === 0 ? {} : { [name]: value });
   return {
@@ -65,6 +135,7 @@ function overridesOf(flags: Flags<typeof FLAGS>) {
     ...many(flags.join, "join"),
     ...many(flags.servers, "servers"),
     ...many(flags.nats, "natsServers"),
+    others: optionsOf(flags),
     ports: { ...set(flags["http-port"], "http"), ...set(flags["rpc-port"], "rpc") },
   };
 }

@@ -214,31 +214,94 @@ function taskOf({ ID, Job, TaskGroup }: Allocation, name: string | undefined): s
   return only;
 }
 
+const SESSION_FLAGS = {
+  i: flag.negatable("Without standard input."),
+  t: flag.negatable("Without a terminal; there is one where this is one."),
+  e: flag.text("CHARACTER", 'Behind a new line, followed by ".", it ends the session; "~" unless set, "none".'),
+};
+
 export const exec = apiCommand({
   usage: "alloc exec [options] ALLOC COMMAND [ARGUMENT …]\nalloc exec -job [options] JOB COMMAND [ARGUMENT …]",
   description: "Runs a command beside a task, and ends with its exit code.",
   flags: {
     task: flag.text("NAME", "Where the allocation has several."),
-    i: flag.negatable("Without standard input."),
-    t: flag.negatable("Without a terminal; there is one where this is one."),
-    e: flag.text("CHARACTER", 'Behind a new line, followed by ".", it ends the session; "~" unless set, "none".'),
+    ...SESSION_FLAGS,
     ...ANY_FLAGS,
   },
   flagsFirst: true,
   async run({ api, flags, names: [name, ...command] }) {
     if (name === undefined || command.length === 0) throw new UsageError("ALLOC and COMMAND are needed");
     const found = await findAllocation(api, name, flags);
-    const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true;
-    // The WebSocket library takes other commands longer to load than all the rest.
-    const { runInTask } = await import("../api/exec.ts");
-    return await runInTask(api.with({ namespace: found.Namespace }), {
-      allocation: found.ID,
-      task: taskOf(found, flags.task),
-      command,
-      hasInput: flags.i,
-      isTerminal: flags.t && isTerminal,
-      escapeCharacter: flags.e ?? "~",
-    });
+    return await runSession(api, found, taskOf(found, flags.task), command, flags);
+  },
+});
+
+export const action = apiCommand({
+  usage: "job action -job JOB [options] ACTION",
+  description: "Runs an action that a task defines, and exits with its exit code.",
+  flags: {
+    job: flag.text("JOB", "The job."),
+    group: flag.text("NAME", "The group; any running allocation of it is used."),
+    alloc: flag.text("ALLOC", "The allocation to use."),
+    task: flag.text("NAME", "Needed if several tasks define the action."),
+    ...SESSION_FLAGS,
+  },
+  maxNames: 1,
+  async run({ api, flags: { job, group, alloc, ...flags }, names: [name] }) {
+    const place = alloc ?? job;
+    if (name === undefined || place === undefined) throw new UsageError("ACTION and -job are needed");
+    const found = await findAllocation(api, place, { job: alloc === undefined, group });
+    const tasks = found.Job?.TaskGroups?.find(({ Name }) => Name === found.TaskGroup)?.Tasks ?? [];
+    const [only, another] = tasks
+      .filter(({ Name }) => Name === (flags.task ?? Name))
+      .flatMap((task) =>
+        (task.Actions ?? []).filter(({ Name }) => Name === name).map((it) => ({ ...it, task: task.Name })),
+      );
+    if (only === undefined)
+      throw new Error(`no task of group "${found.TaskGroup}" has an action "${name}"; try -group or -task`);
+    if (another !== undefined) throw new UsageError(`several tasks have the action "${name}"; choose one with -task`);
+    return await runSession(api, found, only.task, [only.Command, ...(only.Args ?? [])], flags);
+  },
+});
+
+async function runSession(
+  api: Api,
+  { ID: allocation, Namespace: namespace }: Allocation,
+  task: string,
+  command: readonly string[],
+  flags: Flags<typeof SESSION_FLAGS>,
+): Promise<number> {
+  const isTerminal = flags.t && process.stdin.isTTY === true && process.stdout.isTTY === true;
+  // The WebSocket library takes other commands longer to load than all the rest.
+  const { runInTask } = await import("../api/exec.ts");
+  const session = { hasInput: flags.i, isTerminal, escapeCharacter: flags.e ?? "~" };
+  return await runInTask(api.with({ namespace }), { allocation, task, command, ...session });
+}
+
+export const checks = apiCommand({
+  usage: "alloc checks [options] ALLOC",
+  description: "Shows the latest results of an allocation's service checks.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [name] }) {
+    if (name === undefined) throw new UsageError("ALLOC is needed");
+    const { ID, Namespace: namespace } = await findAllocation(api, name);
+    const byId = await api.call("GET /v1/client/allocation/{id}/checks", { id: ID, namespace });
+    if (await printFormatted(flags, byId)) return 0;
+    const results = Object.values(byId ?? {});
+    print(`Status of ${results.length} Nomad Service Checks`);
+    for (const it of results) {
+      const rows = [
+        ["ID", it.ID],
+        ["Name", it.Check],
+        ["Task", it.Task || "(group)"],
+        ["Service", it.Service],
+        ["Status", it.Status],
+        ["Mode", it.Mode],
+        ["Output", it.Output],
+      ] as const;
+      print(`\n${facts(rows)}`);
+    }
+    return 0;
   },
 });
 

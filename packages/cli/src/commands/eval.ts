@@ -79,6 +79,28 @@ export const list = apiCommand({
   },
 });
 
+export const remove = apiCommand({
+  usage: "eval delete [options] EVALUATION\neval delete -filter EXPRESSION -yes [options]",
+  description: `Deletes evaluations, to recover from an outage. Pause the evaluation broker first:
+  steppe operator scheduler set-config -pause-eval-broker`,
+  flags: {
+    filter: flag.text("EXPRESSION", "Delete all that match."),
+    yes: flag.switch("Needed with -filter; without it, the matches are only counted."),
+  },
+  maxNames: 1,
+  async run({ api, flags: { filter, yes }, names: [name] }) {
+    if ((name === undefined) === (filter === undefined)) throw new UsageError("either EVALUATION or -filter is needed");
+    if (filter !== undefined && !yes) {
+      const { Count } = await api.call("GET /v1/evaluations/count", { query: { filter } });
+      throw new Error(`${Count} evaluations match; add -yes to delete them`);
+    }
+    const body = name === undefined ? { Filter: filter } : { EvalIDs: [(await findById(api, "evaluation", name)).ID] };
+    const { Count } = await api.call("DELETE /v1/evaluations", { body });
+    print(`Successfully deleted ${Count} evaluation${Count === 1 ? "" : "s"}`);
+    return 0;
+  },
+});
+
 /** Groups that found no node; the list has them only of today's servers. */
 function failures(evaluation: Evaluation): number {
   const { FailedTGAllocs } = evaluation as { FailedTGAllocs?: object | null };

@@ -22,12 +22,12 @@ test.each([
   ["UTF-16", Buffer.from('\ufeffa="x"\n', "utf16le"), "UTF-16"],
   ["an unclosed string", Buffer.from('a="x\n'), "a.hcl:1:"],
   ["YAML", Buffer.from("a:\n  b: 1\n"), "a.hcl:1:"],
-  ["heredocs that it cannot follow", Buffer.from("a = <<E\n${<<E\nx\nE\n}\n   y\nE\n"), "not formatted"],
+  ["nested heredocs of one name", Buffer.from("a = <<E\n${<<E\nx\nE\n}\n   y\nE\n"), "not formatted"],
 ])("a file with %s is reported and left alone, and the next is formatted", async (_, bytes, message) => {
   const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const next = join(dir, "b.hcl");
   writeFileSync(file, bytes);
-  writeFileSync(next, "b=1");
+  writeFileSync(next, "b=1\n");
   expect(await fmt.run(["-list=false", file, next])).toBe(1);
   expect(stderr).toHaveBeenCalledWith(expect.stringContaining(message));
   expect([readFileSync(file), readFileSync(next, "utf8")]).toEqual([bytes, "b = 1\n"]);

@@ -1,6 +1,6 @@
 import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { decodeUtf8, formatHcl, syntaxOf } from "@steppe/job-files";
+import { decodeUtf8, formatHcl } from "@steppe/job-files";
 import { command } from "../command.ts";
 import { flag } from "../flag.ts";
 import { rewriteFile } from "../job-file/rewrite-file.ts";
@@ -20,7 +20,7 @@ export const fmt = command({
   async run({ flags, names }) {
     const [writes, lists] = [!flags.check && flags.write, flags.list];
     if (names[0] === "-") {
-      process.stdout.write(formatSafely(decodeUtf8(readFileSync(0)), "standard input"));
+      process.stdout.write(formatHcl(decodeUtf8(readFileSync(0)), "standard input"));
       return 0;
     }
     const pattern = `${flags.recursive ? "**/" : ""}*.{nomad,hcl}`;
@@ -31,7 +31,7 @@ export const fmt = command({
     for (const file of files) {
       try {
         const written = decodeUtf8(readFileSync(file));
-        const formatted = formatSafely(written, file);
+        const formatted = formatHcl(written, file);
         if (!writes && !lists) process.stdout.write(formatted);
         if (formatted === written) continue;
         if (writes) rewriteFile(file, formatted);
@@ -45,11 +45,3 @@ export const fmt = command({
     return code;
   },
 });
-
-/** The formatter works on lines, so the parser confirms that it changed nothing but layout. */
-function formatSafely(written: string, filename: string): string {
-  const before = syntaxOf(written, filename);
-  const formatted = formatHcl(written);
-  if (syntaxOf(formatted, filename) !== before) throw new Error("formatting would change a value; format it by hand");
-  return formatted;
-}

@@ -143,15 +143,19 @@ const rebuild = command({
   },
 });
 
-export const operator = commandGroup("Manages snapshots, the keyring and a region's log.", {
-  "snapshot save": save,
-  "snapshot restore": restore,
-  "snapshot inspect": inspect,
-  "keyring status": keyringStatus,
-  "keyring reset": resetKeyring,
-  "log status": status,
-  "log rebuild": rebuild,
-});
+export const operator = commandGroup(
+  `Manages snapshots, the keyring and a region's log. \`steppe help\` lists the other operator commands: api, autopilot,
+  debug, metrics, raft, root keyring and scheduler.`,
+  {
+    "snapshot save": save,
+    "snapshot restore": restore,
+    "snapshot inspect": inspect,
+    "keyring status": keyringStatus,
+    "keyring reset": resetKeyring,
+    "log status": status,
+    "log rebuild": rebuild,
+  },
+);
 
 function print(rows: readonly (readonly [string, string | number])[]): void {
   const width = rows.reduce((widest, [name]) => Math.max(widest, name.length), 0);

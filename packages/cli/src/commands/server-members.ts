@@ -66,3 +66,16 @@ async function leadersOf(api: Api, regions: readonly string[]): Promise<Readonly
       .catch(() => "");
   return new Set(await Promise.all(regions.map(ask)));
 }
+
+export const join = apiCommand({
+  usage: "server join [options] ADDRESS …",
+  description: "Joins a server to others, of any region, by their gRPC addresses.",
+  flags: {},
+  async run({ api, names }) {
+    if (names.length === 0) throw new UsageError("ADDRESS is needed");
+    const { num_joined, error } = await api.call("PUT /v1/agent/join", { query: { address: names } });
+    if (num_joined === 0) throw new Error(`no server was joined: ${error}`);
+    print(`Joined ${num_joined} servers successfully`);
+    return 0;
+  },
+});

@@ -57,3 +57,15 @@ export const info = apiCommand({
     return 0;
   },
 });
+
+export const remove = apiCommand({
+  usage: "service delete [options] SERVICE ID",
+  description: "Deletes one registration of a service. `service info -json` shows the IDs.",
+  flags: {},
+  async run({ api, names }) {
+    if (names.length !== 2) throw new UsageError("SERVICE and ID are needed");
+    await api.call("DELETE /v1/service/{id}", { id: names });
+    print("Successfully deleted service registration");
+    return 0;
+  },
+});

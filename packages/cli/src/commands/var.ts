@@ -1,5 +1,3 @@
-import { readFileSync } from "node:fs";
-import { buffer } from "node:stream/consumers";
 import { ApiError, type Variable } from "@steppe/api-client";
 import { apiCommand } from "../api/connection.ts";
 import { type Flags, UsageError } from "../command-line.ts";
@@ -7,6 +5,7 @@ import { flag } from "../flag.ts";
 import { printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { formatTime } from "../output/time.ts";
+import { readVariable } from "../read-variable.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 /** How a variable is shown. */
@@ -17,8 +16,10 @@ const FORM_FLAGS = {
 };
 
 export const put = apiCommand({
-  usage: "var put [options] PATH KEY=VALUE …\nvar put [options] PATH @FILE|-",
-  description: "Writes a variable: these items, or those of a file in HCL or JSON. A new one, unless said otherwise.",
+  usage: "var put [options] PATH [@FILE|-] [KEY=VALUE …]\nvar put [options] @FILE|- [KEY=VALUE …]",
+  description: `Writes a variable from a file in HCL or JSON, from these items, or from both. A VALUE may be @FILE, or - for
+  standard input; \\@ begins one with @. An empty VALUE leaves the item out. An existing variable is replaced only with
+  -check-index, -force, or its modify index in the file.`,
   flags: {
     "check-index": flag.number("N", "Only if its modify index is N."),
     force: flag.switch("Whatever there is."),
@@ -31,12 +32,11 @@ export const put = apiCommand({
     verbose: flag.switch("With output other than none: also confirm the write on standard error."),
     ...FORM_FLAGS,
   },
-  async run({ api, flags, names: [Path, ...items] }) {
-    if (Path === undefined || items.length === 0) throw new UsageError("PATH and KEY=VALUE are needed");
-    const Items = /^(-|@.*)$/.test(items[0] as string) ? await itemsOfFile(items[0] as string) : itemsOf(items);
+  async run({ api, flags, names }) {
+    const { Path, Namespace: namespace, Items, ModifyIndex } = await readVariable(names, api.connection.namespace);
     try {
-      const cas = flags.force ? undefined : (flags["check-index"] ?? 0);
-      const written = await api.call("PUT /v1/var/{id}", { id: Path, body: { Path, Items }, query: { cas } });
+      const query = { cas: flags.force ? undefined : (flags["check-index"] ?? ModifyIndex) };
+      const written = await api.call("PUT /v1/var/{id}", { id: Path, namespace, body: { Path, Items }, query });
       const done = `Successfully wrote variable "${Path}" with modify index ${written.ModifyIndex}`;
       const form = formOf(flags, "none");
       if (form === "none") print(done);
@@ -51,22 +51,6 @@ export const put = apiCommand({
     }
   },
 });
-
-function itemsOf(pairs: readonly string[]): Record<string, string> {
-  const entries = pairs.map((pair): [string, string] => {
-    const at = pair.indexOf("=");
-    if (at < 1) throw new UsageError(`expected KEY=VALUE, got ${JSON.stringify(pair)}`);
-    const value = pair.slice(at + 1);
-    return [pair.slice(0, at), value.startsWith("@") ? readFileSync(value.slice(1), "utf8") : value];
-  });
-  return Object.fromEntries(entries);
-}
-
-async function itemsOfFile(name: string): Promise<Record<string, string>> {
-  const { decodeUtf8, readItems } = await import("@steppe/job-files");
-  const bytes = name === "-" ? await buffer(process.stdin) : readFileSync(name.slice(1));
-  return readItems(decodeUtf8(bytes), name === "-" ? "standard input" : name.slice(1));
-}
 
 type FormFlags = Flags<typeof FORM_FLAGS> & { readonly out: string | undefined };
 
@@ -127,7 +111,7 @@ export const get = apiCommand({
     if (flags.item !== undefined) {
       const value = variable.Items[flags.item];
       if (value === undefined) throw new Error(`variable "${path}" has no item "${flags.item}"`);
-      print(value);
+      process.stdout.write(process.stdout.isTTY ? `${value}\n` : value);
       return 0;
     }
     await show(variable, formOf(flags, "table"), flags);

@@ -33,7 +33,7 @@ export async function readJobFile(path: string | undefined, flags: Flags<typeof 
 async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
   const Source = await sourceOf(path);
   if (flags.json) {
-    const given = JSON.parse(Source) as { Job?: Job } & Job;
+    const given = jsonOf(Source, path) as { Job?: Job } & Job;
     return { Job: given.Job ?? given, Submission: { Source, Format: "json" } };
   }
   const texts = new Map(flags.var.map((text) => assignmentOf("var", text)));
@@ -49,6 +49,16 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
   const VariableFlags = Object.fromEntries([...environment, ...texts]);
   const Variables = files.map(({ text }) => text).join("\n");
   return { Job, Submission: { Source, Format: "hcl2", VariableFlags, Variables } };
+}
+
+function jsonOf(text: string, path: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new Error(`${path === "-" ? "standard input" : path} is not valid JSON: ${(cause as Error).message}`, {
+      cause,
+    });
+  }
 }
 
 /** Without a folder of its own. */

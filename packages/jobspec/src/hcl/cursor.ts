@@ -17,6 +17,8 @@ export class Cursor {
   readonly source: Source;
   readonly dialect: Dialect;
   token: Token;
+  /** If set, it gets each token that has been passed. */
+  trail: Token[] | undefined;
   readonly #lexer: Lexer;
   #depth = 0;
   #breaksEnd = true;
@@ -33,12 +35,15 @@ export class Cursor {
   /** The current token, moving past it. */
   take(): Token {
     const token = this.token;
+    this.trail?.push(token);
     this.token = this.#lexer.next();
     return token;
   }
 
   /** Goes on reading at an offset, after text that is not made of tokens. */
   jump(offset: number): void {
+    const start = this.token.end;
+    this.trail?.push(this.token, { kind: "text", text: "", start, end: offset, newlineBefore: false });
     this.#lexer.offset = offset;
     this.token = this.#lexer.next();
   }

@@ -23,7 +23,7 @@ EOF
 
 
 `;
-  expect(formatHcl(written)).toBe(`job "web" {
+  expect(formatHcl(written, "a")).toBe(`job "web" {
   type     = "service"
   priority = 50 # {
 
@@ -33,17 +33,19 @@ EOF
   }
   group "g" { count = 2 }
   template {
-    data = <<EOF
+    data        = <<EOF
   a =   {{ env "X" }}
 EOF
     destination = "x"
   }
 }
+
+
 `);
 });
 
 test("a file that is in order, stays as it is", () => {
   const text = readFileSync(join(import.meta.dirname, "../../../../test/cli/files/web.nomad.hcl"), "utf8");
-  expect(formatHcl(text)).toBe(text);
-  expect(formatHcl(formatHcl(text))).toBe(text);
+  expect(formatHcl(text, "a")).toBe(text);
+  expect(formatHcl(formatHcl(text, "a"), "a")).toBe(text);
 });

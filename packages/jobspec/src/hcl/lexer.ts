@@ -1,8 +1,11 @@
 import { errorAt, type Source } from "./source.ts";
 
 export interface Token {
-  /** `quote` is the opening `"` alone and `heredoc` the opening line alone: what follows is the template parser's. */
-  readonly kind: "identifier" | "number" | "quote" | "heredoc" | "punctuation" | "end";
+  /**
+   * `quote` is the opening `"` alone and `heredoc` the opening line alone: what follows is the template parser's,
+   * and only a cursor's trail has it as `text`.
+   */
+  readonly kind: "identifier" | "number" | "quote" | "heredoc" | "text" | "punctuation" | "end";
   /** As written; for a heredoc its marker. */
   readonly text: string;
   readonly start: number;

@@ -2,10 +2,13 @@ import type { Attribute, Block, Body, Expression } from "./ast.ts";
 import { Cursor, type Dialect } from "./cursor.ts";
 import { parseExpression } from "./expression.ts";
 import { parseJson } from "./json.ts";
+import type { Token } from "./lexer.ts";
 import { errorAt, type Place } from "./source.ts";
 import { parseQuoted, parseTemplate } from "./template.ts";
 
 export interface ParseOptions {
+  /** Gets the tokens of a file in the native syntax. */
+  readonly trail?: Token[];
   /** Default `hcl2`. */
   readonly dialect?: Dialect;
 }
@@ -16,9 +19,11 @@ export interface ParseOptions {
  * @throws SteppeError `invalid`, with place, line and what was expected
  */
 export function parseHcl(text: string, filename: string, options: ParseOptions = {}): Body {
-  const source = { filename, text };
-  if (isJson(text)) return bodyOfObject(parseJson(source));
+  if (isJson(text)) return bodyOfObject(parseJson({ filename, text }));
+  // With carriage returns alone as line ends, the first comment would swallow the file.
+  const source = { filename, text: text.includes("\n") ? text : text.replaceAll("\r", "\n") };
   const cursor = new Cursor(source, options.dialect ?? "hcl2");
+  cursor.trail = options.trail;
   const body = parseBody(cursor, cursor.place(0));
   if (cursor.token.kind !== "end") throw cursor.unexpected("expected an option or a block");
   return body;

@@ -111,5 +111,5 @@ function lineIndents(text: string, startsLine: boolean, endsBody: boolean): numb
 }
 
 function indentOf(line: string): number {
-  return line.length - line.replace(/^[ \t]+/, "").length;
+  return line.length - line.replace(/^[^\S\r\ufeff]+/, "").length;
 }

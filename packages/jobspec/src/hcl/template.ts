@@ -51,7 +51,9 @@ function scan(cursor: Cursor, from: number, limit: number | undefined): { segmen
   let literal = "";
   let at = from;
   const flush = (): void => {
-    if (literal !== "") segments.push({ kind: "text", text: literal });
+    // HCL 2 composes accents, so that texts which look alike are equal.
+    if (literal !== "")
+      segments.push({ kind: "text", text: cursor.dialect === "hcl2" ? literal.normalize() : literal });
     literal = "";
   };
   while (at !== limit) {

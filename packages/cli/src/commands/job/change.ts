@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
-import type { AllocListStub, Job } from "@steppe/api-client";
+import { type AllocListStub, ignoreApiError, type Job } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
 import { changeJob, monitorEvaluation, printWarnings } from "../../api/monitor.ts";
@@ -48,17 +48,43 @@ export const stop = queueableCommand({
   },
 });
 
+export const start = apiCommand({
+  usage: "job start [options] JOB",
+  description: "Starts a stopped job again, as a new version.",
+  flags: MONITOR_FLAGS,
+  async run({ api, flags, names: [name] }) {
+    if (name === undefined) throw new UsageError("JOB is needed");
+    const { ID: id, Namespace } = await findJob(api, name);
+    const target = api.with({ namespace: Namespace });
+    const job = await target.call("GET /v1/job/{id}", { id });
+    if (!job.Stop) throw new Error(`job "${id}" is not stopped`);
+    const query = { version: job.Version };
+    const Submission = await target.call("GET /v1/job/{id}/submission", { id, query }).catch(ignoreApiError);
+    const body = { Job: { ...job, Stop: false }, Submission, EnforceIndex: true, JobModifyIndex: job.JobModifyIndex };
+    const { EvalID, Warnings } = await target.call("PUT /v1/job/{id}", { id, body });
+    printWarnings(Warnings);
+    if (EvalID !== "" && !flags.detach) return await monitorEvaluation(target, EvalID, flags.verbose);
+    print(`Job start successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
+    return 0;
+  },
+});
+
 export const scale = queueableCommand({
   usage: "job scale [options] JOB [GROUP] COUNT",
   description: "Changes how many instances a group has, and tells what comes of it.",
-  flags: MONITOR_FLAGS,
+  flags: { "check-index": flag.number("N", "Only if the job's modify index is N."), ...MONITOR_FLAGS },
   async run({ api, flags, names }) {
     const [name, group, count] = names.length === 2 ? [names[0], undefined, names[1]] : names;
     if (name === undefined || !/^\d+$/.test(count ?? "")) throw new UsageError("JOB and COUNT are needed");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const Group = group ?? (await onlyGroup(await target.call("GET /v1/job/{id}", { id: ID })));
-    const body = { Count: Number(count), Target: { Job: ID, Group }, Message: "submitted using the Steppe CLI" };
+    const body = {
+      Count: Number(count),
+      Target: { Job: ID, Group },
+      Message: "submitted using the Steppe CLI",
+      JobModifyIndex: flags["check-index"],
+    };
     return await changeJob(target, ID, "scale", body, flags);
   },
 });

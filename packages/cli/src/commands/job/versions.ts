@@ -121,3 +121,39 @@ export const promote = queueableCommand({
     return await changeDeployment(api, deployment, "promote", { All: Groups.length === 0, Groups }, flags);
   },
 });
+
+export const tag = queueableCommand({
+  usage: "job tag apply -name NAME [options] JOB",
+  description:
+    "Tags a version of a job. A tagged version is never garbage collected, and can be reverted to by its tag.",
+  flags: {
+    name: flag.text("NAME", "The tag."),
+    description: flag.text("TEXT", "Its description."),
+    version: flag.number("N", "Default: the latest version."),
+  },
+  async run({ api, flags, names: [name] }) {
+    if (name === undefined || !flags.name) throw new UsageError("JOB and -name are needed");
+    const { ID, Namespace: namespace } = await findJob(api, name);
+    const { Version } =
+      flags.version === undefined
+        ? await api.call("GET /v1/job/{id}", { id: ID, namespace })
+        : { Version: flags.version };
+    const body = { Version, Description: flags.description };
+    await api.call("PUT /v1/job/{id}/tag", { id: [ID, "versions", flags.name], namespace, body });
+    print(`Job version ${Version} tagged with name "${flags.name}"`);
+    return 0;
+  },
+});
+
+export const untag = queueableCommand({
+  usage: "job tag unset -name NAME [options] JOB",
+  description: "Removes a tag from a version of a job.",
+  flags: { name: flag.text("NAME", "The tag.") },
+  async run({ api, flags, names: [name] }) {
+    if (name === undefined || !flags.name) throw new UsageError("JOB and -name are needed");
+    const { ID, Namespace: namespace } = await findJob(api, name);
+    await api.call("DELETE /v1/job/{id}/tag", { id: [ID, "versions", flags.name], namespace });
+    print(`Tag "${flags.name}" removed from job "${ID}"`);
+    return 0;
+  },
+});

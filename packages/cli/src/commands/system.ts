@@ -9,3 +9,13 @@ export const gc = apiCommand({
     return 0;
   },
 });
+
+export const reconcile = apiCommand({
+  usage: "system reconcile summaries [options]",
+  description: "Recomputes the summaries of all jobs.",
+  flags: {},
+  async run({ api }) {
+    await api.call("PUT /v1/system/reconcile/summaries");
+    return 0;
+  },
+});

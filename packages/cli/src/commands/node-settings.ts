@@ -1,0 +1,63 @@
+import type { NodeMeta } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
+import { findNode } from "../api/find.ts";
+import { UsageError } from "../command-line.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
+import { facts, print, printSection } from "../output/print.ts";
+
+const NODE_FLAGS = { "node-id": flag.text("NODE", "Default: the node of the agent that is asked.") };
+
+const idOf = async (api: Api, name: string | undefined): Promise<string> =>
+  name ? (await findNode(api, name)).ID : "";
+
+export const applyMeta = apiCommand({
+  usage: "node meta apply [options] [KEY=VALUE …]",
+  description: "Sets dynamic metadata of a node. It lasts over restarts of the agent.",
+  flags: { unset: flag.list("KEY", "Remove this key, also a static one; repeatable."), ...NODE_FLAGS },
+  async run({ api, flags, names }) {
+    if (names.length + flags.unset.length === 0) throw new UsageError("KEY=VALUE or -unset is needed");
+    const set = names.map((it) => [it.split("=", 1)[0], it.replace(/^[^=]*=?/, "")]);
+    const Meta = Object.fromEntries([...set, ...flags.unset.map((key) => [key, null])]);
+    const NodeID = await idOf(api, flags["node-id"]);
+    await api.call("PUT /v1/client/metadata", { body: { NodeID, Meta }, query: { node_id: NodeID } });
+    return 0;
+  },
+});
+
+export const readMeta = apiCommand({
+  usage: "node meta read [options]",
+  description: "Shows a node's metadata: what is in effect, what was set dynamically, and what its configuration has.",
+  flags: { ...NODE_FLAGS, ...FORMAT_FLAGS },
+  async run({ api, flags }) {
+    const meta = await api.call("GET /v1/client/metadata", { query: { node_id: await idOf(api, flags["node-id"]) } });
+    if (await printFormatted(flags, meta)) return 0;
+    const listed = (values: NodeMeta["Meta"]) =>
+      facts(
+        Object.entries(values ?? {})
+          .map(([key, value]) => [key, value ?? "<unset>"] as const)
+          .sort(),
+      );
+    print(`All Meta\n${listed(meta.Meta)}`);
+    printSection("Dynamic Meta", listed(meta.Dynamic));
+    printSection("Static Meta", listed(meta.Static));
+    return 0;
+  },
+});
+
+export const config = apiCommand({
+  usage: "node config -servers [options]\nnode config -update-servers [options] ADDRESS …",
+  description: "Lists or replaces the servers that a node agent connects to.",
+  flags: {
+    servers: flag.switch("List them."),
+    "update-servers": flag.switch("Replace them, until the agent restarts."),
+  },
+  async run({ api, flags, names }) {
+    if (flags.servers) print((await api.call("GET /v1/agent/servers")).join("\n"));
+    else if (flags["update-servers"] && names.length > 0) {
+      await api.call("PUT /v1/agent/servers", { query: { address: names } });
+      print("Updated server list");
+    } else throw new UsageError("-servers is needed, or -update-servers with addresses");
+    return 0;
+  },
+});

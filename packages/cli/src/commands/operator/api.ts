@@ -1,0 +1,43 @@
+import { tokenHeader } from "@steppe/api-client";
+import { apiCommand } from "../../api/connection.ts";
+import { UsageError } from "../../command-line.ts";
+import { flag } from "../../flag.ts";
+
+export const api = apiCommand({
+  usage: "operator api [options] PATH",
+  description: `Sends a request to the HTTP API, with the address, token and certificates of the other commands, and prints the
+  response. With -X PUT or POST, standard input is the body. Exits with 1 if the status is 400 or above.`,
+  flags: {
+    X: flag.text("METHOD", "Default: GET."),
+    H: flag.texts("'NAME: VALUE'", "A header; repeatable."),
+    filter: flag.text("EXPRESSION", "Filter a list."),
+    verbose: flag.switch("Print the status and the headers on standard error."),
+  },
+  maxNames: 1,
+  async run({ api: { connection }, flags, names: [path] }) {
+    if (!path?.startsWith("/")) throw new UsageError("a PATH such as /v1/jobs is needed");
+    const { pathname, searchParams: query } = new URL(`http://agent${path}`);
+    const { region, namespace, stale, token, transport } = connection;
+    for (const [name, value] of Object.entries({ region, namespace, stale, filter: flags.filter })) {
+      if (value && !query.has(name)) query.set(name, String(value));
+    }
+    const method = (flags.X ?? "GET").toUpperCase();
+    const response = await transport({
+      method,
+      url: query.size === 0 ? pathname : `${pathname}?${query}`,
+      headers: { ...tokenHeader(token), ...Object.fromEntries(flags.H.map(headerOf)) },
+      body: undefined,
+      upload: /^(PUT|POST)$/.test(method) && !process.stdin.isTTY ? process.stdin : undefined,
+    });
+    const headers = Object.entries(response.headers).map(([name, value]) => `< ${name}: ${value}\n`);
+    if (flags.verbose) process.stderr.write(`< ${response.status}\n${headers.join("")}`);
+    for await (const piece of response.body) process.stdout.write(piece);
+    return response.status < 400 ? 0 : 1;
+  },
+});
+
+function headerOf(text: string): [name: string, value: string] {
+  const [, name, value = ""] = /^([\w-]+):\s*(.*)$/.exec(text) ?? [];
+  if (name === undefined) throw new UsageError(`-H needs 'NAME: VALUE', got ${JSON.stringify(text)}`);
+  return [name, value];
+}

@@ -1,0 +1,83 @@
+import { ApiError, type Routes, readText } from "@steppe/api-client";
+import { apiCommand } from "../../api/connection.ts";
+import { flag } from "../../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
+import { type Column, facts, print, printSection, tableOf } from "../../output/print.ts";
+
+export const metrics = apiCommand({
+  usage: "operator metrics [options]",
+  description: "Prints an agent's metrics, as JSON.",
+  flags: {
+    format: flag.text("prometheus", "In Prometheus' text format."),
+    pretty: flag.switch("Indented."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
+    const text = await readText(await api.stream("GET /v1/metrics", { query: { format: flags.format } }));
+    const json = flags.format === undefined && (flags.json || flags.pretty);
+    if (!(await printFormatted({ json, t: flags.t }, () => JSON.parse(text)))) print(text.trimEnd());
+    return 0;
+  },
+});
+
+export const autopilot = apiCommand({
+  usage: "operator autopilot health [options]",
+  description: "Shows whether a region's servers and the replicas of its log are healthy.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
+    const health = await api.call("GET /v1/operator/autopilot/health").catch((error: unknown) => {
+      // An unhealthy region answers with this status, and the same body.
+      if (!(error instanceof ApiError && error.status === 429)) throw error;
+      return JSON.parse(error.message) as Routes["GET /v1/operator/autopilot/health"];
+    });
+    if (await printFormatted(flags, health)) return 0;
+    print(
+      facts([
+        ["Healthy", health.Healthy],
+        ["Failure Tolerance", health.FailureTolerance],
+      ]),
+    );
+    const columns: Column<(typeof health.Servers)[number]>[] = [
+      ["Name", (it) => it.Name],
+      ["Leader", (it) => it.Leader],
+      ["Healthy", (it) => it.Healthy],
+    ];
+    printSection("Servers", tableOf(health.Servers, columns));
+    printSection("Log Replicas", tableOf(health.LogReplicas, columns));
+    return 0;
+  },
+});
+
+export const listPeers = apiCommand({
+  usage: "operator raft list-peers [options]",
+  description: "Lists the replicas of a region's log: its NATS servers, or the server that has an embedded log.",
+  flags: FORMAT_FLAGS,
+  async run({ api, flags }) {
+    const { Servers } = await api.call("GET /v1/operator/raft/configuration");
+    const listed = tableOf(Servers, [
+      ["Node", (it) => it.Node],
+      ["State", (it) => (it.Offline ? "offline" : it.Leader ? "leader" : "follower")],
+      ["Current", (it) => it.Current],
+      ["Lag", (it) => it.Lag],
+    ]);
+    if (!(await printFormatted(flags, Servers))) print(listed);
+    return 0;
+  },
+});
+
+export const transferLeadership = apiCommand({
+  usage: "operator raft transfer-leadership [options]",
+  description: "Makes another server the leader of its region.",
+  flags: {
+    "peer-id": flag.text("ID", "The server's ID."),
+    "peer-address": flag.text("HOST:PORT", "Or its gRPC address."),
+  },
+  maxNames: 0,
+  async run({ api, flags }) {
+    await api.call("PUT /v1/operator/raft/transfer-leadership", {
+      query: { id: flags["peer-id"], address: flags["peer-address"] },
+    });
+    print("Transferred leadership");
+    return 0;
+  },
+});

@@ -1,0 +1,87 @@
+import { apiCommand } from "../api/connection.ts";
+import { findJob } from "../api/find.ts";
+import { UsageError } from "../command-line.ts";
+import { flag } from "../flag.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
+import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
+import { formatTime } from "../output/time.ts";
+
+export const events = apiCommand({
+  usage: "job scaling-events [options] JOB",
+  description: "Lists a job's recent scaling events, the newest first.",
+  flags: { verbose: flag.switch("Also messages, evaluations and metadata.") },
+  async run({ api, flags: { verbose }, names: [name] }) {
+    if (name === undefined) throw new UsageError("JOB is needed");
+    const { ID, Namespace: namespace } = await findJob(api, name);
+    const { TaskGroups } = await api.call("GET /v1/job/{id}/scale", { id: ID, namespace });
+    const all = Object.entries(TaskGroups ?? {})
+      .flatMap(([group, { Events }]) => (Events ?? []).map((it) => ({ ...it, group })))
+      .sort((a, b) => b.Time - a.Time);
+    const listed = tableOf(all, [
+      ["Task Group", (it) => it.group],
+      ["Count", (it) => it.Count ?? undefined],
+      ["PrevCount", (it) => it.PreviousCount],
+      ["Error", (it) => it.Error, verbose],
+      ["Message", (it) => it.Message, verbose],
+      ["Eval ID", (it) => it.EvalID ?? undefined, verbose],
+      ["Meta", (it) => JSON.stringify(it.Meta ?? {}), verbose],
+      ["Date", (it) => formatTime(it.Time)],
+    ]);
+    print(all.length === 0 ? "No events found" : listed);
+    return 0;
+  },
+});
+
+export const list = apiCommand({
+  usage: "scaling policy list [options]",
+  description: "Lists scaling policies.",
+  flags: {
+    job: flag.text("JOB", "Only those of this job."),
+    type: flag.text("TYPE", "Only those of this type, such as horizontal."),
+    verbose: flag.switch("Whole IDs."),
+    ...FORMAT_FLAGS,
+  },
+  async run({ api, flags }) {
+    const policies = await api.call("GET /v1/scaling/policies", { query: { job: flags.job, type: flags.type } });
+    if (await printFormatted(flags, policies)) return 0;
+    const listed = tableOf(policies, [
+      ["ID", (it) => shortId(it.ID, flags.verbose)],
+      ["Enabled", (it) => it.Enabled],
+      ["Type", (it) => it.Type],
+      ["Target", (it) => targetText(it.Target)],
+    ]);
+    print(policies.length === 0 ? "No policies found" : listed);
+    return 0;
+  },
+});
+
+export const info = apiCommand({
+  usage: "scaling policy info [options] POLICY",
+  description: "Shows a scaling policy, by its ID or a prefix of it.",
+  flags: { verbose: flag.switch("Whole IDs."), ...FORMAT_FLAGS },
+  async run({ api, flags, names: [prefix] }) {
+    if (prefix === undefined) throw new UsageError("POLICY is needed");
+    const found = (await api.call("GET /v1/scaling/policies")).filter(({ ID }) => ID.startsWith(prefix));
+    if (found[0] === undefined || found.length > 1)
+      throw new Error(`"${prefix}" matches ${found.length} scaling policies`);
+    const policy = await api.call("GET /v1/scaling/policy/{id}", { id: found[0].ID });
+    if (await printFormatted(flags, policy)) return 0;
+    const about = facts([
+      ["ID", shortId(policy.ID, flags.verbose)],
+      ["Enabled", policy.Enabled ?? true],
+      ["Target", targetText(policy.Target)],
+      ["Min", policy.Min ?? undefined],
+      ["Max", policy.Max ?? undefined],
+    ]);
+    print(about);
+    printSection("Policy:", JSON.stringify(policy.Policy ?? {}, null, 4));
+    return 0;
+  },
+});
+
+function targetText(target: Readonly<Record<string, string>> | null): string {
+  const parts = new Map(Object.entries(target ?? {}));
+  return ["Namespace", "Job", "Group", "Task"]
+    .flatMap((name) => (parts.has(name) ? `${name}:${parts.get(name)}` : []))
+    .join();
+}

@@ -1,0 +1,44 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { type Api, apiCommand } from "../api/connection.ts";
+import { findById, findJob, NotFoundError } from "../api/find.ts";
+import { flag } from "../flag.ts";
+import { print } from "../output/print.ts";
+
+export const ui = apiCommand({
+  usage: "ui [options] [JOB|ALLOC|NODE]",
+  description: "Opens the web interface in a browser, at the page of a job, an allocation or a node.",
+  flags: { "show-url": flag.switch("Only print the address.") },
+  maxNames: 1,
+  async run({ api, flags, names: [name] }) {
+    const { address, region } = api.connection;
+    const query = region === "" ? "" : `?${new URLSearchParams({ region })}`;
+    const url = new URL(`/ui/${name === undefined ? "" : `#/${await pageOf(api, name)}${query}`}`, address).href;
+    print(`URL for web UI: ${url}`);
+    if (flags["show-url"]) return 0;
+    const opener = spawn(process.platform === "darwin" ? "open" : "xdg-open", [url], {
+      stdio: "ignore",
+      detached: true,
+    });
+    await once(opener, "spawn").catch(() =>
+      process.stderr.write("No browser could be started; open the address yourself.\n"),
+    );
+    return 0;
+  },
+});
+
+async function pageOf(api: Api, name: string): Promise<string> {
+  const lookups = [
+    () => findJob(api, name).then(({ ID, Namespace }) => `jobs/${encodeURIComponent(`${ID}@${Namespace}`)}`),
+    () => findById(api, "allocation", name).then(({ ID }) => `allocations/${ID}`),
+    () => findById(api, "node", name).then(({ ID }) => `clients/${ID}`),
+  ];
+  for (const lookUp of /^[\da-f-]+$/.test(name) ? lookups : lookups.slice(0, 1)) {
+    try {
+      return await lookUp();
+    } catch (error) {
+      if (!(error instanceof NotFoundError)) throw error;
+    }
+  }
+  throw new Error(`no job, allocation or node matches "${name}"`);
+}

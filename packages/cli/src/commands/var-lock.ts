@@ -1,0 +1,84 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
+import { ApiError, type Variable } from "@steppe/api-client";
+import { type Api, apiCommand } from "../api/connection.ts";
+import { UsageError } from "../command-line.ts";
+import { secondsOf } from "../duration.ts";
+import { flag } from "../flag.ts";
+
+const SIGNALS = ["SIGINT", "SIGTERM"] as const;
+
+export const lock = apiCommand({
+  usage: "var lock [options] PATH COMMAND [ARGUMENT …]",
+  description: `Runs a command while holding the lock of a variable, and exits with its exit code. It waits for the lock, and
+  kills the command if the lock cannot be renewed.`,
+  flags: {
+    ttl: flag.text("DURATION", "How long the lock lasts without renewal. Default: 15s."),
+    delay: flag.text("DURATION", "How long an expired lock stays blocked. Default: 15s."),
+    backoff: flag.text("DURATION", "The wait between attempts to acquire the lock. Default: 1s."),
+    "early-return": flag.switch("Exit with 0, without running the command, if the lock is held."),
+    shell: flag.negatable("Run the command directly, not through $SHELL."),
+    verbose: flag.switch("Report each step on standard error."),
+  },
+  flagsFirst: true,
+  async run({ api, flags, names: [Path, ...command] }) {
+    if (Path === undefined || command.length === 0) throw new UsageError("PATH and COMMAND are needed");
+    const say = (text: string) => flags.verbose && process.stderr.write(`${text}\n`);
+    const ttlMs = secondsOf("ttl", flags.ttl ?? "15s") * 1000;
+    const backoffMs = secondsOf("backoff", flags.backoff ?? "1s") * 1000;
+    const Lock = { TTL: `${ttlMs}ms`, LockDelay: `${secondsOf("delay", flags.delay ?? "15s")}s` };
+    let held = await acquire(api, Path, Lock);
+    for (; held === undefined; held = await acquire(api, Path, Lock)) {
+      say("The lock is held by another");
+      if (flags["early-return"]) return 0;
+      await delay(backoffMs);
+    }
+    say("Lock acquired");
+    const body = { Path, Lock: held.Lock };
+    const change = (operation: string) =>
+      api.call("PUT /v1/var/{id}", { id: Path, body, query: { [operation]: true }, timeoutMs: ttlMs / 4 });
+    try {
+      const argv = flags.shell ? [process.env.SHELL || "/bin/sh", "-c", command.join(" ")] : command;
+      return await runRenewing(argv, () => change("lock-renew"), ttlMs);
+    } finally {
+      // If this fails, the lock expires.
+      await change("lock-release").then(
+        () => say("Lock released"),
+        ({ message }: Error) => say(`Lock not released: ${message}`),
+      );
+    }
+  },
+});
+
+/** Undefined while another holds it. Acquiring is a write, so it carries the items that the variable has. */
+async function acquire(api: Api, Path: string, Lock: object): Promise<Variable | undefined> {
+  const unless = (status: number) => (error: unknown) => {
+    if (!(error instanceof ApiError && error.status === status)) throw error;
+    return undefined;
+  };
+  const { Items } = (await api.call("GET /v1/var/{id}", { id: Path }).catch(unless(404))) ?? {};
+  const request = { id: Path, body: { Path, Items, Lock }, query: { "lock-acquire": true } };
+  return await api.call("PUT /v1/var/{id}", request).catch(unless(409));
+}
+
+/** One renewal may fail. After the second, the command is killed while the lock still lasts. */
+async function runRenewing(
+  [program = "", ...args]: readonly string[],
+  renew: () => Promise<unknown>,
+  ttlMs: number,
+): Promise<number> {
+  const child = spawn(program, args, { stdio: "inherit" });
+  for (const signal of SIGNALS) process.on(signal, () => child.kill(signal));
+  const lost = Promise.withResolvers<never>();
+  const timer = setInterval(() => renew().catch(renew).catch(lost.reject), ttlMs / 3);
+  try {
+    const [code] = await Promise.race([once(child, "exit"), lost.promise]);
+    return code ?? 1;
+  } catch (cause) {
+    if (!child.kill("SIGKILL")) throw cause;
+    throw new Error(`the lock was lost, so the command was killed: ${(cause as Error).message}`, { cause });
+  } finally {
+    clearInterval(timer);
+  }
+}
