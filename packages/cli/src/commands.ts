@@ -178,6 +178,11 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "system gc": lazy("Run garbage collection", () => import("./commands/system.ts"), "gc"),
   "system reconcile summaries": lazy("Recompute job summaries", () => import("./commands/system.ts"), "reconcile"),
   ui: lazy("Open the web interface", () => import("./commands/ui.ts"), "ui"),
+  import: lazy(
+    "Copy jobs, variables and policies from a Nomad",
+    () => import("./commands/import/import.ts"),
+    "importFromNomad",
+  ),
   cluster: lazy(
     "Run regions on this machine, and break them on purpose",
     () => import("./commands/cluster.ts"),

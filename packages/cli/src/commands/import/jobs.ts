@@ -1,0 +1,67 @@
+// Jobs are compared, and their chances here are judged, by planning them.
+import type { Job, JobListStub, JobPlan } from "@steppe/api-client";
+import type { Api } from "../../api/connection.ts";
+import { failuresByGroup } from "../../output/placement.ts";
+import { type Finding, type Kind, unlessMissing } from "./kinds.ts";
+
+export const jobs: Kind = {
+  title: "Jobs",
+  async list(source, target, namespace) {
+    // Dispatched and periodically launched jobs are runs of their parents.
+    const all = (await source.call("GET /v1/jobs", { namespace })).filter(({ ParentID }) => ParentID === "");
+    return all.map((stub) => ({
+      name: `${stub.ID} (namespace ${stub.Namespace})`,
+      compare: () =>
+        compare(stub, source.with({ namespace: stub.Namespace }), target.with({ namespace: stub.Namespace })),
+    }));
+  },
+};
+
+async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api, target: Api): Promise<Finding> {
+  if (Stop) return { state: "skipped", notes: ["it is stopped"] };
+  if (Status === "dead" && Type.endsWith("batch"))
+    return { state: "skipped", notes: ["it has finished, and would run again"] };
+  const there = await source.call("GET /v1/job/{id}", { id });
+  const Submission = await source
+    .call("GET /v1/job/{id}/submission", { id, query: { version: there.Version } })
+    .catch(unlessMissing);
+  const here = await target.call("GET /v1/job/{id}", { id }).catch(unlessMissing);
+  const Job = { ...there, Region: "", VersionTag: null };
+  const { plan, notes } = await planOf(Job, target);
+  const body = { Job, Submission, EnforceIndex: true, JobModifyIndex: here?.JobModifyIndex ?? 0 };
+  const write = () => target.call("PUT /v1/job/{id}", { id, body });
+  if (Submission === undefined) notes.push("Nomad has no source for it");
+  if (here === undefined) return { state: "new", notes, write };
+  if (plan.Diff == null || plan.Diff.Type === "None") return { state: "unchanged", notes };
+  const groups = (plan.Diff.TaskGroups ?? []).filter(({ Type }) => Type !== "None").map(({ Name }) => `group ${Name}`);
+  const parts = [...(plan.Diff.Fields ?? []), ...(plan.Diff.Objects ?? [])].filter(({ Type }) => Type !== "None");
+  return {
+    state: "differs",
+    notes: [`in ${[...parts.map(({ Name }) => Name), ...groups].join(", ")}`, ...notes],
+    write,
+  };
+}
+
+/** Before the import, the job's namespace and node pool may not exist here: the default ones stand in for them. */
+async function planOf(job: Job, target: Api): Promise<{ readonly plan: JobPlan; readonly notes: string[] }> {
+  const [namespace, pool] = await Promise.all([
+    target.call("GET /v1/namespace/{id}", { id: job.Namespace }).catch(unlessMissing),
+    target.call("GET /v1/node/pool/{id}", { id: job.NodePool || "default" }).catch(unlessMissing),
+  ]);
+  const place = { Namespace: namespace?.Name ?? "default", NodePool: pool?.Name ?? "default" };
+  // These place nothing themselves, so one of their runs is planned.
+  const isParent = job.Periodic != null || job.ParameterizedJob != null;
+  const ask = (changes: object) => {
+    const Job = { ...job, ...place, ...changes };
+    return target.call("PUT /v1/job/{id}/plan", { id: Job.ID, namespace: Job.Namespace, body: { Job, Diff: true } });
+  };
+  const plan = await ask({});
+  const run = isParent
+    ? await ask({ ID: `${job.ID}-run`, Periodic: null, ParameterizedJob: null }).catch(() => plan)
+    : plan;
+  const obstacles = pool === undefined ? [`No node is in node pool "${job.NodePool}"`] : failuresByGroup(run);
+  const lacks = (plan.Warnings ?? "").split("\n").filter((line) => line.includes("Not done by"));
+  const verdict =
+    obstacles.length > 0 ? "will not run here yet:" : lacks.length > 0 ? "will run here, but:" : "will run here";
+  return { plan, notes: [verdict, ...obstacles, ...lacks] };
+}

@@ -1,0 +1,148 @@
+// What is imported besides jobs, in the order in which it depends on each other.
+import { isDeepStrictEqual } from "node:util";
+import { type AclRole, ApiError, type NodePool } from "@steppe/api-client";
+import type { Api } from "../../api/connection.ts";
+
+export interface Kind {
+  readonly title: string;
+  /** `namespace` is `*` for all. */
+  list(source: Api, target: Api, namespace: string): Promise<Item[]>;
+}
+
+export interface Item {
+  readonly name: string;
+  /** Reads both sides, and writes nothing. */
+  compare(): Promise<Finding>;
+}
+
+export interface Finding {
+  readonly state: "new" | "unchanged" | "differs" | "skipped";
+  readonly notes?: readonly string[];
+  write?(): Promise<unknown>;
+}
+
+const namespaces: Kind = {
+  title: "Namespaces",
+  async list(source, target, namespace) {
+    const all = (await source.call("GET /v1/namespaces")).filter(({ Name }) => ["*", Name].includes(namespace));
+    return all.map((body) => ({
+      name: body.Name,
+      compare: async () => {
+        const here = await target.call("GET /v1/namespace/{id}", { id: body.Name }).catch(unlessMissing);
+        return compared(body, here, () => target.call("PUT /v1/namespace", { body }));
+      },
+    }));
+  },
+};
+
+const nodePools: Kind = {
+  title: "Node pools",
+  async list(source, target) {
+    const all = (await source.call("GET /v1/node/pools")).filter(({ Name }) => Name !== "all" && Name !== "default");
+    return all.map((pool) => ({
+      name: pool.Name,
+      compare: async () => {
+        const here = await target.call("GET /v1/node/pool/{id}", { id: pool.Name }).catch(unlessMissing);
+        const finding = compared(pool, here, () => target.call("PUT /v1/node/pools", { body: pool }));
+        return finding.state === "differs" && here !== undefined && isBare(here)
+          ? { ...finding, state: "new" }
+          : finding;
+      },
+    }));
+  },
+};
+
+/** As it is made when a node joins it: nobody has set anything that could be overwritten. */
+function isBare({ Description, Meta, SchedulerConfiguration, CreateIndex, ModifyIndex }: NodePool): boolean {
+  return CreateIndex === ModifyIndex && settingsOf([Description, Meta, SchedulerConfiguration]) === undefined;
+}
+
+const policies: Kind = {
+  title: "ACL policies",
+  list: async (source, target) =>
+    (await source.call("GET /v1/acl/policies")).map(({ Name: id }) => ({
+      name: id,
+      compare: async () => {
+        const { Name, Description, Rules, JobACL } = await source.call("GET /v1/acl/policy/{id}", { id });
+        const body = { Name, Description, Rules, JobACL };
+        const here = await target.call("GET /v1/acl/policy/{id}", { id }).catch(unlessMissing);
+        return compared(body, here, () => target.call("PUT /v1/acl/policy/{id}", { id, body }));
+      },
+    })),
+};
+
+const roles: Kind = {
+  title: "ACL roles",
+  list: async (source, target) =>
+    (await source.call("GET /v1/acl/roles")).map((role) => ({
+      name: role.Name,
+      compare: async () => {
+        const here = await target.call("GET /v1/acl/role/name/{id}", { id: role.Name }).catch(unlessMissing);
+        const body = { ...roleSettings(role), ID: here?.ID };
+        const write = () =>
+          here
+            ? target.call("PUT /v1/acl/role/{id}", { id: here.ID, body })
+            : target.call("PUT /v1/acl/role", { body });
+        return compared(roleSettings(role), here && roleSettings(here), write);
+      },
+    })),
+};
+
+function roleSettings({ Name, Description, Policies }: AclRole): object {
+  return { Name, Description, Policies: Policies?.toSorted((a, b) => (a.Name < b.Name ? -1 : 1)) };
+}
+
+const variables: Kind = {
+  title: "Variables",
+  list: async (source, target, asked) =>
+    (await source.call("GET /v1/vars", { namespace: asked })).map(({ Namespace: namespace, Path: id }) => ({
+      name: `${id} (namespace ${namespace})`,
+      compare: async () => {
+        const { Items } = await source.call("GET /v1/var/{id}", { id, namespace });
+        if (Object.keys(Items ?? {}).length === 0) return { state: "skipped", notes: ["it is only a lock"] };
+        const here = await target.call("GET /v1/var/{id}", { id, namespace }).catch(unlessMissing);
+        const request = { id, namespace, body: { Path: id, Items }, query: { cas: here?.ModifyIndex ?? 0 } };
+        const state = here === undefined ? "new" : isDeepStrictEqual(Items, here.Items) ? "unchanged" : "differs";
+        // A conflict's text would be the variable, with its secrets.
+        const write = () => target.call("PUT /v1/var/{id}", request).catch(hideConflict);
+        return { state, write };
+      },
+    })),
+};
+
+function hideConflict(error: unknown): never {
+  throw error instanceof ApiError && error.status === 409
+    ? new ApiError(409, "it is locked here, or was just changed")
+    : error;
+}
+
+export const KINDS: readonly Kind[] = [namespaces, nodePools, policies, roles, variables];
+
+/** For `catch`: undefined for what does not exist. */
+export function unlessMissing(error: unknown): undefined {
+  if (!(error instanceof ApiError && error.status === 404)) throw error;
+}
+
+const BOOKKEEPING = ["CreateIndex", "ModifyIndex", "Hash"];
+
+/** Goes by the fields that both sides have. */
+function compared(there: object, here: object | undefined, write: () => Promise<unknown>): Finding {
+  if (here === undefined) return { state: "new", write };
+  const ours = new Map(Object.entries(here));
+  const differing = Object.entries(there)
+    .filter(([name]) => ours.has(name) && !BOOKKEEPING.includes(name))
+    .filter(([name, value]) => !isDeepStrictEqual(settingsOf(value), settingsOf(ours.get(name))))
+    .map(([name]) => name);
+  return differing.length === 0
+    ? { state: "unchanged" }
+    : { state: "differs", notes: [`in ${differing.join(", ")}`], write };
+}
+
+/** Without what is empty or null, which the two systems write differently. */
+function settingsOf(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value === "" ? undefined : (value ?? undefined);
+  const entries = Object.entries(value)
+    .map(([name, it]) => [name, settingsOf(it)])
+    .filter(([, it]) => it !== undefined);
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
