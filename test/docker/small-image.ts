@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -7,6 +7,8 @@ import { join } from "node:path";
 export function importSmallImage(name: string): void {
   const folder = mkdtempSync(join(tmpdir(), "steppe-image-"));
   try {
+    // Podman keeps this as the mode of the image's root.
+    chmodSync(folder, 0o755);
     for (const dir of ["bin", "tmp", "etc"]) mkdirSync(join(folder, dir));
     execFileSync("sh", ["-c", 'cp "$(command -v busybox)" "$1"', "sh", join(folder, "bin/busybox")]);
     for (const applet of execFileSync("busybox", ["--list"], { encoding: "utf8" }).trim().split("\n")) {

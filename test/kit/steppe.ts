@@ -1,4 +1,5 @@
 // The command as a process of its own. Whole clusters are started by `@steppe/cluster`.
+import { execFile } from "node:child_process";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { Process } from "./process.ts";
 
@@ -14,6 +15,21 @@ export interface Agent {
 export async function startSteppe(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Process> {
   const [command = "", ...first] = await steppeCommand();
   return new Process("steppe", command, [...first, ...args], { env });
+}
+
+/** Runs a command to its end, whatever its exit code. */
+export async function runSteppe(
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+  stdin = "",
+): Promise<{ readonly code: unknown; readonly output: string }> {
+  const [command = "", ...first] = await steppeCommand();
+  return await new Promise((resolve) => {
+    const child = execFile(command, [...first, ...args], { env: { ...process.env, ...env } }, (error, stdout, stderr) =>
+      resolve({ code: error?.code ?? 0, output: stdout + stderr }),
+    );
+    child.stdin?.on("error", () => {}).end(stdin);
+  });
 }
 
 /** `-dev` or a configuration is in the arguments. Ports are free ones; resolves once it answers. */

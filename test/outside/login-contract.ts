@@ -1,4 +1,5 @@
 // Which JWTs log in. Steppe and Nomad both run these tests. Every time is at least 25 s from changing its verdict.
+import { createAuthority } from "@steppe/certificates";
 import { expect, test } from "vitest";
 import { call, eventually } from "../kit/api.ts";
 import { HEADERS } from "./bad-replies.ts";
@@ -69,6 +70,23 @@ export function loginContract(put: Put): void {
     });
     const { status, text } = await logInByOidc(put, provider.address);
     expect(status === 200, text).toBe(isAccepted);
+  });
+
+  test("a provider that takes its secret only by Basic authentication, and has moved its keys", async () => {
+    using provider = await serve(async ({ url = "", headers }, response) => {
+      const replies = await providerReplies(`http://${headers.host}`);
+      if (url === "/jwks") response.writeHead(302, { Location: "/moved/jwks" }).end();
+      else if (url === "/token" && headers.authorization !== `Basic ${btoa("steppe:secret")}`) {
+        response.writeHead(401, HEADERS).end('{"error": "invalid_client"}');
+      } else response.writeHead(200, HEADERS).end(JSON.stringify(replies[url.replace("/moved", "")]));
+    });
+    expect(await logInByOidc(put, provider.address)).toMatchObject({ status: 200 });
+  });
+
+  test("a key may be a certificate, and need not fit every algorithm", async () => {
+    const { cert } = await createAuthority("another key", 1);
+    const config = { JWTValidationPubKeys: [cert, PUBLIC_KEY], SigningAlgs: ["ES256", "RS256"] };
+    expect(await logInByJwt(put, config)).toMatchObject({ status: 200 });
   });
 
   test.for([204, 205, 304, 500, 999])("a provider that replies %i: 401, and the server lives on", async (status) => {

@@ -2,37 +2,27 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@steppe/log/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
-import { Process } from "../kit/process.ts";
 import { startAgent } from "../kit/steppe.ts";
-import { AGENT_TOKEN } from "./loopback.ts";
 import { PUBLIC_KEY, signJwt } from "./provider.ts";
+import { type RealProgram, startVault } from "./real-programs.ts";
 import { vaultContract } from "./vault-contract.ts";
 
 const ROLE = { role_type: "jwt", user_claim: "sub", token_policies: ["db"] };
 
 let dir: string;
-let vault: Process;
+let vault: RealProgram;
 let address: string;
 let jwt: string;
 
-async function write(path: string, body: object): Promise<void> {
-  const headers = { "X-Vault-Token": AGENT_TOKEN };
-  const { status, text } = await call("POST", `${address}/v1/${path}`, body, { headers });
-  expect(status, text).toBeLessThan(300);
-}
-
+const write = (path: string, body: object): Promise<void> => vault.api("POST", path, body);
 const putSecret = (name: string, data: object): Promise<void> => write(`kv/data/${name}`, { data });
 
 beforeAll(async () => {
   dir = mkdtempSync(join(tmpdir(), "steppe-vault-"));
-  const host = `127.0.0.1:${await freePort()}`;
-  address = `http://${host}`;
-  const flags = ["-dev", "-dev-no-store-token", `-dev-root-token-id=${AGENT_TOKEN}`, `-dev-listen-address=${host}`];
-  vault = new Process("vault", "vault", ["server", ...flags], { env: { HOME: dir } });
-  await vault.line(({ msg }) => msg.includes("Root Token:"), 60_000);
+  vault = await startVault(dir);
+  address = vault.address;
   await write("sys/mounts/kv", { type: "kv", options: { version: "2" } });
   await write("sys/policies/acl/db", { policy: 'path "kv/*" { capabilities = ["read", "list"] }' });
   await write("sys/auth/token/tune", { default_lease_ttl: "1h" });
@@ -43,7 +33,7 @@ beforeAll(async () => {
   jwt = await signJwt("test");
 });
 afterAll(async () => {
-  await vault?.kill();
+  await vault?.process.kill();
   rmSync(dir, { recursive: true });
 });
 

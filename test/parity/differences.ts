@@ -87,6 +87,59 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
         ["objects/evaluation/*", false, undefined],
         ["objects/evaluation/*", "0001-01-01T00:00:00Z", undefined],
         ["routes/pool/BatchQueueConfig", null, undefined],
+        ["volume-created/volume/Allocations", null, undefined],
+        ["volume-own-command/volume/Allocations", null, undefined],
+      ],
+    },
+  ],
+  Statuses: [
+    {
+      subject: "Steppe's own routes, in `/v1/openapi.json`",
+      steppe: "served",
+      nomad: "404 or 405",
+      reason: "They are for regions, failover and the keyring's state.",
+      evidence: [
+        ["every-read/*", 200, 404],
+        ["every-read/v1 operator keyring status", 200, 405],
+        ["every-read/v1 acl replication", 400, 404],
+        ["every-write/PUT v1 acl replication resume", 400, 404],
+        ["every-write/PUT v1 operator region {id} drain", 500, 404],
+        ["every-write/PUT v1 operator region {id} undrain", 500, 404],
+      ],
+    },
+    {
+      subject: "a missing argument, or an unknown ID, on a few routes",
+      steppe: "400 or 404",
+      nomad: "405, 500, or 200 with an error's text",
+      reason: "The status says whose mistake it is.",
+      evidence: [
+        ["every-read/v1 job {id} actions unknown", 404, 500],
+        ["every-read/v1 client fs cat {id}", 400, 200],
+        ["every-read/v1 client fs cat {id} unknown", 400, 200],
+        ["every-read/v1 client fs readat {id}", 400, 200],
+        ["every-read/v1 client fs readat {id} unknown", 400, 200],
+        ["every-read/v1 client allocation {id} exec", 400, 500],
+        ["every-read/v1 client allocation {id} exec unknown", 400, 500],
+        ["every-write/PUT v1 client metadata", 400, 405],
+        ["every-write/PUT v1 client allocation {id} pause", 404, 400],
+        ["every-write/DELETE v1 service {id}", 400, 405],
+      ],
+    },
+    {
+      subject: "`/v1/search` without a context",
+      steppe: "searches all",
+      nomad: "500",
+      reason: "Earlier releases did.",
+      evidence: [["every-write/PUT v1 search", 200, 500]],
+    },
+    {
+      subject: "`/v1/operator/utilization`",
+      steppe: "501",
+      nomad: "405 or 501",
+      reason: "It is Enterprise only.",
+      evidence: [
+        ["every-read/v1 operator utilization", 501, 405],
+        ["every-write/PUT v1 operator utilization", 501, 405],
       ],
     },
   ],
@@ -180,7 +233,11 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       steppe: "empty",
       nomad: "the gossip keys",
       reason: "There is no Serf gossip.",
-      evidence: [["routes/agent/keyring/list", 200]],
+      evidence: [
+        ["routes/agent/keyring/list", 200],
+        ["every-read/v1 agent keyring list", 200],
+        ["every-write/PUT v1 agent keyring list", 200],
+      ],
     },
     {
       subject: "`/v1/metrics`",
@@ -243,8 +300,9 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`spread`",
-      steppe: "shares what targets leave over evenly; a job's spread without targets also keeps its groups apart",
-      nomad: "treats the rest as one target; spreads each group alone",
+      steppe:
+        "shares what targets leave over evenly; a job's spread without targets also keeps its groups apart; a target that is just met scores 0",
+      nomad: "treats the rest as one target; spreads each group alone; leaves that score out",
       reason: "Fewer allocations fail together.",
       evidence: [],
     },
@@ -275,14 +333,102 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       ],
     },
   ],
+  "Tasks and files": [
+    {
+      subject: "`memory` of a `raw_exec` task",
+      steppe: "not enforced, unless the plugin has [`enforce_limits`](drivers.md#raw_exec)",
+      nomad: "enforced",
+      reason: "Tasks that ran on earlier releases must not be killed after an upgrade.",
+      evidence: [],
+    },
+    {
+      subject: "`NOMAD_PARENT_CGROUP`",
+      steppe: "`steppe`",
+      nomad: "`nomad.slice`",
+      reason: "Both can run on one machine.",
+      evidence: [["task-environment/NOMAD_PARENT_CGROUP", "steppe"]],
+    },
+    {
+      subject: "the host's programs under `exec` and `java`",
+      steppe: "mounted read-only; `chroot_env` has no effect",
+      nomad: "copied into each task's directory",
+      reason: "A task starts at once, and takes no disk space.",
+      evidence: [],
+    },
+    {
+      subject: "HCL blocks that begin on one line and go on in the next",
+      steppe: "accepted",
+      nomad: "refused",
+      reason: "Earlier releases accepted them.",
+      evidence: [],
+    },
+    {
+      subject: "`steppe var lock`",
+      steppe: "exits with the command's exit code",
+      nomad: "exits with 1 for every failure",
+      reason: "A script can tell its command's failures apart.",
+      evidence: [],
+    },
+  ],
 };
 
 /** Not intended: Nomad is right. An entry goes with its fix. */
 export const KNOWN_FAULTS: readonly Difference[] = [
   {
-    subject: "`/v1/volume*`, `/v1/plugin*`",
-    steppe: "empty",
-    nomad: "CSI and dynamic host volumes",
+    subject: "CSI: `/v1/volume/csi/*`, `/v1/plugin*`",
+    steppe: "empty; registration warns",
+    nomad: "volumes and plugins",
+    evidence: [
+      ["every-write/PUT v1 volume csi {id}", 404],
+      ["every-write/DELETE v1 volume csi {id}", 404],
+    ],
+  },
+  {
+    subject: "Consul Connect",
+    steppe: "no proxy runs; registration warns",
+    nomad: "Envoy sidecars and gateways",
+    evidence: [],
+  },
+  {
+    subject: "a sticky volume",
+    steppe: "followed until the allocation that last had it is garbage collected; no `/v1/volumes/claim*`",
+    nomad: "claimed until the job is purged",
+    evidence: [["every-write/DELETE v1 volumes claim {id}", 404]],
+  },
+  {
+    subject: "`/v1/client/identity*`",
+    steppe: "refused: nodes are known by a secret, or by a certificate",
+    nomad: "a node's signed identity",
+    evidence: [["every-read/v1 client identity", 501]],
+  },
+  {
+    subject: "`/v1/acl/token/self` and `/v1/acl/policy/self` without access control",
+    steppe: "400",
+    nomad: "a placeholder token, and 403",
+    evidence: [
+      ["every-read/v1 acl token self", 400],
+      ["every-read/v1 acl policy self", 400],
+    ],
+  },
+  {
+    subject: "a `ui` link's address in the answer of `/v1/jobs/parse`",
+    steppe: "`Url`, as on all other routes",
+    nomad: "`URL`",
+    evidence: [
+      ["every-block/job/UI/Links/0/Url", "https://example.com"],
+      ["every-block/job/UI/Links/0/URL", undefined],
+    ],
+  },
+  {
+    subject: "Sprig's `genCA` family, `buildCustomCert`, `derivePassword`",
+    steppe: "fail the task, with the reason",
+    nomad: "work",
+    evidence: [],
+  },
+  {
+    subject: "fractions in HCL",
+    steppe: "about 16 digits",
+    nomad: "about 150",
     evidence: [],
   },
   {
@@ -290,12 +436,6 @@ export const KNOWN_FAULTS: readonly Difference[] = [
     steppe: "404",
     nomad: "the agent's stored log",
     evidence: [],
-  },
-  {
-    subject: "a job's source after a stop, scaling or revert",
-    steppe: "404",
-    nomad: "carried to the new version",
-    evidence: [["objects/source after stop", 404]],
   },
   {
     subject: "`Update` of a job itself, not of its groups",
@@ -326,39 +466,6 @@ export const KNOWN_FAULTS: readonly Difference[] = [
     steppe: "`null`",
     nomad: "shown",
     evidence: [["objects/job/TaskGroups/0/Tasks/0/Identity", null]],
-  },
-  {
-    subject: "an evaluation's `PlanAnnotations`",
-    steppe: "`null`",
-    nomad: "the planned changes",
-    evidence: [["objects/evaluation/PlanAnnotations", null]],
-  },
-  {
-    subject: "`NodeIdentityTTL` of the built-in node pools",
-    steppe: "0",
-    nomad: "24 hours",
-    evidence: [["routes/pool/NodeIdentityTTL", 0]],
-  },
-  {
-    subject: "`/v1/client/fs/stat` of a missing file",
-    steppe: "500",
-    nomad: "404",
-    evidence: [["task-files/missing file", 500]],
-  },
-  {
-    subject: "`NOMAD_PARENT_CGROUP`, and `NOMAD_CPU_CORES` without reserved cores",
-    steppe: "unset",
-    nomad: "set",
-    evidence: [
-      ["task-environment/NOMAD_PARENT_CGROUP", undefined],
-      ["task-environment/NOMAD_CPU_CORES", undefined],
-    ],
-  },
-  {
-    subject: "`kill_signal` under `raw_exec`",
-    steppe: "also reaches the task's children",
-    nomad: "reaches only the task's own process",
-    evidence: [["task-children/output", "ready\nworker signalled\nmaster done\n"]],
   },
 ];
 

@@ -7,11 +7,19 @@ export interface JobParts {
   readonly type?: string;
   /** Default: sleep until stopped. */
   readonly script?: string;
+  /** Default "raw_exec". */
+  readonly driver?: string;
+  /** The task's `config`, instead of a shell that runs `script`. */
+  readonly config?: string;
   /** Further HCL inside the job, the group and the task. */
   readonly job?: string;
   readonly group?: string;
   readonly task?: string;
 }
+
+export const STDOUT = "alloc/logs/main.stdout.0";
+
+export const NO_RETRY = 'restart {\nattempts = 0\nmode = "fail"\n}\nreschedule {\nattempts = 0\nunlimited = false\n}';
 
 /** A rollout that takes little time, and fails soon if health is never reported. */
 export const QUICK_UPDATE = `update {
@@ -34,6 +42,7 @@ export function jobFile({
   job = "",
   group = "",
   task = "",
+  ...runner
 }: JobParts): string {
   return `job "${id}" {
   type = "${type}"
@@ -41,18 +50,30 @@ export function jobFile({
   group "g" {
     ephemeral_disk { size = 10 }
     ${group}
-    ${taskBlock("main", script, task)}
+    ${taskBlock("main", script, task, runner)}
   }
 }
 `;
 }
 
-export function taskBlock(name: string, script: string, more = ""): string {
+/** As an HCL string, in which nothing is interpolated. */
+export const quoted = (text: string): string => JSON.stringify(text).replace(/([$%])\{/g, "$1$1{");
+
+export function templateBlock(destination: string, data: string, more = ""): string {
+  return `template {\ndestination = "${destination}"\ndata = ${quoted(data)}\n${more}\n}\n`;
+}
+
+export function taskBlock(
+  name: string,
+  script: string,
+  more = "",
+  { driver = "raw_exec", config }: JobParts = {},
+): string {
+  const [shell, ...first] = driver === "exec" ? ["/usr/bin/busybox", "sh"] : ["/bin/sh"];
   return `task "${name}" {
-  driver = "raw_exec"
+  driver = "${driver}"
   config {
-    command = "/bin/sh"
-    args    = ["-c", ${JSON.stringify(script)}]
+    ${config ?? `command = "${shell}"\nargs = ${JSON.stringify([...first, "-c", script])}`}
   }
   resources {
     cpu    = 100

@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { until } from "@steppe/cluster";
 import { type Answer, call, type Json, watchUntil } from "../kit/api.ts";
 import { normalize } from "./compare.ts";
+import { type JobParts, jobFile, NO_RETRY, STDOUT } from "./job-file.ts";
 import { ENVIRONMENT, NOMAD, type RegionName, type System } from "./systems.ts";
 
 /** For one command or one wait: a fault that makes something hang must not cost minutes. */
@@ -26,26 +27,26 @@ export class Session {
   readonly observed: Map<string, unknown> = new Map();
   /** The scenario's own, so that it meets no job or variable of another. */
   readonly namespace: string;
-  readonly #system: System;
+  readonly system: System;
 
   constructor(system: System, namespace: string) {
-    this.#system = system;
+    this.system = system;
     this.namespace = namespace;
   }
 
   /** Records a value that must be the same on both systems. */
   observe(label: string, value: unknown): void {
     if (this.observed.has(label)) throw new Error(`"${label}" is observed twice: give each its own label`);
-    this.observed.set(label, normalize(value, this.#system.folder));
+    this.observed.set(label, normalize(value, this.system.folder));
   }
 
   /** Runs a command, whatever its exit code. As text, the arguments are split at spaces. */
   attempt(args: string | readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
-    const [program = "", ...first] = options.ownCommand ? this.#system.command : [NOMAD];
+    const [program = "", ...first] = options.ownCommand ? this.system.command : [NOMAD];
     const words = typeof args === "string" ? args.split(" ").filter(Boolean) : args;
     const env = {
       ...ENVIRONMENT,
-      NOMAD_ADDR: this.#system.http[options.via ?? "east"],
+      NOMAD_ADDR: this.system.http[options.via ?? "east"],
       NOMAD_NAMESPACE: this.namespace,
     };
     const settings = { env, timeout: STEP_MS, killSignal: "SIGKILL" } as const;
@@ -68,7 +69,7 @@ export class Session {
   }
 
   url(path: string): string {
-    return `${this.#system.http.east}${path}${path.includes("?") ? "&" : "?"}namespace=${this.namespace}`;
+    return `${this.system.http.east}${path}${path.includes("?") ? "&" : "?"}namespace=${this.namespace}`;
   }
 
   /** Sends a request, whatever its status. */
@@ -99,6 +100,22 @@ export class Session {
     const statuses = (all: Json[]) => all.map((it) => it.ClientStatus).sort();
     const all: Json[] = await this.until("/v1/allocations", (it) => statuses(it).join() === wanted.sort().join());
     return all.sort((a, b) => a.CreateIndex - b.CreateIndex);
+  }
+
+  /** Runs a batch job, and returns the output of its task "main". That task's script gets a last line added. */
+  async output(parts: JobParts): Promise<string> {
+    const { id = "app", script = "true" } = parts;
+    await this.register(jobFile({ group: NO_RETRY, ...parts, type: "batch", script: `${script}\necho end of output` }));
+    const { ID, ClientStatus, TaskStates } = await this.ended(id);
+    if (ClientStatus === "failed")
+      throw new Error(TaskStates.main.Events.map((it: Json) => it.DisplayMessage).join("\n"));
+    return (await this.file(ID, STDOUT, "end of output\n")).replace(/end of output\n$/, "");
+  }
+
+  /** Waits until a job's first allocation is complete or has failed. */
+  async ended(job: string): Promise<Json> {
+    const hasEnded = ({ ClientStatus }: Json) => ClientStatus === "complete" || ClientStatus === "failed";
+    return (await this.until(`/v1/job/${job}/allocations`, (all) => all.some(hasEnded))).find(hasEnded);
   }
 
   /** Reads a file of an allocation once it contains `marker`: output may arrive after the task has ended. */

@@ -1,12 +1,23 @@
 // Steppe and Nomad, started in the same shape: region "east" with two node agents and region "west" with one.
+// Each system has a Vault and a Consul of its own.
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { endProcesses, FOLDER_VARIABLE, steppeCommand } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { Process } from "../kit/process.ts";
+import { type RealProgram, startConsul, startVault, trustRegion, vaultBlock } from "../outside/real-programs.ts";
 
 /** The program, by default from PATH. */
 export const NOMAD: string = process.env.STEPPE_NOMAD || "nomad";
@@ -37,6 +48,15 @@ const CLIENT = {
   gc_inode_usage_threshold: 100,
 };
 const RAW_EXEC = 'plugin "raw_exec" {\nconfig { enabled = true }\n}';
+/** Nomad copies what `chroot_env` names into each exec task, so those tasks use only the static busybox. */
+const clientBlocks = (folder: string): string => `
+  chroot_env {
+    "/usr/bin/busybox" = "/usr/bin/busybox"
+    "/etc/passwd" = "/etc/passwd"
+  }
+  host_volume "shared" { path = "${folder}/shared" }
+  template { vault_retry { attempts = 2 } }`;
+const TELEMETRY = block("telemetry", { publish_allocation_metrics: true, publish_node_metrics: true });
 const START_MS = 90_000;
 
 export type RegionName = "east" | "west";
@@ -48,6 +68,10 @@ export interface System {
   readonly folder: string;
   /** The address of each region's server. */
   readonly http: Readonly<Record<RegionName, string>>;
+  /** The address of the node agent "east-client-1". */
+  readonly nodeHttp: string;
+  readonly vault: RealProgram;
+  readonly consul: RealProgram;
   close(): Promise<void>;
 }
 
@@ -101,7 +125,13 @@ function startAgent(
 
 async function start(launcher: Launcher): Promise<System> {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "steppe-parity-")));
-  const agents: Process[] = [];
+  // Tasks that run as another user reach their files through it.
+  chmodSync(folder, 0o755);
+  mkdirSync(join(folder, "shared"));
+  writeFileSync(join(folder, "shared/greeting"), "from the host\n");
+  const [vault, consul] = await Promise.all([startVault(folder), startConsul()]);
+  const agents: Process[] = [vault.process, consul.process];
+  const neighbours = `${vaultBlock(vault)}${block("consul", { address: new URL(consul.address).host })}${TELEMETRY}`;
   const reap = () => removeFolder(folder);
   process.once("exit", reap);
   const close = async () => {
@@ -111,7 +141,7 @@ async function start(launcher: Launcher): Promise<System> {
   };
   const add = async (region: string, name: string, role: string) => {
     const ports = { http: await freePort(), rpc: await freePort(), serf: await freePort() };
-    const agent = launcher.agent(folder, region, `${region}-${name}`, `${block("ports", ports)}${role}`);
+    const agent = launcher.agent(folder, region, `${region}-${name}`, `${block("ports", ports)}${neighbours}${role}`);
     agents.push(agent);
     await agent.line(({ msg }) => msg.includes("agent started"), START_MS);
     return ports;
@@ -121,11 +151,13 @@ async function start(launcher: Launcher): Promise<System> {
     const http = `http://127.0.0.1:${ports.http}`;
     // A node agent of Nomad that finds no leader waits many seconds before it tries again.
     await watchUntil(`${http}/v1/nodes`, () => true, START_MS);
-    const client = `${block("client", { ...CLIENT, servers: [`127.0.0.1:${ports.rpc}`] })}${RAW_EXEC}`;
-    await Promise.all(Array.from({ length: clients }, (_, n) => add(region, `client-${n + 1}`, client)));
+    const client = `${block("client", { ...CLIENT, servers: [`127.0.0.1:${ports.rpc}`] }, clientBlocks(folder))}${RAW_EXEC}`;
+    const [first] = await Promise.all(
+      Array.from({ length: clients }, (_, n) => add(region, `client-${n + 1}`, client)),
+    );
     const isReady = (node: Json) => node.Status === "ready" && node.Drivers.raw_exec?.Healthy;
     await watchUntil<Json[]>(`${http}/v1/nodes`, (nodes) => nodes.filter(isReady).length === clients, START_MS);
-    return { http, joinAt: `127.0.0.1:${ports[launcher.joinAt]}` };
+    return { http, nodeHttp: `http://127.0.0.1:${first?.http}`, joinAt: `127.0.0.1:${ports[launcher.joinAt]}` };
   };
   const starting = [addRegion("east", 2), addRegion("west", 1)] as const;
   try {
@@ -137,11 +169,15 @@ async function start(launcher: Launcher): Promise<System> {
         if (status !== 200) throw new Error(text);
       }
     });
+    await trustRegion(vault, east.http);
     return {
       name: launcher.name,
       command: launcher.command,
       folder,
       http: { east: east.http, west: west.http },
+      nodeHttp: east.nodeHttp,
+      vault,
+      consul,
       close,
     };
   } catch (cause) {
@@ -151,8 +187,8 @@ async function start(launcher: Launcher): Promise<System> {
   }
 }
 
-function block(name: string, values: object): string {
-  return `${name} {\n${attributes(values)}\n}\n`;
+function block(name: string, values: object, more = ""): string {
+  return `${name} {\n${attributes(values)}${more}\n}\n`;
 }
 
 function attributes(values: object): string {

@@ -1,9 +1,7 @@
 // What a task sees: its environment, files and signals, and what becomes of its output and exit code.
 import type { Json } from "../../kit/api.ts";
-import { jobFile, ON_FIRST_NODE, taskBlock } from "../job-file.ts";
+import { jobFile, ON_FIRST_NODE, STDOUT, taskBlock } from "../job-file.ts";
 import type { Scenarios } from "../scenario.ts";
-
-const STDOUT = "alloc/logs/main.stdout.0";
 
 export const scenarios: Scenarios = {
   async "task-environment"(s) {
@@ -12,7 +10,8 @@ export const scenarios: Scenarios = {
     await s.register(jobFile({ type: "batch", group, task, script: "env; echo end of list" }));
     const [{ ID }] = await s.allocations({ complete: 1 });
     const output = (await s.file(ID, STDOUT, "end of list")).replace(`=${ID.slice(0, 8)}\n`, "=<short id>\n");
-    for (const [, name = "", value] of output.matchAll(/^(NOMAD_\w+|APP_\w+|PWD)=(.*)$/gm)) s.observe(name, value);
+    for (const [, name = "", value] of output.matchAll(/^(NOMAD_\w+|APP_\w+|PWD)=(.*)$/gm))
+      s.observe(name, value?.trim());
   },
 
   async "task-files"(s) {
@@ -32,6 +31,10 @@ export const scenarios: Scenarios = {
     s.observe("output", await s.file(ID, STDOUT, "end of list"));
     const secret = await s.request("GET", `/v1/client/fs/cat/${ID}?path=main/secrets/login`);
     s.observe("secret readable over HTTP", secret.text.includes("sesame"));
+    s.observe(
+      "listed",
+      (await s.api("GET", `/v1/client/fs/ls/${ID}`)).map((it: Json) => it.Name),
+    );
     s.observe("missing file", (await s.request("GET", `/v1/client/fs/stat/${ID}?path=missing`)).status);
   },
 
