@@ -222,6 +222,20 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["routes/agent/pprof/goroutine", 404]],
     },
     {
+      subject: "`/v1/agent/monitor`",
+      steppe: "no debug line for each HTTP request",
+      nomad: "has one",
+      reason: "They would bury the rest under `-dev`; the metrics count requests.",
+      evidence: [],
+    },
+    {
+      subject: "`/v1/agent/schedulers/config`",
+      steppe: "`Invalid request`, followed by what is wrong",
+      nomad: "only `Invalid request`",
+      reason: "An error says what to correct.",
+      evidence: [],
+    },
+    {
       subject: "`/v1/agent/host`",
       steppe: "no environment",
       nomad: "most of the environment",

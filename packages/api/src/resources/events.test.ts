@@ -10,7 +10,9 @@ import {
   EventStreamRequest,
   type Job,
   NodePool,
+  RegisterNode,
   ServiceRegistration,
+  UpdateNodeStatus,
 } from "@steppe/proto";
 import { takeSnapshot } from "@steppe/server";
 import { Changes, State } from "@steppe/state";
@@ -82,6 +84,15 @@ test("events, of a registration, an update, a stop, a purge and nodes: one batch
     ["Job JobDeregistered other", "Evaluation JobDeregistered ", "Evaluation JobDeregistered "],
     [`Node NodeDeregistration ${node}`],
   ]);
+});
+
+test("events, of a node's change of status, have Nomad's name", async () => {
+  const { region, write } = await world();
+  const node = mockNode();
+  await write({ $case: "RegisterNode", value: RegisterNode.create({ Node: node }) });
+  await write({ $case: "UpdateNodeStatus", value: UpdateNodeStatus.create({ NodeIDs: [node.ID], Status: "down" }) });
+  const batches = await read(region.services.events, 2, region.replica.view.index);
+  expect(namesOf(batches)).toEqual([[`Node NodeStreamEvent ${node.ID}`]]);
 });
 
 test("events, of a node pool that comes and goes, name it and show it as it was", async () => {
