@@ -154,6 +154,7 @@ export class TaskRunner {
         : await this.#parts.driver?.recover(this.#context(this.#attempt - 1), snapshot.handle);
     if (handle !== undefined) {
       this.#become({ kind: "running", handle });
+      this.#released.resolve();
       this.#recovery = this.#prepareBeside();
       void this.#guard(this.#onward(handle));
       return;
