@@ -130,6 +130,9 @@ test("operator debug collects state and logs without an error", async () => {
   const files = readdirSync(path, { recursive: true }).map(String);
   expect(files.filter((it) => it.endsWith(".error"))).toEqual([]);
   expect(files).toContain(`client/${allocation.NodeID}/agent-monitor.log`);
+  const { HostData } = JSON.parse(readFileSync(join(path, `client/${allocation.NodeID}/agent-host.json`), "utf8"));
+  // Nomad's Go client reads only text there.
+  expect(new Set(HostData.Network.flatMap(Object.values).map((it: unknown) => typeof it))).toEqual(new Set(["string"]));
   expect(JSON.parse(readFileSync(join(path, "interval/0/jobs.json"), "utf8"))).toMatchObject([{ ID: "app" }]);
 });
 

@@ -1,7 +1,16 @@
 // What every driver promises about a task's output, checked through a real agent.
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, lstatSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  type Dirent,
+  existsSync,
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -169,7 +178,9 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
 const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
 
 function treeBytes(root: string): number {
-  return sum(readdirSync(root, { recursive: true, encoding: "utf8" }).map((path) => lstatSync(join(root, path)).size));
+  const sizeOf = (it: Dirent) =>
+    it.isDirectory() ? treeBytes(join(root, it.name)) : lstatSync(join(root, it.name)).size;
+  return sum(readdirSync(root, { withFileTypes: true }).map(sizeOf));
 }
 
 /** Proportional set size of a process and its descendants. */

@@ -57,11 +57,6 @@ export const scenarios: Scenarios = {
       if (/JobDeregistered.*\n/.test(text)) break;
     }
     s.observe("purge event", /"Deleted":true/.test(text));
-    const { body } = await s.request("GET", "/v1/agent/host?server_id=leader");
-    s.observe(
-      "host's network is text",
-      body.HostData.Network.flatMap(Object.values).every((it: unknown) => typeof it === "string"),
-    );
   },
 
   async refusals(s) {
