@@ -79,13 +79,14 @@ interface Choices {
 
 async function importKind(kind: Kind, source: Api, target: Api, choices: Choices): Promise<Outcome[]> {
   print(styled("bold", kind.title));
-  let items: Item[];
+  let items: Item[] = [];
   try {
     items = await kind.list(source, target, target.connection.namespace || "*");
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    return isAclOff(error) ? [] : [report("(all)", "failed", [`Nomad answered: ${error.message}`])];
+    if (!isAclOff(error)) return [report("(all)", "failed", [`Nomad answered: ${error.message}`])];
   }
+  if (items.length === 0) print("  (none)");
   const outcomes: Outcome[] = [];
   for (const item of items) outcomes.push(await importItem(item, choices));
   return outcomes;
