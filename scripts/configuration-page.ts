@@ -12,7 +12,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   region: ["The region that this agent belongs to.", DEFAULTS.region],
   datacenter: ["The datacenter of the node.", DEFAULTS.datacenter],
   data_dir: "Where everything is kept; absolute. Needed unless `-dev`.",
-  bind_addr: ["Address to listen on.", `${DEFAULTS.bindAddr}; \`-dev\`: 127.0.0.1`],
+  bind_addr: [
+    "Address to listen on. Every address may be a go-sockaddr template, such as `{{ GetPrivateIP }}`.",
+    `${DEFAULTS.bindAddr}; \`-dev\`: 127.0.0.1`,
+  ],
   log_level: ["`trace`, `debug`, `info`, `warn`, `error` or `off`.", `${DEFAULTS.logLevel}; \`-dev\`: debug`],
   log_json: ["JSON on a terminal, too.", "false"],
   http_api_response_headers: "Sent with every reply.",
