@@ -64,6 +64,13 @@ export function ignoreApiError(error: unknown): undefined {
   if (!(error instanceof ApiError)) throw error;
 }
 
+/** For `catch`, to ignore one error status. */
+export function ignoreStatus(status: number): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof ApiError && error.status === status)) throw error;
+  };
+}
+
 /** `api.call("GET /v1/job/{id}", { id })` resolves with a `Job`. Rejects with an `ApiError` or the transport's error. */
 export class ApiClient<C extends Connection = Connection> {
   readonly connection: C;

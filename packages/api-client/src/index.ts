@@ -5,6 +5,7 @@ export {
   ApiError,
   type Connection,
   ignoreApiError,
+  ignoreStatus,
   type OptionsFor,
   type Query,
   type Reply,

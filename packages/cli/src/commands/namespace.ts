@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { ApiError, type Namespace } from "@steppe/api-client";
+import { ignoreStatus, type Namespace } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { UsageError } from "../command-line.ts";
@@ -56,12 +56,7 @@ async function readFile(file: string, isJson: boolean): Promise<{ readonly Name?
 }
 
 async function find(api: Api, name: string): Promise<Namespace | undefined> {
-  try {
-    return await api.call("GET /v1/namespace/{id}", { id: name });
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return undefined;
-    throw error;
-  }
+  return await api.call("GET /v1/namespace/{id}", { id: name }).catch(ignoreStatus(404));
 }
 
 export const status = apiCommand({

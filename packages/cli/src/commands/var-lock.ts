@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { ApiError, type Variable } from "@steppe/api-client";
+import { ignoreStatus, type Variable } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { secondsOf } from "../duration.ts";
@@ -53,13 +53,9 @@ export const lock = apiCommand({
 
 /** Undefined while another holds it. Acquiring is a write, so it carries the items that the variable has. */
 async function acquire(api: Api, Path: string, Lock: object): Promise<Variable | undefined> {
-  const unless = (status: number) => (error: unknown) => {
-    if (!(error instanceof ApiError && error.status === status)) throw error;
-    return undefined;
-  };
-  const { Items } = (await api.call("GET /v1/var/{id}", { id: Path }).catch(unless(404))) ?? {};
+  const { Items } = (await api.call("GET /v1/var/{id}", { id: Path }).catch(ignoreStatus(404))) ?? {};
   const request = { id: Path, body: { Path, Items, Lock }, query: { "lock-acquire": true } };
-  return await api.call("PUT /v1/var/{id}", request).catch(unless(409));
+  return await api.call("PUT /v1/var/{id}", request).catch(ignoreStatus(409));
 }
 
 /** One renewal may fail. After the second, the command is killed while the lock still lasts. */

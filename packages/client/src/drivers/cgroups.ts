@@ -80,7 +80,10 @@ export function heldBy(groups: TaskGroups | undefined, handle: TaskHandle, clock
     ...handle,
     exited,
     stop: async (signal, timeoutMs) => void (await Promise.all([handle.stop(signal, timeoutMs), exited])),
-    usage: async () => (groups.processes().length === 0 ? handle.usage() : groupUsage(groups.processes())),
+    usage: async () => {
+      const processes = groups.processes();
+      return processes.length === 0 ? handle.usage() : groupUsage(processes);
+    },
     discard: () => {
       handle.discard?.();
       groups.remove();

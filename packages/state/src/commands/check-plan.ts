@@ -32,9 +32,9 @@ export interface CheckedPlan {
 /**
  * Decides which placements of a plan take effect, in the state at this point of the log: the node
  * is there, takes placements and has room once the plan's own stops and the row's evictions are
- * done; the ports and devices that the row names are free there, and so is a volume with a single writer; the allocation's name is free; its
- * id is new. This, and not the worker, is what keeps nodes from being over-committed and names from
- * being doubled.
+ * done; the ports and devices that the row names are free there, and so is a volume with a single
+ * writer; the allocation's name is free; its id is new. This, and not the worker, is what keeps nodes
+ * from being over-committed and names from being doubled.
  */
 export function checkPlan(
   state: State,

@@ -1,8 +1,8 @@
 // Jobs are compared, and their chances here are judged, by planning them.
-import type { Job, JobListStub, JobPlan } from "@steppe/api-client";
+import { ignoreStatus, type Job, type JobListStub, type JobPlan } from "@steppe/api-client";
 import type { Api } from "../../api/connection.ts";
 import { failuresByGroup } from "../../output/placement.ts";
-import { type Finding, type Kind, unlessMissing } from "./kinds.ts";
+import type { Finding, Kind } from "./kinds.ts";
 
 export const jobs: Kind = {
   title: "Jobs",
@@ -24,8 +24,8 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
   const there = await source.call("GET /v1/job/{id}", { id });
   const Submission = await source
     .call("GET /v1/job/{id}/submission", { id, query: { version: there.Version } })
-    .catch(unlessMissing);
-  const here = await target.call("GET /v1/job/{id}", { id }).catch(unlessMissing);
+    .catch(ignoreStatus(404));
+  const here = await target.call("GET /v1/job/{id}", { id }).catch(ignoreStatus(404));
   const Job = { ...there, Region: "", VersionTag: null };
   const { plan, notes } = await planOf(Job, target);
   const body = { Job, Submission, EnforceIndex: true, JobModifyIndex: here?.JobModifyIndex ?? 0 };
@@ -45,8 +45,8 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
 /** Before the import, the job's namespace and node pool may not exist here: the default ones stand in for them. */
 async function planOf(job: Job, target: Api): Promise<{ readonly plan: JobPlan; readonly notes: string[] }> {
   const [namespace, pool] = await Promise.all([
-    target.call("GET /v1/namespace/{id}", { id: job.Namespace }).catch(unlessMissing),
-    target.call("GET /v1/node/pool/{id}", { id: job.NodePool || "default" }).catch(unlessMissing),
+    target.call("GET /v1/namespace/{id}", { id: job.Namespace }).catch(ignoreStatus(404)),
+    target.call("GET /v1/node/pool/{id}", { id: job.NodePool || "default" }).catch(ignoreStatus(404)),
   ]);
   const place = { Namespace: namespace?.Name ?? "default", NodePool: pool?.Name ?? "default" };
   // These place nothing themselves, so one of their runs is planned.

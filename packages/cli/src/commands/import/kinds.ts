@@ -1,6 +1,6 @@
 // What is imported besides jobs, in the order in which it depends on each other.
 import { isDeepStrictEqual } from "node:util";
-import { type AclRole, ApiError, type NodePool } from "@steppe/api-client";
+import { type AclRole, ApiError, ignoreStatus, type NodePool } from "@steppe/api-client";
 import type { Api } from "../../api/connection.ts";
 
 export interface Kind {
@@ -28,7 +28,7 @@ const namespaces: Kind = {
     return all.map((body) => ({
       name: body.Name,
       compare: async () => {
-        const here = await target.call("GET /v1/namespace/{id}", { id: body.Name }).catch(unlessMissing);
+        const here = await target.call("GET /v1/namespace/{id}", { id: body.Name }).catch(ignoreStatus(404));
         return compared(body, here, () => target.call("PUT /v1/namespace", { body }));
       },
     }));
@@ -42,7 +42,7 @@ const nodePools: Kind = {
     return all.map((pool) => ({
       name: pool.Name,
       compare: async () => {
-        const here = await target.call("GET /v1/node/pool/{id}", { id: pool.Name }).catch(unlessMissing);
+        const here = await target.call("GET /v1/node/pool/{id}", { id: pool.Name }).catch(ignoreStatus(404));
         const finding = compared(pool, here, () => target.call("PUT /v1/node/pools", { body: pool }));
         return finding.state === "differs" && here !== undefined && isBare(here)
           ? { ...finding, state: "new" }
@@ -65,7 +65,7 @@ const policies: Kind = {
       compare: async () => {
         const { Name, Description, Rules, JobACL } = await source.call("GET /v1/acl/policy/{id}", { id });
         const body = { Name, Description, Rules, JobACL };
-        const here = await target.call("GET /v1/acl/policy/{id}", { id }).catch(unlessMissing);
+        const here = await target.call("GET /v1/acl/policy/{id}", { id }).catch(ignoreStatus(404));
         return compared(body, here, () => target.call("PUT /v1/acl/policy/{id}", { id, body }));
       },
     })),
@@ -77,7 +77,7 @@ const roles: Kind = {
     (await source.call("GET /v1/acl/roles")).map((role) => ({
       name: role.Name,
       compare: async () => {
-        const here = await target.call("GET /v1/acl/role/name/{id}", { id: role.Name }).catch(unlessMissing);
+        const here = await target.call("GET /v1/acl/role/name/{id}", { id: role.Name }).catch(ignoreStatus(404));
         const body = { ...roleSettings(role), ID: here?.ID };
         const write = () =>
           here
@@ -100,7 +100,7 @@ const variables: Kind = {
       compare: async () => {
         const { Items } = await source.call("GET /v1/var/{id}", { id, namespace });
         if (Object.keys(Items ?? {}).length === 0) return { state: "skipped", notes: ["it is only a lock"] };
-        const here = await target.call("GET /v1/var/{id}", { id, namespace }).catch(unlessMissing);
+        const here = await target.call("GET /v1/var/{id}", { id, namespace }).catch(ignoreStatus(404));
         const request = { id, namespace, body: { Path: id, Items }, query: { cas: here?.ModifyIndex ?? 0 } };
         const state = here === undefined ? "new" : isDeepStrictEqual(Items, here.Items) ? "unchanged" : "differs";
         // A conflict's text would be the variable, with its secrets.
@@ -117,11 +117,6 @@ function hideConflict(error: unknown): never {
 }
 
 export const KINDS: readonly Kind[] = [namespaces, nodePools, policies, roles, variables];
-
-/** For `catch`: undefined for what does not exist. */
-export function unlessMissing(error: unknown): undefined {
-  if (!(error instanceof ApiError && error.status === 404)) throw error;
-}
 
 const BOOKKEEPING = ["CreateIndex", "ModifyIndex", "Hash"];
 

@@ -1,9 +1,13 @@
 // Arguments of template functions, read as what the function wants.
-import { goString, kindOf } from "@steppe/template";
+import { bytesOf, goString, kindOf } from "@steppe/template";
 
 export function textOf(value: unknown): string {
   if (value === undefined || value === null) throw new Error("invalid value; expected string");
   return goString(value);
+}
+
+export function bufferOf(value: unknown): Buffer {
+  return bytesOf(textOf(value));
 }
 
 export function wholeOf(value: unknown): bigint {

@@ -2,7 +2,6 @@
 import { createHmac, hash } from "node:crypto";
 import { compileRegexp, type Regexp } from "@steppe/model";
 import {
-  bytesOf,
   compare,
   type Functions,
   goString,
@@ -12,7 +11,7 @@ import {
   sortedEntries,
   textOfBytes,
 } from "@steppe/template";
-import { floatOf, listOf, mapOf, textOf, wholeOf } from "./arguments.ts";
+import { bufferOf, floatOf, listOf, mapOf, textOf, wholeOf } from "./arguments.ts";
 import { formatGoTime, RFC3339 } from "./dates.ts";
 import { fromJson, fromYaml, toJson, toToml, toYaml } from "./json.ts";
 
@@ -24,27 +23,26 @@ export function fromBase64(text: string): string {
   return textOfBytes(Buffer.from(joined, "base64"));
 }
 
-const bytes = (text: unknown): Buffer => bytesOf(textOf(text));
 /** Between the standard alphabet and that of URLs, either way. */
 const swapAlphabet = (text: string): string => text.replace(/[-_+/]/g, (it) => "+/-_"["-_+/".indexOf(it)] ?? it);
 
 export const TEXT_FUNCTIONS: Functions = {
   base64Decode: (text) => fromBase64(textOf(text)),
-  base64Encode: (text) => bytes(text).toString("base64"),
+  base64Encode: (text) => bufferOf(text).toString("base64"),
   base64URLDecode: (text) => {
     // Go wants the padding, which tokens leave out.
     const standard = swapAlphabet(textOf(text).replace(/[\r\n]/g, ""));
     return fromBase64(standard.padEnd(Math.ceil(standard.length / 4) * 4, "="));
   },
-  base64URLEncode: (text) => swapAlphabet(bytes(text).toString("base64")),
-  hmacSHA256Hex: (message, key) => createHmac("sha256", bytes(key)).update(bytes(message)).digest("hex"),
+  base64URLEncode: (text) => swapAlphabet(bufferOf(text).toString("base64")),
+  hmacSHA256Hex: (message, key) => createHmac("sha256", bufferOf(key)).update(bufferOf(message)).digest("hex"),
   indent: (spaces, text) => indented(Number(wholeOf(spaces)), textOf(text)),
   join: (separator, list) => listOf(list).map(goString).join(textOf(separator)),
-  md5sum: (text) => hash("md5", bytes(text)),
+  md5sum: (text) => hash("md5", bufferOf(text)),
   regexMatch: (pattern, text) => regexp(textOf(pattern)).matches(textOf(text)),
   regexReplaceAll: (pattern, to, text) => regexp(textOf(pattern)).replaceAll(textOf(text), textOf(to)),
   replaceAll: replaced,
-  sha256Hex: (text) => hash("sha256", bytes(text)),
+  sha256Hex: (text) => hash("sha256", bufferOf(text)),
   split: (separator, text) => {
     const trimmed = textOf(text).trim();
     return trimmed === "" ? [] : trimmed.split(textOf(separator));

@@ -1,4 +1,4 @@
-import { ApiError, ignoreApiError, type Member, type RegionStatus } from "@steppe/api-client";
+import { ignoreApiError, ignoreStatus, type Member, type RegionStatus } from "@steppe/api-client";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { api } from "../../api/request.ts";
@@ -59,11 +59,8 @@ async function learn(name: string, signal: AbortSignal): Promise<void> {
   try {
     const [summary, log] = await Promise.all([
       api.call("GET /v1/status/summary", options),
-      api.call("GET /v1/operator/raft/configuration", options).catch((error: unknown) => {
-        // Who may not see that sees the rest.
-        if (error instanceof ApiError && error.status === 403) return undefined;
-        throw error;
-      }),
+      // Who may not see that sees the rest.
+      api.call("GET /v1/operator/raft/configuration", options).catch(ignoreStatus(403)),
     ]);
     note(name, { seen: { summary, log, atMs: Date.now() }, failure: undefined });
   } catch (error) {

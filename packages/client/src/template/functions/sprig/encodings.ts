@@ -7,9 +7,9 @@ import {
   randomInt,
   randomUUID,
 } from "node:crypto";
-import { bytesOf, type Functions, textOfBytes } from "@steppe/template";
+import { type Functions, textOfBytes } from "@steppe/template";
 import { hashSync } from "bcryptjs";
-import { textOf, wholeOf } from "../arguments.ts";
+import { bufferOf, textOf, wholeOf } from "../arguments.ts";
 import { countOf, fromBase64 } from "../general.ts";
 import { fromJson, toJson } from "../json.ts";
 
@@ -18,12 +18,10 @@ const ADLER_MODULUS = 65_521;
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const AES_BLOCK = 16;
 
-const bytes = (text: unknown): Buffer => bytesOf(textOf(text));
-
 export const ENCODINGS: Functions = {
   adler32sum: (text) => {
     let [a, b] = [1, 0];
-    for (const byte of bytes(text)) {
+    for (const byte of bufferOf(text)) {
       a = (a + byte) % ADLER_MODULUS;
       b = (b + a) % ADLER_MODULUS;
     }
@@ -35,15 +33,15 @@ export const ENCODINGS: Functions = {
     return textOfBytes(Buffer.from(regrouped(digits, 5, 8).slice(0, Math.floor((digits.length * 5) / 8))));
   },
   b32enc: (text) => {
-    const digits = regrouped([...bytes(text)], 8, 5).map((it) => BASE32[it]);
+    const digits = regrouped([...bufferOf(text)], 8, 5).map((it) => BASE32[it]);
     return digits.join("").padEnd(Math.ceil(digits.length / 8) * 8, "=");
   },
   b64dec: (text) => fromBase64(textOf(text)),
-  b64enc: (text) => bytes(text).toString("base64"),
+  b64enc: (text) => bufferOf(text).toString("base64"),
   fromJson: (text) => fromJson(textOf(text)),
-  sha1sum: (text) => hash("sha1", bytes(text)),
-  sha256sum: (text) => hash("sha256", bytes(text)),
-  sha512sum: (text) => hash("sha512", bytes(text)),
+  sha1sum: (text) => hash("sha1", bufferOf(text)),
+  sha256sum: (text) => hash("sha256", bufferOf(text)),
+  sha512sum: (text) => hash("sha512", bufferOf(text)),
   toJson: (value) => toJson(value),
   toPrettyJson: (value) => toJson(value, "  "),
   toRawJson: (value) => toJson(value, "", false),
@@ -57,7 +55,7 @@ function regrouped(numbers: readonly number[], from: number, to: number): number
 
 const bcrypt = (text: unknown): string => hashSync(textOf(text), 10).replace(/^\$2b/, "$2a");
 /** Sprig takes the password as it is, filled with zeros. */
-const aesKey = (password: unknown): Buffer => Buffer.concat([bytes(password)], 32);
+const aesKey = (password: unknown): Buffer => Buffer.concat([bufferOf(password)], 32);
 const chance = (marks: string) => (length: unknown) =>
   Array.from({ length: countOf(wholeOf(length)) }, () => marks[randomInt(marks.length)]).join("");
 
@@ -73,7 +71,7 @@ export const CRYPTO: Functions = {
   encryptAES: (password, text) => {
     const iv = randomBytes(AES_BLOCK);
     const cipher = createCipheriv("aes-256-cbc", aesKey(password), iv);
-    return text === "" ? "" : Buffer.concat([iv, cipher.update(bytes(text)), cipher.final()]).toString("base64");
+    return text === "" ? "" : Buffer.concat([iv, cipher.update(bufferOf(text)), cipher.final()]).toString("base64");
   },
   genPrivateKey: (kind) => {
     const format = "pem";

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
-import { bytesOf, type Functions, goQuote, goString, textOfBytes } from "@steppe/template";
-import { textOf, wholeOf } from "../arguments.ts";
+import { type Functions, goQuote, goString, textOfBytes } from "@steppe/template";
+import { bufferOf, textOf, wholeOf } from "../arguments.ts";
 import { countOf, regexp, replaced, titled, trimmed, withoutPrefix, withoutSuffix } from "../general.ts";
 
 const numberOf = (value: unknown): number => Number(wholeOf(value));
@@ -63,7 +63,7 @@ function matchesOf(pattern: unknown, text: unknown, most: number): string[] {
 
 /** By bytes, as Go does. */
 function cut(text: unknown, from: number, to?: number): string {
-  return textOfBytes(bytesOf(textOf(text)).subarray(from, to));
+  return textOfBytes(bufferOf(text).subarray(from, to));
 }
 
 function indented(spaces: unknown, text: unknown): string {
