@@ -1,0 +1,132 @@
+// Servers started from files as Nomad's operators write them: `bootstrap_expect`, `retry_join` and no `nats` block.
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { freePort } from "@steppe/log/internal";
+import type { Process } from "./process.ts";
+import { startSteppe } from "./steppe.ts";
+
+const START_MS = 60_000;
+
+/** Starts an agent from its file. */
+export type Launch = (file: string) => Process | Promise<Process>;
+
+const steppe: Launch = (file) => startSteppe(["agent", "-log-json", "-config", file]);
+
+/** One server with all its processes. Its ports and folder stay the same over restarts. */
+export class Machine {
+  readonly name: string;
+  readonly ports: { readonly http: number; readonly rpc: number; readonly serf: number };
+  readonly dataDir: string;
+  readonly file: string;
+  readonly #launch: Launch;
+  #process: Process | undefined;
+
+  constructor(folder: string, name: string, ports: Machine["ports"], launch: Launch) {
+    this.name = name;
+    this.ports = ports;
+    this.dataDir = join(folder, name);
+    this.file = join(folder, `${name}.hcl`);
+    this.#launch = launch;
+  }
+
+  get http(): string {
+    return `http://127.0.0.1:${this.ports.http}`;
+  }
+
+  get gossip(): string {
+    return `127.0.0.1:${this.ports.serf}`;
+  }
+
+  /** The agent that was started last. */
+  get process(): Process {
+    if (this.#process === undefined) throw new Error(`${this.name} was never started`);
+    return this.#process;
+  }
+
+  /** Of the nats-server that the agent started last. */
+  get natsPid(): number | undefined {
+    return this.#process?.lines.findLast(({ msg }) => msg === "nats-server started")?.natsPid as number | undefined;
+  }
+
+  /** `hcl` is added to the file, and overrides what is there. */
+  configure(region: string, expected: number, peers: readonly Machine[], hcl = ""): void {
+    const { http, rpc, serf } = this.ports;
+    const text = `
+      name      = "${this.name}"
+      region    = "${region}"
+      data_dir  = "${this.dataDir}"
+      bind_addr = "127.0.0.1"
+      ports {
+        http = ${http}
+        rpc  = ${rpc}
+        serf = ${serf}
+      }
+      server {
+        enabled          = true
+        bootstrap_expect = ${expected}
+        server_join { retry_join = ${JSON.stringify(peers.map((it) => it.gossip))} }
+      }
+      ${hcl}\n`;
+    writeFileSync(this.file, text);
+  }
+
+  /** Does not wait for the agent to serve. */
+  async launch(): Promise<Process> {
+    this.#process = await this.#launch(this.file);
+    return this.#process;
+  }
+
+  async start(): Promise<void> {
+    await (await this.launch()).line(({ msg }) => msg.includes("agent started"), START_MS);
+  }
+
+  async stop(): Promise<void> {
+    await this.#process?.stop();
+  }
+
+  /** As when the power fails: no process gets to hand anything over. */
+  async crash(): Promise<void> {
+    if (this.#process === undefined || this.#process.isOver) return;
+    const { natsPid } = this;
+    this.#process.signal("SIGSTOP");
+    try {
+      if (natsPid !== undefined) process.kill(natsPid, "SIGKILL");
+    } catch {
+      // It had ended already.
+    }
+    await this.#process.kill();
+  }
+}
+
+/** Machines in one temporary folder, which goes with them. */
+export class Machines implements AsyncDisposable {
+  readonly folder: string = mkdtempSync(join(tmpdir(), "steppe-machines-"));
+  readonly #all: Machine[] = [];
+  readonly #launch: Launch;
+
+  constructor(launch: Launch = steppe) {
+    this.#launch = launch;
+  }
+
+  /** Neither configured nor started. */
+  async add(name: string): Promise<Machine> {
+    const [http, serf] = [await freePort(), await freePort()];
+    const machine = new Machine(this.folder, name, { http, rpc: http + 1, serf }, this.#launch);
+    this.#all.push(machine);
+    return machine;
+  }
+
+  /** Three servers of one region that each list all three. Not started. */
+  async three(region = "global", hcl = ""): Promise<[Machine, Machine, Machine]> {
+    const add = (n: number) => this.add(`${region}-${n}`);
+    const three = await Promise.all([add(1), add(2), add(3)]);
+    for (const machine of three) machine.configure(region, 3, three, hcl);
+    return three;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#all.map((it) => it.crash()));
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
+  }
+}
