@@ -1,7 +1,7 @@
 // Servers started from files as Nomad's operators write them: `bootstrap_expect`, `retry_join` and no `nats` block.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { freePort } from "@steppe/log/internal";
 import type { Process } from "./process.ts";
 import { startSteppe } from "./steppe.ts";
@@ -11,7 +11,9 @@ const START_MS = 60_000;
 /** Starts an agent from its file. */
 export type Launch = (file: string) => Process | Promise<Process>;
 
-const steppe: Launch = (file) => startSteppe(["agent", "-log-json", "-config", file]);
+/** Servers on loopback keep their shared key in the state folder. */
+const steppe: Launch = (file) =>
+  startSteppe(["agent", "-log-json", "-config", file], { XDG_STATE_HOME: dirname(file) });
 
 /** One server with all its processes. Its ports and folder stay the same over restarts. */
 export class Machine {

@@ -1,6 +1,7 @@
 // Runs once before the suites on real processes.
 import { existsSync } from "node:fs";
-import { findNatsServer, steppeCommand } from "@steppe/cluster/internal";
+import { steppeCommand } from "@steppe/cluster/internal";
+import { findNatsServer } from "@steppe/runtime/nats-binary";
 
 export async function setup(): Promise<void> {
   // Clusters would otherwise fall back to the embedded log, and pass without having tested NATS.

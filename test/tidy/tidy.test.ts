@@ -40,6 +40,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
     "api",
     "http",
     "api-client",
+    "certificates",
   ],
   // Of `cluster`, only types and the table of operations: it runs in a browser.
   ui: ["cluster", "api-client"],
@@ -107,7 +108,9 @@ test("imports between packages, point one way", () => {
     .flatMap((source) =>
       [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
         // These are for all, and have no clock in them.
-        .filter(([, , door]) => door !== "/remove-tree" && door !== "/process-stat")
+        .filter(
+          ([, , door]) => !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders"].includes(door ?? ""),
+        )
         .filter(([, target]) => target !== source.package && !MAY_SEE[source.package]?.includes(target ?? ""))
         .map(([, target]) => `${source.path} imports @steppe/${target}`),
     );
@@ -116,7 +119,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

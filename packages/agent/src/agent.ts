@@ -39,6 +39,7 @@ import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
 import { type AgentConfig, formatEndpoint } from "./config/index.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
+import type { Replication } from "./nats/replication.ts";
 import { pageFolder } from "./page-folder.ts";
 import { type Server, startServer } from "./server/server.ts";
 import { ServerKeeper, type StartNeeds } from "./server/server-keeper.ts";
@@ -88,6 +89,7 @@ interface Running {
   /** Requests of HTTP clients. */
   readonly waiting: { requests: number };
   readonly regions: RegionOpener;
+  readonly replication: Replication | undefined;
   readonly jobFiles: JobFileReader;
   httpPort: number;
   /** For the addresses of the HTTP API beyond the first. */
@@ -113,7 +115,8 @@ export async function startAgent(
   const temporary = given.dataDir === "" ? await makeTemporary() : undefined;
   const config = temporary === undefined ? given : { ...given, dataDir: temporary };
   const identity = await openTls(config);
-  const regions = new RegionOpener(config, logger);
+  const replication = await startReplication(config, clock, logger);
+  const regions = new RegionOpener(replication?.config ?? config, logger);
   // The log's thread then starts while fastify registers its routes.
   await regions.launched;
   const rpcTls = config.tls?.rpc ? identity : undefined;
@@ -125,6 +128,7 @@ export async function startAgent(
     const fresh = await read?.();
     if (identity !== undefined) await reloadTls(config, identity, logger);
     running.copies?.reload();
+    await replication?.nats?.reload(fresh?.managedNats?.join);
     if (fresh === undefined) return;
     for (const listener of listeners) listener(fresh.http);
     setLevel(log, fresh.logLevel);
@@ -153,6 +157,7 @@ export async function startAgent(
     meter: new Figures(clock),
     waiting: { requests: 0 },
     regions,
+    replication,
     jobFiles: new JobFileReader(config.region),
     httpPort: 0,
     moreListeners: [],
@@ -181,7 +186,7 @@ export async function startAgent(
 
   async function close(): Promise<void> {
     // First of all: another server is to lead while this one finishes what it was asked.
-    const handedOver = running.keeper?.handOver();
+    const handedOver = running.keeper?.handOver().then(() => replication?.nats?.handOver());
     await running.client?.stop();
     await taskApi.close();
     for (const listener of running.moreListeners) listener.close();
@@ -191,10 +196,20 @@ export async function startAgent(
     await running.keeper?.close();
     running.rpcListener?.close();
     await regions.close();
+    await replication?.close();
     await running.jobFiles.close();
     channels.close();
     if (temporary !== undefined) await removeTree(temporary);
   }
+}
+
+async function startReplication(config: AgentConfig, clock: Clock, logger: Logger): Promise<Replication | undefined> {
+  if (config.managedNats === undefined) return undefined;
+  // A process without NATS need not load what speaks to it.
+  const { Replication } = await import("./nats/replication.ts");
+  const replication = new Replication({ config, managed: config.managedNats, clock, logger });
+  await replication.start();
+  return replication;
 }
 
 interface Starting {
@@ -226,8 +241,10 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
       members: () => running.keeper?.server?.directory.members(running.clock.monotonicMs()) ?? [],
     });
     const start = await serverStart(running);
-    running.keeper = new ServerKeeper(start, { ...running, onFatal });
-    await running.keeper.start();
+    const keeper = new ServerKeeper(start, { ...running, onFatal });
+    running.keeper = keeper;
+    await keeper.start();
+    running.replication?.grow((why) => keeper.restart(why));
   }
   if (config.client.enabled) running.client = await startClient(running, taskApi, http);
   return http;
@@ -235,7 +252,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
 
 /** Takes the gRPC port, which stays this process's while its server is started again. */
 async function serverStart(running: Running): Promise<(needs: StartNeeds) => Promise<Server>> {
-  const { config, rpcTls, clock, logger, regions, httpPort } = running;
+  const { config, rpcTls, clock, logger, regions, replication, httpPort } = running;
   const tls = rpcTls && { tls: rpcTls };
   const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
   running.rpcListener = listener;
@@ -247,7 +264,13 @@ async function serverStart(running: Running): Promise<(needs: StartNeeds) => Pro
   };
   const own = { keyFolder: keyFolder(createFiles(), config.dataDir), rpcPort: listener.port };
   const parts = { ...running, ...own, openRegion: regions.open, apply, listen, httpPort };
-  return (needs) => startServer({ ...parts, ...needs });
+  return async (needs) =>
+    await startServer({
+      ...parts,
+      ...needs,
+      config: (await replication?.prepare()) ?? config,
+      logPeers: replication?.nats,
+    });
 }
 
 async function startClient(running: Running, taskApi: TaskApi, httpAddress: string): Promise<NodeAgent> {
@@ -286,7 +309,7 @@ function httpNeeds(running: Running): HttpNeeds {
     learnMembers: async (call) => await told?.learn(call),
     ...(config.acl.enabled && { access: (token, call) => accessOf(services.acl, token, call) }),
     agent: agentInformation({
-      config,
+      config: running.replication?.config ?? config,
       clock,
       member: () =>
         server()?.directory.self() ?? ownMember(config, "", running.startedNs, { http: running.httpPort, rpc: 0 }),

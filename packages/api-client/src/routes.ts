@@ -153,6 +153,7 @@ export interface Routes {
   "GET /v1/operator/keyring/status": json.Json<proto.KeyringStatus>;
   "PUT /v1/operator/keyring/reset": { Key: json.Json<proto.RootKeyMeta> };
   "GET /v1/operator/raft/configuration": json.RegionLog;
+  "DELETE /v1/operator/raft/peer": unknown;
   "PUT /v1/operator/raft/transfer-leadership": unknown;
   "GET /v1/operator/regions": { Name: string; Reachable: boolean }[];
   "GET /v1/operator/regions/status": json.RegionStatus[];

@@ -26,6 +26,13 @@ import { Callers } from "./access/callers.ts";
 import type { GuardParts } from "./access/guard.ts";
 import { createEvents } from "./events/event-source.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
+
+/** The NATS nodes of a region whose servers run them. */
+export interface LogPeers {
+  /** False when there is none of that name. */
+  removePeer(name: string): Promise<boolean>;
+}
+
 /** What the API needs of the server that it runs in. */
 export interface ApiParts {
   readonly config: ServerSettings;
@@ -35,6 +42,8 @@ export interface ApiParts {
   readonly keys?: RegionKeys | undefined;
   /** Where this server keeps snapshots and a journal of its own. */
   readonly store?: LocalStore | undefined;
+  /** Absent: the log is embedded, or NATS is somebody else's. */
+  readonly logPeers?: LogPeers | undefined;
   readonly clientCalls: RegionServices["clientCalls"];
   readonly serverCalls: RegionServices["serverCalls"];
   readonly feed: Feed;

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
+import { provideNatsServer } from "@steppe/runtime/nats-binary";
 import { portInUse, refuseBusyPort } from "./busy-port.ts";
 import { reserveEntry } from "./cluster-folder.ts";
 import { movesData } from "./lifecycle/agent-part.ts";
@@ -15,7 +16,6 @@ import {
 import { agent, natsNodes, type Site } from "./lifecycle/part-factory.ts";
 import { type ProcessOptions, ProcessPart, type SavedPart } from "./lifecycle/process-part.ts";
 import { fixedPorts, planRegion, type RegionPlan, shapeWarning } from "./lifecycle/shape.ts";
-import { provideNatsServer } from "./nats-binary.ts";
 import { ProcessNetwork } from "./network/process-network.ts";
 import type { Operation } from "./operations.ts";
 import type { Part, Role } from "./part.ts";

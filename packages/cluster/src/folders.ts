@@ -1,11 +1,6 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
-
-/** What can be had again: `$XDG_CACHE_HOME/steppe`, by default `~/.cache/steppe`. */
-export function cacheFolder(): string {
-  return join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "steppe");
-}
+import { cacheFolder } from "@steppe/runtime/user-folders";
 
 export function defaultFolder(): string {
   return join(cacheFolder(), "cluster");

@@ -5,4 +5,3 @@ export { endProcesses, FOLDER_VARIABLE } from "./end-processes.ts";
 export { identify, isRunning } from "./identity.ts";
 export { ProcessPart } from "./lifecycle/process-part.ts";
 export { LINES_KEPT, type LogLine, parseLine } from "./log-line.ts";
-export { findNatsServer } from "./nats-binary.ts";

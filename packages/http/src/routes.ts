@@ -13,7 +13,6 @@ import { clientFileRoutes } from "./routes/client-files.ts";
 import { regionRoutes } from "./routes/known-regions.ts";
 import { metricsRoute } from "./routes/metrics.ts";
 import { parseJobRoute } from "./routes/parse-job.ts";
-import { removePeerRoute } from "./routes/raft.ts";
 import { snapshotRoutes } from "./routes/snapshot.ts";
 import { terminalRoutes } from "./routes/terminal-requests.ts";
 import { routesWithoutBacking } from "./routes/without-backing.ts";
@@ -35,7 +34,6 @@ const AGENT_ROUTES: readonly AgentRoute[] = [
   autopilotHealthRoute,
   metricsRoute,
   parseJobRoute,
-  removePeerRoute,
   { route: "GET /", summary: "Redirect to the web page", access: "public", handle: () => redirect(307, "/ui/") },
   {
     route: "GET /v1/openapi.json",

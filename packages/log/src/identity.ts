@@ -26,3 +26,6 @@ export interface RecordMark {
 export function markOf({ index, payload }: { readonly index: number; readonly payload: Uint8Array }): RecordMark {
   return { index, crc: crc32(payload) };
 }
+
+/** Of the snapshot that a server makes of its embedded log when it moves to NATS. No stream has it. */
+export const EMBEDDED_LOG: LogIdentity = { epoch: 0, id: "embedded", base: 0 };

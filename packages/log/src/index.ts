@@ -10,7 +10,7 @@ export { BusError, type RegionBus } from "./bus/bus.ts";
 export { createLocalBus } from "./bus/local-bus.ts";
 export { replaceFile } from "./durable-files.ts";
 export { type EmbeddedLog, type EmbeddedLogOptions, openEmbeddedLog } from "./embedded/embedded-log.ts";
-export { type LogIdentity, sameLog } from "./identity.ts";
+export { EMBEDDED_LOG, type LogIdentity, sameLog } from "./identity.ts";
 export type { FoundLog, RegionLogs } from "./jetstream/region-logs.ts";
 export { Journal, openJournal, readJournalFolder } from "./journal/journal.ts";
 export { journaledLog } from "./journal/journaled-log.ts";
@@ -39,8 +39,16 @@ export {
 export type { Position, Report } from "./settle/decide.ts";
 export { Fence } from "./settle/fence.ts";
 export { heedReports } from "./settle/heed.ts";
-export { answerOthers, NO_OTHERS, NOTHING_HELD, type OtherServers, reportMessage, reportOf } from "./settle/others.ts";
-export { type Settled, type SettleNeeds, settle } from "./settle/settle.ts";
+export {
+  answerOthers,
+  decodeReport,
+  NO_OTHERS,
+  NOTHING_HELD,
+  type OtherServers,
+  reportMessage,
+  reportOf,
+} from "./settle/others.ts";
+export { REPORTS, type Settled, type SettleNeeds, settle } from "./settle/settle.ts";
 export {
   encodeSnapshotFile,
   readInPieces,

@@ -6,7 +6,6 @@ export type { SnapshotStore } from "./jetstream/jetstream-snapshots.ts";
 export { regionNames } from "./jetstream/region-name.ts";
 export { type CopiesTold, majorityHeardMs, StreamLeader } from "./jetstream/stream-leader.ts";
 export { encodeCommand, encodeEntry } from "./proposer/entry-bytes.ts";
-export { REPORTS } from "./settle/settle.ts";
 export {
   freePort,
   type NatsCluster,

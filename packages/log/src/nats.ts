@@ -1,6 +1,8 @@
 // What needs NATS, apart from the rest: a process without NATS need not load its client.
 
+export type { NatsConnection } from "@nats-io/nats-core";
 export { createNatsBus } from "./bus/nats-bus.ts";
 export { type JetStreamLogOptions, openJetStreamLog } from "./jetstream/jetstream-log.ts";
+export { removeNode, stepDownFromCluster, stepDownFromLog } from "./jetstream/nats-admin.ts";
 export { connectNats, type NatsOptions } from "./jetstream/nats-connection.ts";
 export { openRegionLogs } from "./jetstream/region-logs.ts";

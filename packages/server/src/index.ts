@@ -11,6 +11,7 @@ export { createLeader, type FederationDuties, type Leader, proposeTo, type Serve
 export { Membership, ownMember } from "./membership/membership.ts";
 export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.ts";
 export { requestTimes } from "./metrics/metered.ts";
+export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { holdHeap, letHeapGrow } from "./replica/heap-growth.ts";
 export { askForRebuild, inspectLog } from "./replica/inspect-log.ts";
@@ -24,6 +25,7 @@ export {
 } from "./replica/open-region.ts";
 export { type OpenedReplica, openReplica, type ReplicaNeeds } from "./replica/open-replica.ts";
 export { readResetIndex, serverFolder } from "./replica/operator-files.ts";
+export { makePrivateFolder } from "./replica/private-folder.ts";
 export { catchUp, createReader, foundAt, foundIn, inNamespace, namespaceOf, type Reader } from "./replica/read.ts";
 export type { Replica } from "./replica/replica.ts";
 export { settleAndFollow } from "./replica/settle-and-follow.ts";

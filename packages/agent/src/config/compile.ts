@@ -6,6 +6,7 @@ import { compileClient } from "./compile-client.ts";
 import { compileFederation } from "./compile-federation.ts";
 import { compileHttp } from "./compile-http.ts";
 import { compileKeyring, warnOfKeyServices } from "./compile-keyring.ts";
+import { compileManagedNats } from "./compile-managed-nats.ts";
 import { compileNats } from "./compile-nats.ts";
 import { compileConsul, compileVault, compileVaultIdentity } from "./compile-neighbours.ts";
 import { compileServer } from "./compile-server.ts";
@@ -44,6 +45,8 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     dev,
     hasAccessControl: options.acl?.enabled ?? false,
   });
+  // Of `-dev` both are a part, whatever the files say: as in Nomad, where `false` is the same as saying nothing.
+  const server = compileServer(options.server ?? {}, dev || (options.server?.enabled ?? false), checks);
   const config: AgentConfig = {
     dev,
     name,
@@ -56,8 +59,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     logJson: options.log_json ?? false,
     http: compileHttp(options, base.httpConnsPerClientMax, [name, addresses.advertise.http.host], checks),
     enableDebug: options.enable_debug ?? base.enableDebug,
-    // Of `-dev` both are a part, whatever the files say: as in Nomad, where `false` is the same as saying nothing.
-    server: compileServer(options.server ?? {}, dev || (options.server?.enabled ?? false), checks),
+    server,
     client: compileClient(
       options.client ?? {},
       { enabled: dev || (options.client?.enabled ?? false), dev, dataDir, options: clientOptions, drivers },
@@ -69,12 +71,13 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     federation: compileFederation(options, checks),
     tls: compileTls(options.tls, checks),
     nats: compileNats(options.nats, checks),
+    managedNats: compileManagedNats(options, { ...addresses, server }, machine.interfaces, checks),
     consul: compileConsul(options, checks),
     vault: compileVault(options, checks),
     vaultIdentity: compileVaultIdentity(options),
   };
   checkTogether(config, checks);
-  const joined = [...config.server.join, ...config.client.servers];
+  const joined = [...(config.managedNats ? [] : server.join), ...config.client.servers];
   const ofDrivers = config.client.enabled ? warnings : [];
   const others = [...warnOfGossipPorts(joined), ...warnOfKeyServices(options), ...ofDrivers];
   return { config, warnings: [...settings.warnings, ...others] };

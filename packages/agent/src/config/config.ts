@@ -1,5 +1,5 @@
 import type { ConsulConfig, DriverChoice, ClientConfig as NodeAgentConfig, VaultConfig } from "@steppe/client";
-import type { ServerSettings } from "@steppe/server";
+import type { Endpoint, ServerSettings } from "@steppe/server";
 
 /** trace … error as in Nomad's files (any case); `silent` is Nomad's `off`. */
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "silent";
@@ -28,12 +28,27 @@ export interface AgentConfig extends ServerSettings {
   readonly client: ClientConfig;
   /** A process that only schedules. Default false. */
   readonly worker: { readonly enabled: boolean };
+  /** Of a server that expects peers and has no `nats` block. */
+  readonly managedNats: ManagedNatsConfig | undefined;
   /** Undefined: HTTP and gRPC in clear text. */
   readonly tls: TlsConfig | undefined;
   /** Where services and templates' keys are. Undefined: Steppe answers for it. */
   readonly consul: ConsulConfig | undefined;
   /** Where tasks' tokens and secrets come from. Undefined: they have none. */
   readonly vault: VaultConfig | undefined;
+}
+
+/** The nats-server that a server runs beside itself. */
+export interface ManagedNatsConfig {
+  /** Servers of the region: 2 or more. */
+  readonly expected: number;
+  /** For the other servers, on the port that Nomad uses for gossip. Default: `bindAddr` and 4648. */
+  readonly listen: Endpoint;
+  readonly advertise: Endpoint;
+  /** Gossip addresses `host:port`, of this region and perhaps of others. */
+  readonly join: readonly string[];
+  /** `server.encrypt`. */
+  readonly key: string | undefined;
 }
 
 export interface HttpConfig {

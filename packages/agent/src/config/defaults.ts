@@ -8,6 +8,7 @@ export const DEFAULTS = {
   bindAddr: "0.0.0.0",
   httpPort: 4646,
   rpcPort: 4647,
+  serfPort: 4648,
   logLevel: "info" as LogLevel,
   httpConnsPerClientMax: 100,
   enableDebug: false,

@@ -8,6 +8,7 @@ export type {
   HostVolumeConfig,
   HttpConfig,
   LogLevel,
+  ManagedNatsConfig,
   ReservedResources,
   TlsConfig,
 } from "./config.ts";

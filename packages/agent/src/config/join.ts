@@ -26,12 +26,10 @@ export function joinAddresses(options: JoinOptions, block: "server" | "client", 
   return [...new Set(addresses)];
 }
 
-const GOSSIP_PORT = 4648;
-
 /** Nomad's servers join each other at the gossip port, and a file brought over will say so. */
 export function warnOfGossipPorts(addresses: readonly string[]): string[] {
   return addresses
-    .filter((address) => address.endsWith(`:${GOSSIP_PORT}`))
+    .filter((address) => address.endsWith(`:${DEFAULTS.serfPort}`))
     .map(
       (address) =>
         `join address ${address} names Nomad's gossip port; servers here are joined at their rpc port (${DEFAULTS.rpcPort})`,

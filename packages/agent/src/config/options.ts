@@ -55,7 +55,7 @@ export type Decoded<T extends Table> = {
 const unsupported = (...names: string[]): Readonly<Record<string, typeof UNSUPPORTED>> =>
   Object.fromEntries(names.map((name) => [name, UNSUPPORTED]));
 
-const NO_GOSSIP: NotNeeded = { notNeeded: "servers find each other over NATS and gRPC, there is no gossip" };
+const NO_GOSSIP: NotNeeded = { notNeeded: "servers find each other over NATS and gRPC, not by Serf" };
 const NO_RAFT: NotNeeded = { notNeeded: "the log is kept by NATS, there is no Raft in the servers" };
 const NO_UPDATE_CHECK: NotNeeded = { notNeeded: "no update check is ever made" };
 
@@ -105,7 +105,7 @@ const SERVER = {
   durability: "string",
   warm_up: "duration",
   bootstrap_expect: "int",
-  encrypt: NO_GOSSIP,
+  encrypt: "string",
   rejoin_after_leave: NO_GOSSIP,
   protocol_version: NO_GOSSIP,
   raft_protocol: NO_RAFT,
@@ -395,9 +395,9 @@ export const OPTIONS = {
   bind_addr: "string",
   log_level: "string",
   log_json: "bool",
-  ports: { block: { http: "int", rpc: "int", serf: NO_GOSSIP } },
-  addresses: { block: { http: "string", rpc: "string", serf: NO_GOSSIP } },
-  advertise: { block: { http: "string", rpc: "string", serf: NO_GOSSIP } },
+  ports: { block: { http: "int", rpc: "int", serf: "int" } },
+  addresses: { block: { http: "string", rpc: "string", serf: "string" } },
+  advertise: { block: { http: "string", rpc: "string", serf: "string" } },
   server: { block: SERVER },
   client: { block: CLIENT },
   worker: { block: { enabled: "bool" } },

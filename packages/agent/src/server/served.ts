@@ -9,6 +9,7 @@ import {
   createPipeline,
   createServerCalls,
   destinationOf,
+  type LogPeers,
   NodeCalls,
   NodeStreams,
   servicesOf,
@@ -42,6 +43,7 @@ export interface ServedParts {
   /** Of other regions; absent, none are kept. */
   readonly copies?: Copies | undefined;
   readonly packing?: Packing;
+  readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

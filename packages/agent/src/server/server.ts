@@ -1,6 +1,6 @@
 // One server process of a region. Owns the order of things: what is started when, and stopped in which order. Decides nothing.
 
-import type { AgentAnswerer, Api } from "@steppe/api";
+import type { AgentAnswerer, Api, LogPeers } from "@steppe/api";
 import type { Leadership } from "@steppe/control";
 import { type Copies, type decideFailover, federationDuties, type Packing } from "@steppe/federation";
 import type { LogGapError } from "@steppe/log";
@@ -53,6 +53,8 @@ export interface ServerParts {
   /** Of other regions; absent, none are kept. */
   readonly copies?: Copies | undefined;
   readonly packing?: Packing;
+  /** The region's NATS nodes, where the servers run them. */
+  readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -107,6 +107,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     drainRegion: 'operator { policy = "write" }',
     failRegion: 'operator { policy = "write" }',
     transferLeadership: "management",
+    removePeer: "management",
   },
   scaling: { list: inDefault("list-scaling-policies"), get: inDefault("read-scaling-policy") },
   services: {

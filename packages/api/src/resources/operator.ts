@@ -1,5 +1,5 @@
 import { noQuorum } from "@steppe/log";
-import { formatDuration, fromJson, MILLISECOND, own, parseDuration, SteppeError, toJson } from "@steppe/model";
+import { formatDuration, fromJson, MILLISECOND, own, parseDuration, quote, SteppeError, toJson } from "@steppe/model";
 import {
   AutopilotConfiguration,
   type LogReplica,
@@ -144,6 +144,34 @@ export const operator = {
       if (lease === undefined) throw noQuorum();
       if (Successor === lease.Holder) return { Index: call.view.index };
       return await call.write("ReleaseLease", { Term: lease.Term, Successor });
+    },
+  },
+
+  removePeer: {
+    kind: "write",
+    summary: "Remove a server that is gone for good from the replicas of the log",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: {
+      route: "DELETE /v1/operator/raft/peer",
+      otherParams: { id: "Of the replica, as the Raft configuration has it.", address: "The same." },
+      request: ({ params: { id = "", address = "" } }) => ({ ID: id, Address: address }),
+      reply: noBody,
+    },
+    async handle({ ID, Address }, call, { replica: { log, view }, config, logPeers }) {
+      if (ID === "" && Address === "") {
+        const text = "Must specify either ?id with the server's ID or ?address with IP:port of peer to remove";
+        throw new SteppeError("invalid", text);
+      }
+      if (ID !== "" && Address !== "") throw new SteppeError("invalid", "Must specify only one of ?id or ?address");
+      const name = ID || Address;
+      if (await logPeers?.removePeer(name)) return { Index: view.index };
+      const replicas = await logReplicas(log, `${config.name}.${config.region}`, call.signal);
+      const problem = replicas.some(({ Name }) => Name === name)
+        ? "the log's replicas are NATS servers, which NATS removes itself: nats server raft peer-remove"
+        : `${ID === "" ? "address" : "id"} ${quote(name)} was not found in the Raft configuration`;
+      throw new SteppeError("refused", problem);
     },
   },
 } satisfies Partial<Methods<"operator">>;

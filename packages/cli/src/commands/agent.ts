@@ -11,6 +11,7 @@ const OPTION_FLAGS = {
   "acl-replication-token": ["acl.replication_token", text("SECRET")],
   "authoritative-region": ["server.authoritative_region", text("NAME")],
   "bootstrap-expect": ["server.bootstrap_expect", (description: string) => flag.number("N", description)],
+  encrypt: ["server.encrypt", text("KEY")],
   "retry-join": ["server.retry_join", (description: string) => flag.list("ADDRESS", description)],
   "node-pool": ["client.node_pool", text("NAME")],
   "network-interface": ["client.network_interface", text("NAME")],
@@ -67,8 +68,8 @@ const FLAGS = {
   "node-class": flag.text("NAME", "Class of this node."),
   nats: flag.list(
     "URL",
-    `NATS server of this region; repeatable. Without one, a server keeps its log in its data directory and is
-    the only one of its region.`,
+    `NATS server of this region; repeatable. Without one, a server keeps the log itself: alone, or with the
+    others of -bootstrap-expect.`,
   ),
   meta: flag.texts("NAME=VALUE", "Metadata of this node; repeatable."),
   ...LOG_FLAGS,

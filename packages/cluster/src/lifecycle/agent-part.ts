@@ -1,8 +1,8 @@
 // Servers, workers and node agents: how each is configured and started.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { cacheFolder } from "@steppe/runtime/user-folders";
 import type { ApiDoor } from "../api-proxy/api-proxy.ts";
-import { cacheFolder } from "../folders.ts";
 import type { LogLine } from "../log-line.ts";
 import type { Door } from "../network/network.ts";
 import type { Role } from "../part.ts";

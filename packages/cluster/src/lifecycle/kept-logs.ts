@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { cacheFolder } from "../folders.ts";
+import { cacheFolder } from "@steppe/runtime/user-folders";
 import type { Part } from "../part.ts";
 import { saveTaskLogs } from "../task-logs.ts";
 

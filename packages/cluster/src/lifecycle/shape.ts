@@ -1,5 +1,5 @@
 // Which parts a region of processes gets, and where that differs from what was asked for.
-import { type NatsBinary, natsClusterWarning } from "../nats-binary.ts";
+import { type NatsBinary, natsClusterWarning } from "@steppe/runtime/nats-binary";
 import type { Role } from "../part.ts";
 import type { RegionOptions } from "./options.ts";
 

@@ -40,6 +40,9 @@ export const ERR = {
   sealed: 10109,
 } as const;
 
+/** Before a stream's name: the subject on which its new leaders are announced. */
+export const LEADER_ELECTED = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.";
+
 export interface StreamState {
   /** Tells one stream from another of the same name. */
   readonly created: string;
@@ -109,7 +112,9 @@ function copiesOf(cluster: ClusterInfo | undefined): LogReplica[] {
   const { leader = "", replicas = [] } = cluster ?? {};
   const leading = { name: leader || "nats", leader: true, current: true, offline: false, lag: 0, silentMs: 0 };
   const others = replicas.map(({ name, current, offline = false, lag = 0, active }) => {
-    return { name, leader: false, current, offline, lag, silentMs: active / 1e6 };
+    // Of a node that was not seen since the leader started, NATS gives a sentence with its peer ID.
+    const known = /\(peerID: (\w+)\)$/.exec(name)?.[1] ?? name;
+    return { name: known, leader: false, current, offline, lag, silentMs: active / 1e6 };
   });
   // Between two elections there are only followers.
   return leader === "" && others.length > 0 ? others : [leading, ...others];

@@ -31,19 +31,21 @@ const DEFAULTS = {
   /** Three unanswered pings mean a dead server: noticed after 3 to 4 s where TCP would take minutes. */
   pingIntervalMs: 1000,
   pingsOut: 3,
+  /** A server that reloads its configuration refuses those who are just connecting, whatever their credentials. */
+  refusalsMax: 3,
   reconnectMinMs: 100,
   reconnectMaxMs: 250,
 } as const;
 
 /**
  * Connects, and from then on reconnects for ever, to the servers given and those they tell of.
- * Rejects with "cannot reach NATS at …" when none was reached in time, and at once when the
+ * Rejects with "cannot reach NATS at …" when none was reached in time, and within a second when the
  * credentials are refused. The caller closes the connection.
  */
 export async function connectNats(options: NatsOptions): Promise<NatsConnection> {
   const deadline = performance.now() + (options.connectTimeoutMs ?? DEFAULTS.connectTimeoutMs);
   const settings = await connectionOptions(options);
-  for (;;) {
+  for (let refusals = 0; ; ) {
     try {
       const connection = await connect(settings);
       keepAll(connection, options.servers);
@@ -51,8 +53,8 @@ export async function connectNats(options: NatsOptions): Promise<NatsConnection>
       return connection;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      const final = (error as Error | undefined)?.name === "AuthorizationError";
-      if (final || performance.now() >= deadline) {
+      if ((error as Error | undefined)?.name === "AuthorizationError") refusals++;
+      if (refusals === DEFAULTS.refusalsMax || performance.now() >= deadline) {
         throw new Error(`cannot reach NATS at ${options.servers.join(", ")}: ${reason}`, { cause: error });
       }
       await new Promise((resolve) => setTimeout(resolve, DEFAULTS.reconnectMaxMs));

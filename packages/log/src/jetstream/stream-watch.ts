@@ -7,7 +7,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { type Clock, type Logger, pause, SteppeError } from "@steppe/model";
 import { LogGapError, SILENCE_MAX_MS } from "../log.ts";
 import { noQuorum } from "../proposer/proposals.ts";
-import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
+import { ERR, JetStreamRefusal, LEADER_ELECTED, type StreamState, streamState } from "./jetstream-api.ts";
 import type { NatsLink } from "./nats-link.ts";
 import type { NatsRequests } from "./nats-requests.ts";
 import { StreamLeader } from "./stream-leader.ts";
@@ -60,7 +60,7 @@ export class StreamWatch {
     link.onDown(() => this.#follow(undefined, "the connection to the log was lost"));
     // Comes before whatever the new leader answers. A NATS server that is in no cluster elects nobody, and breaks the
     // connection when it ends.
-    const elected = connection.subscribe(`$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.${stream}`, {
+    const elected = connection.subscribe(LEADER_ELECTED + stream, {
       callback: (error, message) => {
         if (error) return logger.debug({ err: error }, "not told of new leaders of the log");
         this.#follow(message.json<{ leader?: string }>().leader, "the log has a new leader");

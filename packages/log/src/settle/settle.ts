@@ -11,12 +11,13 @@
  *    base is no smaller than any index anybody held. Making it is one atomic step of NATS, and the
  *    name follows from the epoch, so of two that rebuild one wins, and the other follows it.
  * 4. The others wait for that log to be there. Short of a quorum, all wait for an operator.
+ * 5. A server that brings its embedded log to a region without a log waits for nobody: no other holds any of it.
  *
  * The argument is in docs/durability.md.
  */
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { RegionBus } from "../bus/bus.ts";
-import type { LogIdentity } from "../identity.ts";
+import { EMBEDDED_LOG, type LogIdentity } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
 import { ReplicasError } from "../replicas-error.ts";
 import { judge, type LogSight, type Move, nextMove, type Position, type Report, type Verdict } from "./decide.ts";
@@ -110,8 +111,12 @@ class Settlement {
     if (open !== undefined && (verdict.kind === "follow" || verdict.kind === "adopt")) {
       return { identity: open.identity, verdict, rebuilt: this.#rebuilt };
     }
-    if (this.#inDoubt(verdict)) return undefined;
     const report: Report = { name: this.#needs.name, position: own };
+    if (found.length === 0 && own.identity?.id === EMBEDDED_LOG.id) {
+      await this.#rebuild(found, [report]);
+      return await this.#round();
+    }
+    if (this.#inDoubt(verdict)) return undefined;
     this.#publish(report);
     const others = this.#reports();
     const asked = await this.#needs.rebuildAsked();

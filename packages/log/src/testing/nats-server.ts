@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findNatsServer } from "@steppe/cluster/internal";
+import { findNatsServer } from "@steppe/runtime/nats-binary";
 
 export interface NatsServerOptions {
   /** Where streams are kept. Default: a fresh folder, removed when the server is disposed. */

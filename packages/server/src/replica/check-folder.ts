@@ -18,7 +18,9 @@ export async function hadLog(files: Files, folder: string): Promise<boolean> {
 export async function refuseLostLog(files: Files, folder: string): Promise<void> {
   const path = `${folder}/log.db`;
   if (((await files.size(path)) ?? 0) >= DATABASE_BYTES_MIN || !(await hadLog(files, folder))) return;
-  const remedy = (await files.list(folder)).includes("journal") ? "configure its NATS again" : "put the file back";
+  const names = await files.list(folder);
+  const ofNats = names.includes("nats") ? "set server.bootstrap_expect again" : "configure its NATS again";
+  const remedy = names.includes("journal") ? ofNats : "put the file back";
   throw new Error(
     `${path} is missing or empty, but this server has run before: ${remedy}, or move ${folder} away to begin again`,
   );

@@ -101,7 +101,7 @@ function natsOf({ nats }: ServerSettings): NonNullable<ServerSettings["nats"]> {
 type Credentials = Omit<NatsOptions, "name" | "logger">;
 
 /** How to reach a region's NATS. */
-function natsOptions({ servers, auth, tls }: NatsConfig): Credentials {
+export function natsOptions({ servers, auth, tls }: NatsConfig): Credentials {
   return {
     servers,
     ...(auth.kind === "password" && { user: auth.user, pass: auth.password }),

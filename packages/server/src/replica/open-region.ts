@@ -17,7 +17,6 @@ import { type Compact, compact } from "../compaction/compactor.ts";
 import type { EntrySource } from "../compaction/entry-source.ts";
 import type { ServerSettings } from "../settings.ts";
 import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion } from "./check-folder.ts";
-import { refuseExpectedPeers } from "./check-replicas.ts";
 import type { LocalStore } from "./local-store.ts";
 import { serverFolder } from "./operator-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
@@ -160,7 +159,6 @@ async function prepareLog(config: ServerSettings, logger: Logger): Promise<Param
   const files = createFiles();
   await makePrivateFolder(files, folder, logger);
   await refuseLostLog(files, folder);
-  await refuseExpectedPeers(config, files, logger);
   return { path: `${folder}/log.db`, mustExist: await hadLog(files, folder), logger };
 }
 

@@ -128,7 +128,11 @@ async function complete(state: State, isAccepted: () => Promise<boolean>): Promi
   throw new IncompleteSnapshotError(state.index, missing);
 }
 
-async function loadState(log: ReplicatedLog, isAccepted: () => Promise<boolean>, logger: Logger): Promise<State> {
+export async function loadState(
+  log: ReplicatedLog,
+  isAccepted: () => Promise<boolean>,
+  logger: Logger,
+): Promise<State> {
   const snapshot = await loadCompleteSnapshot(log, isAccepted, logger);
   if (snapshot === undefined) return new State();
   const state = decodeSnapshot(snapshot.data);

@@ -1,6 +1,5 @@
 // Servers that do not keep what they acknowledge, or do not see that it was lost.
-import { LogGapError, type RegionBus, type RegionLog } from "@steppe/log";
-import { REPORTS } from "@steppe/log/internal";
+import { LogGapError, REPORTS, type RegionBus, type RegionLog } from "@steppe/log";
 import type { AppendFile, Files } from "@steppe/model";
 import { LogReport } from "@steppe/proto";
 import type { Life } from "../kernel/life.ts";

@@ -1,5 +1,6 @@
 import { ApiError, type Routes, readText } from "@steppe/api-client";
 import { apiCommand } from "../../api/connection.ts";
+import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { type Column, facts, print, printSection, tableOf } from "../../output/print.ts";
@@ -78,6 +79,24 @@ export const transferLeadership = apiCommand({
       query: { id: flags["peer-id"], address: flags["peer-address"] },
     });
     print("Transferred leadership");
+    return 0;
+  },
+});
+
+export const removePeer = apiCommand({
+  usage: "operator raft remove-peer [options]",
+  description:
+    "Removes a server that is gone for good from the replicas of its region's log. A new server takes its place.",
+  flags: {
+    "peer-id": flag.text("ID", "The server's name, as `operator raft list-peers` shows it."),
+    "peer-address": flag.text("ADDRESS", "The same as -peer-id."),
+  },
+  maxNames: 0,
+  async run({ api, flags }) {
+    const id = flags["peer-id"] ?? flags["peer-address"];
+    if (id === undefined) throw new UsageError("-peer-id is required");
+    await api.call("DELETE /v1/operator/raft/peer", { query: { id } });
+    print(`Removed peer with id "${id}"`);
     return 0;
   },
 });

@@ -4,9 +4,9 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { delimiter, join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { cacheFolder } from "../user-folders.ts";
 import { unpackPackage } from "./apt.ts";
-import { cacheFolder } from "./folders.ts";
-import { type DownloadOptions, downloadRelease, releaseName } from "./nats-release.ts";
+import { type DownloadOptions, downloadRelease, releaseName } from "./release.ts";
 
 const run = promisify(execFile);
 
@@ -74,10 +74,10 @@ export function natsClusterWarning({ path, version }: FoundNats): string | undef
 }
 
 function installedPaths(): string[] {
-  // This file runs from packages/cluster/src or .cache/built/DIGEST, or from dist.
-  const checkouts = ["../../..", ".."]
+  // This file runs from its place in the sources, from .cache/built/DIGEST, or from dist.
+  const checkouts = ["../../../..", "../../..", ".."]
     .map((path) => join(import.meta.dirname, path))
-    .filter((root) => existsSync(join(root, "packages/cluster")));
+    .filter((root) => existsSync(join(root, "packages/runtime")));
   const own = checkouts.map((root) => join(root, "node_modules/.bin"));
   // Debian installs it where only root's PATH looks.
   return onPath("nats-server", [...own, downloadFolder(), "/usr/local/bin", "/usr/sbin"]);

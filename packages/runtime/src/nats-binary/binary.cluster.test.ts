@@ -8,8 +8,8 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { downloadNatsServer, findNatsServer, natsClusterWarning, provideNatsServer } from "./nats-binary.ts";
-import { releaseName } from "./nats-release.ts";
+import { downloadNatsServer, findNatsServer, natsClusterWarning, provideNatsServer } from "./binary.ts";
+import { releaseName } from "./release.ts";
 
 vi.mock("node:dns/promises", () => ({
   lookup: (host: string) => (host === "mirror.test" ? Promise.resolve({}) : Promise.reject(new Error("EAI_AGAIN"))),
@@ -150,9 +150,9 @@ test("the PATH comes before the cache, and a program that does not run is skippe
 test("the checkout's own copy comes before the cache", () => {
   script(CACHED, "echo nats-server: v2.15.1");
   const own = script("checkout/node_modules/.bin/nats-server", "");
-  const cwd = join(folder, "checkout/packages/cluster/src");
-  cpSync(import.meta.dirname, cwd, { recursive: true });
-  const find = 'process.stdout.write((await import("./nats-binary.ts")).findNatsServer())';
+  const cwd = join(folder, "checkout/packages/runtime/src/nats-binary");
+  cpSync(dirname(import.meta.dirname), dirname(cwd), { recursive: true });
+  const find = 'process.stdout.write((await import("./binary.ts")).findNatsServer())';
   vi.stubEnv("PATH", "");
 
   expect(String(execFileSync(process.execPath, ["-e", find], { cwd }))).toBe(own);

@@ -1,0 +1,45 @@
+import { advertisedHost, formatEndpoint, type InterfaceAddress, parseEndpoint } from "./addresses.ts";
+import type { Checks } from "./checks.ts";
+import type { AgentConfig, ManagedNatsConfig } from "./config.ts";
+import { DEFAULTS } from "./defaults.ts";
+import type { FileOptions } from "./options.ts";
+
+/** Nomad's keys are for AES. */
+const KEY_BYTES = [16, 24, 32];
+
+/** Undefined where the agent runs no nats-server; the options for gossip then have no effect. */
+export function compileManagedNats(
+  options: FileOptions,
+  { server, bindAddr, ports, advertise }: Pick<AgentConfig, "server" | "bindAddr" | "ports" | "advertise">,
+  interfaces: readonly InterfaceAddress[],
+  checks: Checks,
+): ManagedNatsConfig | undefined {
+  const { enabled, bootstrapExpect: expected = 1, join } = server;
+  if (!enabled || expected === 1 || options.nats !== undefined) return undefined;
+  const port = checks.between("ports.serf", options.ports?.serf ?? DEFAULTS.serfPort, 1, 65_535);
+  if (port === ports.http || port === ports.rpc)
+    checks.refuse("ports.serf", "must differ from ports.http and ports.rpc");
+  const host = checks.host("addresses.serf", options.addresses?.serf ?? bindAddr);
+  const listensEverywhere = advertisedHost(host, interfaces) !== host;
+  const advertised = options.advertise?.serf ?? (listensEverywhere ? advertise.rpc.host : host);
+  const key = options.server?.encrypt || undefined;
+  if (key !== undefined && !KEY_BYTES.includes(Buffer.from(key, "base64").length)) {
+    checks.refuse(
+      "server.encrypt",
+      "must be 16, 24 or 32 bytes in base64: run `steppe operator gossip keyring generate`",
+    );
+  }
+  return {
+    expected,
+    listen: { host, port },
+    advertise: checks.endpoint("advertise.serf", advertised, port),
+    join: [...new Set(join.map(gossipAddress))],
+    key,
+  };
+}
+
+/** A join address that was written without a port has got gRPC's. */
+function gossipAddress(address: string): string {
+  const endpoint = parseEndpoint(address, DEFAULTS.rpcPort);
+  return endpoint?.port === DEFAULTS.rpcPort ? formatEndpoint({ ...endpoint, port: DEFAULTS.serfPort }) : address;
+}

@@ -1,0 +1,101 @@
+/**
+ * What a server shows to join its region's NATS cluster, whose log holds every token. There is always something, and
+ * all servers of a region come to the same kind without asking each other:
+ *
+ * 1. With `tls { rpc = true }`, the agent's certificate.
+ * 2. Else with `server.encrypt`, a password derived from that key.
+ * 3. Else on loopback, a password derived from a file that only this user can read.
+ * 4. Else a certificate of its own. It trusts those that the servers at its join addresses show, as `ssh` trusts hosts.
+ */
+import { createHmac, randomBytes, X509Certificate } from "node:crypto";
+import { existsSync } from "node:fs";
+import { link, mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { replaceFile } from "@steppe/log";
+import { createFiles } from "@steppe/runtime";
+import { stateFolder } from "@steppe/runtime/user-folders";
+import type { ManagedNatsConfig, TlsConfig } from "../config/index.ts";
+import type { RouteCredential } from "./config-file.ts";
+
+/** Nobody renews it: it is replaced with the data directory. */
+const OWN_CERTIFICATE_DAYS = 36_500;
+
+export interface CredentialSource {
+  readonly region: string;
+  readonly tls: TlsConfig | undefined;
+  readonly managed: ManagedNatsConfig;
+  /** Private to this server. */
+  readonly folder: string;
+}
+
+export interface Credential {
+  readonly route: RouteCredential;
+  /** What to check when a server is reached but does not join. */
+  readonly advice: string;
+  /** Kind 4: replaces the certificates that are trusted besides this server's own. */
+  trust?(certificates: readonly string[]): Promise<void>;
+}
+
+export async function openCredential({ region, tls, managed, folder }: CredentialSource): Promise<Credential> {
+  if (tls?.rpc) return await ofAgent(tls, region);
+  if (managed.key !== undefined) return ofKey(managed.key, region, "all servers need the same server.encrypt");
+  if (/^(127\.|::1$|localhost$)/.test(managed.listen.host)) {
+    return ofKey(await loopbackKey(), region, "servers on loopback need the same user, or the same server.encrypt");
+  }
+  return await ofItsOwn(folder, region);
+}
+
+async function ofAgent({ caFile, certFile, keyFile }: TlsConfig, region: string): Promise<Credential> {
+  const certificate = new X509Certificate(await readFile(certFile));
+  const names = ["nomad", "steppe"].map((domain) => `server.${region.toLowerCase()}.${domain}`);
+  const name = names.find((it) => certificate.checkHost(it) !== undefined);
+  const advice = `all servers need a certificate for ${name ?? "their IP address"} from the same authority`;
+  return { route: { kind: "certificate", caFile, certFile, keyFile, name }, advice };
+}
+
+function ofKey(key: string, region: string, advice: string): Credential {
+  // NATS takes a password that begins with a digit for a number.
+  const password = `k${createHmac("sha256", key).update(`NATS routes of ${region}`).digest("hex")}`;
+  return { route: { kind: "password", password }, advice };
+}
+
+/** Made by the first server that needs it; a link appears whole or not at all. */
+async function loopbackKey(): Promise<string> {
+  const path = join(stateFolder(), "loopback.key");
+  const draft = `${path}.${randomBytes(8).toString("hex")}`;
+  try {
+    if (!existsSync(path)) {
+      await mkdir(stateFolder(), { recursive: true });
+      await writeFile(draft, randomBytes(32).toString("base64"), { mode: 0o600, flush: true });
+      await link(draft, path).catch((error: unknown) => existsSync(path) || Promise.reject(error));
+      await rm(draft);
+    }
+    return await readFile(path, "utf8");
+  } catch (cause) {
+    const remedy = "set server.encrypt to a key from `steppe operator gossip keyring generate` instead";
+    throw new Error(`cannot keep the servers' key in ${path} (${(cause as Error).message}): ${remedy}`, { cause });
+  }
+}
+
+async function ofItsOwn(folder: string, region: string): Promise<Credential> {
+  // A region's name need not be a valid DNS name.
+  const name = `server.${Buffer.from(region).toString("hex").slice(0, 62)}.steppe`;
+  const [ownFile, caFile] = [join(folder, "identity.pem"), join(folder, "trusted.pem")];
+  const write = (path: string, text: string) => replaceFile(createFiles(), path, Buffer.from(text));
+  if (!existsSync(ownFile)) await write(ownFile, await newIdentity(name));
+  const own = new X509Certificate(await readFile(ownFile)).toString();
+  return {
+    route: { kind: "certificate", caFile, certFile: ownFile, keyFile: ownFile, name },
+    advice: "without server.encrypt or TLS, each server must list all others in retry_join",
+    trust: (certificates) => write(caFile, [own, ...certificates].join("")),
+  };
+}
+
+/** Certificate and key. The issuer has the subject's name, since Go offers a certificate only to who trusts that name. */
+async function newIdentity(name: string): Promise<string> {
+  const { createAuthority } = await import("@steppe/certificates");
+  const authority = await createAuthority(name, OWN_CERTIFICATE_DAYS);
+  const request = { commonName: name, dnsNames: [name], ipAddresses: [], days: OWN_CERTIFICATE_DAYS };
+  const { cert, key } = await authority.sign(request);
+  return cert + key;
+}

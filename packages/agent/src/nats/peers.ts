@@ -1,0 +1,105 @@
+/**
+ * Which addresses this server's NATS node keeps routes to.
+ *
+ * 1. A join address becomes a route once a server of this region was seen there. Host names are resolved here, each to
+ *    all its addresses, since NATS checks a certificate against a route's host name.
+ * 2. Servers announce their addresses inside the cluster, and these become routes too: NATS itself gives up on a node
+ *    that it was only told of. They are stored, so a region starts again without the server that all others name.
+ * 3. An address that is in no join list is forgotten when the region is complete without it.
+ */
+import { lookup } from "node:dns/promises";
+import { replaceFile } from "@steppe/log";
+import type { Clock, Files } from "@steppe/model";
+import { joinAddress, splitAddress } from "@steppe/regions";
+import type { Sighting } from "./probe.ts";
+
+/** Servers announce themselves once a second. */
+const HEARD_MS = 3000;
+
+export interface PeersNeeds {
+  readonly files: Files;
+  readonly path: string;
+  readonly clock: Clock;
+  /** `ip:port` of this server. */
+  readonly self: string;
+  readonly expected: number;
+  probe(address: string): Promise<Sighting>;
+}
+
+export class Peers {
+  readonly #needs: PeersNeeds;
+  readonly #heard: Map<string, { readonly address: string; readonly atMs: number }> = new Map();
+  /** By address, the certificate that was last seen there. */
+  #routes: Map<string, string> = new Map();
+  #stored = "{}";
+
+  constructor(needs: PeersNeeds) {
+    this.#needs = needs;
+  }
+
+  async load(): Promise<void> {
+    const { files, path } = this.#needs;
+    if ((await files.size(path)) === undefined) return;
+    this.#stored = new TextDecoder().decode(await files.read(path));
+    try {
+      this.#routes = new Map(Object.entries(JSON.parse(this.#stored) as Record<string, string>));
+    } catch (cause) {
+      throw new Error(`${path} is damaged: remove it, and this server finds the others by retry_join`, { cause });
+    }
+  }
+
+  get addresses(): string[] {
+    return [...this.#routes.keys()];
+  }
+
+  get certificates(): string[] {
+    return [...new Set(this.#routes.values())];
+  }
+
+  hear(name: string, address: string): void {
+    this.#heard.set(name, { address, atMs: this.#needs.clock.monotonicMs() });
+  }
+
+  /** Addresses by name, of the servers that are in the cluster now, this one included. */
+  live(): Map<string, string> {
+    const sinceMs = this.#needs.clock.monotonicMs() - HEARD_MS;
+    for (const [name, { atMs }] of this.#heard) if (atMs < sinceMs) this.#heard.delete(name);
+    return new Map([...this.#heard].map(([name, { address }]) => [name, address]));
+  }
+
+  /** Whether all expected servers are live, and each has a route. */
+  get isComplete(): boolean {
+    const { expected, self } = this.#needs;
+    const live = [...this.live().values()];
+    return live.length >= expected && live.every((address) => address === self || this.#routes.has(address));
+  }
+
+  /** Looks at each address that has no live server. Resolves with what it saw, and whether the routes changed. */
+  async survey(join: readonly string[]): Promise<{ seen: Map<string, Sighting>; changed: boolean }> {
+    const { self, expected, probe, files, path } = this.#needs;
+    const listed = (await Promise.all(join.map(resolve))).flat();
+    const live = [...this.live().values()];
+    const wanted = new Set([...listed, ...live, ...(live.length < expected ? this.addresses : [])]);
+    wanted.delete(self);
+    const unsure = [...wanted].filter((address) => !live.includes(address) || !this.#routes.has(address));
+    const seen = new Map(await Promise.all(unsure.map(async (address) => [address, await probe(address)] as const)));
+    const routes = new Map([...this.#routes].filter(([address]) => wanted.has(address)));
+    for (const [address, sighting] of seen) {
+      if (sighting.kind === "peer") routes.set(address, sighting.certificate);
+      else if (sighting.kind === "stranger") routes.delete(address);
+    }
+    this.#routes = routes;
+    const text = JSON.stringify(Object.fromEntries(routes));
+    const changed = text !== this.#stored;
+    if (changed) await replaceFile(files, path, new TextEncoder().encode(text));
+    this.#stored = text;
+    return { seen, changed };
+  }
+}
+
+/** A name that does not resolve stays as it is, and the probe says so. */
+async function resolve(address: string): Promise<string[]> {
+  const { host, port } = splitAddress(address);
+  const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
+  return found.map((it) => joinAddress(it.address, port));
+}

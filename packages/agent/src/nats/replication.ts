@@ -1,0 +1,77 @@
+// Which log a server uses that expects peers and has no `nats` block: that of the nats-server beside it, or, if it has run
+// alone before, its embedded log until new servers have joined (`server/src/replica/grow.ts`).
+import { createFiles } from "@steppe/runtime";
+import { hasEmbeddedLog, serverFolder } from "@steppe/server";
+import { leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
+import type { AgentConfig } from "../config/index.ts";
+import { type ManagedNats, type ManagedNatsNeeds, startManagedNats } from "./managed-nats.ts";
+
+export class Replication {
+  readonly #needs: ManagedNatsNeeds;
+  readonly #closing: AbortController = new AbortController();
+  #nats: ManagedNats | undefined;
+  #stage: "alone" | "moving" | "replicated" = "replicated";
+  #growing: Promise<void> | undefined;
+
+  constructor(needs: ManagedNatsNeeds) {
+    this.#needs = needs;
+  }
+
+  get nats(): ManagedNats | undefined {
+    return this.#nats;
+  }
+
+  /** For the server, and for what the agent tells of itself. */
+  get config(): AgentConfig {
+    const { config } = this.#needs;
+    return this.#stage === "replicated" ? { ...config, nats: this.#nats?.config } : config;
+  }
+
+  /** A server that has an embedded log does not wait for NATS: earlier versions ran this configuration without it. */
+  async start(): Promise<void> {
+    if (await this.#hasEmbeddedLog()) this.#stage = "alone";
+    else this.#nats = await startManagedNats(this.#needs);
+  }
+
+  /** To be called once the server serves. `restart` closes it, and starts it with `prepare`. */
+  grow(restart: (why: string) => Promise<void>): void {
+    if (this.#stage !== "alone") return;
+    this.#growing = this.#grow(restart).catch((err: unknown) => {
+      this.#needs.logger.warn({ err }, "this server stays alone on its embedded log");
+    });
+  }
+
+  /** Before each start of the server. Resolves with its configuration. */
+  async prepare(): Promise<AgentConfig> {
+    if (this.#stage !== "moving") return this.config;
+    await leaveEmbeddedLog(this.#needs).catch((err: unknown) => {
+      this.#needs.logger.error({ err }, "cannot move the embedded log to NATS; restart this server to try again");
+    });
+    this.#stage = (await this.#hasEmbeddedLog()) ? "alone" : "replicated";
+    return this.config;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#growing;
+    await this.#nats?.close();
+  }
+
+  async #grow(restart: (why: string) => Promise<void>): Promise<void> {
+    const { config, managed, logger } = this.#needs;
+    const { signal } = this.#closing;
+    if (config.server.durability !== "journal")
+      throw new Error('moving it to NATS needs server.durability = "journal"');
+    const others = managed.expected - 1;
+    logger.warn({}, `this server has data, so it serves alone until ${others} servers without data have joined it`);
+    this.#nats = await startManagedNats({ ...this.#needs, signal });
+    await untilNewServersWait(this.#needs, this.#nats.config, signal);
+    if (signal.aborted) return;
+    this.#stage = "moving";
+    await restart("new servers have joined");
+  }
+
+  #hasEmbeddedLog(): Promise<boolean> {
+    return hasEmbeddedLog(createFiles(), serverFolder(this.#needs.config.dataDir));
+  }
+}

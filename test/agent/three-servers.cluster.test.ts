@@ -1,0 +1,126 @@
+// A replicated region from Nomad's own files: each server runs a nats-server beside it.
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { call, eventually } from "../kit/api.ts";
+import { type Machine, Machines } from "../kit/machines.ts";
+import { runSteppe } from "../kit/steppe.ts";
+import { expectVariables, logged, put, SETTLED_MS, startAll, untilReplicas } from "./replicated.ts";
+
+const isRunning = (pid: number | undefined) => {
+  try {
+    return process.kill(pid ?? Number.NaN, 0);
+  } catch {
+    return false;
+  }
+};
+
+test("three servers share one state, lose the leading machine, and replace it", { timeout: 240_000 }, async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  await startAll(three);
+  await put(three[0], "before");
+  const statuses = [];
+  for (const { http, name } of three) {
+    statuses.push((await call("PUT", `${http}/v1/var/once?cas=0`, { Items: { name } })).status);
+  }
+  expect(statuses).toEqual([200, 409, 409]);
+
+  const dead = await untilReplicas(three);
+  const [one, other] = three.filter((it) => it !== dead) as [Machine, Machine];
+  const removePeer = ({ name }: Machine) =>
+    runSteppe(["operator", "raft", "remove-peer", `-address=${one.http}`, `-peer-id=${name}.global`]);
+  expect(await removePeer(dead)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining("is running: stop it first"),
+  });
+  await dead.crash();
+  await put(one, "without");
+
+  const fresh = await machines.add("fresh");
+  fresh.configure("global", 3, [one]);
+  await fresh.start();
+  await eventually("the peer is removed", SETTLED_MS, async () => {
+    expect(await removePeer(dead)).toEqual({ code: 0, output: `Removed peer with id "${dead.name}.global"\n` });
+  });
+  await untilReplicas([one, other, fresh]);
+
+  // The new server named only the one that goes now, so it has to remember the other.
+  await one.stop();
+  await fresh.stop();
+  await fresh.start();
+  await put(fresh, "after");
+  await expectVariables(fresh, ["before", "once", "without", "after"]);
+});
+
+test("nats-server is started again, hands over before a stop, and ends with its agent", async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  await startAll(three);
+  const leader = await untilReplicas(three);
+  const [one, other] = three.filter((it) => it !== leader) as [Machine, Machine];
+
+  const killed = one.natsPid as number;
+  process.kill(killed, "SIGKILL");
+  await one.process.line(({ msg, natsPid }) => msg === "nats-server started" && natsPid !== killed, SETTLED_MS);
+  await put(one, "supervised");
+  await untilReplicas(three);
+
+  await leader.stop();
+  expect(isRunning(leader.natsPid)).toBe(false);
+  const handedOver = leader.process.lines.find(({ msg }) => msg === "handed over the leadership of the log");
+  expect([`${one.name}.global`, `${other.name}.global`]).toContain(handedOver?.leader);
+  await put(other, "handed-over");
+
+  // The same name on an empty disk needs no command.
+  rmSync(leader.dataDir, { recursive: true });
+  await leader.start();
+  await untilReplicas(three);
+  await expectVariables(leader, ["supervised", "handed-over"]);
+
+  await other.process.kill();
+  await expect.poll(() => isRunning(other.natsPid)).toBe(false);
+});
+
+test("one server on its embedded log grows to three without losing a write", async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  const [first, ...added] = three;
+  first.configure("global", 1, []);
+  await first.start();
+  await put(first, "alone");
+  await first.stop();
+
+  first.configure("global", 3, three);
+  await first.start();
+  await logged(first, "serves alone until 2 servers without data have joined");
+  const written = ["alone"];
+  let isGrown = false;
+  const writing = (async () => {
+    for (let n = 0; !isGrown; n++) {
+      await put(first, `during/${n}`);
+      written.push(`during/${n}`);
+    }
+  })();
+  await startAll(added).finally(() => {
+    isGrown = true;
+  });
+  await writing;
+
+  await untilReplicas(three);
+  expect(written.length).toBeGreaterThan(2);
+  expect(existsSync(join(first.dataDir, "server/log.db"))).toBe(false);
+  for (const machine of three) await expectVariables(machine, written);
+  await first.stop();
+  await first.start();
+  await expectVariables(first, written);
+});
+
+test("a nats-server that hangs is killed and started again", { tags: ["slow"] }, async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  await startAll(three);
+  process.kill(three[0].natsPid as number, "SIGSTOP");
+  await logged(three[0], "nats-server does not answer");
+  await put(three[0], "again");
+});
