@@ -86,6 +86,21 @@ describe("leadership (3 servers)", () => {
     expect(healthy.leadership.term).toBeDefined();
   });
 
+  test("a claim that the log takes only after an outage, is given back and nobody waits it out", async () => {
+    const { region, leader, others } = await threeServers();
+    leader.member.cut = true;
+    // Their claims reach the log, but they hear of it only when they have given up.
+    for (const { member } of others) member.lagging = true;
+    await region.clock.advance(6_100);
+    expect(region.member("observer").view.lease?.Term).toBe(2);
+    for (const { member } of others) {
+      member.lagging = false;
+      member.catchUp();
+    }
+    await region.clock.advance(400);
+    expect(others.flatMap(({ story }) => story)).toEqual(["+3"]);
+  });
+
   test("the log stands still for a moment, the leader tries again and keeps its term", async () => {
     const { region, leader } = await threeServers();
     leader.member.cut = true;

@@ -25,6 +25,8 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  *    change of the lease that it waited out, and is refused if there was a later one.
  * 3. Where 2 fails (a process that stood still), the term in each command fences the old holder off.
  * 4. A claim carries the digest of the own state, so that every replica checks itself against it.
+ * 5. A claim or renewal that the log took only after an outage leaves a lease that nobody acts on. The server that
+ *    it names gives it back, so that none has to wait it out.
  */
 export class Leadership {
   readonly #options: LeaseOptions;
@@ -36,6 +38,8 @@ export class Leadership {
   #seen: SeenLease;
   #held: HeldLease | undefined;
   #running: Promise<void> | undefined;
+  /** Before its first claim, a lease in this name is that of an earlier process, which may still run. */
+  #hasClaimed = false;
 
   constructor(options: LeaseOptions, needs: LeaseNeeds, onGain: OnGain) {
     this.#options = options;
@@ -86,14 +90,21 @@ export class Leadership {
     for (;;) {
       const waitMs = claimAtMs(this.#seen, jitter, this.#timing) - clock.monotonicMs();
       if (waitMs <= 0 || signal.aborted) return;
+      if (this.#isAbandoned()) return await this.#release(this.#seen.term);
       await this.#alarm.wait(clock, waitMs, signal);
     }
+  }
+
+  /** Rule 5. For a server that does not lead. */
+  #isAbandoned(): boolean {
+    return this.#hasClaimed && !this.#seen.free && this.#seen.holder === this.#options.holder;
   }
 
   async #claim(): Promise<HeldLease | undefined> {
     const { clock, logger } = this.#needs;
     if (this.#stopping.signal.aborted) return undefined;
     const sentMs = clock.monotonicMs();
+    this.#hasClaimed = true;
     try {
       const outcome = await this.#propose(0, this.#timing.safeForMs, this.#stopping.signal);
       const tooLate = clock.monotonicMs() >= sentMs + this.#timing.safeForMs;
@@ -103,7 +114,8 @@ export class Leadership {
       if (this.#stopping.signal.aborted) return undefined;
       logger.warn({ err: error }, "lease claim failed");
     }
-    await new Alarm().wait(clock, this.#timing.retryMs, this.#stopping.signal);
+    const pauseMs = sentMs + this.#timing.retryMs - clock.monotonicMs();
+    if (pauseMs > 0) await new Alarm().wait(clock, pauseMs, this.#stopping.signal);
     return undefined;
   }
 
