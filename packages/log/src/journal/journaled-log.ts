@@ -46,10 +46,7 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
     get payloadMax() {
       return log.payloadMax;
     },
-    async append(payload, signal) {
-      if (fence.isUp) await fence.beforeAppend(signal);
-      return await log.append(payload, signal);
-    },
+    append: (payload, signal) => fence.append(() => log.append(payload, signal), signal),
     async tail(after, deliver, signal) {
       for (let next = after + 1; next <= journal.last && !signal.aborted; ) {
         const records = await journal.read(next);

@@ -87,7 +87,7 @@ const DEFAULTS: ProposerOptions = {
   silenceMaxMs: SILENCE_MAX_MS,
   retryMinMs: 20,
   // A NATS cluster elects a stream leader in a few seconds; this is not to add to it.
-  retryMaxMs: 250,
+  retryMaxMs: 100,
 };
 
 export interface ProposerDependencies {

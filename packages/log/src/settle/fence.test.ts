@@ -23,6 +23,7 @@ class FakeLog {
   /** Of the record at an index. */
   by = (_: number) => 1;
   answers = true;
+  silentMs = 0;
   #listeners = new Set<(why: string) => void>();
 
   constructor(last: number) {
@@ -32,6 +33,10 @@ class FakeLog {
   async span() {
     if (!this.answers) throw new Error("no leader");
     return { first: 1, last: this.last };
+  }
+
+  silenceMs() {
+    return this.silentMs;
   }
 
   async markAt(index: number): Promise<RecordMark | undefined> {
@@ -102,6 +107,27 @@ describe("fence", () => {
     expect(it.fence.isUp).toBe(false);
   });
 
+  test.each([
+    ["was silent all through the election, is not waited for again", 0, "passed"],
+    ["was asked only while the bus was down, is waited for", 5000, "open"],
+  ])("a server that %s", async (_, silentMs, state) => {
+    const others = {
+      known: () => ({ names: ["b", "dead"], mayBeMore: false }),
+      held: () => new Promise<never>(() => {}),
+    };
+    const it = world(new FakeLog(10), held(10), { quorum: 3, others });
+    answering(it, { name: "b", position: held(10) });
+    void it.fence.pass(it.signal);
+    await it.clock.advance(1100);
+    it.log.silentMs = silentMs;
+    void it.fence.append(() => new Promise(() => {}));
+    await it.clock.advance(4000);
+    it.log.break();
+    const passed = watched(it.fence.pass(it.signal));
+    await it.clock.advance(20);
+    expect(passed.state).toBe(state);
+  });
+
   test("nobody answers, is down after a second", async () => {
     const it = world(new FakeLog(10), held(10), { quorum: 3 });
     const passed = watched(it.fence.pass(it.signal));
@@ -168,7 +194,7 @@ describe("fence", () => {
     const first = await it.fence.pass(it.signal);
     it.log.break();
     expect(first.aborted).toBe(true);
-    const sent = watched(it.fence.beforeAppend());
+    const sent = watched(it.fence.append(async () => 1));
     const asked = watched(it.fence.question(async () => 10));
     await it.clock.advance(500);
     expect([sent.state, asked.state]).toEqual(["open", "open"]);
@@ -195,7 +221,7 @@ describe("fence", () => {
   test("it stays up, what was to be sent is given back unsent, and then the questions are", async () => {
     const it = world(new FakeLog(9), held(10), { quorum: 1 });
     const passed = watched(it.fence.pass(it.signal));
-    const sent = watched(it.fence.beforeAppend());
+    const sent = watched(it.fence.append(async () => 1));
     const asked = watched(it.fence.question(async () => 10));
     await it.clock.advance(1010);
     expect(sent.error).toMatchObject({ name: "AppendError", outcome: "refused" });

@@ -6,14 +6,15 @@
  * 1. After each break, and at the start, the fence is up. While it is, nothing of the log is read into the journal,
  *    nothing is sent to it, and nobody is told how fresh the log is.
  * 2. It comes down when the log holds, record for record, what this server holds and what the region's other servers
- *    say they hold. Those that do not answer within a second are not waited for.
+ *    say they hold. Those that do not answer within a second are not waited for. While the log takes no writes they
+ *    are asked ahead, so that this second passes during NATS's election and not after it.
  * 3. Where the log goes on lacking something for longer than an election takes, it is lost, for this server too:
  *    the server settles with the others which log to follow (settle.ts), and brings the report of the server that
  *    holds more.
  *
  * What a server answers has to stay true: it says it once all that it took from the log before is in its journal.
  */
-import { type Logger, timer } from "@steppe/model";
+import { type Logger, pause, timer } from "@steppe/model";
 import { AppendError, LogGapError, type RegionLog } from "../log.ts";
 import { noQuorum } from "../proposer/proposals.ts";
 import { createSignalGate } from "../waiting.ts";
@@ -30,9 +31,13 @@ const RETRY_MS = 50;
 const HOLD_MS = 1000;
 /** As long as the log itself goes on asking. */
 const ASK_MS = 5000;
+/** When no append has succeeded for so long, a break may follow. */
+const STALLED_MS = 500;
+/** Those who missed a hearing count as absent until the next one would have ended. */
+const ABSENT_MS = 1200;
 
 export interface FenceNeeds extends HearNeeds {
-  readonly log: Pick<RegionLog, "identity" | "span" | "markAt" | "onBreak">;
+  readonly log: Pick<RegionLog, "identity" | "span" | "markAt" | "onBreak" | "silenceMs">;
   readonly logger: Logger;
   /** What this server holds, once nothing is on its way into the journal. */
   own(): Promise<Report>;
@@ -48,6 +53,9 @@ export class Fence {
   /** Aborts with the break that ends the stretch in which the log is trusted; undefined while the fence is up. */
   #sound: AbortController | undefined;
   #closed = false;
+  /** Ends the watch over appends that have not succeeded yet. */
+  #stopWatching: (() => void) | undefined;
+  #absent: { readonly names: readonly string[]; readonly untilMs: number } = { names: [], untilMs: 0 };
 
   constructor(needs: FenceNeeds) {
     this.#needs = needs;
@@ -79,10 +87,15 @@ export class Fence {
     return this.#sound.signal;
   }
 
-  /** Before something is sent. Rejects with `AppendError`, "refused", when it takes long. */
-  async beforeAppend(signal?: AbortSignal): Promise<void> {
-    if (await this.#isDownWithin(HOLD_MS, signal)) return;
-    throw new AppendError("refused", `the log is compared with what its servers hold: ${this.#why}`);
+  /** Sends once the fence is down. Rejects as `send` does, and with `AppendError`, "refused", when it is up for long. */
+  async append(send: () => Promise<number>, signal?: AbortSignal): Promise<number> {
+    this.#stopWatching ??= this.#watchForStall();
+    if (this.isUp && !(await this.#isDownWithin(HOLD_MS, signal))) {
+      throw new AppendError("refused", `the log is compared with what its servers hold: ${this.#why}`);
+    }
+    const index = await send();
+    this.#endWatch();
+    return index;
   }
 
   /** Asks how far the log goes. Rejects as `ask` does, and with `no-quorum` when the fence is up for long. */
@@ -98,8 +111,40 @@ export class Fence {
 
   close(): void {
     this.#closed = true;
+    this.#endWatch();
     this.#stopListening();
     this.#down.open();
+  }
+
+  #watchForStall(): () => void {
+    let hearing: AbortController | undefined;
+    const stopTimer = timer(this.#needs.clock, STALLED_MS, () => {
+      hearing = new AbortController();
+      // Rejects when it is stopped, or the bus is closed.
+      this.#hearAhead(hearing.signal).catch(() => undefined);
+    });
+    return () => {
+      stopTimer();
+      hearing?.abort();
+    };
+  }
+
+  #endWatch(): void {
+    this.#stopWatching?.();
+    this.#stopWatching = undefined;
+  }
+
+  async #hearAhead(signal: AbortSignal): Promise<void> {
+    const { clock, log, others } = this.#needs;
+    while (!signal.aborted && !this.#closed) {
+      const wasInTouch = log.silenceMs() === 0;
+      const heard = await hearOthers(this.#needs, signal);
+      // A server that is settling answers only on the bus, so a hearing without the bus proves nothing.
+      const asked = wasInTouch && log.silenceMs() === 0 ? others.known().names : [];
+      const names = asked.filter((name) => !heard.some((it) => it.name === name));
+      this.#absent = { names, untilMs: clock.monotonicMs() + ABSENT_MS };
+      if (names.length === 0) await pause(clock, STALLED_MS, signal);
+    }
   }
 
   #raise(why: string): void {
@@ -126,7 +171,8 @@ export class Fence {
     const { clock, logger } = this.#needs;
     const breaks = this.#breaks;
     const own = await this.#needs.own();
-    let others = await hearOthers(this.#needs, signal);
+    const absent = clock.monotonicMs() < this.#absent.untilMs ? this.#absent.names : [];
+    let others = await hearOthers(this.#needs, signal, absent);
     let doubtSince: number | undefined;
     while (breaks === this.#breaks) {
       try {

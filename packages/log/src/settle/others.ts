@@ -68,8 +68,12 @@ export function heardEnough({ waitedMs, known, quorum, heard, unreached }: Heari
 /** Why the wait ends. One for all: the default reason is a new exception with its stack trace. */
 const HEARD = new Error("heard");
 
-/** Resolves with what those say that answer in time. Rejects when the signal aborts. */
-export async function hearOthers(needs: HearNeeds, signal: AbortSignal): Promise<Report[]> {
+/** Resolves with what those say that answer in time; `absent` are not waited for. Rejects when the signal aborts. */
+export async function hearOthers(
+  needs: HearNeeds,
+  signal: AbortSignal,
+  absent: readonly string[] = [],
+): Promise<Report[]> {
   const { name, quorum, bus, clock, others } = needs;
   const reports = new Map<string, Report>();
   const unreached = new Set<string>();
@@ -78,7 +82,7 @@ export async function hearOthers(needs: HearNeeds, signal: AbortSignal): Promise
   const stop = AbortSignal.any([signal, over.signal]);
   const look = () => {
     const waitedMs = clock.monotonicMs() - startedMs;
-    const heard = new Set(reports.keys());
+    const heard = new Set([...reports.keys(), ...absent]);
     if (heardEnough({ waitedMs, known: others.known(), quorum, heard, unreached })) over.abort(HEARD);
   };
   const hear = (report: Report) => {
