@@ -136,8 +136,8 @@ export class ManagedNats {
 
   /** Has other nodes lead, so that stopping this one causes no election. Never rejects. */
   async handOver(): Promise<void> {
-    const { settings, peers, logger } = this.#parts;
-    if (this.#system === undefined || peers.live().size < 2) return;
+    const { settings, logger } = this.#parts;
+    if (this.#system === undefined) return;
     let connection: NatsConnection | undefined;
     try {
       connection = await this.#connect(USER, RESTART_MS);

@@ -1,3 +1,4 @@
+import { headers } from "@nats-io/nats-core";
 import type { LogReplica } from "../log.ts";
 import { type Answer, type NatsRequests, RequestError } from "./nats-requests.ts";
 import { majorityHeardMs } from "./stream-leader.ts";
@@ -33,6 +34,7 @@ export const ERR = {
   noMessageFound: 10037,
   deleteFailed: 10057,
   streamNotFound: 10059,
+  wrongLastSequence: 10071,
   replicasNotSupported: 10074,
   notEnabled: 10076,
   storeFailed: 10077,
@@ -120,14 +122,14 @@ function copiesOf(cluster: ClusterInfo | undefined): LogReplica[] {
   return leader === "" && others.length > 0 ? others : [leading, ...others];
 }
 
-/** Makes a consumer that pushes every message from sequence `from` on to `deliver`; resolves with its name. */
+/** Makes a consumer that pushes every message from sequence `from` on to `deliver`. */
 export async function createPushConsumer(
   requests: NatsRequests,
   stream: string,
   options: { readonly deliver: string; readonly from: number; readonly heartbeatMs: number },
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<string> {
+): Promise<void> {
   const config = {
     deliver_subject: options.deliver,
     deliver_policy: "by_start_sequence",
@@ -142,10 +144,45 @@ export async function createPushConsumer(
     // Where a tail is up to is known here, not there.
     mem_storage: true,
     num_replicas: 1,
+    // As NATS's own mirrors read: made by the stream's leader alone, where others wait for the cluster's leader.
+    direct: true,
   };
   const body = new TextEncoder().encode(JSON.stringify({ stream_name: stream, config }));
-  const answer = await requests.request(`$JS.API.CONSUMER.CREATE.${stream}`, body, timeoutMs, signal);
-  return parse<{ name: string }>(answer).name;
+  parse(await requests.request(`$JS.API.CONSUMER.CREATE.${stream}`, body, timeoutMs, signal));
+}
+
+/** The payload at a sequence; undefined when the leader does not have it (yet). */
+export async function getMessage(
+  requests: NatsRequests,
+  stream: string,
+  seq: number,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<Uint8Array | undefined> {
+  const body = new TextEncoder().encode(JSON.stringify({ seq }));
+  const answer = await requests.request(`$JS.API.STREAM.MSG.GET.${stream}`, body, timeoutMs, signal);
+  try {
+    return Buffer.from(parse<{ message: { data?: string } }>(answer).message.data ?? "", "base64");
+  } catch (error) {
+    if (error instanceof JetStreamRefusal && error.code === ERR.noMessageFound) return undefined;
+    throw error;
+  }
+}
+
+const NEVER_LAST = headers();
+NEVER_LAST.set("Nats-Expected-Last-Sequence", String(Number.MAX_SAFE_INTEGER));
+
+/**
+ * The last sequence that the stream's leader has given out, committed or not; undefined when it says anything else.
+ *
+ * This publishes on a condition that never holds, and reads the refusal. It costs a fraction of `streamState`, which
+ * every node of the cluster parses. Before nats-server 2.12 the refusal may be replicated like a record.
+ */
+export async function lastSequence(requests: NatsRequests, subject: string): Promise<number | undefined> {
+  const { message } = await requests.request(subject, EMPTY, ASK_AGAIN_MS, undefined, undefined, NEVER_LAST);
+  const { error } = message.json<{ error?: { err_code?: number; description?: string } }>();
+  const digits = error?.err_code === ERR.wrongLastSequence ? /: (\d+)$/.exec(error.description ?? "")?.[1] : undefined;
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** The JSON of an answer. Throws `JetStreamRefusal` when it says no. */

@@ -188,12 +188,17 @@ describe("JetStream log under faults (1 server)", () => {
 
   test("tail: its consumer is deleted behind its back while nothing is written, goes on with the next record", async () => {
     const { connection, log } = await alone();
+    const delivery = new Promise<string>((resolve) => {
+      connection.subscribe("_INBOX.*", { callback: (_, { reply }) => void (reply && resolve(reply)) });
+    });
     const tail = follow(log, 0);
     await log.append(payload(1));
     await tail.until(1);
 
     const manager = await jetstreamManager(connection);
-    for await (const { name } of manager.consumers.list("STEPPE_eu")) await manager.consumers.delete("STEPPE_eu", name);
+    // NATS does not list a direct consumer, but names it in each delivery.
+    const [, , , name = ""] = (await delivery).split(".");
+    expect(await manager.consumers.delete("STEPPE_eu", name)).toBe(true);
     await log.append(payload(2));
     await tail.until(2);
     await tail.stop();
@@ -335,6 +340,23 @@ async function allCurrent(log: RegionLog): Promise<void> {
 }
 
 describe("JetStream log under faults (3 servers)", () => {
+  test("last index: follows another process's appends without asking for the stream's state, and stores nothing", async () => {
+    const { cluster, log } = await onThree();
+    const other = await connectTo(cluster.urls);
+    await poll("the leader is believed", 30_000, async () => {
+      await appendSurely(log, 0);
+      return (await log.lastIndex()) !== undefined || "it is not";
+    });
+    const asked = other.subscribe("$JS.API.STREAM.INFO.>", { callback: () => undefined });
+    let last = 0;
+    for (let n = 1; n <= 50; n++) {
+      last = (await other.request(regionNames("eu").logSubject, payload(n))).json<{ seq: number }>().seq;
+      expect(await log.lastIndex()).toBe(last);
+    }
+    expect(asked.getReceived()).toBeLessThan(25);
+    expect(await endOf(log)).toBe(last);
+  });
+
   test("append and tail: one server after another is killed, nothing is missed or doubled", async () => {
     const { cluster, log } = await onThree();
 
@@ -431,7 +453,6 @@ describe("JetStream log whose copies differ (3 servers)", () => {
     await before.until(last);
     await before.stop();
     const readers = [before.records];
-    // A consumer's node is NATS' choice.
     for (let n = 0; n < 6; n++) readers.push(await readAll(log, 0, last));
     for (const records of readers) {
       for (const [index, n] of acknowledged) expect(numberOf(records[index - 1] as LogRecord)).toBe(n);

@@ -12,8 +12,7 @@ import {
   type SnapshotData,
 } from "../log.ts";
 import { deleteRange, mayPurge } from "../old-nats/truncate.ts";
-import { ERR, JetStreamRefusal, parse } from "./jetstream-api.ts";
-import { fetchRecord } from "./jetstream-fetch.ts";
+import { ERR, getMessage, JetStreamRefusal, lastSequence, parse } from "./jetstream-api.ts";
 import { createSnapshotStore, type SnapshotStore } from "./jetstream-snapshots.ts";
 import { type OpenedStream, openStream } from "./jetstream-stream.ts";
 import { type Deliver, tailStream } from "./jetstream-tail.ts";
@@ -192,6 +191,7 @@ class JetStreamLog implements RegionLog {
       base: this.identity.base,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       received: (index: number) => this.#saw(index),
+      untilBreak: () => this.#watch.untilBreak(),
     };
     const { replaced } = this.#watch;
     const stop = AbortSignal.any([signal, this.#closed.signal, replaced]);
@@ -203,8 +203,27 @@ class JetStreamLog implements RegionLog {
   }
 
   async lastIndex(signal?: AbortSignal): Promise<number | undefined> {
+    const lastSeq = (await this.#lastOfBelievedLeader()) ?? (await this.#lastOfState(signal));
+    return lastSeq === undefined ? undefined : Math.max(this.identity.base + lastSeq, this.#highest);
+  }
+
+  async #lastOfBelievedLeader(): Promise<number | undefined> {
+    const { leader } = this.#watch;
+    const { clock } = this.#options;
+    if (!leader.isBelieved(clock.monotonicMs())) return undefined;
+    const { term } = leader;
+    const lastSeq = await lastSequence(this.#requests, this.#names.logSubject).catch(() => undefined);
+    return term === leader.term && leader.isBelieved(clock.monotonicMs()) ? lastSeq : undefined;
+  }
+
+  async #lastOfState(signal: AbortSignal | undefined): Promise<number | undefined> {
+    const { leader } = this.#watch;
+    const { clock, connection } = this.#options;
+    const askedMs = clock.monotonicMs();
     const state = await this.#watch.state(this.#timeoutMs, signal);
-    return this.#watch.leader.knowsEnd(state) ? Math.max(this.identity.base + state.lastSeq, this.#highest) : undefined;
+    if (!leader.knowsEnd(state)) return undefined;
+    if (refusesCheaply(connection.info?.version ?? "")) leader.believe(state, askedMs);
+    return state.lastSeq;
   }
 
   async firstIndex(signal?: AbortSignal): Promise<number> {
@@ -223,15 +242,9 @@ class JetStreamLog implements RegionLog {
   }
 
   async markAt(index: number, signal?: AbortSignal): Promise<RecordMark | undefined> {
-    const { stream } = this.#names;
-    const context = {
-      requests: this.#requests,
-      stream,
-      base: this.identity.base,
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
-    };
-    const record = await fetchRecord(context, index, signal);
-    return record && markOf(record);
+    const seq = index - this.identity.base;
+    const payload = await getMessage(this.#requests, this.#names.stream, seq, REQUEST_TIMEOUT_MS, signal);
+    return payload && markOf({ index, payload });
   }
 
   onBreak(listener: (why: string) => void): () => void {
@@ -300,6 +313,12 @@ class JetStreamLog implements RegionLog {
     this.#saw(index);
     return index;
   }
+}
+
+/** See `lastSequence`. */
+function refusesCheaply(version: string): boolean {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return major > 2 || (major === 2 && minor >= 12);
 }
 
 function appendError(error: unknown): AppendError {

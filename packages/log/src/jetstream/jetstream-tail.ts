@@ -8,21 +8,17 @@
  * 2. Only the stream's own state, asked for before each session, decides that records are gone.
  * 3. A session begins with the last record that was delivered, where the log still has it, and that
  *    has to be the same one: a log that lost its tail and grew again holds other records there.
- * 4. Before every session but the first, and when only a few are missing, records are fetched one by one: it may
- *    take a while until a consumer can be made.
- * 5. Flow control is answered when everything before it was delivered, so a slow reader slows
+ * 4. Flow control is answered when everything before it was delivered, so a slow reader slows
  *    the server down, and memory stays bounded.
- * 6. A consumer reads the copy of one NATS node. Of a stream with several, it is compared with the leader's
- *    (`old-nats/compare.ts`).
+ * 5. The consumer is on the stream's leader, and a session ends when another one leads. A follower learns late of what
+ *    is committed, and before nats-server 2.10.23 may keep records that never were.
  */
 
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { markOf, type RecordMark } from "../identity.ts";
 import { LogGapError, type LogRecord } from "../log.ts";
-import { LeaderComparison } from "../old-nats/compare.ts";
 import { createPushConsumer, ERR, JetStreamRefusal, streamState } from "./jetstream-api.ts";
-import { fetchRecords } from "./jetstream-fetch.ts";
 import { GapJudge } from "./jetstream-gaps.ts";
 import type { NatsLink } from "./nats-link.ts";
 import type { NatsRequests } from "./nats-requests.ts";
@@ -39,6 +35,8 @@ export interface TailContext {
   readonly requestTimeoutMs: number;
   /** Told of every record, before it is delivered. */
   received(index: number): void;
+  /** Aborts when the connection breaks or another node leads the stream. */
+  untilBreak(): AbortSignal;
 }
 
 export type Deliver = (records: readonly LogRecord[]) => void | Promise<void>;
@@ -51,15 +49,6 @@ const BATCH_MAX = 1024;
 const RETRY_MIN_MS = 50;
 // A cluster elects a leader in a few seconds; this is not to add to it.
 const RETRY_MAX_MS = 100;
-/**
- * The first attempts at a consumer wait so long, later ones twice as long and so on, up to the log's own limit: a
- * request that came while nobody led is never answered, and a busy cluster takes its time. In between, records
- * are fetched one by one, so a shorter wait is a shorter time until the next write is seen.
- */
-const CREATE_MIN_MS = 200;
-const CREATE_ALIKE = 6;
-/** So many are there before a consumer is, and sooner where those who make consumers are still to be elected. */
-const FEW = 8;
 
 /** Delivers every record after index `after`; see `ReplicatedLog.tail`. */
 export async function tailStream(
@@ -74,27 +63,18 @@ export async function tailStream(
   let next = after + 1;
   let known = seen?.index === after ? seen : undefined;
   let failures = 0;
-  let sessions = 0;
   while (!signal.aborted) {
+    const broken = context.untilBreak();
     try {
       const state = await streamState(context.requests, context.stream, context.requestTimeoutMs, signal);
       if (!gap.seemsWhole(state, next)) {
         await pause(clock, RETRY_MIN_MS * 4, signal);
         continue;
       }
-      const kept = () => (known !== undefined && context.base + state.firstSeq <= known.index ? known : undefined);
-      const last = context.base + state.lastSeq;
-      if (sessions > 0 || failures > 0 || last - next < FEW) {
-        const fetched = await fetchRecords(context, next, last, kept(), signal);
-        known = (await handOver(context, fetched, deliver)) ?? known;
-        next += fetched.length;
-      }
-      const createMs = Math.min(context.requestTimeoutMs, CREATE_MIN_MS * 2 ** Math.floor(failures / CREATE_ALIKE));
-      sessions++;
-      const comparison = state.replicas > 1 ? new LeaderComparison(context, last) : undefined;
-      const delivered = await runSession(context, { from: next, mark: kept(), createMs, comparison }, deliver, signal);
+      const mark = known !== undefined && context.base + state.firstSeq <= known.index ? known : undefined;
+      const delivered = await runSession(context, { from: next, mark, broken }, deliver, signal);
       known = delivered.last ?? known;
-      failures = delivered.count > 0 ? 0 : failures + 1;
+      failures = delivered.count > 0 || broken.aborted ? 0 : failures + 1;
       next += delivered.count;
       gap.skipped(next, delivered.skippedTo);
     } catch (error) {
@@ -135,9 +115,7 @@ interface SessionStart {
   readonly from: number;
   /** What the record before it has to be; undefined when the log need not have it. */
   readonly mark: RecordMark | undefined;
-  /** How long to wait for the consumer. */
-  readonly createMs: number;
-  readonly comparison: LeaderComparison | undefined;
+  readonly broken: AbortSignal;
 }
 
 interface SessionEnd {
@@ -156,14 +134,16 @@ async function runSession(
 ): Promise<SessionEnd> {
   const session = new Session(context, start);
   const end = () => session.end("stopped");
+  const broke = () => session.end("the connection broke, or another node leads");
   signal.addEventListener("abort", end, { once: true });
-  const stopListening = context.link.onDown(() => session.end("the connection broke"));
+  start.broken.addEventListener("abort", broke, { once: true });
+  if (start.broken.aborted) broke();
   try {
-    await session.start(signal);
+    await session.start(AbortSignal.any([signal, start.broken]));
     return await session.run(deliver, signal);
   } finally {
     signal.removeEventListener("abort", end);
-    stopListening();
+    start.broken.removeEventListener("abort", broke);
     session.dispose();
   }
 }
@@ -173,12 +153,9 @@ class Session {
   /** Index of the first record to come: the mark's, if there is one. */
   readonly #from: number;
   readonly #mark: RecordMark | undefined;
-  readonly #createMs: number;
-  readonly #comparison: LeaderComparison | undefined;
   readonly #subject = createInbox();
   readonly #watchdog = new AbortController();
   readonly #subscription: Subscription;
-  #consumer = "";
   #buffer: LogRecord[] = [];
   #received = 0;
   #skippedTo: number | undefined;
@@ -188,10 +165,8 @@ class Session {
   #ended = false;
   #wake: () => void = () => undefined;
 
-  constructor(context: TailContext, { from, mark, createMs, comparison }: SessionStart) {
+  constructor(context: TailContext, { from, mark }: SessionStart) {
     this.#context = context;
-    this.#createMs = createMs;
-    this.#comparison = comparison;
     this.#from = mark === undefined ? from : mark.index;
     this.#mark = mark;
     this.#heardAt = context.clock.monotonicMs();
@@ -201,9 +176,9 @@ class Session {
   }
 
   async start(signal: AbortSignal): Promise<void> {
-    const { requests, stream, base } = this.#context;
+    const { requests, stream, base, requestTimeoutMs } = this.#context;
     const options = { deliver: this.#subject, from: this.#from - base, heartbeatMs: HEARTBEAT_MS };
-    this.#consumer = await createPushConsumer(requests, stream, options, this.#createMs, signal);
+    await createPushConsumer(requests, stream, options, requestTimeoutMs, signal);
     this.#heardAt = this.#context.clock.monotonicMs();
     this.#watch();
   }
@@ -217,10 +192,6 @@ class Session {
       while (this.#buffer.length > 0 && !signal.aborted) {
         const records = this.#buffer.length <= BATCH_MAX ? this.#buffer : this.#buffer.slice(0, BATCH_MAX);
         this.#buffer = this.#buffer.slice(records.length);
-        if (this.#comparison !== undefined && !(await this.#comparison.hasSame(records, signal))) {
-          this.end("its records are not known to be the leader's");
-          return { count, last, skippedTo: undefined };
-        }
         last = await handOver(this.#context, records, deliver);
         count += records.length;
       }
@@ -235,19 +206,15 @@ class Session {
   end(why: string): void {
     if (this.#ended) return;
     this.#ended = true;
-    if (why !== "stopped") this.#context.logger.debug({ consumer: this.#consumer, why }, "reading the stream again");
+    if (why !== "stopped") this.#context.logger.debug({ why }, "reading the stream again");
     this.#wake();
   }
 
   dispose(): void {
-    const { connection, link, stream } = this.#context;
     this.#ended = true;
     this.#watchdog.abort();
-    if (connection.isClosed()) return;
-    this.#subscription.unsubscribe();
-    // Without this the server finds out by itself, after the inactivity threshold.
-    if (link.connected && this.#consumer !== "")
-      connection.publish(`$JS.API.CONSUMER.DELETE.${stream}.${this.#consumer}`);
+    // NATS removes the consumer after its inactivity threshold.
+    if (!this.#context.connection.isClosed()) this.#subscription.unsubscribe();
   }
 
   #take(message: Msg): void {

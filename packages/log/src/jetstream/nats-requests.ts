@@ -1,4 +1,4 @@
-import { createInbox, type Msg, type NatsConnection } from "@nats-io/nats-core";
+import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/nats-core";
 import { type Clock, timer } from "@steppe/model";
 import type { NatsLink } from "./nats-link.ts";
 
@@ -38,6 +38,7 @@ export interface NatsRequests {
     timeoutMs: number,
     signal?: AbortSignal,
     resendMs?: number,
+    headers?: MsgHdrs,
   ): Promise<Answer>;
   /** Rejects all that wait for an answer, with `no-answer`: what was sent may have arrived, and is not sent again. */
   abandon(why: string): void;
@@ -80,7 +81,7 @@ export function createNatsRequests(connection: NatsConnection, link: NatsLink, c
   const stopListening = link.onDown(() => abandon("the connection to NATS broke"));
 
   return {
-    request(subject, payload, timeoutMs, signal, resendMs = Number.POSITIVE_INFINITY) {
+    request(subject, payload, timeoutMs, signal, resendMs = Number.POSITIVE_INFINITY, headers = undefined) {
       if (!link.connected) return Promise.reject(new RequestError("not-sent", "not connected to NATS"));
       if (signal?.aborted) {
         return Promise.reject(new RequestError("not-sent", "given up before it was sent", { cause: signal.reason }));
@@ -106,7 +107,7 @@ export function createNatsRequests(connection: NatsConnection, link: NatsLink, c
         pending.set(token, entry);
         const send = () => {
           try {
-            connection.publish(subject, payload, { reply: inbox + token });
+            connection.publish(subject, payload, { reply: inbox + token, ...(headers && { headers }) });
           } catch (error) {
             const text = error instanceof Error ? error.message : String(error);
             entry.reject(new RequestError(entry.repeated ? "no-answer" : "not-sent", text, { cause: error }));

@@ -26,6 +26,15 @@ describe("an answer about the stream", () => {
 });
 
 describe("where the log ends", () => {
+  test("a leader is believed until its most silent follower could stand for election, or another leads", () => {
+    const leader = new StreamLeader();
+    expect(leader.isBelieved(0)).toBe(false);
+    leader.believe(answer([100, 900]), 10_000);
+    expect([leader.isBelieved(12_099), leader.isBelieved(12_100)]).toEqual([true, false]);
+    leader.became("b");
+    expect(leader.isBelieved(10_001)).toBe(false);
+  });
+
   test("told by a leader only after it took a record, and while it hears from all followers", () => {
     const leader = new StreamLeader();
     expect(leader.answered(answer([100, 900]))).toBe(false);

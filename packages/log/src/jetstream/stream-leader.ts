@@ -10,6 +10,8 @@
  *    not hear the leader is elected with the votes of those that do.
  * 3. And only by one that took a record of this process since it began to lead: nats-server before 2.11 answers
  *    before it has applied all that the leader before it had acknowledged.
+ * 4. Until `HEARD_MS` after it heard from them, nobody else can have been elected. So long a leader that met 2 and 3 is
+ *    believed without saying again whom it hears.
  */
 import type { LogReplica } from "../log.ts";
 
@@ -50,6 +52,7 @@ export class StreamLeader {
   #name: string | undefined;
   #term = 0;
   #tookRecord = false;
+  #believedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** Another number for each stretch of time in which one leader was known. */
   get term(): number {
@@ -61,6 +64,7 @@ export class StreamLeader {
     this.#name = name;
     this.#term++;
     this.#tookRecord = false;
+    this.#believedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Takes note of an answer that counts. True when another leader than the one known gave it. */
@@ -80,5 +84,14 @@ export class StreamLeader {
   /** Whether the log ends where that answer, the last one that came, says. */
   knowsEnd({ replicas, copies }: CopiesTold): boolean {
     return replicas === 1 || (this.#tookRecord && lastHeardMs(copies, replicas) < HEARD_MS);
+  }
+
+  /** Rule 4, for an answer that `knowsEnd`. `askedMs`: when its question was sent, on the monotonic clock. */
+  believe({ replicas, copies }: CopiesTold, askedMs: number): void {
+    this.#believedUntilMs = askedMs + HEARD_MS - lastHeardMs(copies, replicas);
+  }
+
+  isBelieved(nowMs: number): boolean {
+    return nowMs < this.#believedUntilMs;
   }
 }

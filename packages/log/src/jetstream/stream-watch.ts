@@ -44,6 +44,7 @@ export class StreamWatch {
   readonly #closed = new AbortController();
   readonly #replaced = new AbortController();
   readonly #breakListeners = new Set<(why: string) => void>();
+  #unbroken = new AbortController();
   #isWatching = false;
   /** When a leader was last known to hear from a majority, on the monotonic clock. */
   #heardMs: number;
@@ -78,6 +79,11 @@ export class StreamWatch {
   onBreak(listener: (why: string) => void): () => void {
     this.#breakListeners.add(listener);
     return () => this.#breakListeners.delete(listener);
+  }
+
+  /** Aborts at the next break. */
+  untilBreak(): AbortSignal {
+    return this.#unbroken.signal;
   }
 
   /** The leader took a record that was sent in that term of `leader`. */
@@ -175,6 +181,9 @@ export class StreamWatch {
   }
 
   #break(why: string): void {
+    const broken = this.#unbroken;
+    this.#unbroken = new AbortController();
+    broken.abort();
     if (this.#closed.signal.aborted || this.#breakListeners.size === 0) return;
     // The listeners decide when something is sent again.
     this.#options.requests.abandon(why);
