@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { endProcesses, FOLDER_VARIABLE, steppeCommand } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
@@ -89,38 +89,57 @@ export async function startSteppe(): Promise<System> {
   return await start({
     name: "Steppe",
     command,
-    agent: (...place) => startAgent(command, [], ...place),
+    agent: (...place) => agentFrom(command, writeAgentFile(...place)),
     joinAt: "rpc",
     // The machine is busy: keep the leader through a stall, and spare the processes that copy other regions.
     server: `${block("server", { ...SERVER, lease_ttl: "30s" })}${block("federation", { follow: [] })}`,
   });
 }
 
-export async function startNomad(): Promise<System> {
+/** Throws unless the right release of Nomad is installed. */
+export function needNomad(): void {
   const { stdout, error } = spawnSync(NOMAD, ["version"], { env: ENVIRONMENT, encoding: "utf8" });
   const found = error?.message ?? stdout.split("\n")[0];
   if (found !== `Nomad v${NOMAD_VERSION}`) {
-    throw new Error(`the parity tests need Nomad ${NOMAD_VERSION} (got: ${found}); put it on PATH or set STEPPE_NOMAD`);
+    throw new Error(`this needs Nomad ${NOMAD_VERSION} (got: ${found}); put it on PATH or set STEPPE_NOMAD`);
   }
+}
+
+export async function startNomad(): Promise<System> {
+  needNomad();
   const server = block("server", SERVER);
   return await start({ name: "Nomad", command: [NOMAD], agent: nomadAgent, joinAt: "serf", server });
 }
 
-/** The only way to start Nomad, so that it never runs without the settings that keep it offline. */
 export function nomadAgent(folder: string, region: string, name: string, blocks: string): Process {
-  return startAgent([NOMAD], ["-config", join(import.meta.dirname, "nomad-offline.hcl")], folder, region, name, blocks);
+  return nomadFrom(writeAgentFile(folder, region, name, blocks));
 }
 
-function startAgent(
-  [program = "", ...first]: readonly string[],
-  flags: readonly string[],
-  ...[folder, region, name, blocks]: Parameters<Launcher["agent"]>
-): Process {
+/** The only way to start Nomad, so that it never runs without the settings that keep it offline. */
+export function nomadFrom(file: string): Process {
+  return agentFrom([NOMAD], file, ["-config", join(import.meta.dirname, "nomad-offline.hcl")]);
+}
+
+export async function steppeFrom(file: string): Promise<Process> {
+  return agentFrom(await steppeCommand(), file);
+}
+
+/** `removeFolder` of the file's folder ends the agent and all that it started. */
+function agentFrom([program = "", ...first]: readonly string[], file: string, flags: readonly string[] = []): Process {
+  const env = { ...ENVIRONMENT, [FOLDER_VARIABLE]: dirname(file) };
+  return new Process(basename(file, ".hcl"), program, [...first, "agent", "-config", file, ...flags], { env });
+}
+
+function writeAgentFile(...[folder, region, name, blocks]: Parameters<Launcher["agent"]>): string {
   const file = join(folder, `${name}.hcl`);
   const common = attributes({ name, region, data_dir: join(folder, name), bind_addr: "127.0.0.1" });
   writeFileSync(file, `${common}\n${block("limits", { http_max_conns_per_client: 0 })}${blocks}\n`);
-  const env = { ...ENVIRONMENT, [FOLDER_VARIABLE]: folder };
-  return new Process(name, program, [...first, "agent", "-config", file, ...flags], { env });
+  return file;
+}
+
+/** The blocks of a node agent that runs raw_exec tasks for the server with this RPC port. */
+export function nodeAgentBlocks(rpcPort: number, more = ""): string {
+  return `${block("client", { ...CLIENT, servers: [`127.0.0.1:${rpcPort}`] }, more)}${RAW_EXEC}`;
 }
 
 async function start(launcher: Launcher): Promise<System> {
@@ -151,7 +170,7 @@ async function start(launcher: Launcher): Promise<System> {
     const http = `http://127.0.0.1:${ports.http}`;
     // A node agent of Nomad that finds no leader waits many seconds before it tries again.
     await watchUntil(`${http}/v1/nodes`, () => true, START_MS);
-    const client = `${block("client", { ...CLIENT, servers: [`127.0.0.1:${ports.rpc}`] }, clientBlocks(folder))}${RAW_EXEC}`;
+    const client = nodeAgentBlocks(ports.rpc, clientBlocks(folder));
     const [first] = await Promise.all(
       Array.from({ length: clients }, (_, n) => add(region, `client-${n + 1}`, client)),
     );
@@ -198,7 +217,7 @@ function attributes(values: object): string {
 }
 
 /** Tasks outlive their agent, and as root an agent mounts a tmpfs for the secrets of each. */
-function removeFolder(folder: string): void {
+export function removeFolder(folder: string): void {
   endProcesses(folder);
   const table = existsSync("/proc/mounts") ? readFileSync("/proc/mounts", "utf8") : "";
   const mounts = table.split(" ").filter((field) => field.startsWith(`${folder}/`));
