@@ -13,6 +13,8 @@ import { failover, traefik } from "./failover.ts";
 import { forward } from "./forward.ts";
 import { memory } from "./memory.ts";
 import { c1m, c2m } from "./million.ts";
+import { nomad } from "./nomad/nomad.ts";
+import { outages } from "./outages.ts";
 import { PACKAGE_SCRIPTS } from "./package-scripts.ts";
 import { packing } from "./packing.ts";
 import { packingServer } from "./packing-server.ts";
@@ -53,6 +55,8 @@ const SCENARIOS: readonly Scenario[] = [
   containerTimes,
   page,
   ...PACKAGE_SCRIPTS,
+  outages,
+  nomad,
 ];
 
 async function main(args: readonly string[]): Promise<number> {

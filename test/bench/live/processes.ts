@@ -22,6 +22,22 @@ function ownMb(pid: number): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1] ?? 0) / 1024;
 }
 
+/** Proportional set size of the processes and all their descendants, MB: pages that they share count once. */
+export function proportionalMb(pids: readonly number[]): number {
+  const pssKb = (pid: number) => Number(/^Pss:\s+(\d+)/m.exec(read(`/proc/${pid}/smaps_rollup`))?.[1] ?? 0);
+  return withDescendants(pids).reduce((sum, pid) => sum + pssKb(pid), 0) / 1024;
+}
+
+/** By each process's parent, since `childrenOf` misses what other threads than the first have started. */
+function withDescendants(pids: readonly number[]): number[] {
+  const all = readdirSync("/proc").map(Number).filter(Number.isInteger);
+  const parents = all.map((pid) => [pid, readProcessStat(pid)?.parent] as const);
+  const found = new Set(pids);
+  // A set's iterator also visits what is added on the way.
+  for (const member of found) for (const [pid, parent] of parents) if (parent === member) found.add(pid);
+  return [...found];
+}
+
 /** Processes that it began and that have not ended: a server makes each snapshot in one of its own. */
 export function childrenOf(pid: number): number[] {
   return read(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean).map(Number);

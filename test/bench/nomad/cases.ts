@@ -1,0 +1,175 @@
+// What both systems are given to do.
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Json, watchUntil } from "../../kit/api.ts";
+import { mockTaskJob } from "../../kit/jobs.ts";
+import { proportionalMb } from "../live/processes.ts";
+import { wrk } from "../live/wrk.ts";
+import { figure, median } from "../scenario.ts";
+import { ok, STUCK_MS } from "./leader.ts";
+import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
+import { crashUnderLoad } from "./steady-writes.ts";
+
+/** Fewer than in other scenarios, since there are so many rows. */
+export const SECONDS = Number(process.env.BENCH_SECONDS ?? 3);
+const WARM_UP_SECONDS = Math.floor(SECONDS * 1.7);
+export const CONNECTIONS = 32;
+/** Servers start their helper processes, and collect the garbage of their start. */
+const SETTLE_MS = 5_000;
+const TASKS = 7;
+const NODES = 5_000;
+const SMALL_JOBS = { warmUp: 100, measured: 50, count: 10 };
+const LARGE_JOBS = { measured: 10, count: 1_000 };
+
+export interface Case {
+  readonly rows: readonly string[];
+  /** A figure for each row. */
+  measure(region: Region): Promise<number[]>;
+}
+
+/** Cases that follow each other in one new region. */
+export interface Stage {
+  readonly name: string;
+  prepare(region: Region): Promise<void>;
+  readonly cases: readonly Case[];
+}
+
+type Asked = "leader" | "follower";
+
+const memory: Case = {
+  rows: ["memory at rest (PSS, all processes), MB"],
+  async measure(region) {
+    await sleep(SETTLE_MS);
+    return [proportionalMb(region.pids)];
+  },
+};
+
+/** Reads come before writes, which leave the faster system with the larger state. */
+export const STAGES: readonly Stage[] = [
+  {
+    name: "one server",
+    prepare: (region) => region.start(1),
+    cases: [memory, ...rates("reads", "leader"), ...rates("writes", "leader")],
+  },
+  {
+    name: "replicated",
+    async prepare(region) {
+      await region.start(3);
+      await region.addOtherRegion();
+    },
+    cases: [
+      memory,
+      ...rates("reads", "leader", ", leader"),
+      ...rates("reads", "follower", ", follower"),
+      rate("reads through another region", "leader", CONNECTIONS, `/v1/job/${JOB}?region=${OTHER_REGION}`),
+      ...rates("writes", "leader", ", leader"),
+      ...rates("writes", "follower", ", follower"),
+    ],
+  },
+  {
+    name: "replicated",
+    prepare: (region) => region.start(3),
+    cases: [
+      { rows: ["registration to running task (node agent, raw_exec), ms"], measure: startTasks },
+      {
+        rows: ["the leader's machine dies, no writes for, s", "the leader's machine dies, no scheduling for, s"],
+        async measure(region) {
+          const { writesMs, schedulingMs } = await crashUnderLoad(region.servers, await region.leader());
+          return [writesMs / 1000, schedulingMs / 1000];
+        },
+      },
+    ],
+  },
+  {
+    name: `replicated, ${figure(NODES)} nodes that only register`,
+    async prepare(region) {
+      await region.start(3);
+      const { http, ports } = await region.leader();
+      await region.system.registerNodes(ports.rpc, REGION, NODES);
+      const ready = (await ok<Json[]>("GET", `${http}/v1/nodes`)).filter(({ Status }) => Status === "ready").length;
+      if (ready !== NODES) throw new Error(`${region.system.name} has ${ready} of ${NODES} nodes ready`);
+    },
+    cases: [
+      { rows: [`placement of a service of ${SMALL_JOBS.count}, PUT to evaluation complete, ms`], measure: placeSmall },
+      {
+        rows: [`placement of ${LARGE_JOBS.measured} batch jobs of ${figure(LARGE_JOBS.count)}, allocations/s`],
+        measure: placeLarge,
+      },
+    ],
+  },
+];
+
+function rates(what: "reads" | "writes", asked: Asked, label = ""): Case[] {
+  const path = what === "reads" ? `/v1/job/${JOB}` : undefined;
+  return [rate(`${what}${label}`, asked, CONNECTIONS, path), rate(`${what}${label}, one client`, asked, 1, path)];
+}
+
+/** Reads `path`, or without one registers distinct jobs. */
+function rate(title: string, asked: Asked, connections: number, path?: string): Case {
+  const body = JSON.stringify({ Job: mockTaskJob("@", { count: 0 }) });
+  return {
+    rows: [`${title}, requests/s`],
+    async measure(region) {
+      const url = `${(await region[asked]()).http}${path ?? "/v1/jobs"}`;
+      const load = (phase: string, concurrency: number, seconds: number) => {
+        const register = { prefix: `${asked}-${phase}-${concurrency}`, body };
+        return wrk({ url, concurrency, seconds, ...(path === undefined && { register }) });
+      };
+      if (!region.warm.has(url)) await load("warm", CONNECTIONS, WARM_UP_SECONDS);
+      region.warm.add(url);
+      await region.rest();
+      return [(await load("measured", connections, SECONDS)).perSecond];
+    },
+  };
+}
+
+/** Until the API reports the allocation running. */
+async function startTasks(region: Region): Promise<number[]> {
+  await region.addNodeAgent();
+  const { http } = await region.leader();
+  const runs = (allocations: Json[]) => allocations.some(({ ClientStatus }) => ClientStatus === "running");
+  const ms = await medianMs(2, TASKS, async (n) => {
+    const Job = mockTaskJob(`task-${n}`, { driver: "raw_exec", config: { command: "/bin/sleep", args: ["600"] } });
+    await ok("PUT", `${http}/v1/jobs`, { Job });
+    await watchUntil(`${http}/v1/job/${Job.ID}/allocations`, runs, STUCK_MS);
+  });
+  return [ms];
+}
+
+async function placeSmall(region: Region): Promise<number[]> {
+  const { warmUp, measured, count } = SMALL_JOBS;
+  const leader = await region.leader();
+  await region.rest();
+  const ms = await medianMs(warmUp, measured, (n) => evaluate(leader, mockTaskJob(`small-${n}`, { count })));
+  // An evaluation that finds no room is complete too.
+  await placed(leader.http, `small-${warmUp + measured - 1}`, count);
+  return [ms];
+}
+
+async function placeLarge(region: Region): Promise<number[]> {
+  const { measured, count } = LARGE_JOBS;
+  const { http } = await region.leader();
+  const place = async (id: string) => {
+    await ok("PUT", `${http}/v1/jobs`, { Job: mockTaskJob(id, { count, type: "batch" }) });
+    await placed(http, id, count);
+  };
+  await place("large-warm");
+  await region.rest();
+  const from = performance.now();
+  await Promise.all(Array.from({ length: measured }, (_, n) => place(`large-${n}`)));
+  return [(measured * count * 1000) / (performance.now() - from)];
+}
+
+async function placed(http: string, id: string, count: number): Promise<void> {
+  await watchUntil(`${http}/v1/job/${id}/summary`, ({ Summary }) => Summary.group.Starting >= count, 3 * STUCK_MS);
+}
+
+/** Of `work`, one after the other. */
+async function medianMs(warmUp: number, measured: number, work: (n: number) => Promise<void>): Promise<number> {
+  const times: number[] = [];
+  for (let n = 0; n < warmUp + measured; n++) {
+    const from = performance.now();
+    await work(n);
+    times.push(performance.now() - from);
+  }
+  return median(times.slice(warmUp)).median;
+}

@@ -1,0 +1,95 @@
+// A light load that shows when a region stops and resumes its work. Times are from `performance.now()`.
+import { randomUUID } from "node:crypto";
+import { type FailoverClient, until, Writer } from "@steppe/cluster";
+import { call } from "../../kit/api.ts";
+import { mockTaskJob } from "../../kit/jobs.ts";
+import type { Machine } from "../../kit/machines.ts";
+import { STUCK_MS } from "./leader.ts";
+
+/** For each server, so times are exact to 50 ms. */
+const PER_SECOND = 20;
+/** Short enough that a writer always has a free connection: writes that hang must not delay the next. */
+const TIMEOUT_MS = 1_500;
+const PATIENCE = { timeoutMs: STUCK_MS, pauseMs: 10 };
+
+export interface Registration {
+  readonly server: string;
+  readonly jobId: string;
+  readonly evalId: string;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** Milliseconds until the slowest server had acknowledged a new write, and until it had seen that evaluated. */
+export interface Resumed {
+  readonly writesMs: number;
+  readonly schedulingMs: number;
+}
+
+/** Registers distinct jobs of count 0 on each server at a fixed rate, without retries. */
+export class SteadyWrites implements AsyncDisposable {
+  readonly #servers: readonly string[];
+  readonly #acknowledged: Registration[];
+  readonly #writers: readonly Writer[];
+
+  /** Acknowledged writes are appended to `acknowledged`. */
+  constructor(servers: readonly Machine[], acknowledged: Registration[] = []) {
+    this.#servers = servers.map(({ http }) => http);
+    this.#acknowledged = acknowledged;
+    const options = { perSecond: PER_SECOND, timeoutMs: TIMEOUT_MS, retryForMs: 0 };
+    this.#writers = this.#servers.map(
+      (server) => new Writer({ ...options, servers: [server], write: (client) => this.#write(client, server) }),
+    );
+  }
+
+  /** Counts from the call, and only writes that start after it. */
+  async resumed(): Promise<Resumed> {
+    const from = performance.now();
+    const times = await Promise.all(this.#servers.map((server) => this.#resumedOn(server, from)));
+    return {
+      writesMs: Math.max(...times.map(({ writesMs }) => writesMs)),
+      schedulingMs: Math.max(...times.map(({ schedulingMs }) => schedulingMs)),
+    };
+  }
+
+  /** The longest time since `from` in which one of the servers acknowledged nothing. */
+  longestPauseMs(from: number): number {
+    return Math.max(...this.#writers.map((writer) => writer.longestGap(from, performance.now())));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#writers.map((writer) => writer.stop()));
+  }
+
+  async #write(client: FailoverClient, server: string) {
+    const jobId = randomUUID();
+    const sent = await client.send<{ EvalID: string }>("PUT", "/v1/jobs", { Job: mockTaskJob(jobId, { count: 0 }) });
+    const { answer, start, end } = sent;
+    if (answer !== undefined) this.#acknowledged.push({ server, jobId, evalId: answer.body.EvalID, start, end });
+    return sent;
+  }
+
+  async #resumedOn(server: string, from: number): Promise<Resumed> {
+    const first = () => this.#acknowledged.find((it) => it.start >= from && it.server === server);
+    const { evalId, end } = await until(`${server} acknowledges a write`, first, PATIENCE);
+    // Stale, so that the read itself waits for no leader.
+    const isComplete = async () =>
+      (await call("GET", `${server}/v1/evaluation/${evalId}?stale`)).body.Status === "complete";
+    await until(`${server} sees evaluation ${evalId} complete`, isComplete, PATIENCE);
+    return { writesMs: end - from, schedulingMs: performance.now() - from };
+  }
+}
+
+/** Crashes one of the servers while the others take writes. `crashedAt` is by the wall clock, as in logs. */
+export async function crashUnderLoad(
+  servers: readonly Machine[],
+  victim: Machine,
+  acknowledged?: Registration[],
+): Promise<Resumed & { readonly crashedAt: number }> {
+  const survivors = servers.filter((it) => it !== victim);
+  await using writes = new SteadyWrites(survivors, acknowledged);
+  await writes.resumed();
+  const crashedAt = Date.now();
+  const [, resumed] = await Promise.all([victim.crash(), writes.resumed()]);
+  return { ...resumed, crashedAt };
+}
