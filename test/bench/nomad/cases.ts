@@ -1,6 +1,6 @@
 // What both systems are given to do.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Json, watchUntil } from "../../kit/api.ts";
+import { eventually, type Json, watchUntil } from "../../kit/api.ts";
 import { mockTaskJob } from "../../kit/jobs.ts";
 import { proportionalMb } from "../live/processes.ts";
 import { wrk } from "../live/wrk.ts";
@@ -10,15 +10,15 @@ import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
 import { crashUnderLoad } from "./steady-writes.ts";
 
 /** Fewer than in other scenarios, since there are so many rows. */
-export const SECONDS = Number(process.env.BENCH_SECONDS ?? 3);
-const WARM_UP_SECONDS = Math.floor(SECONDS * 1.7);
+export const SECONDS = Number(process.env.BENCH_SECONDS ?? 2);
+const WARM_UP_SECONDS = 2 * SECONDS;
 export const CONNECTIONS = 32;
-/** Servers start their helper processes, and collect the garbage of their start. */
-const SETTLE_MS = 5_000;
+/** Servers start their child processes meanwhile. */
+const SETTLE_MS = 3_000;
 const TASKS = 7;
 const NODES = 5_000;
 const SMALL_JOBS = { warmUp: 100, measured: 50, count: 10 };
-const LARGE_JOBS = { measured: 10, count: 1_000 };
+const LARGE_JOBS = { measured: 5, count: 1_000 };
 
 export interface Case {
   readonly rows: readonly string[];
@@ -39,6 +39,7 @@ const memory: Case = {
   rows: ["memory at rest (PSS, all processes), MB"],
   async measure(region) {
     await sleep(SETTLE_MS);
+    await region.rest();
     return [proportionalMb(region.pids)];
   },
 };
@@ -84,6 +85,10 @@ export const STAGES: readonly Stage[] = [
     async prepare(region) {
       await region.start(3);
       const { http, ports } = await region.leader();
+      // Nomad refuses nodes until it has a key to sign their identities with, which also encrypts variables.
+      await eventually("the keyring is ready", STUCK_MS, () =>
+        ok("PUT", `${http}/v1/var/ready`, { Items: { a: "b" } }),
+      );
       await region.system.registerNodes(ports.rpc, REGION, NODES);
       const ready = (await ok<Json[]>("GET", `${http}/v1/nodes`)).filter(({ Status }) => Status === "ready").length;
       if (ready !== NODES) throw new Error(`${region.system.name} has ${ready} of ${NODES} nodes ready`);
@@ -139,10 +144,7 @@ async function placeSmall(region: Region): Promise<number[]> {
   const { warmUp, measured, count } = SMALL_JOBS;
   const leader = await region.leader();
   await region.rest();
-  const ms = await medianMs(warmUp, measured, (n) => evaluate(leader, mockTaskJob(`small-${n}`, { count })));
-  // An evaluation that finds no room is complete too.
-  await placed(leader.http, `small-${warmUp + measured - 1}`, count);
-  return [ms];
+  return [await medianMs(warmUp, measured, (n) => evaluate(leader, mockTaskJob(`small-${n}`, { count })))];
 }
 
 async function placeLarge(region: Region): Promise<number[]> {
@@ -150,17 +152,13 @@ async function placeLarge(region: Region): Promise<number[]> {
   const { http } = await region.leader();
   const place = async (id: string) => {
     await ok("PUT", `${http}/v1/jobs`, { Job: mockTaskJob(id, { count, type: "batch" }) });
-    await placed(http, id, count);
+    await watchUntil(`${http}/v1/job/${id}/summary`, ({ Summary }) => Summary.group.Starting >= count, STUCK_MS);
   };
   await place("large-warm");
   await region.rest();
   const from = performance.now();
   await Promise.all(Array.from({ length: measured }, (_, n) => place(`large-${n}`)));
   return [(measured * count * 1000) / (performance.now() - from)];
-}
-
-async function placed(http: string, id: string, count: number): Promise<void> {
-  await watchUntil(`${http}/v1/job/${id}/summary`, ({ Summary }) => Summary.group.Starting >= count, 3 * STUCK_MS);
 }
 
 /** Of `work`, one after the other. */

@@ -119,8 +119,9 @@ export class Region implements AsyncDisposable {
   }
 }
 
-/** Registers a job, and waits until its evaluation is complete. */
+/** Registers a job, and waits until its evaluation is complete. Rejects if it found no room. */
 export async function evaluate({ http }: Machine, Job: object): Promise<void> {
   const { EvalID } = await ok<{ EvalID: string }>("PUT", `${http}/v1/jobs`, { Job });
-  await watchUntil(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete", STUCK_MS);
+  const { body } = await watchUntil(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete", STUCK_MS);
+  if (body.BlockedEval) throw new Error(`not all was placed: ${JSON.stringify(body.FailedTGAllocs)}`);
 }

@@ -49,17 +49,19 @@ function node(n: number): Packable {
       Cpu: { CpuShares: CPU_MHZ, TotalCpuCores: 8 },
       Memory: { MemoryMB: MEMORY_MB },
       Disk: { DiskMB: DISK_MB },
+      Networks: [{ Mode: "host", Device: "lo", CIDR: "127.0.0.1/32" }],
     },
   };
 }
 
-type Packable = string | number | { readonly [key: string]: Packable };
+type Packable = string | number | Packable[] | { readonly [key: string]: Packable };
 
-/** MessagePack's uint 32, str 32 and map 32: a type byte and four more. */
+/** MessagePack's uint 32, str 32, array 32 and map 32: a type byte and four more. */
 function pack(value: Packable): Buffer {
   const head = (type: number, size: number) => Buffer.of(type, size >>> 24, size >>> 16, size >>> 8, size);
   if (typeof value === "number") return head(0xce, value);
   if (typeof value === "string") return Buffer.concat([head(0xdb, Buffer.byteLength(value)), Buffer.from(value)]);
+  if (Array.isArray(value)) return Buffer.concat([head(0xdd, value.length), ...value.map(pack)]);
   const entries = Object.entries(value);
-  return Buffer.concat([head(0xdf, entries.length), ...entries.flat().map(pack)]);
+  return Buffer.concat([head(0xdf, entries.length), ...entries.flatMap((entry) => entry.map(pack))]);
 }
