@@ -13,6 +13,7 @@ import { type Cell, figure, median, type Scenario, type Table } from "./scenario
 const LOGS = join(import.meta.dirname, "../../.cache/bench");
 const LOG_LINES = 300;
 const REGION = "global";
+const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
 
 interface Case {
   readonly name: string;
@@ -71,12 +72,14 @@ export const outages: Scenario = {
   name: "outages",
   summary: "three machines: cold starts, crashes of the leader, rolling restarts; BENCH_COUNT times each",
   async run() {
+    const cases = CASES.filter(({ name }) => WANTED.test(name));
+    if (cases.length === 0) throw new Error(`BENCH_CASE matches none of: ${CASES.map(({ name }) => name).join(", ")}`);
     // The same machines throughout, since the ports of a process are never given back.
     await using machines = new Machines();
     const servers = await machines.three(REGION);
     const times: Table["rows"] = [];
     const safety: Table["rows"] = [];
-    for (const it of CASES.filter(({ name }) => name.includes(process.env.BENCH_CASE ?? ""))) {
+    for (const it of cases) {
       const { runs, stuck, checked, missing } = await repeat(it, servers);
       for (const [n, { title, goalMs }] of it.rows.entries()) {
         const values = runs.flatMap((run) => run[n] ?? []);

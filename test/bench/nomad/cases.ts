@@ -15,9 +15,11 @@ const WARM_UP_SECONDS = 2 * SECONDS;
 export const CONNECTIONS = 32;
 /** Servers start their child processes meanwhile. */
 const SETTLE_MS = 3_000;
-const TASKS = 7;
+const TASKS = { warmUp: 1, measured: 5 };
+/** Nomad's node agent reports once a second. Each start at another point of that second makes the median typical. */
+const REPORT_MS = 1_000;
 const NODES = 5_000;
-const SMALL_JOBS = { warmUp: 100, measured: 50, count: 10 };
+const SMALL_JOBS = { warmUp: 70, measured: 31, count: 10 };
 const LARGE_JOBS = { measured: 5, count: 1_000 };
 
 export interface Case {
@@ -70,7 +72,10 @@ export const STAGES: readonly Stage[] = [
     name: "replicated",
     prepare: (region) => region.start(3),
     cases: [
-      { rows: ["registration to running task (node agent, raw_exec), ms"], measure: startTasks },
+      {
+        rows: ["registration to task started (node agent, raw_exec), ms", "registration to task reported running, ms"],
+        measure: startTasks,
+      },
       {
         rows: ["the leader's machine dies, no writes for, s", "the leader's machine dies, no scheduling for, s"],
         async measure(region) {
@@ -127,24 +132,34 @@ function rate(title: string, asked: Asked, connections: number, path?: string): 
   };
 }
 
-/** Until the API reports the allocation running. */
 async function startTasks(region: Region): Promise<number[]> {
   await region.addNodeAgent();
   const { http } = await region.leader();
-  const runs = (allocations: Json[]) => allocations.some(({ ClientStatus }) => ClientStatus === "running");
-  const ms = await medianMs(2, TASKS, async (n) => {
+  const runs = ([allocation]: Json[]) => allocation?.ClientStatus === "running";
+  const [started, reported]: [number[], number[]] = [[], []];
+  for (let n = 0; n < TASKS.warmUp + TASKS.measured; n++) {
+    await sleep((n * REPORT_MS) / TASKS.measured);
     const Job = mockTaskJob(`task-${n}`, { driver: "raw_exec", config: { command: "/bin/sleep", args: ["600"] } });
+    const from = Date.now();
     await ok("PUT", `${http}/v1/jobs`, { Job });
-    await watchUntil(`${http}/v1/job/${Job.ID}/allocations`, runs, STUCK_MS);
-  });
-  return [ms];
+    const { body } = await watchUntil(`${http}/v1/job/${Job.ID}/allocations`, runs, STUCK_MS);
+    reported.push(Date.now() - from);
+    started.push(Date.parse(body[0].TaskStates.task.StartedAt) - from);
+  }
+  return [started, reported].map((times) => median(times.slice(TASKS.warmUp)).median);
 }
 
 async function placeSmall(region: Region): Promise<number[]> {
   const { warmUp, measured, count } = SMALL_JOBS;
   const leader = await region.leader();
   await region.rest();
-  return [await medianMs(warmUp, measured, (n) => evaluate(leader, mockTaskJob(`small-${n}`, { count })))];
+  const times: number[] = [];
+  for (let n = 0; n < warmUp + measured; n++) {
+    const from = performance.now();
+    await evaluate(leader, mockTaskJob(`small-${n}`, { count }));
+    times.push(performance.now() - from);
+  }
+  return [median(times.slice(warmUp)).median];
 }
 
 async function placeLarge(region: Region): Promise<number[]> {
@@ -159,15 +174,4 @@ async function placeLarge(region: Region): Promise<number[]> {
   const from = performance.now();
   await Promise.all(Array.from({ length: measured }, (_, n) => place(`large-${n}`)));
   return [(measured * count * 1000) / (performance.now() - from)];
-}
-
-/** Of `work`, one after the other. */
-async function medianMs(warmUp: number, measured: number, work: (n: number) => Promise<void>): Promise<number> {
-  const times: number[] = [];
-  for (let n = 0; n < warmUp + measured; n++) {
-    const from = performance.now();
-    await work(n);
-    times.push(performance.now() - from);
-  }
-  return median(times.slice(warmUp)).median;
 }
