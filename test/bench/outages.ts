@@ -11,7 +11,6 @@ import { crashUnderLoad, type Registration, SteadyWrites } from "./nomad/steady-
 import { type Cell, figure, median, type Scenario, type Table } from "./scenario.ts";
 
 const LOGS = join(import.meta.dirname, "../../.cache/bench");
-const LOG_LINES = 300;
 const REGION = "global";
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
 
@@ -177,7 +176,7 @@ function saveLogs(run: string, servers: readonly Machine[], error: unknown): str
   const file = join(LOGS, `stuck-${run.replaceAll(" ", "-")}.log`);
   const logs = servers.flatMap(({ name, process }) => [
     `\n== ${name}`,
-    ...process.lines.slice(-LOG_LINES).map((line) => JSON.stringify(line)),
+    ...process.lines.map((line) => JSON.stringify(line)),
   ]);
   mkdirSync(LOGS, { recursive: true });
   writeFileSync(file, [inspect(error, { depth: 6 }), ...logs, ""].join("\n"));
