@@ -6,10 +6,10 @@ import { mockTaskJob } from "../../kit/jobs.ts";
 import type { Machine } from "../../kit/machines.ts";
 import { STUCK_MS } from "./leader.ts";
 
-/** For each server, so times are exact to 50 ms. */
-const PER_SECOND = 20;
-/** Short enough that a writer always has a free connection: writes that hang must not delay the next. */
-const TIMEOUT_MS = 1_500;
+/** Between a client's writes, so times are exact to this. */
+const PAUSE_MS = 25;
+/** Longer than a server takes to give up, so a write that hangs counts in full. */
+const TIMEOUT_MS = 15_000;
 const PATIENCE = { timeoutMs: STUCK_MS, pauseMs: 10 };
 
 export interface Registration {
@@ -26,7 +26,7 @@ export interface Resumed {
   readonly schedulingMs: number;
 }
 
-/** Registers distinct jobs of count 0 on each server at a fixed rate, without retries. */
+/** Registers distinct jobs of count 0 on each server, one at a time: a backlog would be measured as part of the outage. */
 export class SteadyWrites implements AsyncDisposable {
   readonly #servers: readonly string[];
   readonly #acknowledged: Registration[];
@@ -36,7 +36,7 @@ export class SteadyWrites implements AsyncDisposable {
   constructor(servers: readonly Machine[], acknowledged: Registration[] = []) {
     this.#servers = servers.map(({ http }) => http);
     this.#acknowledged = acknowledged;
-    const options = { perSecond: PER_SECOND, timeoutMs: TIMEOUT_MS, retryForMs: 0 };
+    const options = { pauseMs: PAUSE_MS, timeoutMs: TIMEOUT_MS, retryForMs: 0 };
     this.#writers = this.#servers.map(
       (server) => new Writer({ ...options, servers: [server], write: (client) => this.#write(client, server) }),
     );

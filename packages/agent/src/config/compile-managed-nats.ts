@@ -2,6 +2,7 @@ import { advertisedHost, formatEndpoint, type InterfaceAddress, parseEndpoint } 
 import type { Checks } from "./checks.ts";
 import type { AgentConfig, ManagedNatsConfig } from "./config.ts";
 import { DEFAULTS } from "./defaults.ts";
+import { joinAddresses } from "./join.ts";
 import type { FileOptions } from "./options.ts";
 
 /** Nomad's keys are for AES. */
@@ -29,17 +30,20 @@ export function compileManagedNats(
       "must be 16, 24 or 32 bytes in base64: run `steppe operator gossip keyring generate`",
     );
   }
+  const ownSpelling = joinAddresses({ join: options.server?.join ?? [] }, "server", checks);
   return {
     expected,
     listen: { host, port },
     advertise: checks.endpoint("advertise.serf", advertised, port),
-    join: [...new Set(join.map(gossipAddress))],
+    join: [...new Set(join.map((address) => atPort(address, DEFAULTS.serfPort) ?? address))],
+    rpcJoin: [...new Set([...ownSpelling, ...join.flatMap((address) => atPort(address, DEFAULTS.rpcPort) ?? [])])],
     key,
   };
 }
 
-/** A join address that was written without a port has got gRPC's. */
-function gossipAddress(address: string): string {
-  const endpoint = parseEndpoint(address, DEFAULTS.rpcPort);
-  return endpoint?.port === DEFAULTS.rpcPort ? formatEndpoint({ ...endpoint, port: DEFAULTS.serfPort }) : address;
+/** A server at one of the default ports has the other one, too. Undefined for any other port. */
+function atPort(address: string, port: number): string | undefined {
+  const endpoint = parseEndpoint(address, port);
+  const isDefault = endpoint?.port === DEFAULTS.rpcPort || endpoint?.port === DEFAULTS.serfPort;
+  return isDefault ? formatEndpoint({ ...endpoint, port }) : undefined;
 }

@@ -47,6 +47,8 @@ export interface ManagedNatsConfig {
   readonly advertise: Endpoint;
   /** Gossip addresses `host:port`, of this region and perhaps of others. */
   readonly join: readonly string[];
+  /** Takes the place of `server.join`: without the addresses that only Nomad's options name, at other ports than 4648. */
+  readonly rpcJoin: readonly string[];
   /** `server.encrypt`. */
   readonly key: string | undefined;
 }

@@ -23,8 +23,9 @@ export class Replication {
 
   /** For the server, and for what the agent tells of itself. */
   get config(): AgentConfig {
-    const { config } = this.#needs;
-    return this.#stage === "replicated" ? { ...config, nats: this.#nats?.config } : config;
+    const { config, managed } = this.#needs;
+    if (this.#stage !== "replicated") return config;
+    return { ...config, server: { ...config.server, join: managed.rpcJoin }, nats: this.#nats?.config };
   }
 
   /** A server that has an embedded log does not wait for NATS: earlier versions ran this configuration without it. */

@@ -47,6 +47,8 @@ export interface RegionLogs {
 const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 const SNAPSHOT_RETRY_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 2000;
+/** A question that comes while the cluster elects its leader is never answered, and a server waits for this one to start. */
+const LIST_TIMEOUT_MS = 1000;
 
 export interface RegionLogsOptions {
   /** Stays the caller's. */
@@ -62,10 +64,11 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
   const link = createNatsLink(connection, clock);
   const requests = createNatsRequests(connection, link, clock);
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: REQUEST_TIMEOUT_MS * 2 });
+  const lister = await jetstreamManager(connection, { checkAPI: false, timeout: LIST_TIMEOUT_MS });
   return {
     async list() {
       const found: FoundLog[] = [];
-      for (const stream of await logStreams(manager, names)) {
+      for (const stream of await logStreams(lister, names)) {
         const state = await stateUnlessGone(() => streamState(requests, stream, REQUEST_TIMEOUT_MS));
         if (state !== undefined) found.push(foundLog(stream, state));
       }

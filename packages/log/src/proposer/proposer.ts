@@ -108,6 +108,7 @@ export function createProposer(dependencies: ProposerDependencies): Proposer {
 
 const BARRIER: CommandKind = { $case: "Barrier", value: { Keys: undefined } };
 const SEED_BYTES = 16;
+const WARN_EVERY_MS = 2000;
 
 /** An entry that was sent, until the log has it or it is given up. */
 interface UnderWay extends Ahead {
@@ -136,6 +137,7 @@ class LogProposer implements Proposer {
   #beginning = false;
   /** When the last entry was sent, on the monotonic clock. */
   #sentMs = Number.NEGATIVE_INFINITY;
+  #warnedMs = Number.NEGATIVE_INFINITY;
   #inDoubt = false;
   readonly #underWay: UnderWay[] = [];
   #closed: SteppeError | undefined;
@@ -344,16 +346,14 @@ class LogProposer implements Proposer {
       try {
         await this.#append(payload, entry);
         this.#proposals.obstacle = undefined;
+        this.#warnedMs = Number.NEGATIVE_INFINITY;
         return true;
       } catch (error) {
         if (error instanceof PayloadTooLargeError) throw error;
         this.#proposals.obstacle = obstacleOf(error);
         entry.failed = true;
         maybeStored ||= !(error instanceof AppendError && error.outcome === "refused");
-        this.#logger.warn(
-          { err: error, commands: batch.length, failures, maybeStored },
-          "the log did not take an entry",
-        );
+        this.#warn({ err: error, commands: batch.length, failures, maybeStored }, "the log did not take an entry");
       }
       if (!maybeStored) {
         this.#proposals.forgetSent(batch);
@@ -391,9 +391,17 @@ class LogProposer implements Proposer {
       return true;
     } catch (error) {
       this.#proposals.obstacle = obstacleOf(error);
-      this.#logger.warn({ err: error }, "the log takes no writes");
+      this.#warn({ err: error }, "the log takes no writes");
       return false;
     }
+  }
+
+  /** An outage is many failures; the rest of them are for debugging. */
+  #warn(fields: object, message: string): void {
+    const nowMs = this.#clock.monotonicMs();
+    const isDue = nowMs - this.#warnedMs >= WARN_EVERY_MS;
+    if (isDue) this.#warnedMs = nowMs;
+    this.#logger[isDue ? "warn" : "debug"](fields, message);
   }
 
   // In front: they came first.
