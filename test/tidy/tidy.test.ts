@@ -119,7 +119,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -1,8 +1,10 @@
 // Behind those that serve from the first moment on: to load the rest takes a second of a processor.
 import { flushCompileCache } from "node:module";
+import { shrinkHeapWhenIdle } from "@steppe/runtime/heap";
 import { lowerPriority } from "@steppe/runtime/lower-priority";
 
 lowerPriority();
 await import("./copies-main.ts");
 // Node writes the cache at exit, and this process is killed.
 flushCompileCache();
+await shrinkHeapWhenIdle();

@@ -1,7 +1,8 @@
 import { LogGapError } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
 import { createClock, createRandom } from "@steppe/runtime";
-import { letHeapGrow, openRegion, openReplica, type ReplicaNeeds, startWorkers } from "@steppe/server";
+import { letHeapGrow } from "@steppe/runtime/heap";
+import { openRegion, openReplica, type ReplicaNeeds, startWorkers } from "@steppe/server";
 import { apply, DigestMismatchError } from "@steppe/state";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";

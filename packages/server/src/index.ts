@@ -13,7 +13,6 @@ export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.t
 export { requestTimes } from "./metrics/metered.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
-export { holdHeap, letHeapGrow } from "./replica/heap-growth.ts";
 export { askForRebuild, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
 export {
