@@ -34,13 +34,15 @@ export async function runAgent(
     }
     return await startAgent(config, logger, fatal.resolve, reread);
   };
-  const agent = await Promise.race([start(), signalled]);
+  const started = start();
+  // A server may wait long for the others; a reload meanwhile takes effect once it serves.
+  onHangup(logger, async () => await (await started).reload());
+  const agent = await Promise.race([started, signalled]);
   if (typeof agent === "string") {
     // It waits for its region's log and serves nothing, so there is nothing to give back.
     logger.info("agent stopped");
     return 0;
   }
-  onHangup(logger, () => agent.reload());
   const role = [agent.server && "server", agent.client && "client"].filter((it) => it !== undefined);
   const log = agent.server?.opened.settings.kind;
   logger.info({ http: agent.http, rpc: agent.rpc, role, log, node: agent.client?.nodeId }, "agent started");
