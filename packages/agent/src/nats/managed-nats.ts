@@ -303,7 +303,7 @@ function missingText(
 }
 
 async function findBinary({ logger, signal }: ManagedNatsNeeds): Promise<string> {
-  const found = await provideNatsServer({ onProgress: (line) => logger.info({}, line), signal });
+  const found = await provideNatsServer({ onProgress: (line) => logger.info({}, line), signal, clustered: true });
   const needed = "server.bootstrap_expect above 1 needs nats-server, or a nats block";
   if (found.path === undefined) throw new Error(`${needed}. ${found.reason}`);
   const tooOld = natsClusterWarning(found);

@@ -147,6 +147,14 @@ test("the PATH comes before the cache, and a program that does not run is skippe
   expect(await provideNatsServer()).toEqual({ path, version: "2.11.0" });
 });
 
+test("for a cluster, an installed one that is too old is passed over", async () => {
+  const old = script("old/nats-server", "echo nats-server: v2.9.10");
+  const current = script("current/nats-server", "echo nats-server: v2.15.1");
+  vi.stubEnv("PATH", `${dirname(old)}:${dirname(current)}`);
+  expect((await provideNatsServer()).path).toBe(old);
+  expect((await provideNatsServer({ clustered: true })).path).toBe(current);
+});
+
 test("the checkout's own copy comes before the cache", () => {
   script(CACHED, "echo nats-server: v2.15.1");
   const own = script("checkout/node_modules/.bin/nats-server", "");

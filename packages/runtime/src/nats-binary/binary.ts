@@ -30,8 +30,13 @@ export function findNatsServer(): string | undefined {
   return (process.env.NATS_SERVER ?? installedPaths()[0]) || undefined;
 }
 
-/** `NATS_SERVER`, the first installed one that runs, or a download. Throws if `NATS_SERVER` does not run. */
-export async function provideNatsServer(options: DownloadOptions = {}): Promise<NatsBinary> {
+/**
+ * `NATS_SERVER`, the first installed one that runs, or a download. Throws if `NATS_SERVER` does not run. `clustered`:
+ * installed ones that are too old for that are skipped.
+ */
+export async function provideNatsServer(
+  options: DownloadOptions & { readonly clustered?: boolean } = {},
+): Promise<NatsBinary> {
   const chosen = process.env.NATS_SERVER;
   if (chosen === "") return { reason: "NATS_SERVER is empty, which turns nats-server off." };
   if (chosen !== undefined) {
@@ -42,7 +47,9 @@ export async function provideNatsServer(options: DownloadOptions = {}): Promise<
   }
   for (const path of installedPaths()) {
     try {
-      return await inspect(path);
+      const found = await inspect(path);
+      if (!options.clustered || natsClusterWarning(found) === undefined) return found;
+      options.onProgress?.(`Skipping ${path}: ${found.version} is older than ${MIN_CLUSTERED_VERSION}.`);
     } catch (error) {
       options.onProgress?.(`Skipping ${path}: ${reasonOf(error)}.`);
     }
