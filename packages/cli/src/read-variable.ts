@@ -1,4 +1,6 @@
 // The arguments of `var put`: a path, a file, and items that are laid over the file's.
+import { readFileSync } from "node:fs";
+import { buffer } from "node:stream/consumers";
 import type { VariableFile } from "@steppe/job-files";
 import { UsageError } from "./command-line.ts";
 import { readInput } from "./read-input.ts";
@@ -50,6 +52,11 @@ async function readItem(arg: string): Promise<[key: string, value: string]> {
   const at = arg.indexOf("=");
   if (at < 1) throw new UsageError(`expected KEY=VALUE, got ${JSON.stringify(arg)}`);
   const [key, value] = [arg.slice(0, at), arg.slice(at + 1)];
-  if (value === "-" || value.startsWith("@")) return [key, await readInput(value.replace(/^@/, ""))];
+  if (value === "-" || value.startsWith("@")) return [key, await readValue(value.replace(/^@/, ""))];
   return [key, value.replace(/^\\@/, "@")];
+}
+
+/** Unlike a file that is parsed, a value keeps its byte order mark, and bytes that are not UTF-8 become U+FFFD. */
+async function readValue(file: string): Promise<string> {
+  return (file === "-" ? await buffer(process.stdin) : readFileSync(file)).toString("utf8");
 }
