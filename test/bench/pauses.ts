@@ -11,7 +11,10 @@ export const pauses: Scenario = {
   summary: "agent -dev: the longest wait of another client while one asks for something large or odd",
   async run() {
     const rows = [];
-    for (const burden of BURDENS) rows.push([burden.name, (await rounds(ROUNDS, () => once(burden))).ms]);
+    const wanted = process.env.BENCH_CASE ?? "";
+    for (const burden of BURDENS.filter(({ name }) => name.includes(wanted))) {
+      rows.push([burden.name, (await rounds(ROUNDS, () => once(burden))).ms]);
+    }
     return [
       {
         title: "Longest wait for GET /v1/status/leader meanwhile",
