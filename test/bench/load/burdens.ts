@@ -1,6 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: job files have them
 // Requests that once kept a server from answering anybody else, for seconds or for good.
-import { readText } from "@steppe/api-client";
 import { call, watchUntil } from "../../kit/api.ts";
 import { mockTaskJob } from "../../kit/jobs.ts";
 import { apiAt, inParallel, registerJob } from "../live/requests.ts";
@@ -151,11 +150,16 @@ function wokenBy(name: string, queries: number, jobs: number, ahead = 0): Burden
     async request(http) {
       const query = { index: index + ahead, wait: "5s" };
       const waiting = Array.from({ length: queries }, () =>
-        apiAt(http).stream("GET /v1/jobs", { query }).then(readText),
+        apiAt(http).stream("GET /v1/jobs", { query }).then(discard),
       );
       await new Promise((resolve) => setTimeout(resolve, 1_000));
       await registerJob(http, mockTaskJob("one-more", { count: 0 }));
       await Promise.all(waiting);
     },
   };
+}
+
+/** A thousand long lists, kept as text, are more than this process's heap holds. */
+async function discard(body: AsyncIterable<Uint8Array>): Promise<void> {
+  for await (const _ of body);
 }
