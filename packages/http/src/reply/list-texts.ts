@@ -53,7 +53,7 @@ export class ListTexts {
 
   /** Runs `write` when there is time for it. Resolves when the client has taken what was written. */
   async send(write: () => void | Promise<void>): Promise<void> {
-    await this.#turn();
+    await this.turn();
     const taken = write();
     // Where time is stepped no client is slow.
     if (taken === undefined || this.#clock.alarm === undefined) return await taken;
@@ -70,7 +70,8 @@ export class ListTexts {
     leave();
   }
 
-  #turn(): Promise<void> {
+  /** Resolves when there is time for a short step, which the caller takes at once. */
+  turn(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#waiting.push(resolve);
     this.#runSoon();

@@ -129,6 +129,29 @@ describe("a list of 1,000", () => {
     ]);
     expect(order).toEqual(["other", "list"]);
   });
+
+  it("asked for by a crowd: another request is answered before the heads of the crowd are sent", async () => {
+    const get = answers.jobs.get;
+    const { app } = createWorld({ answers: { jobs: { get, list: async () => ({ Jobs, Meta: META }) } } });
+    const order: string[] = [];
+    app.addHook("onSend", async ({ url }) => void order.push(url));
+    const urls = [...Array.from({ length: 20 }, () => "/v1/jobs"), "/v1/job/web"];
+    await Promise.all(urls.map((url) => app.inject({ url })));
+    expect(order.indexOf("/v1/job/web")).toBe(0);
+  });
+
+  it("for a client that has gone before its turn: the request ends", async () => {
+    const list = async () => {
+      app.server.closeAllConnections();
+      return { Jobs, Meta: META };
+    };
+    const { app, served, waiting, logged } = createWorld({ answers: { jobs: { list } } });
+    const url = await app.listen({ host: "127.0.0.1", port: 0 });
+    onTestFinished(() => app.close());
+    await once(request(`${url}/v1/jobs`).end(), "error");
+    await expect.poll(() => served).toHaveLength(1);
+    expect([waiting.requests, logged.map(({ message }) => message)]).toEqual([0, ["client went away"]]);
+  });
 });
 
 describe("pretty", () => {

@@ -65,10 +65,12 @@ function listPayload(list: JsonList): Payload {
   return payload;
 }
 
-function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lists: ListTexts): Promise<void> {
+async function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lists: ListTexts): Promise<void> {
+  // Heads take turns too: setting up a thousand streams at once takes over 100 ms.
+  await lists.turn();
   const encoding = chooseEncoding(reply.request.headers["accept-encoding"]);
   if (encoding !== undefined) reply.header("content-encoding", encoding);
-  return sendStream(reply, async (body) => {
+  await sendStream(reply, async (body) => {
     const text = lists.open(rows, toJson, encoding);
     try {
       for (let n = 0; !body.destroyed; n++) {
