@@ -1,5 +1,6 @@
 import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
 import { type AllocationView, type Changes, groupOf, type StateView } from "@steppe/state";
+import { giveWay, isWide } from "../give-way.ts";
 
 /** Allocations a message: keeps one message well under the size limit of gRPC. */
 const BATCH_MAX = 1000;
@@ -42,7 +43,7 @@ export class NodeStream {
     try {
       yield this.#full(nodeIds);
       while (!signal.aborted) {
-        if (this.#changed.size + this.#removed.size > 0) yield this.#next();
+        if (this.#changed.size + this.#removed.size > 0) yield afterOthers(this.#next());
         else await this.#woken(signal);
       }
     } finally {
@@ -103,6 +104,14 @@ export class NodeStream {
       HurriedIDs: [...removed].filter(([, hurried]) => hurried).map(([id]) => id),
     };
   }
+}
+
+/**
+ * A wide job is not encoded in the turn that applied its plan. The message is made before the pause, since entries that
+ * are applied meanwhile may not be on the disk yet.
+ */
+function afterOthers(message: NodeAllocations): NodeAllocations | Promise<NodeAllocations> {
+  return message.Jobs.some(isWide) ? giveWay().then(() => message) : message;
 }
 
 function assigned(allocation: AllocationView): AssignedAllocation {

@@ -19,6 +19,7 @@ import {
 } from "@steppe/proto";
 import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
 import { type AccessRule, allOf, management, may, requireIn } from "../access/rules.ts";
+import { giveWay, isWide } from "../give-way.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { deregisterJson, planBody, registerJson, validateJson } from "../http/job-replies.ts";
 import { boolParam, intParam } from "../http/params.ts";
@@ -218,6 +219,7 @@ async function readSubmission<Request extends Submission>(
   const request = fromJson<Request>(message, fields, message);
   const job = specified(request.Job);
   check(job, http.id, request);
+  if (isWide(job)) await giveWay();
   const Write = writeOptions(http, { message, fields }, job);
   const moved = { ...job, Region: Write.Region || http.needs.region, Namespace: Write.Namespace };
   return { ...request, Write, Job: moved, regionWarnings: contradiction(http, job, moved.Region) };

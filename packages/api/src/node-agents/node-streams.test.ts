@@ -1,0 +1,35 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Job, TaskGroup } from "@steppe/proto";
+import type { AllocationView, StateView } from "@steppe/state";
+import { expect, test } from "vitest";
+import { NodeStream } from "./node-streams.ts";
+
+/** A stream that has sent its first message, and is told of an allocation of a job with so many groups. */
+async function world(groups: number) {
+  const view = { index: 7 };
+  const stream = new NodeStream(view as StateView);
+  const messages = stream.messages([], new AbortController().signal);
+  await messages.next();
+  const job = Job.create({ TaskGroups: Array.from({ length: groups }, () => TaskGroup.create()) });
+  const place = () => {
+    stream.change({ ID: "a", Job: job } as AllocationView);
+    return messages.next().then(({ value }) => value);
+  };
+  return { view, job, place };
+}
+
+const turn = () => nextTurn("turn");
+
+test("a job of few groups, is sent in the same turn", async () => {
+  const { job, place } = await world(2);
+  expect(await Promise.race([turn(), place()])).toMatchObject({ Jobs: [job] });
+});
+
+test("a job of many groups, is sent after others had a turn, as of the entry that placed it", async () => {
+  const { view, place } = await world(300);
+  const first = place();
+  expect(await Promise.race([turn(), first])).toBe("turn");
+  view.index += 1;
+  expect(await first).toMatchObject({ Index: 7, Allocations: [{ ID: "a" }] });
+  expect(await Promise.race([turn(), place()])).toMatchObject({ Index: 8, Jobs: [] });
+});
