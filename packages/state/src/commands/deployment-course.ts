@@ -1,6 +1,7 @@
 // What moves a deployment along: its counts as its allocations come and report, and its status.
-import { DEPLOYMENT_DESCRIPTIONS, own, setOwn, specChanged } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, own, specChanged } from "@steppe/model";
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
+import { mapValues } from "../map-values.ts";
 import { newestStable, type State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -89,13 +90,16 @@ export function amendGroups<T>(
   given: Iterable<readonly [name: string, it: T]>,
   change: (group: DeploymentState, it: T) => Partial<DeploymentState>,
 ): void {
-  const TaskGroups = { ...deployment.TaskGroups };
+  const changed = new Map<string, DeploymentState>();
   let amended = 0;
   for (const [name, it] of given) {
-    const group = own(TaskGroups, name);
+    const group = changed.get(name) ?? own(deployment.TaskGroups, name);
     if (group === undefined) continue;
-    setOwn(TaskGroups, name, { ...group, ...change(group, it) });
+    changed.set(name, { ...group, ...change(group, it) });
     amended += 1;
   }
-  if (amended > 0) state.putDeployment(step, { ...deployment, TaskGroups }, amended);
+  if (amended === 0) return;
+  // Each key is written once: to overwrite one, V8 may walk the hidden classes of all that follow it.
+  const TaskGroups = mapValues(deployment.TaskGroups, (group, name) => changed.get(name) ?? group);
+  state.putDeployment(step, { ...deployment, TaskGroups }, amended);
 }
