@@ -58,4 +58,4 @@ export {
   SnapshotFileError,
 } from "./snapshots/snapshot-file.ts";
 export { isOf, SnapshotFolder } from "./snapshots/snapshot-folder.ts";
-export { orAborted } from "./waiting.ts";
+export { giveWay, orAborted } from "./waiting.ts";

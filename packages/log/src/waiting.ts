@@ -1,3 +1,5 @@
+import type { Clock } from "@steppe/model";
+
 /**
  * The value, unless the signal aborts first: then it rejects with what `told` makes of the signal's reason. The work
  * behind the value goes on.
@@ -40,4 +42,13 @@ export function createSignalGate(): SignalGate {
       });
     },
   };
+}
+
+/**
+ * Between two long steps: resolves when the short requests that arrived during the first are answered. One turn of the
+ * event loop does not do: it may end before sockets are polled again, and a second one before the handlers of what that
+ * poll read, which the HTTP server defers by a turn of its own. Where time is stepped, nobody waits.
+ */
+export async function giveWay({ afterTurn }: Pick<Clock, "afterTurn"> = { afterTurn: setImmediate }): Promise<void> {
+  for (let turn = 0; afterTurn !== undefined && turn < 3; turn++) await new Promise<void>(afterTurn);
 }

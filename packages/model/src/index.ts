@@ -58,6 +58,7 @@ export {
   periodicChildId,
 } from "./periodic.ts";
 export { PORT_MAX, parsePortRanges } from "./port-ranges.ts";
+export { recordOf } from "./record-of.ts";
 export { compileRegexp, type Regexp } from "./regexp.ts";
 export type { RegionServices } from "./region-services.ts";
 export {

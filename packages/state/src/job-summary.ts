@@ -1,7 +1,6 @@
 // How a job's allocations and children are counted in its summary.
-import { own, setOwn } from "@steppe/model";
+import { own, recordOf, setOwn } from "@steppe/model";
 import { type JobSummary, TaskGroupSummary } from "@steppe/proto";
-import { mapValues } from "./map-values.ts";
 
 const BUCKETS: Readonly<Record<string, "Starting" | "Running" | "Complete" | "Failed" | "Lost" | "Unknown">> = {
   pending: "Starting",
@@ -26,7 +25,7 @@ export const CHILD_BUCKETS: Readonly<Record<string, "Pending" | "Running" | "Dea
 /** As it is, for another index: counted on by itself. */
 export function copySummary(summary: JobSummary, ModifyIndex: number): JobSummary {
   const { Children } = summary;
-  const Summary = mapValues(summary.Summary, (counts) => ({ ...counts }));
+  const Summary = recordOf(Object.entries(summary.Summary).map(([group, counts]) => [group, { ...counts }]));
   return { ...summary, Summary, Children: Children && { ...Children }, ModifyIndex };
 }
 

@@ -1,9 +1,9 @@
 // Whom a request is for: the region, the namespace and the token that its URL, its headers and its body name.
 
 import type { IncomingHttpHeaders } from "node:http";
+import { giveWay } from "@steppe/log";
 import { DAY, fromJson, namesRegions, parseDuration, quote, regionsOf, SteppeError } from "@steppe/model";
 import type { Job, QueryOptions, WriteOptions } from "@steppe/proto";
-import { giveWay } from "../give-way.ts";
 import { type Fields, parseObject, stringField } from "./body.ts";
 import type { HttpAgent, HttpRequest } from "./exchange.ts";
 import { queryOptions } from "./query-options.ts";

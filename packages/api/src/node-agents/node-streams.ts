@@ -1,6 +1,7 @@
+import { giveWay } from "@steppe/log";
 import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
 import { type AllocationView, type Changes, groupOf, type StateView } from "@steppe/state";
-import { giveWay, isWide } from "../give-way.ts";
+import { isWide } from "../wide-job.ts";
 
 /** Allocations a message: keeps one message well under the size limit of gRPC. */
 const BATCH_MAX = 1000;

@@ -1,6 +1,7 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
 
 import { asReceived } from "@steppe/federation";
+import { giveWay } from "@steppe/log";
 import {
   canonicalizing,
   fromJson,
@@ -19,7 +20,6 @@ import {
 } from "@steppe/proto";
 import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
 import { type AccessRule, allOf, management, may, requireIn } from "../access/rules.ts";
-import { giveWay, isWide } from "../give-way.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { deregisterJson, planBody, registerJson, validateJson } from "../http/job-replies.ts";
 import { boolParam, intParam } from "../http/params.ts";
@@ -28,6 +28,7 @@ import { admitJob, keptSource, warningsOf } from "../jobs/admit.ts";
 import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
+import { isWide } from "../wide-job.ts";
 import { failoverPlan, participationWarnings } from "./job-room.ts";
 
 export const BY_JOB = { subject: ({ JobID }: { readonly JobID: string }) => JobID };

@@ -18,6 +18,7 @@
 import type { Clock, Logger } from "@steppe/model";
 import { Entry, type Outcome } from "@steppe/proto";
 import { LogGapError, type LogRecord, type ReplicatedLog } from "../log.ts";
+import { giveWay } from "../waiting.ts";
 import { IndexWaiters } from "./index-waiters.ts";
 
 /** What the applier needs of a state machine. `packages/state` provides it. */
@@ -83,6 +84,8 @@ export interface ApplierOptions<Changes> {
 
 /** Longest stretch of applying without a turn for requests and timers. */
 const SLICE_MS = 8;
+/** To decode a larger record and to apply it each take long enough that others get a turn in between. */
+const LARGE_BYTES = 64 * 1024;
 
 export function createApplier<Changes>(options: ApplierOptions<Changes>): Applier<Changes> {
   return new LogApplier(options);
@@ -196,21 +199,38 @@ class LogApplier<Changes> implements Applier<Changes> {
     for (const applied of ahead) this.#keep(applied);
   }
 
-  #take(records: readonly LogRecord[], done: (applied: Applied<Changes>) => void, from = 0): void | Promise<void> {
-    if (this.#held !== undefined) return this.#held.then(() => this.#take(records, done, from));
+  /** `decoded`: the entry of the record at `from`. */
+  #take(
+    records: readonly LogRecord[],
+    done: (applied: Applied<Changes>) => void,
+    from = 0,
+    decoded?: Entry,
+  ): void | Promise<void> {
+    if (this.#held !== undefined) return this.#held.then(() => this.#take(records, done, from, decoded));
     const sliceEnd = this.#clock.monotonicMs() + SLICE_MS;
     for (let i = from; i < records.length; i++) {
       // After `close`, only the entry begun is finished.
       if (this.#stop.signal.aborted) return;
-      done(this.#apply(records[i] as LogRecord));
+      const record = records[i] as LogRecord;
+      const entry = i === from ? decoded : undefined;
+      if (entry === undefined && record.payload.length > LARGE_BYTES) {
+        return this.#decodeApart(record).then((it) => this.#take(records, done, i, it));
+      }
+      done(this.#apply(record, entry ?? decode(record)));
       if (i + 1 < records.length && this.#clock.monotonicMs() >= sliceEnd) {
         return new Promise((resolve) => setImmediate(resolve)).then(() => this.#take(records, done, i + 1));
       }
     }
   }
 
-  #apply(record: LogRecord): Applied<Changes> {
-    const given = decode(record);
+  async #decodeApart(record: LogRecord): Promise<Entry> {
+    await giveWay(this.#clock);
+    const entry = decode(record);
+    await giveWay(this.#clock);
+    return entry;
+  }
+
+  #apply(record: LogRecord, given: Entry): Applied<Changes> {
     if (record.index !== this.#machine.index + 1) {
       throw new LogGapError(`the log brought record ${record.index} after ${this.#machine.index}`);
     }

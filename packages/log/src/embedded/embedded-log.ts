@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "@steppe/model";
 import { linkOrCopy } from "../durable-files.ts";
-import { RECORD_HEAD_BYTES } from "../journal/segment.ts";
+import { encodeRecord, RECORD_HEAD_BYTES } from "../journal/segment.ts";
 import {
   AppendError,
   LogGapError,
@@ -45,6 +45,7 @@ const SNAPSHOT_CHUNK = 1024 * 1024;
 const FILE_READ = 1024 * 1024;
 /** What one read for a tail that is behind brings at most, bytes. */
 const READ_MAX = 1024 * 1024;
+const FEW_RECORDS = 64;
 /** Newest records kept in memory for the tails, bytes. */
 const RECENT_MAX = 8 * 1024 * 1024;
 
@@ -218,6 +219,12 @@ class SqliteLog implements EmbeddedLog {
   }
 
   async *pieces(from: number, to: number): AsyncGenerator<Uint8Array> {
+    // Copies of this region ask for each few new records, and shared memory of megabytes is slow to get and to free.
+    const recent = to - from < FEW_RECORDS ? this.#recent.from(from) : undefined;
+    if (recent !== undefined && to - from < recent.length) {
+      for (const record of recent.slice(0, to - from + 1)) yield encodeRecord(record);
+      return;
+    }
     const into = new Uint8Array(new SharedArrayBuffer(RECORD_HEAD_BYTES + Math.max(this.payloadMax, READ_MAX)));
     for (let next = from; next <= to; ) {
       this.#assertKept(next);

@@ -1,4 +1,4 @@
-import { own, setOwn } from "@steppe/model";
+import { own, recordOf, setOwn } from "@steppe/model";
 import {
   type AllocMetric,
   type Deployment,
@@ -202,9 +202,9 @@ export class Draft {
       Status: "complete",
       StatusDescription: this.#note,
       DeploymentID: this.#deploymentId,
-      Annotations: PlanAnnotations.create({ DesiredTGUpdates: Object.fromEntries(this.#desired) }),
-      QueuedAllocations: Object.fromEntries(this.#queued),
-      FailedTGAllocs: Object.fromEntries([...this.#shortfalls].map(([group, { metric }]) => [group, metric])),
+      Annotations: { ...PlanAnnotations.create(), DesiredTGUpdates: recordOf(this.#desired) },
+      QueuedAllocations: recordOf(this.#queued),
+      FailedTGAllocs: recordOf([...this.#shortfalls].map(([group, { metric }]) => [group, metric])),
     };
     if (this.#shortfalls.size === 0) return result;
     const wakeUp = this.#wakeUp();

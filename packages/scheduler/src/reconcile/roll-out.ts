@@ -1,4 +1,4 @@
-import { DEPLOYMENT_DESCRIPTIONS, own } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, own, recordOf } from "@steppe/model";
 import type { DeploymentState } from "@steppe/proto";
 import type { Pass } from "../pass.ts";
 import type { GroupChanges } from "./changes.ts";
@@ -16,7 +16,7 @@ export function rollOut(
   }
   if (active === undefined) {
     const begun = changes.flatMap(({ group, begun }) => (begun === undefined ? [] : [[group.Name, begun] as const]));
-    const groups: Record<string, DeploymentState> = Object.fromEntries(begun);
+    const groups: Record<string, DeploymentState> = recordOf(begun);
     if (begun.length > 0) pass.draft.begin(beginDeployment(pass, groups, regional && status === "none"));
     return;
   }

@@ -1,5 +1,6 @@
 import { Worker } from "@steppe/control";
 import type { RegionBus } from "@steppe/log";
+import { giveWay } from "@steppe/log";
 import { type Clock, type Logger, type Random, retry } from "@steppe/model";
 import { schedule, scheduling, splitPlan, Underway, VerdictCache } from "@steppe/scheduler";
 import { onAppliedOf, proposeTo } from "../leader.ts";
@@ -147,7 +148,13 @@ function createWorker(
       ...meteredSchedules(
         {
           schedule: (evaluation) => schedule(view, evaluation, context()),
-          scheduleLarge: (evaluation) => applier.hold(() => inSlices(scheduling(view, evaluation, context()), clock)),
+          scheduleLarge: (evaluation) =>
+            applier.hold(async () => {
+              await giveWay(clock);
+              const plan = await inSlices(scheduling(view, evaluation, context()), clock);
+              await giveWay(clock);
+              return plan;
+            }),
         },
         meter,
         clock,

@@ -1,7 +1,6 @@
 // What moves a deployment along: its counts as its allocations come and report, and its status.
-import { DEPLOYMENT_DESCRIPTIONS, own, specChanged } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, own, recordOf, specChanged } from "@steppe/model";
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
-import { mapValues } from "../map-values.ts";
 import { newestStable, type State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -100,6 +99,6 @@ export function amendGroups<T>(
   }
   if (amended === 0) return;
   // Each key is written once: to overwrite one, V8 may walk the hidden classes of all that follow it.
-  const TaskGroups = mapValues(deployment.TaskGroups, (group, name) => changed.get(name) ?? group);
+  const TaskGroups = recordOf(new Map([...Object.entries(deployment.TaskGroups), ...changed]));
   state.putDeployment(step, { ...deployment, TaskGroups }, amended);
 }
