@@ -103,6 +103,7 @@ export class NodeTable {
     if (slot === undefined) return;
     this.revision = {};
     this.slotOf.delete(id);
+    if (this.allocationsOf(id).size === 0) this.#allocationsOf.delete(id);
     this.nodes[slot] = undefined;
     this.networks[slot] = undefined;
     this.dynamicRanges[slot] = undefined;
