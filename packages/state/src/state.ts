@@ -294,7 +294,7 @@ export class State {
     if (before === after) return;
     for (const [id, { Namespace, ServiceName }] of [...before, ...after]) {
       if (before.has(id) && after.has(id)) continue;
-      this.services.checkedAt.set(serviceKey(Namespace, ServiceName), step.index);
+      this.services.markChecked(serviceKey(Namespace, ServiceName), step.index);
       step.changes.serviceChecks.add(serviceKey(Namespace, ServiceName));
     }
   }

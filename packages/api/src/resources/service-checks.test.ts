@@ -105,6 +105,17 @@ describe("passing", () => {
     expect((await second.answer).regions).toBe("us us");
   });
 
+  test("a service that is gone: nothing is kept of it, and a lookup from before does not block", async () => {
+    await failAll(us);
+    const { index } = await lookUp("passing");
+    await us.call("DELETE", "/v1/job/web?purge=true");
+    const { changedAt, checkedAt } = us.replica.view.services;
+    expect([...changedAt.keys(), ...checkedAt.keys()]).toEqual([]);
+    const after = await lookUp(`passing&index=${index}&wait=5m`);
+    expect(after.json).toEqual([]);
+    expect(Number(after.index)).toBeGreaterThan(Number(index));
+  });
+
   test("a snapshot keeps the results, and their index does not go back", async () => {
     const { Index } = await failing(us, ["shop"], []);
     const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(us.replica.state)]));

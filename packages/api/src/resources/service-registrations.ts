@@ -75,7 +75,7 @@ export const services: Methods<"services"> = {
           const stored = [...(byService.get(id)?.values() ?? [])].filter((it) => !Passing || isPassing(view, it));
           const value = page(isForTemplate(request) ? stored : stored.map((it) => withPublishedAddress(view, it)));
           const index = Math.max(changedAt.get(id) ?? 0, (Passing && checkedAt.get(id)) || 0);
-          return { changedAt: index, index: index || view.indexes.changedAt("services"), value };
+          return foundAt(view, "services", index || undefined, value);
         },
       );
       return { Registrations: choice === undefined ? Registrations : chosen(Registrations, choice), Meta, Found: true };

@@ -89,7 +89,7 @@ describe("services", () => {
     report(0, "running");
     report(0, status, "dead");
     expect(offered(ledger)).toEqual([]);
-    expect(ledger.state.services.changedAt.get("default/front")).toBe(ledger.state.index);
+    expect(ledger.state.indexes.deletedAt("services")).toBe(ledger.state.index);
   });
 
   test("a task that waits: its services are not offered yet, those of its group are", () => {

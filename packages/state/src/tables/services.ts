@@ -13,7 +13,7 @@ export class ServiceTable {
   readonly byService: Map<ServiceKey, Map<string, ServiceRegistration>> = new Map();
   readonly byAllocation: Map<string, Map<string, ServiceRegistration>> = new Map();
 
-  /** By service: the index at which a registration of it last came, changed or went. */
+  /** By service: the index at which a registration of it last came, changed or went. Goes with the last one. */
   readonly changedAt: Map<ServiceKey, number> = new Map();
   /** By service: the index at which an instance of it last began or ceased to pass its checks. */
   readonly checkedAt: Map<ServiceKey, number> = new Map();
@@ -28,10 +28,19 @@ export class ServiceTable {
   }
 
   remove({ ID, Namespace, ServiceName, AllocID }: ServiceRegistration, index: number): void {
-    this.changedAt.set(serviceKey(Namespace, ServiceName), index);
+    const key = serviceKey(Namespace, ServiceName);
     this.byId.delete(ID);
-    without(this.byService, serviceKey(Namespace, ServiceName), ID);
+    without(this.byService, key, ID);
     without(this.byAllocation, AllocID, ID);
+    if (this.byService.has(key)) this.changedAt.set(key, index);
+    else {
+      this.changedAt.delete(key);
+      this.checkedAt.delete(key);
+    }
+  }
+
+  markChecked(key: ServiceKey, index: number): void {
+    if (this.byService.has(key)) this.checkedAt.set(key, index);
   }
 }
 
