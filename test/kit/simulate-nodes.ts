@@ -7,15 +7,30 @@ import { startSteppe } from "./steppe.ts";
 const NODES_TIMEOUT_MS = 180_000;
 
 /** One process with many nodes of 16,000 MHz and 32 GB that pretend to run what they are given. It ends with the cluster. */
-export async function simulateNodes(
+export function simulateNodes(
   { folder }: Cluster,
   { servers }: Region,
   count: number,
   args: readonly string[] = [],
 ): Promise<Process> {
-  const to = servers.flatMap((server) => ["-servers", (server as ProcessPart).ownAddress]);
-  const env = { [FOLDER_VARIABLE]: folder };
+  const addresses = servers.map((server) => (server as ProcessPart).ownAddress);
+  return simulateNodesAt(addresses, count, args, { [FOLDER_VARIABLE]: folder });
+}
+
+/** The same for servers at these gRPC addresses. The caller ends the process. */
+export async function simulateNodesAt(
+  addresses: readonly string[],
+  count: number,
+  args: readonly string[] = [],
+  env: NodeJS.ProcessEnv = {},
+): Promise<Process> {
+  const to = addresses.flatMap((address) => ["-servers", address]);
   const nodes = await startSteppe(["simulate-nodes", ...to, "-count", String(count), "-log-json", ...args], env);
-  await nodes.line(({ msg }) => msg === "simulated nodes registered", NODES_TIMEOUT_MS);
-  return nodes;
+  try {
+    await nodes.line(({ msg }) => msg === "simulated nodes registered", NODES_TIMEOUT_MS);
+    return nodes;
+  } catch (error) {
+    await nodes.kill();
+    throw error;
+  }
 }
