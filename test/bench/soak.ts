@@ -1,151 +1,165 @@
-// An hour, or the minutes given, of churn at half of the highest rate: does anything grow?
-import { readdirSync, statSync } from "node:fs";
+// An hour, or the minutes given, of churn on a replicated region with access control and copies: does anything grow?
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
-import { mockTaskJob } from "../kit/jobs.ts";
-import { simulateNodes } from "../kit/simulate-nodes.ts";
-import { PeakMemory, residentMb } from "./live/processes.ts";
-import { regionOn } from "./live/region.ts";
+import { setTimeout } from "node:timers/promises";
+import type { ApiClient } from "@steppe/api-client";
+import { eventually } from "../kit/api.ts";
+import { type Machine, Machines } from "../kit/machines.ts";
+import { Churn } from "./churn.ts";
+import { folderMb, mean, openDescriptors, ownResidentMb, processesOf, sum } from "./live/footprint.ts";
+import { cpuMs } from "./live/processes.ts";
 import { apiAt } from "./live/requests.ts";
 import { percentile } from "./live/rounds.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
 const MINUTES = Number(process.env.BENCH_MINUTES ?? 60);
-/** Writes a second, where the highest rate is known from a quieter time. */
-const RATE = process.env.BENCH_RATE === undefined ? undefined : Number(process.env.BENCH_RATE);
-/** V8 compiles for about so long. */
-const WARM_UP_MS = 20_000;
-const CALIBRATION_MS = 10_000;
-const AT_ONCE = 32;
-/** Jobs that live at a time; the oldest is stopped for each new one. */
-const LIVE = 2_000;
+/** Rounds a second. Each is two deployments, a dispatch, a token and a job in the other region. */
+const RATE = Number(process.env.BENCH_RATE ?? 1);
 const SLICES = 12;
-const COLUMNS = [
-  "minute",
-  "writes/s",
-  "p50 ms",
-  "p99 ms",
-  "longest ms",
-  "resident MB",
-  "data folder MB",
-  "last snapshot MB",
-  "evaluations",
-];
-/** What is not to grow. */
-const LEVEL = ["p99 ms", "resident MB", "data folder MB"];
+const SLICE_MS = (MINUTES * 60_000) / SLICES;
+/** Garbage collection and snapshots make saw teeth, so a slice shows the mean of several samples. */
+const SAMPLES = Math.min(10, Math.ceil(SLICE_MS / 10_000));
 /** What ended is garbage after a tenth of the time, so that there is a level for it to stay at. */
 const GARBAGE_SECONDS = Math.ceil(MINUTES * 6);
-const THRESHOLD = `${GARBAGE_SECONDS}s`;
-const GARBAGE = {
-  job_gc_interval: `${Math.ceil(MINUTES * 2)}s`,
-  job_gc_threshold: THRESHOLD,
-  eval_gc_threshold: THRESHOLD,
-  batch_eval_gc_threshold: THRESHOLD,
-  deployment_gc_threshold: THRESHOLD,
-};
+const TIMEOUT_MS = 30_000;
+const [REGION, OTHER_REGION] = ["main", "other"];
+
+type Figures = Record<string, number>;
 
 export const soak: Scenario = {
   name: "soak",
-  summary:
-    "churn (register, update, stop, GC) at half the highest rate for BENCH_MINUTES=60: memory, p99, size of the log",
+  summary: "BENCH_MINUTES=60 of deployments, dispatches, nodes and tokens on three servers: memory, handles, disk",
   async run() {
-    await using live = await regionOn("embedded", { serverOptions: GARBAGE });
-    const { server, cluster, region } = live;
-    await simulateNodes(cluster, region, 50);
-    const churn = new Churn(server.directHttp);
-    await churn.run(WARM_UP_MS, Number.POSITIVE_INFINITY);
-    const highest = await churn.run(CALIBRATION_MS, Number.POSITIVE_INFINITY);
-    const rate = RATE ?? highest.perSecond / 2;
-    const rows: Table["rows"] = [];
-    using peak = new PeakMemory([server.pid]);
-    for (let slice = 0; slice < SLICES; slice++) {
-      const { perSecond, times } = await churn.run((MINUTES * 60_000) / SLICES, rate);
-      const folder = join(cluster.folder, server.id, "data");
-      const [resident, sizes] = [residentMb(server.pid), sizesMb(folder)];
-      const { Count } = await apiAt(server.directHttp).call("GET /v1/evaluations/count");
-      rows.push([
-        figure((MINUTES * (slice + 1)) / SLICES),
-        ...[
-          perSecond,
-          percentile(times, 0.5),
-          percentile(times, 0.99),
-          percentile(times, 1),
-          resident,
-          sizes.all,
-          sizes.snapshot,
-          Count,
-        ].map(figure),
-      ]);
+    await using machines = new Machines();
+    const { servers, other, apis } = await startRegions(machines);
+    const churn = new Churn({ apis, addresses: servers.map(rpcAddress), otherRegion: OTHER_REGION });
+    const stop = new AbortController();
+    const churning = churn.run(RATE, stop.signal).catch((error) => churn.errors.push(`setup: ${error}`));
+    const slices: Figures[] = [];
+    while (slices.length < SLICES) {
+      const slice = await measureSlice(churn, servers, other, apis[0] as ApiClient);
+      slices.push(slice);
+      const figures = Object.entries(slice).map(([name, value]) => `${name} ${figure(value)}`);
+      console.error(`minute ${minuteOf(slices.length)}: ${figures.join("; ")}`);
     }
-    const column = (name: string) => rows.map((row) => Number(String(row[COLUMNS.indexOf(name)]).replaceAll(",", "")));
-    return [
-      {
-        title: `Soak: ${figure(MINUTES)} minutes at ${figure(rate)} writes/s (highest: ${figure(highest.perSecond)}); peak ${figure(peak.mb)} MB; garbage after ${GARBAGE_SECONDS} s`,
-        columns: COLUMNS,
-        rows,
-      },
-      {
-        title: "Slope a minute, least squares over the second half",
-        columns: LEVEL,
-        rows: [LEVEL.map((name) => figure(slope(column(name).slice(SLICES / 2)) / (MINUTES / SLICES)))],
-      },
-    ];
+    stop.abort();
+    await churning;
+    return [levels(slices), problems(churn.errors, [...servers, other])];
   },
 };
 
-/** Registers jobs, updates each once and stops each when `LIVE` newer ones are there. */
-class Churn {
-  readonly #http: string;
-  #next = 0;
-
-  constructor(http: string) {
-    this.#http = http;
+async function startRegions(machines: Machines) {
+  const token = randomUUID();
+  const servers = await machines.three(REGION, settings(token, []));
+  const other = await machines.add(OTHER_REGION);
+  other.configure(OTHER_REGION, 1, [], settings(token, servers));
+  await Promise.all([...servers, other].map((it) => it.start()));
+  const { http } = servers[0];
+  await eventually("a leader", TIMEOUT_MS, () => apiAt(http).call("GET /v1/status/leader"));
+  await apiAt(http).call("PUT /v1/acl/bootstrap", { body: { BootstrapSecret: token } });
+  const apis = servers.map((it) => apiAt(it.http).with({ token, timeoutMs: TIMEOUT_MS }));
+  for (const api of apis) {
+    await eventually("a copy answers", 2 * TIMEOUT_MS, async () => {
+      const { copied } = await api.reply("GET /v1/jobs", { region: OTHER_REGION, query: { max_stale: "10s" } });
+      if (copied.length === 0) throw new Error("the region itself answered");
+    });
   }
-
-  async run(forMs: number, perSecond: number): Promise<{ perSecond: number; times: number[] }> {
-    const [from, times] = [performance.now(), [] as number[]];
-    let begun = 0;
-    const caller = async () => {
-      for (;;) {
-        const dueMs = from + (begun++ * 1e3) / perSecond;
-        if (Math.max(dueMs, performance.now()) > from + forMs) return;
-        const leftMs = dueMs - performance.now();
-        if (leftMs > 0) await new Promise((resolve) => setTimeout(resolve, leftMs));
-        const startMs = performance.now();
-        await this.#write(this.#next++);
-        times.push(performance.now() - startMs);
-      }
-    };
-    await Promise.all(Array.from({ length: AT_ONCE }, caller));
-    return { perSecond: (times.length * 1e3) / (performance.now() - from), times };
-  }
-
-  #write(n: number): Promise<unknown> {
-    const id = Math.floor(n / 3);
-    const job = (priority: number) => ({ Job: { ...mockTaskJob(`churn-${id}`, { cpu: 1 }), Priority: priority } });
-    if (n % 3 === 0) return apiAt(this.#http).call("PUT /v1/jobs", { body: job(50) });
-    if (n % 3 === 1) return apiAt(this.#http).call("PUT /v1/jobs", { body: job(60) });
-    return id < LIVE
-      ? apiAt(this.#http).call("PUT /v1/jobs", { body: job(70) })
-      : apiAt(this.#http).call("DELETE /v1/job/{id}", { id: `churn-${id - LIVE}`, query: { purge: true } });
-  }
+  return { servers, other, apis };
 }
 
-/** Of all in the folder, and of the newest snapshot that is whole. */
-function sizesMb(folder: string): { all: number; snapshot: number } {
-  // A file may be gone by now: journals and snapshots are replaced.
-  const found = readdirSync(folder, { recursive: true, encoding: "utf8" }).flatMap((name) => {
-    const stats = statSync(join(folder, name), { throwIfNoEntry: false });
-    return stats === undefined ? [] : [{ name, inode: stats.ino, size: stats.size / 2 ** 20 }];
-  });
-  // A snapshot's file has a name in two places.
-  const sizes = new Map(found.map((it) => [it.inode, it.size]));
-  const snapshots = found.filter((it) => it.name.endsWith(".snapshot")).sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { all: [...sizes.values()].reduce((sum, size) => sum + size, 0), snapshot: snapshots.at(-1)?.size ?? 0 };
+const rpcAddress = ({ ports }: Machine) => `127.0.0.1:${ports.rpc}`;
+
+function settings(token: string, joined: readonly Machine[]): string {
+  const thresholds = ["job", "eval", "batch_eval", "deployment", "node", "acl_token"];
+  return `
+    acl {
+      enabled           = true
+      replication_token = "${token}"
+    }
+    server {
+      authoritative_region = "${REGION}"
+      join                 = ${JSON.stringify(joined.map(rpcAddress))}
+      snapshot_age         = "${Math.ceil(GARBAGE_SECONDS / 2)}s"
+      job_gc_interval      = "${Math.ceil(GARBAGE_SECONDS / 6)}s"
+      ${thresholds.map((kind) => `${kind}_gc_threshold = "${GARBAGE_SECONDS}s"`).join("\n")}
+    }`;
 }
+
+async function measureSlice(churn: Churn, servers: Machine[], other: Machine, api: ApiClient): Promise<Figures> {
+  const pids = [...servers, other].map((it) => it.process.pid);
+  const [fromMs, cpuBefore, errorsBefore] = [performance.now(), cpuMs(pids), churn.errors.length];
+  const samples: Figures[] = [];
+  while (samples.length < SAMPLES) {
+    await setTimeout(Math.max(0, fromMs + ((samples.length + 1) * SLICE_MS) / SAMPLES - performance.now()));
+    const counts = await countObjects(api).catch((error) => void churn.errors.push(`counting: ${error}`));
+    samples.push({ ...footprint(servers, other), ...counts });
+  }
+  const timesMs = churn.timesMs.splice(0);
+  return {
+    requests: timesMs.length,
+    errors: churn.errors.length - errorsBefore,
+    "p99 ms": percentile(timesMs, 0.99),
+    "CPU of all machines, % of a core": (100 * (cpuMs(pids) - cpuBefore)) / (performance.now() - fromMs),
+    ...Object.fromEntries(namesOf(samples).map((name) => [name, mean(samples.flatMap((it) => it[name] ?? []))])),
+  };
+}
+
+/** Of the machine that has the most: a leak on the leader alone would be a third as steep in a mean. */
+function footprint(servers: readonly Machine[], other: Machine): Figures {
+  const far = processesOf([other]);
+  const kinds = Object.entries({ ...processesOf(servers), "other's server": far.server, "other's copies": far.copies });
+  const most = (values: number[]) => Math.max(0, ...values);
+  const disk = (folder: string, pattern?: RegExp) =>
+    most(servers.map(({ dataDir }) => folderMb(join(dataDir, "server", folder), pattern)));
+  return {
+    ...Object.fromEntries(kinds.map(([kind, pids]) => [`${kind} MB`, most(pids.map(ownResidentMb))])),
+    ...Object.fromEntries(kinds.map(([kind, pids]) => [`${kind} descriptors`, most(pids.map(openDescriptors))])),
+    "journal MB": disk("journal"),
+    "snapshots MB": disk("snapshots"),
+    "NATS store MB": disk("nats"),
+    "stream MB": disk("nats", new RegExp(`/streams/STEPPE_${REGION}/msgs/`)),
+  };
+}
+
+async function countObjects(api: ApiClient): Promise<Figures> {
+  const { Gauges } = await api.call("GET /v1/metrics");
+  const states = Gauges.filter(({ Name }) => Name.startsWith("steppe.state."));
+  return {
+    ...Object.fromEntries(states.map(({ Name, Value }) => [Name.replace("steppe.state.", ""), Value])),
+    deployments: (await api.call("GET /v1/deployments")).length,
+    tokens: (await api.call("GET /v1/acl/tokens")).length,
+  };
+}
+
+function levels(slices: readonly Figures[]): Table {
+  return {
+    title: `Soak: ${figure(MINUTES)} minutes at ${figure(RATE)} rounds/s, garbage after ${GARBAGE_SECONDS} s; sizes of the largest machine; least-squares slope over the second half`,
+    columns: ["minute", ...slices.map((_, i) => minuteOf(i + 1)), "slope a minute"],
+    rows: namesOf(slices).map((name) => {
+      const values = slices.map((it) => it[name] ?? Number.NaN);
+      return [name, ...[...values, slope(values.slice(SLICES / 2)) / (MINUTES / SLICES)].map(figure)];
+    }),
+  };
+}
+
+function problems(errors: readonly string[], machines: readonly Machine[]): Table {
+  const logged = machines.flatMap(({ name, process }) => [
+    ...process.lines.filter(({ level }) => /warn|error|fatal/.test(String(level))).map(({ msg }) => `${name}: ${msg}`),
+    ...(process.isOver ? [`${name} ended`] : []),
+  ]);
+  const counted = [...Map.groupBy([...errors, ...logged], (text) => text)];
+  return {
+    title: "Failed tasks, and warnings in the servers' last log lines",
+    columns: ["what", "times"],
+    rows: counted.map(([text, all]) => [text, figure(all.length)]),
+  };
+}
+
+const namesOf = (all: readonly Figures[]) => [...new Set(all.flatMap(Object.keys))];
+
+const minuteOf = (slice: number) => figure((MINUTES * slice) / SLICES);
 
 function slope(values: readonly number[]): number {
   const middle = (values.length - 1) / 2;
-  const mean = values.reduce((sum, it) => sum + it, 0) / values.length;
-  const over = values.reduce((sum, it, i) => sum + (i - middle) * (it - mean), 0);
-  return over / values.reduce((sum, _, i) => sum + (i - middle) ** 2, 0);
+  return sum(values.map((it, i) => (i - middle) * it)) / sum(values.map((_, i) => (i - middle) ** 2));
 }

@@ -1,0 +1,148 @@
+// The load of the soak test. Everything that it creates has a new name and ends, so whatever is left behind adds up.
+import { setTimeout } from "node:timers/promises";
+import type { ApiClient } from "@steppe/api-client";
+import { mockTaskJob } from "../kit/jobs.ts";
+import { simulateNodesAt } from "../kit/simulate-nodes.ts";
+
+const SECOND_NS = 1e9;
+/** Long enough for a node that has left to be missed, and for its allocations to be replaced. */
+const DEPLOYMENT_TIMEOUT_MS = 120_000;
+const NODES = 10;
+/** A group of short-lived nodes comes this often, and stays twice as long. */
+const NODES_EVERY_MS = 30_000;
+
+export interface Target {
+  /** One for each server of the region, with a management token. */
+  readonly apis: readonly ApiClient[];
+  /** Their gRPC addresses. */
+  readonly addresses: readonly string[];
+  readonly otherRegion: string;
+}
+
+export class Churn {
+  /** Latencies of the requests that succeeded, without blocking queries. The reader empties it. */
+  readonly timesMs: number[] = [];
+  /** Each ended the rest of its task. */
+  readonly errors: string[] = [];
+  readonly #target: Target;
+  readonly #running = new Set<Promise<unknown>>();
+
+  constructor(target: Target) {
+    this.#target = target;
+  }
+
+  /** Rounds start on time, however long earlier ones take. Resolves when all have ended. */
+  async run(roundsPerSecond: number, signal: AbortSignal): Promise<void> {
+    const steady = await simulateNodesAt(this.#target.addresses, NODES);
+    try {
+      await this.#prepare(this.#api(0));
+      await Promise.all([
+        every(NODES_EVERY_MS, signal, () => this.#start("nodes", this.#passingNodes(signal))),
+        every(1000 / roundsPerSecond, signal, (n) => {
+          this.#start("deployment", this.#deploy(this.#api(n), n));
+          this.#start("dispatch", this.#dispatch(this.#api(n + 1)));
+          this.#start("token", this.#useToken(this.#api(n + 2), n));
+          this.#start("other region", this.#writeElsewhere(this.#api(n), n));
+        }),
+      ]);
+      await Promise.all(this.#running);
+    } finally {
+      await steady.stop();
+    }
+  }
+
+  async #prepare(api: ApiClient): Promise<void> {
+    const Rules = 'namespace "default" { policy = "read" }';
+    await api.call("PUT /v1/acl/policy/{id}", { id: "reader", body: { Name: "reader", Rules } });
+    const job = { ParameterizedJob: { Payload: "optional" }, Datacenters: ["dc1"] };
+    await this.#register(api, mockTaskJob("batch", { type: "batch", config: { run_for: "2s" }, job }));
+    await this.#register(api, mockTaskJob("everywhere", { type: "system", config: {} }));
+  }
+
+  async #passingNodes(signal: AbortSignal): Promise<void> {
+    const nodes = await simulateNodesAt(this.#target.addresses, NODES, ["-datacenters", "passing"]);
+    await pause(2 * NODES_EVERY_MS, signal);
+    await nodes.stop();
+  }
+
+  /** Every fourth runs on the short-lived nodes, and every other is left to the garbage collector. */
+  async #deploy(api: ApiClient, n: number): Promise<void> {
+    const id = `service-${n}`;
+    const Update = { MaxParallel: 1, MinHealthyTime: SECOND_NS };
+    const group = { Update, Services: [{ Name: id, Provider: "nomad" }] };
+    const job = { Datacenters: n % 4 === 3 ? ["passing"] : ["dc1"] };
+    try {
+      for (const version of [0, 1]) {
+        await this.#register(api, mockTaskJob(id, { count: 2, cpu: 20 + version, config: {}, group, job }));
+        await deployed(api, id, version);
+      }
+    } finally {
+      await this.#timed(api.call("DELETE /v1/job/{id}", { id, query: { purge: n % 2 === 0 } }));
+    }
+  }
+
+  async #dispatch(api: ApiClient): Promise<void> {
+    await this.#timed(api.call("PUT /v1/job/{id}/dispatch", { id: "batch", body: { Payload: btoa("payload") } }));
+  }
+
+  /** Half of them are global, and half of each kind are left to expire. */
+  async #useToken(api: ApiClient, n: number): Promise<void> {
+    const body = { Type: "client", Policies: ["reader"], Global: n % 4 < 2, ExpirationTTL: "1m" };
+    const { AccessorID, SecretID } = await this.#timed(api.call("PUT /v1/acl/token", { body }));
+    await this.#timed(api.with({ token: SecretID }).call("GET /v1/jobs", { query: { per_page: 20 } }));
+    if (n % 2 === 0) await this.#timed(api.call("DELETE /v1/acl/token/{id}", { id: AccessorID }));
+  }
+
+  /** So that the copies on this side change and are read, too. */
+  async #writeElsewhere(here: ApiClient, n: number): Promise<void> {
+    const [api, id] = [here.with({ region: this.#target.otherRegion }), `elsewhere-${n}`];
+    await this.#register(api, mockTaskJob(id, { count: 0 }));
+    await this.#timed(api.call("GET /v1/jobs", { query: { max_stale: "10s", per_page: 20 } }));
+    await this.#timed(api.call("DELETE /v1/job/{id}", { id, query: { purge: true } }));
+  }
+
+  #api(n: number): ApiClient {
+    const { apis } = this.#target;
+    return apis[n % apis.length] as ApiClient;
+  }
+
+  #register(api: ApiClient, Job: object): Promise<unknown> {
+    return this.#timed(api.call("PUT /v1/jobs", { body: { Job } }));
+  }
+
+  async #timed<T>(request: Promise<T>): Promise<T> {
+    const from = performance.now();
+    const answer = await request;
+    this.timesMs.push(performance.now() - from);
+    return answer;
+  }
+
+  #start(what: string, task: Promise<void>): void {
+    const running = task
+      .catch((error: Error) => this.errors.push(`${what}: ${error.message.split("\n", 1)[0]}`))
+      .finally(() => this.#running.delete(running));
+    this.#running.add(running);
+  }
+}
+
+async function deployed(api: ApiClient, id: string, version: number): Promise<void> {
+  const options = { id, signal: AbortSignal.timeout(DEPLOYMENT_TIMEOUT_MS), timeoutMs: undefined };
+  for await (const deployment of api.watch("GET /v1/job/{id}/deployment", options)) {
+    if (deployment?.JobVersion !== version || ["pending", "running"].includes(deployment.Status)) continue;
+    if (deployment.Status === "successful") return;
+    throw new Error(deployment.StatusDescription);
+  }
+}
+
+async function every(periodMs: number, signal: AbortSignal, start: (n: number) => void): Promise<void> {
+  const from = performance.now();
+  for (let n = 0; !signal.aborted; n++) {
+    start(n);
+    await pause(from + (n + 1) * periodMs - performance.now(), signal);
+  }
+}
+
+/** Ends early when the signal aborts. */
+function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return setTimeout(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
+}
