@@ -1,6 +1,6 @@
 import { mockJob } from "@steppe/model/internal";
 import { DeregisterJob, MultiregionRegion, OwedCopies, RegisterJob } from "@steppe/proto";
-import type { JobView, StateView } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, type JobView, type StateView } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { lackedBy, localDifferences, rolloutsOf } from "./converge.ts";
@@ -47,6 +47,19 @@ test("a global purge outlasts an older update that arrives later, and goes only 
   expect(us.lacked("eu", eu)).toEqual([]);
   for (const it of [us, eu]) it.register(NOW - 1e9);
   expect([us.state.jobs.byKey.size, us.lacked("eu", eu)]).toEqual([0, [NOW]]);
+});
+
+test("multiregion jobs are indexed from their registration to their purge, in a snapshot too", () => {
+  const { ledger, state, register, purgeHere } = region();
+  const indexed = ({ jobs }: StateView) => [...jobs.multiregion].map(({ job }) => job.ID);
+  for (const ID of ["web", "local"])
+    ledger.run({ $case: "RegisterJob", value: RegisterJob.create({ Job: mockJob({ ID }) }) });
+  expect(indexed(state)).toEqual([]);
+  register(NOW);
+  expect(indexed(state)).toEqual(["web"]);
+  expect(indexed(decodeSnapshot(Buffer.concat([...encodeSnapshot(state)])))).toEqual(["web"]);
+  purgeHere();
+  expect(indexed(state)).toEqual([]);
 });
 
 test("a purge in one region is neither undone nor spread", () => {

@@ -15,8 +15,7 @@ type Needs = Pick<FailoverNeeds, "region" | "view" | "propose" | "clock" | "logg
 export function rolloutsOf(view: StateView, knownDigest: string): RolloutsResponse {
   const newest = new Map([...view.registrations].map(([key, { Rollout }]) => [key, Rollout]));
   // Those from before registrations were stored.
-  for (const { key, rollout } of view.jobs.byKey.values())
-    if (rollout !== 0 && !newest.has(key)) newest.set(key, rollout);
+  for (const { key, rollout } of view.jobs.multiregion) if (!newest.has(key)) newest.set(key, rollout);
   const Rollouts = [...newest].map(([Key, Rollout]) => ({ Key, Rollout }));
   const Digest = hash("sha256", JSON.stringify(Rollouts), "base64");
   return { Digest, Rollouts: Digest === knownDigest ? [] : Rollouts };

@@ -39,6 +39,7 @@ export function withJob(view: StateView, job: Job): StateView {
       byKey: jobs.byKey,
       system: jobs.system,
       periodic: jobs.periodic,
+      multiregion: jobs.multiregion,
       get: (namespace, id) => (jobKey(namespace, id) === planned.key ? planned : jobs.get(namespace, id)),
     },
   };

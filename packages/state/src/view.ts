@@ -48,6 +48,7 @@ export interface StateView {
     readonly byKey: ReadonlyMap<JobKey, JobView>;
     readonly system: ReadonlySet<JobView>;
     readonly periodic: ReadonlySet<JobView>;
+    readonly multiregion: ReadonlySet<JobView>;
     get(namespace: string, id: string): JobView | undefined;
   };
   readonly evaluations: {

@@ -30,11 +30,10 @@ export function regionReportOf(view: StateView, Now: number, isHeard: IsHeard, k
   };
 }
 
-/** Those that ask for failover, stopped ones too. */
+/** Those that ask for failover, stopped ones too. Oldest first, so that all replicas' reports have the same digest. */
 export function failoverJobs({ jobs }: StateView): JobView[] {
-  const found: JobView[] = [];
-  for (const entry of jobs.byKey.values()) if (entry.rollout !== 0 && failoverPolicyOf(entry.job)) found.push(entry);
-  return found;
+  const found = [...jobs.multiregion].filter(({ job }) => failoverPolicyOf(job) !== undefined);
+  return found.sort((a, b) => a.job.CreateIndex - b.job.CreateIndex);
 }
 
 export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = () => true): JobReport {

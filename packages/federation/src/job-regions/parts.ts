@@ -17,7 +17,7 @@ interface JobName {
 export function jobsWithParts(view: StateView): JobName[] {
   const names = new Map<JobKey, JobName>();
   const add = (Namespace: string, ID: string) => names.set(jobKey(Namespace, ID), { Namespace, ID });
-  for (const { job, rollout } of view.jobs.byKey.values()) if (rollout !== 0) add(job.Namespace, job.ID);
+  for (const { job } of view.jobs.multiregion) add(job.Namespace, job.ID);
   for (const key of view.registrations.keys()) add(key.slice(0, key.indexOf("/")), key.slice(key.indexOf("/") + 1));
   for (const { Namespace, JobID } of view.owed.byJob.values()) add(Namespace, JobID);
   for (const { Namespace, ID } of queuedJobWrites(view)) add(Namespace, ID);

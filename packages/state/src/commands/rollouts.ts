@@ -30,6 +30,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   if (outcome.Refusal !== undefined || job === undefined) return outcome;
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
+  state.jobs.classify(job);
   state.digest.number(Rollout);
   owe(state, command.Owed, Rollout);
   return { ...outcome, Rollout };
@@ -44,7 +45,10 @@ export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
   const outcome = deregisterJob(state, step, Deregister);
   if (outcome.Refusal !== undefined) return outcome;
   const job = state.jobs.get(Namespace, JobID);
-  if (job !== undefined) job.rollout = Rollout;
+  if (job !== undefined) {
+    job.rollout = Rollout;
+    state.jobs.classify(job);
+  }
   state.digest.number(Rollout);
   owe(state, command.Owed, Rollout);
   return { ...outcome, Rollout };

@@ -156,6 +156,8 @@ export class JobTable {
   /** System and sysbatch jobs: what a new node may have to run. */
   readonly system: Set<JobState> = new Set();
   readonly periodic: Set<JobState> = new Set();
+  /** Those with a `rollout`, stopped ones too. Every other region asks about them twice a second. */
+  readonly multiregion: Set<JobState> = new Set();
   /** Of the version that was asked for last: commands change many allocations of one version in a row. */
   #asked: Job | undefined = undefined;
   #found: JobState | undefined = undefined;
@@ -180,11 +182,12 @@ export class JobTable {
     this.parentOf(state)?.addChild(state.key);
   }
 
-  /** Call after the newest version changed. */
+  /** Call after the newest version or the rollout changed. */
   classify(state: JobState): void {
     const { Type, Stop, Periodic } = state.job;
     setMembership(this.system, state, !Stop && (Type === "system" || Type === "sysbatch"));
     setMembership(this.periodic, state, !Stop && Periodic !== undefined);
+    setMembership(this.multiregion, state, state.rollout !== 0);
   }
 
   parentOf(state: JobState): JobState | undefined {
@@ -197,6 +200,7 @@ export class JobTable {
     this.byKey.delete(state.key);
     this.system.delete(state);
     this.periodic.delete(state);
+    this.multiregion.delete(state);
     this.parentOf(state)?.removeChild(state.key);
   }
 }
