@@ -92,6 +92,15 @@ describe("pager", () => {
     );
   });
 
+  test.each([false, true])("a page from the middle of sorted items, reverse %s: looks at few others", (Reverse) => {
+    const sorted = Array.from({ length: 10_000 }, (_, CreateIndex) => ({ ID: "a", Namespace: "t", CreateIndex }));
+    const looked = new Set<Item>();
+    const seen = (it: Item) => looked.add(it) && it;
+    const page = pager(options({ PerPage: 10, Reverse, NextToken: "5000" }), byAge)(sorted, { seen, isSorted: true });
+    expect(page.items[0]?.CreateIndex).toBe(5000);
+    expect(looked.size).toBeLessThan(30);
+  });
+
   test("items that come and go between pages: those that stay are listed exactly once", () => {
     fc.assert(
       fc.property(items, items, listing, fc.integer({ min: 1, max: 20 }), fc.boolean(), (...args) => {

@@ -76,10 +76,10 @@ export function createPager(query: QueryOptions, paging: Paging<never> | false, 
     const { where, row = itself, isSorted } = options;
     const seen = (options.seen ?? itself) as (item: Item) => never;
     const passes = filter && ((item: Item) => filter(seen(item)));
-    const belongs = (item: Item) =>
-      (from === undefined || direction * compareToToken(seen(item), from, order) >= 0) && where?.(item) !== false;
+    const isReached = (item: Item) => from === undefined || direction * compareToToken(seen(item), from, order) >= 0;
+    const belongs = (item: Item) => isReached(item) && where?.(item) !== false;
     const found = isSorted
-      ? first(isDescending ? [...items].reverse() : items, size + 1, belongs, passes)
+      ? first(onward(Array.isArray(items) ? items : [...items], isDescending, isReached), size + 1, belongs, passes)
       : smallest(items, size + 1, (a, b) => direction * compareItems(seen(a), seen(b), order), belongs, passes);
     const next = found.length > size ? found.pop() : undefined;
     return { items: found.map((item) => row(item)), next: next === undefined ? "" : pageToken(seen(next), order) };
@@ -89,6 +89,18 @@ export function createPager(query: QueryOptions, paging: Paging<never> | false, 
 const itself = (item: unknown): never => item as never;
 
 type Test<T> = (item: T) => boolean;
+
+/** Sorted items from the first that is reached, by binary search: a late page costs no more than an early one. */
+function* onward<T>(sorted: readonly T[], isDescending: boolean, isReached: Test<T>): Generator<T> {
+  const at = (i: number) => sorted[isDescending ? sorted.length - 1 - i : i] as T;
+  let low = 0;
+  for (let high = sorted.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (isReached(at(middle))) high = middle;
+    else low = middle + 1;
+  }
+  for (let i = low; i < sorted.length; i++) yield at(i);
+}
 
 /** Of items that are in order. */
 function first<T>(items: Iterable<T>, limit: number, belongs: Test<T>, passes?: Test<T>): T[] {
