@@ -15,10 +15,11 @@ export class JobsInOrder {
   of({ jobs: { byKey }, indexes }: StateView): readonly JobView[] {
     const changedAt = Math.max(indexes.changedAt("jobs"), indexes.deletedAt("jobs"));
     if (this.#of === byKey && this.#changedAt === changedAt) return this.#jobs;
+    const areAllKept = this.#of === byKey && indexes.deletedAt("jobs") <= this.#changedAt;
     this.#of = byKey;
     this.#changedAt = changedAt;
-    const kept = this.#jobs.filter((job) => byKey.get(job.key) === job);
-    this.#jobs = kept.length === byKey.size ? kept : merged(kept, othersOf(byKey, kept));
+    const kept = areAllKept ? this.#jobs : this.#jobs.filter((job) => byKey.get(job.key) === job);
+    this.#jobs = kept.length === byKey.size ? kept : merged(kept, newest(byKey, kept.length));
     return this.#jobs;
   }
 }
@@ -27,9 +28,9 @@ function compare(a: JobView, b: JobView): number {
   return compareItems(a.job, b.job, JOB_ORDER);
 }
 
-function othersOf(byKey: ReadonlyMap<string, JobView>, known: readonly JobView[]): JobView[] {
-  const all = new Set(known);
-  return [...byKey.values()].filter((job) => !all.has(job)).sort(compare);
+/** A map keeps the order of insertion, so the jobs that were there before come first. */
+function newest(byKey: ReadonlyMap<string, JobView>, before: number): JobView[] {
+  return [...byKey.values()].slice(before).sort(compare);
 }
 
 /** Both are in order. Compares each that came a few times, and none of those that were there with each other. */
