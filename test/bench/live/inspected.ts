@@ -19,7 +19,7 @@ export class Inspected implements Disposable {
   readonly #waiting = new Map<number, (result: object) => void>();
   #count = 0;
 
-  static async open(server: Server): Promise<Inspected> {
+  static async open(server: Pick<Server, "pid" | "lines">): Promise<Inspected> {
     process.kill(server.pid, "SIGUSR1");
     const told = () => server.lines.find(({ msg }) => msg.startsWith("Debugger listening on "));
     const { msg } = await until("its inspector listens", told, { timeoutMs: START_TIMEOUT_MS });
