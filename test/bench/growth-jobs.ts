@@ -1,4 +1,5 @@
 // What a replicated region costs with so many jobs.
+import { dirname } from "node:path";
 import { eventually } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
@@ -17,7 +18,9 @@ const START_MS = 120_000;
 const idOf = (n: number) => `job-${[...String(n)].reverse().join("")}`;
 
 export async function measureJobs(jobs: number): Promise<Record<string, number>> {
-  await using machines = new Machines((file) => startSteppe(["agent", "-log-json", "-config", file], INSPECTED));
+  await using machines = new Machines((file) =>
+    startSteppe(["agent", "-log-json", "-config", file], { ...INSPECTED, XDG_STATE_HOME: dirname(file) }),
+  );
   const servers = await machines.three();
   await Promise.all(servers.map((it) => it.start()));
   const [{ http }, , last] = servers;
