@@ -5,11 +5,16 @@ import { mockTaskJob } from "../kit/jobs.ts";
 import { simulateNodesAt } from "../kit/simulate-nodes.ts";
 
 const SECOND_NS = 1e9;
-/** Long enough for a node that has left to be missed, and for its allocations to be replaced. */
+/** Without progress. Long enough for a node that has left to be missed, and for its allocations to be replaced. */
 const DEPLOYMENT_TIMEOUT_MS = 120_000;
 const NODES = 10;
 /** A group of short-lived nodes comes this often, and stays twice as long. */
 const NODES_EVERY_MS = 30_000;
+/**
+ * Sent with each job, as the command line does. The journal is cut in segments of 16 MiB, and with this one fills in
+ * minutes, not in most of the hour.
+ */
+const Submission = { Format: "hcl2", Source: "# a line of the job's file\n".repeat(600) };
 
 export interface Target {
   /** One for each server of the region, with a management token. */
@@ -39,7 +44,7 @@ export class Churn {
       await Promise.all([
         every(NODES_EVERY_MS, signal, () => this.#start("nodes", this.#passingNodes(signal))),
         every(1000 / roundsPerSecond, signal, (n) => {
-          this.#start("deployment", this.#deploy(this.#api(n), n));
+          this.#start("deployment", this.#deploy(this.#api(n), n, signal));
           this.#start("dispatch", this.#dispatch(this.#api(n + 1)));
           this.#start("token", this.#useToken(this.#api(n + 2), n));
           this.#start("other region", this.#writeElsewhere(this.#api(n), n));
@@ -66,7 +71,7 @@ export class Churn {
   }
 
   /** Every fourth runs on the short-lived nodes, and every other is left to the garbage collector. */
-  async #deploy(api: ApiClient, n: number): Promise<void> {
+  async #deploy(api: ApiClient, n: number, signal: AbortSignal): Promise<void> {
     const id = `service-${n}`;
     const Update = { MaxParallel: 1, MinHealthyTime: SECOND_NS };
     const group = { Update, Services: [{ Name: id, Provider: "nomad" }] };
@@ -74,8 +79,11 @@ export class Churn {
     try {
       for (const version of [0, 1]) {
         await this.#register(api, mockTaskJob(id, { count: 2, cpu: 20 + version, config: {}, group, job }));
-        await deployed(api, id, version);
+        await deployed(api, id, version, signal);
       }
+    } catch (error) {
+      // The short-lived nodes end with the run, so nobody waits for deployments beyond it.
+      if (!signal.aborted) throw error;
     } finally {
       await this.#timed(api.call("DELETE /v1/job/{id}", { id, query: { purge: n % 2 === 0 } }));
     }
@@ -107,7 +115,7 @@ export class Churn {
   }
 
   #register(api: ApiClient, Job: object): Promise<unknown> {
-    return this.#timed(api.call("PUT /v1/jobs", { body: { Job } }));
+    return this.#timed(api.call("PUT /v1/jobs", { body: { Job, Submission } }));
   }
 
   async #timed<T>(request: Promise<T>): Promise<T> {
@@ -125,8 +133,8 @@ export class Churn {
   }
 }
 
-async function deployed(api: ApiClient, id: string, version: number): Promise<void> {
-  const options = { id, signal: AbortSignal.timeout(DEPLOYMENT_TIMEOUT_MS), timeoutMs: undefined };
+async function deployed(api: ApiClient, id: string, version: number, signal: AbortSignal): Promise<void> {
+  const options = { id, signal, timeoutMs: DEPLOYMENT_TIMEOUT_MS };
   for await (const deployment of api.watch("GET /v1/job/{id}/deployment", options)) {
     if (deployment?.JobVersion !== version || ["pending", "running"].includes(deployment.Status)) continue;
     if (deployment.Status === "successful") return;

@@ -1,8 +1,10 @@
 // An hour, or the minutes given, of churn on a replicated region with access control and copies: does anything grow?
 import { randomUUID } from "node:crypto";
+import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { ApiClient } from "@steppe/api-client";
+import type { LogLine } from "@steppe/cluster/internal";
 import { eventually } from "../kit/api.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
 import { Churn } from "./churn.ts";
@@ -14,7 +16,7 @@ import { figure, type Scenario, type Table } from "./scenario.ts";
 
 const MINUTES = Number(process.env.BENCH_MINUTES ?? 60);
 /** Rounds a second. Each is two deployments, a dispatch, a token and a job in the other region. */
-const RATE = Number(process.env.BENCH_RATE ?? 1);
+const RATE = Number(process.env.BENCH_RATE ?? 0.5);
 const SLICES = 12;
 const SLICE_MS = (MINUTES * 60_000) / SLICES;
 /** Garbage collection and snapshots make saw teeth, so a slice shows the mean of several samples. */
@@ -34,6 +36,9 @@ export const soak: Scenario = {
     const { servers, other, apis } = await startRegions(machines);
     const churn = new Churn({ apis, addresses: servers.map(rpcAddress), otherRegion: OTHER_REGION });
     const stop = new AbortController();
+    setMaxListeners(0, stop.signal);
+    // What servers warn of while they look for each other is no finding.
+    const atStart = new Set([...servers, other].flatMap((it) => it.process.lines));
     const churning = churn.run(RATE, stop.signal).catch((error) => churn.errors.push(`setup: ${error}`));
     const slices: Figures[] = [];
     while (slices.length < SLICES) {
@@ -44,7 +49,7 @@ export const soak: Scenario = {
     }
     stop.abort();
     await churning;
-    return [levels(slices), problems(churn.errors, [...servers, other])];
+    return [levels(slices), problems(churn.errors, [...servers, other], atStart)];
   },
 };
 
@@ -79,6 +84,8 @@ function settings(token: string, joined: readonly Machine[]): string {
     server {
       authoritative_region = "${REGION}"
       join                 = ${JSON.stringify(joined.map(rpcAddress))}
+      min_heartbeat_ttl    = "5s"
+      heartbeat_grace      = "5s"
       snapshot_age         = "${Math.ceil(GARBAGE_SECONDS / 2)}s"
       job_gc_interval      = "${Math.ceil(GARBAGE_SECONDS / 6)}s"
       ${thresholds.map((kind) => `${kind}_gc_threshold = "${GARBAGE_SECONDS}s"`).join("\n")}
@@ -142,14 +149,15 @@ function levels(slices: readonly Figures[]): Table {
   };
 }
 
-function problems(errors: readonly string[], machines: readonly Machine[]): Table {
+function problems(errors: readonly string[], machines: readonly Machine[], ignored: ReadonlySet<LogLine>): Table {
+  const isWarning = (line: LogLine) => /warn|error|fatal/.test(String(line.level)) && !ignored.has(line);
   const logged = machines.flatMap(({ name, process }) => [
-    ...process.lines.filter(({ level }) => /warn|error|fatal/.test(String(level))).map(({ msg }) => `${name}: ${msg}`),
+    ...process.lines.filter(isWarning).map(({ msg }) => `${name}: ${msg}`),
     ...(process.isOver ? [`${name} ended`] : []),
   ]);
   const counted = [...Map.groupBy([...errors, ...logged], (text) => text)];
   return {
-    title: "Failed tasks, and warnings in the servers' last log lines",
+    title: "Failed tasks, and warnings among the servers' last 5,000 log lines",
     columns: ["what", "times"],
     rows: counted.map(([text, all]) => [text, figure(all.length)]),
   };
