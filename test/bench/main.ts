@@ -11,6 +11,7 @@ import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
 import { failover, traefik } from "./failover.ts";
 import { forward } from "./forward.ts";
+import { growth } from "./growth.ts";
 import { memory } from "./memory.ts";
 import { c1m, c2m } from "./million.ts";
 import { nomad } from "./nomad/nomad.ts";
@@ -42,6 +43,7 @@ const SCENARIOS: readonly Scenario[] = [
   start,
   cluster,
   soak,
+  growth,
   scheduler,
   packing,
   packingServer,
