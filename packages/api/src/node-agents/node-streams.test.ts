@@ -33,3 +33,15 @@ test("a job of many groups, is sent after others had a turn, as of the entry tha
   expect(await first).toMatchObject({ Index: 7, Allocations: [{ ID: "a" }] });
   expect(await Promise.race([turn(), place()])).toMatchObject({ Index: 8, Jobs: [] });
 });
+
+test("after many jobs, a full message lets the agent forget them, and a job is sent again when it is needed", async () => {
+  const stream = new NodeStream({ index: 7 } as StateView);
+  const messages = stream.messages([], new AbortController().signal);
+  await messages.next();
+  const allocations = Array.from({ length: 300 }, (_, n) => ({ ID: `${n}`, Job: Job.create() }) as AllocationView);
+  for (const allocation of allocations) stream.change(allocation);
+  expect((await messages.next()).value.Jobs).toHaveLength(300);
+  expect((await messages.next()).value).toMatchObject({ Full: true, Jobs: [] });
+  stream.change(allocations[0] as AllocationView);
+  expect((await messages.next()).value.Jobs).toHaveLength(1);
+});

@@ -5,6 +5,11 @@ import { isWide } from "../wide-job.ts";
 
 /** Allocations a message: keeps one message well under the size limit of gRPC. */
 const BATCH_MAX = 1000;
+/**
+ * An agent keeps every job version that it was sent until the next full message. So there is one after this many, and as
+ * many more as the last full message had allocations.
+ */
+const JOBS_SENT_MAX = 250;
 
 /** What one agent (of one node, or of many simulated ones) has still to hear. */
 export class NodeStream {
@@ -12,7 +17,9 @@ export class NodeStream {
   readonly #changed: Set<AllocationView> = new Set();
   /** By ID: whether they end without their shutdown delay. */
   readonly #removed: Map<string, boolean> = new Map();
-  readonly #sentJobs: WeakSet<Job> = new WeakSet();
+  #sentJobs: WeakSet<Job> = new WeakSet();
+  /** Until the next full message. */
+  #jobsLeft = 0;
   #wake: () => void = () => undefined;
 
   constructor(view: StateView) {
@@ -45,6 +52,7 @@ export class NodeStream {
       yield this.#full(nodeIds);
       while (!signal.aborted) {
         if (this.#changed.size + this.#removed.size > 0) yield afterOthers(this.#next());
+        else if (this.#jobsLeft < 0) yield this.#full(nodeIds);
         else await this.#woken(signal);
       }
     } finally {
@@ -66,7 +74,9 @@ export class NodeStream {
     const ended = all.filter((it) => it.clientTerminal).sort((a, b) => b.ModifyIndex - a.ModifyIndex);
     this.#changed.clear();
     this.#removed.clear();
+    this.#sentJobs = new WeakSet();
     const message = this.#message(live, new Map(), true);
+    this.#jobsLeft = JOBS_SENT_MAX + live.length;
     // One that was given up for lost may still run on its node.
     for (const it of ended.slice(0, BATCH_MAX)) message.Allocations.push({ ...assigned(it), DesiredStatus: "stop" });
     return { ...message, ListsEnded: ended.length <= BATCH_MAX };
@@ -93,6 +103,7 @@ export class NodeStream {
     for (const { Job: job } of allocations) {
       if (this.#sentJobs.has(job)) continue;
       this.#sentJobs.add(job);
+      this.#jobsLeft--;
       jobs.push(job);
     }
     return {
