@@ -52,7 +52,7 @@ export function createServerCalls(parts: ServerCallParts): Service<ServerCallsDe
       return { Server: self().ID, ...(await uploads.take(piece)) };
     },
 
-    members: async () => ({ Members: [...members()] }),
+    members: async () => ({ Members: [...members()], Brief: false }),
   };
 }
 

@@ -209,13 +209,15 @@ export function createDirectory(options: DirectoryOptions): Directory {
 
   const allShown = (nowMs: number) => [...entries.values()].filter((entry) => shown(entry, nowMs));
   const naming = (region: string, nowMs: number) => allShown(nowMs).filter(({ member }) => member.Region === region);
-  const allCounted = (nowMs: number) => [...versions.keys()].flatMap((region) => counted(region, nowMs));
+  const allCounted = (nowMs: number) =>
+    [...Map.groupBy(allShown(nowMs), ({ member }) => member.Region)].flatMap(([region, servers]) =>
+      counted(region, nowMs, servers),
+    );
   const keepsRunning = ({ member, movedMs, sinceMs }: Entry) =>
     movedMs - sinceMs > (logOf(member).embedded ? 0 : RIVAL_AFTER_MS);
 
   /** The servers that count as that region. */
-  function counted(region: string, nowMs: number): readonly Entry[] {
-    const servers = naming(region, nowMs);
+  function counted(region: string, nowMs: number, servers = naming(region, nowMs)): readonly Entry[] {
     if (region === self.Region) return servers.filter((entry) => sharesOwnLog(entry, nowMs));
     return ofOneLog(servers, (entry) => alive(entry, nowMs));
   }

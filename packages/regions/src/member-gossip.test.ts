@@ -1,6 +1,6 @@
 import { silentLogger } from "@steppe/model";
 import { recordingLogger } from "@steppe/runtime/internal";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { createDirectory, type Directory } from "./directory.ts";
 import type { GrpcServer } from "./forward-server.ts";
 import { createMemberGossip, type MemberGossip } from "./member-gossip.ts";
@@ -51,6 +51,21 @@ async function rounds(peers: readonly Peer[], count: number): Promise<void> {
 }
 
 describe("exchange", () => {
+  it("of seven regions, all learn of a newcomer, though most exchanges tell only of the two sides", async () => {
+    const first = await peer("r0");
+    const peers = [first];
+    for (let n = 1; n < 7; n++) peers.push(await peer(`r${n}`, first.server.port));
+    await rounds(peers, 3);
+    for (const it of peers) expect(regionsOf(it)).toHaveLength(7);
+
+    const served = peers.slice(1).map(({ exchange }) => vi.spyOn(exchange.service, "exchange"));
+    await first.exchange.round();
+    const asked = served.flatMap(({ mock }) => mock.calls.map(([{ Members }]) => Members.length));
+    const answers = await Promise.all(served.flatMap(({ mock }) => mock.results.map(({ value }) => value)));
+    expect(asked.toSorted()).toEqual([1, 1, 1, 1, 7, 7]);
+    expect(answers.map(({ Members }) => Members.length)).toEqual(asked);
+  });
+
   it("three regions that know one server of one of them, know each other after two rounds", async () => {
     const peers = await threeRegions();
     await rounds(peers, 2);

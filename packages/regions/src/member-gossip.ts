@@ -4,8 +4,11 @@
 // learned. Each round asks, per other region, the next live server in turn, and the next missing
 // one, so that its return is noticed even if nobody else tells; and those `join` addresses behind
 // which no live member is known yet. No target is asked while an earlier question to it is open.
+//
+// Two regions a round, in turn, exchange all that they know; the others tell only of themselves. So a server's traffic
+// grows with the number of regions and not with its square, and news of a region still gets round a broken link.
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
-import { type Member, MembershipDefinition } from "@steppe/proto";
+import { type Member, type MemberList, MembershipDefinition } from "@steppe/proto";
 import { withPort } from "./address.ts";
 import { type CertificateName, hasRole } from "./certificate-names.ts";
 import type { Channels } from "./channels.ts";
@@ -21,6 +24,7 @@ const GRPC_PORT = 4647;
 const NOMAD_GOSSIP = /^(.+):4648$/;
 const ASK_TIMEOUT_MS = 2_500;
 const LEAVE_TIMEOUT_MS = 1_000;
+const FULL_EXCHANGES = 2;
 
 const { exchange: EXCHANGE } = grpcMethods(MembershipDefinition);
 
@@ -56,9 +60,9 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
   const { directory, clock, random, intervalMs = 1_000 } = options;
   return {
     service: {
-      exchange: async ({ Members }, { names }) => {
+      exchange: async ({ Members, Brief }, { names }) => {
         directory.merge(credible(Members, names, directory.self()), clock.monotonicMs());
-        return { Members: directory.heardOf(clock.monotonicMs()) };
+        return listOf(directory.heardOf(clock.monotonicMs()), Brief);
       },
     },
     nearestFirst: (regions) => rounds.roundTrips.nearestFirst(regions),
@@ -86,6 +90,7 @@ interface Target {
   readonly address: string;
   readonly region?: string;
   readonly server?: RegionServer;
+  readonly brief?: boolean;
 }
 
 class Rounds {
@@ -108,9 +113,11 @@ class Rounds {
     this.#options.directory.beat();
     this.#turn += 1;
     const targets = new Map<string, Target>();
-    for (const region of this.#otherRegions()) {
+    const regions = this.#otherRegions();
+    for (const [n, region] of regions.entries()) {
+      const brief = (n + this.#turn * FULL_EXCHANGES) % regions.length >= FULL_EXCHANGES;
       for (const server of this.#nextOf(region))
-        targets.set(server.address, { address: server.address, region, server });
+        targets.set(server.address, { address: server.address, region, server, brief });
     }
     for (const address of this.#unresolved()) if (!targets.has(address)) targets.set(address, { address });
     await Promise.all([...targets.values()].map((target) => this.#ask(target, timeoutMs)));
@@ -188,10 +195,10 @@ class Rounds {
   }
 
   /** False when there was no answer. */
-  async #exchange({ address, region, server }: Target, timeoutMs: number): Promise<boolean> {
+  async #exchange({ address, region, server, brief = false }: Target, timeoutMs: number): Promise<boolean> {
     const { directory, channels, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const request = { Members: directory.heardOf(nowMs) };
+    const request = listOf(directory.heardOf(nowMs), brief);
     try {
       const channel = channels.to(address, region);
       const { Members } = await channel.unary(EXCHANGE, request, { signal: NEVER, timeoutMs });
@@ -241,6 +248,14 @@ function credible(members: readonly Member[], names: readonly CertificateName[] 
   const [teller] = members;
   if (teller === undefined || !hasRole(names, "server", teller.Region)) return [];
   return members.filter((member) => member.Region !== self.Region || member.Name === self.Name);
+}
+
+/** Only the sender, who comes first, keeps its tag of known regions: it has merged those of the others. */
+function listOf([self, ...others]: readonly Member[], Brief: boolean): MemberList {
+  const told = others
+    .filter(({ Region }) => !Brief || Region === self?.Region)
+    .map(({ Tags: { regions: _, ...Tags }, ...member }) => ({ ...member, Tags }));
+  return { Members: self === undefined ? told : [self, ...told], Brief };
 }
 
 function isRival(member: Member, self: Member): boolean {

@@ -50,7 +50,7 @@ async function serveTls(tls: TlsIdentity): Promise<GrpcServer> {
     { host: "127.0.0.1", port: 0, region: "eu", tls, clock, logger: silentLogger },
     {
       region: services({ "jobs.get": async () => JobGetResponse.create({ Job: { ID: "web" } }) }),
-      membership: { exchange: async () => ({ Members: [] }), held: unasked },
+      membership: { exchange: async () => ({ Members: [], Brief: false }), held: unasked },
       nodeAgents: {
         heartbeat,
         register: unasked,
@@ -215,7 +215,7 @@ describe("member exchange, what a server's certificate lets it say", () => {
     cleanup.add(() => channels.close());
     const { service } = createMemberGossip({ directory, channels, join: [], clock, random, logger: recordingLogger() });
     const tell = (names: PeerCall["names"], ...members: ReturnType<typeof member>[]) =>
-      service.exchange({ Members: members }, { ...(call() as Call), names });
+      service.exchange({ Members: members, Brief: false }, { ...(call() as Call), names });
     const known = () => directory.members(clock.monotonicMs()).map((it) => it.Name);
     return { tell, known };
   }

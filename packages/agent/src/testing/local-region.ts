@@ -144,7 +144,7 @@ const NO_SERVERS: RegionServices["serverCalls"] = {
     throw new SteppeError("not-found", "no server here");
   },
   restore: async () => Promise.reject(new SteppeError("not-found", "no server here")),
-  members: async () => ({ Members: [] }),
+  members: async () => ({ Members: [], Brief: false }),
 };
 
 /** No node is ever connected. */

@@ -166,7 +166,7 @@ export class Membership implements OtherServers {
     bus.subscribe(SUBJECT, take, signal);
     while (!signal.aborted) {
       try {
-        bus.publish(SUBJECT, MemberList.encode({ Members: [this.self] }).finish());
+        bus.publish(SUBJECT, MemberList.encode({ Members: [this.self], Brief: false }).finish());
       } catch (error) {
         logger.debug({ error }, "cannot show this server to its region now");
       }
