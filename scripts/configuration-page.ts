@@ -24,16 +24,25 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
 
   "ports.http": ["HTTP API. 0: the system chooses.", `${DEFAULTS.httpPort}`],
   "ports.rpc": ["gRPC.", `${DEFAULTS.rpcPort}`],
+  "ports.serf": [
+    "Between the servers of a [replicated region](replicated-region.md), for their NATS.",
+    `${DEFAULTS.serfPort}`,
+  ],
   "addresses.http": ["Addresses to listen on for HTTP, divided by spaces.", "`bind_addr`"],
   "addresses.rpc": ["Address to listen on for gRPC.", "`bind_addr`"],
+  "addresses.serf": ["Address to listen on at `ports.serf`.", "`bind_addr`"],
   "advertise.http": ["`host` or `host:port` that others are told.", "what it listens on"],
   "advertise.rpc": ["The same for gRPC.", "what it listens on"],
+  "advertise.serf": ["The same for `ports.serf`.", "what it listens on, or the host of `advertise.rpc`"],
 
   "server.enabled": ["Runs a server.", "false; `-dev`: true"],
-  "server.join": "gRPC addresses of servers of any region. `start_join`, `retry_join` and `server_join` mean the same.",
+  "server.join":
+    "gRPC addresses of servers of any region. `start_join`, `retry_join` and `server_join` mean the same, except in a [replicated region](replicated-region.md#addresses), where they name gossip addresses, as in Nomad.",
+  "server.encrypt":
+    "Key by which the servers of a [replicated region](replicated-region.md#credentials) know each other: 16, 24 or 32 bytes in base64.",
   "server.authoritative_region": ["Where policies, roles and global tokens are written.", "the own region"],
   "server.bootstrap_expect":
-    "Servers of the region that have to be there before its log is made, or made again when NATS lost it.",
+    "Servers of the region that have to be there before its log is made, or made again when NATS lost it. Above 1 and without a `nats` block, each server runs its own nats-server.",
   "server.durability": [
     "`journal`: a write is acknowledged once it is on this server's disk, too; `log`: NATS alone is trusted ([durability](durability.md)).",
     server.durability,
@@ -150,7 +159,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
 
   "worker.enabled": ["Runs a process that only schedules. Needs `nats`.", "false"],
 
-  "nats.servers": "Addresses, `nats://`, `tls://` or `host:port`. Without this block the server keeps its log itself.",
+  "nats.servers":
+    "Addresses, `nats://`, `tls://` or `host:port`. Without this block the servers keep their log themselves.",
   "nats.replicas": ["Copies of the log: 1, 3 or 5.", `${nats.replicas}`],
   "nats.user": "With `password`.",
   "nats.password": "With `user`.",

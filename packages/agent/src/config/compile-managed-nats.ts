@@ -41,6 +41,20 @@ export function compileManagedNats(
   };
 }
 
+/** Files brought from Nomad have these on single servers and beside a `nats` block, too. */
+export function warnOfGossipOptions({ ports, addresses, advertise, server }: FileOptions): string[] {
+  const given = {
+    "ports.serf": ports?.serf,
+    "addresses.serf": addresses?.serf,
+    "advertise.serf": advertise?.serf,
+    "server.encrypt": server?.encrypt,
+  };
+  const why = "it applies to a server with bootstrap_expect above 1 and no nats block";
+  return Object.entries(given).flatMap(([path, value]) =>
+    value === undefined ? [] : `option ${path} is ignored: ${why}`,
+  );
+}
+
 /** A server at one of the default ports has the other one, too. Undefined for any other port. */
 function atPort(address: string, port: number): string | undefined {
   const endpoint = parseEndpoint(address, port);

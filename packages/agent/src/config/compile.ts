@@ -6,7 +6,7 @@ import { compileClient } from "./compile-client.ts";
 import { compileFederation } from "./compile-federation.ts";
 import { compileHttp } from "./compile-http.ts";
 import { compileKeyring, warnOfKeyServices } from "./compile-keyring.ts";
-import { compileManagedNats } from "./compile-managed-nats.ts";
+import { compileManagedNats, warnOfGossipOptions } from "./compile-managed-nats.ts";
 import { compileNats } from "./compile-nats.ts";
 import { compileConsul, compileVault, compileVaultIdentity } from "./compile-neighbours.ts";
 import { compileServer } from "./compile-server.ts";
@@ -79,7 +79,8 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   checkTogether(config, checks);
   const joined = [...(config.managedNats ? [] : server.join), ...config.client.servers];
   const ofDrivers = config.client.enabled ? warnings : [];
-  const others = [...warnOfGossipPorts(joined), ...warnOfKeyServices(options), ...ofDrivers];
+  const ofGossip = config.managedNats ? [] : warnOfGossipOptions(options);
+  const others = [...ofGossip, ...warnOfGossipPorts(joined), ...warnOfKeyServices(options), ...ofDrivers];
   return { config, warnings: [...settings.warnings, ...others] };
 }
 

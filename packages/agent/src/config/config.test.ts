@@ -281,6 +281,28 @@ describe("agent configuration", () => {
     expect(config).toMatchObject({ worker: { enabled: true }, server: { enabled: false }, client: { enabled: false } });
   });
 
+  test("a server that expects peers: joins NATS at gossip ports, and gRPC where its port is known", () => {
+    const server = `server {
+      bootstrap_expect = 3
+      join             = ["far:5647"]
+      retry_join       = ["a", "b:4648", "c:5648"]
+    }`;
+    const { config, warnings } = compile(`${MINIMAL}${server}\nadvertise { rpc = "10.1.1.1" }`);
+
+    expect(warnings).toEqual([]);
+    expect(config.managedNats).toEqual({
+      expected: 3,
+      listen: { host: "0.0.0.0", port: 4648 },
+      advertise: { host: "10.1.1.1", port: 4648 },
+      join: ["far:5647", "a:4648", "b:4648", "c:5648"],
+      rpcJoin: ["far:5647", "a:4647", "b:4647"],
+      key: undefined,
+    });
+    expect(compile(`${MINIMAL}${server}\nnats { servers = ["n"] }`).config.managedNats).toBeUndefined();
+    expect(() => compile(`${MINIMAL}${server}\nserver { encrypt = "short" }`)).toThrow("16, 24 or 32 bytes in base64");
+    expect(() => compile(`${MINIMAL}${server}\nports { serf = 4647 }`)).toThrow("ports.serf must differ");
+  });
+
   test("what has no effect: each is told with file and line", () => {
     const { warnings } = compile(
       `${MINIMAL}telemetry {\n  statsd_address = "x"\n  statsd_adress = "x"\n}\nacl { enabled = false }
@@ -297,7 +319,7 @@ ports { serf = 1 }`,
       "option audit is not supported by this version and is ignored (a.hcl:9)",
       "unknown option serverr is ignored (a.hcl:10)",
       "option server.raft_multiplier is not needed and is ignored: the log is kept by NATS, there is no Raft in the servers (a.hcl:11)",
-      "option ports.serf is not needed and is ignored: servers find each other over NATS and gRPC, there is no gossip (a.hcl:12)",
+      "option ports.serf is ignored: it applies to a server with bootstrap_expect above 1 and no nats block",
       "join address old:4648 names Nomad's gossip port; servers here are joined at their rpc port (4647)",
     ]);
   });

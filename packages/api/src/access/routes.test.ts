@@ -54,6 +54,7 @@ const MANAGEMENT = [
   "DELETE /v1/acl/token/{id}",
   "DELETE /v1/evaluations",
   "DELETE /v1/namespace/{id}",
+  "DELETE /v1/operator/raft/peer",
   "GET /v1/acl/auth-method/{id}",
   "GET /v1/acl/binding-rule/{id}",
   "GET /v1/acl/binding-rules",

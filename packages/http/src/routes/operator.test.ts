@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { LogReplica, LogResponse, SchedulerConfiguration, SchedulerConfigurationResponse } from "@steppe/proto";
+import { SchedulerConfiguration, SchedulerConfigurationResponse } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
 import { createWorld, META, META_HEADERS } from "../testing/world.ts";
 
@@ -90,17 +90,6 @@ describe("what official clients look at", () => {
     const reply = await app.inject("/v1/operator/snapshot");
     expect(reply.body).toBe("stateof a region");
     expect(reply.headers.digest).toBe(`sha-256=${createHash("sha256").update(reply.body).digest("base64")}`);
-  });
-
-  it("a peer of the log that there is not: told so", async () => {
-    const Replicas = [LogReplica.create({ Name: "n1" })];
-    const log = async () => LogResponse.create({ Replicas });
-    const { app } = createWorld({ answers: { operator: { log } } });
-    const remove = async (query: string) =>
-      (await app.inject({ method: "DELETE", url: `/v1/operator/raft/peer?${query}` })).body;
-    expect(await remove("id=nope")).toBe('id "nope" was not found in the Raft configuration');
-    expect(await remove("address=nope")).toBe('address "nope" was not found in the Raft configuration');
-    expect(await remove("id=n1")).toContain("nats server raft peer-remove");
   });
 
   it("a scaling of no job: 400", async () => {

@@ -220,9 +220,9 @@ class SqliteLog implements EmbeddedLog {
 
   async *pieces(from: number, to: number): AsyncGenerator<Uint8Array> {
     // Copies of this region ask for each few new records, and shared memory of megabytes is slow to get and to free.
-    const recent = to - from < FEW_RECORDS ? this.#recent.from(from) : undefined;
-    if (recent !== undefined && to - from < recent.length) {
-      for (const record of recent.slice(0, to - from + 1)) yield encodeRecord(record);
+    const recent = to - from < FEW_RECORDS ? this.#recent.from(from)?.slice(0, to - from + 1) : undefined;
+    if (recent?.at(-1)?.index === to && recent.reduce((sum, it) => sum + it.payload.length, 0) <= READ_MAX) {
+      yield Buffer.concat(recent.map(encodeRecord));
       return;
     }
     const into = new Uint8Array(new SharedArrayBuffer(RECORD_HEAD_BYTES + Math.max(this.payloadMax, READ_MAX)));

@@ -39,11 +39,12 @@ async function world() {
   const clock = createStepClock();
   const journal = new HandJournal();
   let deliver: (records: readonly LogRecord[]) => void | Promise<void> = () => undefined;
-  const real: Pick<RegionLog, "identity" | "span" | "markAt" | "onBreak" | "tail"> = {
+  const real: Pick<RegionLog, "identity" | "span" | "markAt" | "onBreak" | "tail" | "silenceMs"> = {
     identity: IDENTITY,
     span: async () => ({ first: 1, last: 0 }),
     markAt: async () => undefined,
     onBreak: () => () => undefined,
+    silenceMs: () => 0,
     tail: (_after, take, signal) =>
       new Promise((resolve, reject) => {
         deliver = (records) => Promise.resolve(take(records)).catch(reject);
