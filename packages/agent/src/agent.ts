@@ -59,6 +59,9 @@ export interface Agent {
   close(): Promise<void>;
 }
 
+/** How long a server that stops waits for the log under its new leader. */
+const HAND_OVER_MS = 2000;
+
 /** Of loggers that can be told so. */
 function setLevel(logger: Logger, level: string): void {
   if ("level" in logger) (logger as { level: string }).level = level;
@@ -186,7 +189,8 @@ export async function startAgent(
 
   async function close(): Promise<void> {
     // First of all: another server is to lead while this one finishes what it was asked.
-    const handedOver = running.keeper?.handOver().then(() => replication?.nats?.handOver());
+    const write = () => running.keeper?.server?.opened.replica.proposer.barrier(AbortSignal.timeout(HAND_OVER_MS));
+    const handedOver = running.keeper?.handOver().then(() => replication?.nats?.handOver(write));
     await running.client?.stop();
     await taskApi.close();
     for (const listener of running.moreListeners) listener.close();

@@ -134,16 +134,22 @@ export class ManagedNats {
     await this.#inTurn(() => this.#applyRoutes());
   }
 
-  /** Has other nodes lead, so that stopping this one causes no election. Never rejects. */
-  async handOver(): Promise<void> {
+  /**
+   * Has other nodes lead, so that stopping this one causes no election. Never rejects. `write` appends to the log: once it
+   * has, the servers have compared the new leader's log with what this one holds, for which they would wait if it were gone.
+   */
+  async handOver(write: () => Promise<unknown> | undefined): Promise<void> {
     const { settings, logger } = this.#parts;
     if (this.#system === undefined) return;
     let connection: NatsConnection | undefined;
     try {
       connection = await this.#connect(USER, RESTART_MS);
-      // The log first: its new leader needs the cluster to have one.
+      // The log first: that comparison needs the cluster to have a leader.
       const leader = await stepDownFromLog(connection, settings.region);
-      if (leader !== undefined) logger.info({ leader }, "handed over the leadership of the log");
+      if (leader !== undefined) {
+        logger.info({ leader }, "handed over the leadership of the log");
+        await write();
+      }
       await stepDownFromCluster(this.#system);
     } catch (err) {
       logger.warn({ err }, "NATS's leadership was not handed over; the other nodes may have to hold an election");
