@@ -109,7 +109,8 @@ test("imports between packages, point one way", () => {
       [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
         // These are for all, and have no clock in them.
         .filter(
-          ([, , door]) => !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders"].includes(door ?? ""),
+          ([, , door]) =>
+            !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders", "/heap"].includes(door ?? ""),
         )
         .filter(([, target]) => target !== source.package && !MAY_SEE[source.package]?.includes(target ?? ""))
         .map(([, target]) => `${source.path} imports @steppe/${target}`),

@@ -1,7 +1,7 @@
 import { flushCompileCache } from "node:module";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { createClock } from "@steppe/runtime";
-import { holdHeap, letHeapGrow, shrinkHeapWhenIdle } from "@steppe/runtime/heap";
+import { letHeapGrow } from "@steppe/runtime/heap";
 import { type Agent, startAgent } from "./agent.ts";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";
@@ -16,7 +16,6 @@ export async function runAgent(
   { config, warnings, files }: LoadedConfig,
   read: () => Promise<LoadedConfig>,
 ): Promise<number> {
-  holdHeap();
   const logger = await createLogger(config.logLevel, config.logJson);
   for (const warning of warnings) logger.warn(warning);
   logger.info(
@@ -48,7 +47,7 @@ export async function runAgent(
   logger.info({ http: agent.http, rpc: agent.rpc, role, log, node: agent.client?.nodeId }, "agent started");
   // Node would write what it compiled when this process ends, and one that is killed writes nothing.
   flushCompileCache();
-  void caughtUp(agent).then(letHeapGrow).then(shrinkHeapWhenIdle);
+  void caughtUp(agent).finally(letHeapGrow);
   const end = await Promise.race([signalled, fatal.promise]);
   if (typeof end !== "string") logger.error({ err: end }, "this agent cannot go on");
   await agent.close();

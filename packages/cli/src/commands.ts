@@ -33,6 +33,10 @@ const jobSubmit = () => import("./commands/job/submit.ts");
 const jobChange = () => import("./commands/job/change.ts");
 const agentInfo = () => import("./commands/agent-info.ts");
 const nodeSettings = () => import("./commands/node-settings.ts");
+const agent = async () => {
+  (await import("@steppe/runtime/heap")).holdHeap();
+  return await import("./commands/agent.ts");
+};
 const operatorHealth = () => import("./commands/operator/health.ts");
 const operatorSettings = () => import("./commands/operator/settings.ts");
 const rootKeyring = () => import("./commands/operator/root-keyring.ts");
@@ -42,7 +46,7 @@ const region = () => import("./commands/region.ts");
 const jobVersions = () => import("./commands/job/versions.ts");
 
 export const COMMANDS: Readonly<Record<string, Entry>> = {
-  agent: lazy("Run a server, a node agent, or both", () => import("./commands/agent.ts"), "agent"),
+  agent: lazy("Run a server, a node agent, or both", agent, "agent"),
   "agent-info": lazy("Show an agent's statistics", agentInfo, "info"),
   check: lazy("Check an agent's health", agentInfo, "check"),
   "config validate": lazy("Check an agent's configuration", () => import("./commands/agent.ts"), "validate"),
