@@ -2,10 +2,12 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { call, eventually } from "../kit/api.ts";
+import { call, eventually, type Json } from "../kit/api.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
 import { runSteppe } from "../kit/steppe.ts";
 import { expectVariables, logged, put, SETTLED_MS, startAll, untilReplicas } from "./replicated.ts";
+
+const SLOW = { tags: ["slow"], timeout: 240_000 };
 
 const isRunning = (pid: number | undefined) => {
   try {
@@ -116,11 +118,71 @@ test("one server on its embedded log grows to three without losing a write", asy
   await expectVariables(first, written);
 });
 
-test("a nats-server that hangs is killed and started again", { tags: ["slow"] }, async () => {
+test("a nats-server that hangs is killed and started again", SLOW, async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);
   process.kill(three[0].natsPid as number, "SIGSTOP");
   await logged(three[0], "nats-server does not answer");
   await put(three[0], "again");
+});
+
+test("a crash while the embedded log moves to NATS loses nothing", SLOW, async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  const [first, ...added] = three;
+  first.configure("global", 1, []);
+  await first.start();
+  await put(first, "alone");
+  await first.stop();
+  first.configure("global", 3, three);
+  await first.start();
+  await Promise.all(added.map((it) => it.launch()));
+  await logged(first, "moving the embedded log");
+  await first.crash();
+  await first.start();
+  for (const machine of three) await expectVariables(machine, ["alone"]);
+});
+
+test(
+  "without a key, a machine is replaced after a reload, even when the others have forgotten its name",
+  SLOW,
+  async () => {
+    await using machines = new Machines();
+    const open = 'addresses { serf = "0.0.0.0" }';
+    const three = await machines.three("global", open);
+    const [one, other, dead] = three;
+    await startAll(three);
+    await put(one, "before");
+    await dead.crash();
+    await Promise.all([one.stop(), other.stop()]);
+    await startAll([one, other]);
+
+    const fresh = await machines.add("fresh");
+    const now = [one, other, fresh];
+    for (const machine of now) machine.configure("global", 3, now, open);
+    for (const machine of [one, other]) machine.process.signal("SIGHUP");
+    await fresh.start();
+    await eventually("the peer is removed", SETTLED_MS, async () => {
+      const { Servers } = (await call("GET", `${one.http}/v1/operator/raft/configuration`)).body;
+      const { ID } = Servers.find(({ Node }: Json) => !now.some(({ name }) => Node === `${name}.global`));
+      expect(ID).toMatch(/^\w{8}$/);
+      expect((await call("DELETE", `${one.http}/v1/operator/raft/peer?id=${ID}`)).status).toBe(200);
+    });
+    await untilReplicas(now);
+    await expectVariables(fresh, ["before"]);
+  },
+);
+
+test("two of three machines are lost with their disks, and the survivor's state goes on", SLOW, async () => {
+  await using machines = new Machines();
+  const three = await machines.three();
+  const [survivor, ...lost] = three;
+  await startAll(three);
+  await put(survivor, "before");
+  await Promise.all(lost.map((it) => it.crash()));
+  for (const { dataDir } of lost) rmSync(dataDir, { recursive: true });
+  await startAll(lost);
+  for (const machine of three) await expectVariables(machine, ["before"]);
+  await put(survivor, "after");
 });

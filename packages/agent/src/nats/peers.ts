@@ -15,6 +15,7 @@ import type { Sighting } from "./probe.ts";
 
 /** Servers announce themselves once a second. */
 const HEARD_MS = 3000;
+const FORMAT = 1;
 
 export interface PeersNeeds {
   readonly files: Files;
@@ -31,7 +32,7 @@ export class Peers {
   readonly #heard: Map<string, { readonly address: string; readonly atMs: number }> = new Map();
   /** By address, the certificate that was last seen there. */
   #routes: Map<string, string> = new Map();
-  #stored = "{}";
+  #stored: string = fileText(this.#routes);
 
   constructor(needs: PeersNeeds) {
     this.#needs = needs;
@@ -42,9 +43,12 @@ export class Peers {
     if ((await files.size(path)) === undefined) return;
     this.#stored = new TextDecoder().decode(await files.read(path));
     try {
-      this.#routes = new Map(Object.entries(JSON.parse(this.#stored) as Record<string, string>));
+      const { format, routes } = JSON.parse(this.#stored) as { format: number; routes: Record<string, string> };
+      if (format !== FORMAT) throw new Error(`it has format ${format}, and this version reads ${FORMAT}`);
+      this.#routes = new Map(Object.entries(routes));
     } catch (cause) {
-      throw new Error(`${path} is damaged: remove it, and this server finds the others by retry_join`, { cause });
+      const remedy = "Remove it, and this server finds the others by retry_join";
+      throw new Error(`cannot read ${path}: ${(cause as Error).message}. ${remedy}`, { cause });
     }
   }
 
@@ -89,12 +93,16 @@ export class Peers {
       else if (sighting.kind === "stranger") routes.delete(address);
     }
     this.#routes = routes;
-    const text = JSON.stringify(Object.fromEntries(routes));
+    const text = fileText(routes);
     const changed = text !== this.#stored;
     if (changed) await replaceFile(files, path, new TextEncoder().encode(text));
     this.#stored = text;
     return { seen, changed };
   }
+}
+
+function fileText(routes: ReadonlyMap<string, string>): string {
+  return JSON.stringify({ format: FORMAT, routes: Object.fromEntries(routes) });
 }
 
 /** A name that does not resolve stays as it is, and the probe says so. */
