@@ -76,7 +76,7 @@ test("a server with another key, or of another region, is named and stays outsid
   await logged(
     one,
     `1 of 3 servers (server.bootstrap_expect) are connected: ${other.gossip} answers but has not joined ` +
-      `(all servers need the same server.encrypt); ${foreign.gossip} is of region eu`,
+      `(names must differ, and all servers need the same server.encrypt); ${foreign.gossip} is of region eu`,
   );
 
   const file = join(one.dataDir, "server/nats/nats-server.conf");

@@ -182,6 +182,9 @@ test("two of three machines are lost with their disks, and the survivor's state 
   await put(survivor, "before");
   await Promise.all(lost.map((it) => it.crash()));
   for (const { dataDir } of lost) rmSync(dataDir, { recursive: true });
+  // The two empty nodes may outvote the survivor's.
+  const rebuild = () => runSteppe(["operator", "log", "rebuild", "-data-dir", survivor.dataDir]);
+  logged(survivor, "To rebuild from what").then(rebuild, () => undefined);
   await startAll(lost);
   for (const machine of three) await expectVariables(machine, ["before"]);
   await put(survivor, "after");

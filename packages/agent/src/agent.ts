@@ -131,7 +131,10 @@ export async function startAgent(
     const fresh = await read?.();
     if (identity !== undefined) await reloadTls(config, identity, logger);
     running.copies?.reload();
-    await replication?.nats?.reload(fresh?.managedNats?.join);
+    // Its failure, as over a bad certificate, must not keep the rest from counting.
+    await replication?.nats?.reload(fresh?.managedNats?.join).catch((err: unknown) => {
+      logger.error({ err }, "nats-server keeps its old configuration");
+    });
     if (fresh === undefined) return;
     for (const listener of listeners) listener(fresh.http);
     setLevel(log, fresh.logLevel);

@@ -38,8 +38,8 @@ export interface ReplicatedLog {
   ): Promise<void>;
 
   /**
-   * Index of the newest record at some moment after the call, as the log's leader says; undefined when that one may
-   * not know of all records, so that only an append can tell.
+   * Index of the newest record at some moment after the call, as the log's leader says, or of one that it is
+   * just committing. Undefined when that leader may not know of all records, so that only an append can tell.
    */
   lastIndex(signal?: AbortSignal): Promise<number | undefined>;
 

@@ -302,7 +302,8 @@ function missingText(
 ): string | undefined {
   if (live >= expected) return undefined;
   const reasons = [...seen].map(
-    ([address, it]) => `${address} ${it.kind === "peer" ? `answers but has not joined (${advice})` : it.why}`,
+    ([address, it]) =>
+      `${address} ${it.kind === "peer" ? `answers but has not joined (names must differ, and ${advice})` : it.why}`,
   );
   const why = reasons.join("; ") || "retry_join names no other";
   return `${live} of ${expected} servers (server.bootstrap_expect) are connected: ${why}`;

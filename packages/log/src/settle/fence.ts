@@ -82,6 +82,7 @@ export class Fence {
       { why: this.#why, ms: Math.round(clock.monotonicMs() - startedMs) },
       "the log holds what its servers do",
     );
+    this.#endWatch();
     this.#sound = new AbortController();
     this.#down.open();
     return this.#sound.signal;
