@@ -2,26 +2,23 @@
  * The nats-server that a server runs beside itself when it expects peers and has no `nats` block. Those of a region form
  * a cluster over the gossip port; each takes clients only on loopback, with a password that is new at each start.
  *
- * Owns: the process, which is started again when it ends or hangs; its configuration file; and the rounds in which
- * servers announce themselves and look for the others (`peers.ts`).
+ * Owns the rounds in which servers announce themselves and look for the others (`peers.ts`), and what an operator would ask
+ * of the cluster. The process is `supervisor.ts`'s.
  */
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
-import { once } from "node:events";
-import { createServer } from "node:net";
 import { join } from "node:path";
-import { replaceFile } from "@steppe/log";
 import { connectNats, type NatsConnection, removeNode, stepDownFromCluster, stepDownFromLog } from "@steppe/log/nats";
-import { type Clock, type Logger, pause, retry, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, pause, SteppeError } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
-import { type Endpoint, makePrivateFolder, type NatsConfig, serverFolder } from "@steppe/server";
+import { makePrivateFolder, type NatsConfig, serverFolder } from "@steppe/server";
 import { type AgentConfig, formatEndpoint, type ManagedNatsConfig } from "../config/index.ts";
-import { configFile, type NodeSettings, placeholderRoute, routeTo, SYSTEM_USER, USER } from "./config-file.ts";
+import { type NodeSettings, SYSTEM_USER, USER } from "./config-file.ts";
 import { type Credential, openCredential } from "./credential.ts";
-import { NatsProcess } from "./nats-process.ts";
 import { Peers } from "./peers.ts";
 import { probe, type Sighting } from "./probe.ts";
+import { Supervisor } from "./supervisor.ts";
 
 const ANNOUNCEMENTS = "steppe.peers";
 const ANNOUNCE_MS = 1000;
@@ -32,9 +29,8 @@ const SEARCH_MS = 500;
 const SURVEY_MS = 5000;
 /** Servers that start together find each other sooner. */
 const QUIET_MS = 5000;
-const RESTART_MS = 1000;
-/** The nats-server of an agent that was just killed stops within this time. */
-const PORT_WAIT_MS = 10_000;
+/** The node is on this machine: it answers at once, or not at all. */
+const CONNECT_MS = 1000;
 const REPLICAS_MAX = 5;
 
 export interface ManagedNatsNeeds {
@@ -95,25 +91,26 @@ export class ManagedNats {
   readonly #parts: Parts;
   readonly #closing: AbortController = new AbortController();
   #join: readonly string[];
-  #process: NatsProcess | undefined;
+  readonly #supervisor: Supervisor;
   #system: NatsConnection | undefined;
   #loops: Promise<unknown> | undefined;
-  /** Starts and reloads share the file, so they take turns. */
-  #turn: Promise<unknown> = Promise.resolve();
-  #reloads = 0;
-  /** Chosen by the first nats-server, and kept: clients connect to it again. */
-  #clientPort = -1;
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    this.#join = parts.managed.join;
+    const { managed, credential, peers } = parts;
+    this.#join = managed.join;
+    const prepare = async () => {
+      await credential.trust?.(peers.certificates);
+      return peers.addresses;
+    };
+    this.#supervisor = new Supervisor({ ...parts, expected: managed.expected, prepare });
   }
 
   /** In place of a `nats` block. */
   get config(): NatsConfig {
     const { settings, managed } = this.#parts;
     return {
-      servers: [`nats://127.0.0.1:${this.#clientPort}`],
+      servers: [`nats://127.0.0.1:${this.#supervisor.clientPort}`],
       replicas: Math.min(managed.expected, REPLICAS_MAX),
       auth: { kind: "password", user: USER, password: settings.clientPassword },
       tls: undefined,
@@ -121,17 +118,17 @@ export class ManagedNats {
   }
 
   async start(): Promise<void> {
-    await this.#spawn();
+    await this.#supervisor.start();
     const system = await this.#connect(SYSTEM_USER);
     this.#system = system;
     const { signal } = this.#closing;
-    this.#loops = Promise.all([this.#supervise(signal), this.#announce(system, signal), this.#search(signal)]);
+    this.#loops = Promise.all([this.#announce(system, signal), this.#search(signal)]);
   }
 
   /** Reads the certificates again, and takes another join list. */
   async reload(join: readonly string[] = this.#join): Promise<void> {
     this.#join = join;
-    await this.#inTurn(() => this.#applyRoutes());
+    await this.#supervisor.reload();
   }
 
   /**
@@ -143,7 +140,7 @@ export class ManagedNats {
     if (this.#system === undefined) return;
     let connection: NatsConnection | undefined;
     try {
-      connection = await this.#connect(USER, RESTART_MS);
+      connection = await this.#connect(USER, CONNECT_MS);
       // The log first: that comparison needs the cluster to have a leader.
       const leader = await stepDownFromLog(connection, settings.region);
       if (leader !== undefined) {
@@ -166,48 +163,8 @@ export class ManagedNats {
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#system?.close();
-    await this.#process?.stop();
+    await this.#supervisor.close();
     await this.#loops;
-    // A restart may have been under way.
-    await this.#process?.stop();
-  }
-
-  #spawn(): Promise<void> {
-    const { binary, settings, managed, clock, logger } = this.#parts;
-    return this.#inTurn(async () => {
-      // nats-server opens its store before its ports, so a second one would get at the files of the first.
-      await untilFree(settings.listen, clock, this.#closing.signal);
-      const placeholders = Array.from({ length: managed.expected }, () => this.#placeholder());
-      this.#process = new NatsProcess(binary, await this.#write(placeholders), logger);
-      this.#clientPort = await this.#process.ready;
-      await this.#applyRoutes();
-      logger.info({ natsPid: this.#process.pid, gossip: formatEndpoint(settings.listen) }, "nats-server started");
-    });
-  }
-
-  async #applyRoutes(): Promise<void> {
-    const { peers, credential } = this.#parts;
-    await this.#write([this.#placeholder(), ...peers.addresses.map((address) => routeTo(address, credential.route))]);
-    await this.#process?.reload();
-  }
-
-  #placeholder(): string {
-    return placeholderRoute(this.#reloads++, this.#parts.credential.route);
-  }
-
-  /** Resolves with the file's path. */
-  async #write(routes: readonly string[]): Promise<string> {
-    const { settings, credential, peers } = this.#parts;
-    const path = join(settings.storeDir, "nats-server.conf");
-    await credential.trust?.(peers.certificates);
-    await replaceFile(createFiles(), path, Buffer.from(configFile(settings, this.#clientPort, routes)));
-    return path;
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   #connect(user: string, connectTimeoutMs?: number): Promise<NatsConnection> {
@@ -219,25 +176,6 @@ export class ManagedNats {
       logger,
       ...(connectTimeoutMs && { connectTimeoutMs }),
     });
-  }
-
-  async #supervise(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts;
-    const again = async () => {
-      await this.#process?.stop();
-      await this.#spawn();
-    };
-    for (;;) {
-      const startedMs = clock.monotonicMs();
-      const how = await this.#process?.ended;
-      if (signal.aborted) return;
-      logger.error({ how }, "nats-server ended; starting it again");
-      await pause(clock, Math.max(0, startedMs + RESTART_MS - clock.monotonicMs()), signal);
-      await retry(clock, signal, again, (err) => {
-        logger.error({ err }, "nats-server cannot start; trying again");
-        return RESTART_MS;
-      });
-    }
   }
 
   async #announce(system: NatsConnection, signal: AbortSignal): Promise<void> {
@@ -253,16 +191,10 @@ export class ManagedNats {
       },
     });
     while (!signal.aborted) {
-      if (
-        ++unechoed > UNECHOED_MAX &&
-        (await this.#process?.ready.then(
-          () => true,
-          () => false,
-        ))
-      ) {
+      unechoed = this.#supervisor.isReady ? unechoed + 1 : 0;
+      if (unechoed > UNECHOED_MAX) {
         logger.error({}, "nats-server does not answer; killing it");
-        this.#process?.kill();
-        unechoed = 0;
+        this.#supervisor.kill();
       }
       if (!system.isClosed()) system.publish(ANNOUNCEMENTS, JSON.stringify(self));
       await pause(clock, ANNOUNCE_MS, signal);
@@ -316,22 +248,4 @@ async function findBinary({ logger, signal }: ManagedNatsNeeds): Promise<string>
   const tooOld = natsClusterWarning(found);
   if (tooOld !== undefined) throw new Error(`${needed}. ${tooOld}`);
   return found.path;
-}
-
-async function untilFree(endpoint: Endpoint, clock: Clock, signal: AbortSignal): Promise<void> {
-  const deadlineMs = clock.monotonicMs() + PORT_WAIT_MS;
-  for (;;) {
-    try {
-      const listener = createServer((socket) => socket.destroy());
-      await once(listener.listen(endpoint.port, endpoint.host), "listening");
-      await once(listener.close(), "close");
-      return;
-    } catch (cause) {
-      const { code } = cause as NodeJS.ErrnoException;
-      if (code !== "EADDRINUSE" || clock.monotonicMs() > deadlineMs) {
-        throw new Error(`cannot listen on ${formatEndpoint(endpoint)} (ports.serf): ${code}`, { cause });
-      }
-      await clock.after(50, signal);
-    }
-  }
 }

@@ -1,0 +1,150 @@
+// Keeps one nats-server running, on a configuration file that it writes for it.
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { replaceFile } from "@steppe/log";
+import { type Clock, type Logger, pause, retry } from "@steppe/model";
+import { createFiles } from "@steppe/runtime";
+import { formatEndpoint } from "../config/index.ts";
+import { configFile, type NodeSettings, placeholderRoute, routeTo } from "./config-file.ts";
+import { NatsProcess } from "./nats-process.ts";
+
+const RESTART_MS = 1000;
+/** The nats-server of an agent that was just killed stops within this time. */
+const PORT_WAIT_MS = 10_000;
+const PORT_LOOK_MS = 50;
+
+export interface SupervisorNeeds {
+  readonly binary: string;
+  readonly settings: NodeSettings;
+  /** The size of the cluster, should it be new. */
+  readonly expected: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called before each start and reload. Resolves with the other nodes' addresses, once the files that it reads are ready. */
+  prepare(): Promise<readonly string[]>;
+}
+
+export class Supervisor {
+  readonly #needs: SupervisorNeeds;
+  readonly #closing: AbortController = new AbortController();
+  #process: NatsProcess | undefined;
+  #supervising: Promise<void> | undefined;
+  /** Starts and reloads share the file, so they take turns. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #placeholders = 0;
+  #clientPort = -1;
+  #isReady = false;
+
+  constructor(needs: SupervisorNeeds) {
+    this.#needs = needs;
+  }
+
+  /** Chosen by the first nats-server, and kept: clients connect to it again. */
+  get clientPort(): number {
+    return this.#clientPort;
+  }
+
+  /** False while it starts, which may take long with a large store. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  async start(): Promise<void> {
+    await this.#spawn();
+    this.#supervising = this.#supervise(this.#closing.signal);
+  }
+
+  reload(): Promise<void> {
+    return this.#inTurn(() => this.#applyRoutes());
+  }
+
+  /** It is then started again. */
+  kill(): void {
+    this.#process?.kill();
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#process?.stop();
+    await this.#supervising;
+    // A restart may have been under way.
+    await this.#process?.stop();
+  }
+
+  async #supervise(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#needs;
+    const again = async () => {
+      await this.#process?.stop();
+      await this.#spawn();
+    };
+    while (!signal.aborted) {
+      const startedMs = clock.monotonicMs();
+      const how = await this.#process?.ended;
+      this.#isReady = false;
+      if (signal.aborted) return;
+      logger.error({ how }, "nats-server ended; starting it again");
+      await pause(clock, Math.max(0, startedMs + RESTART_MS - clock.monotonicMs()), signal);
+      await retry(clock, signal, again, (err) => {
+        logger.error({ err }, "nats-server cannot start; trying again");
+        return RESTART_MS;
+      });
+    }
+  }
+
+  #spawn(): Promise<void> {
+    const { binary, settings, expected, logger, prepare } = this.#needs;
+    return this.#inTurn(async () => {
+      await this.#untilPortIsFree();
+      await prepare();
+      this.#process = new NatsProcess(binary, await this.#write(expected, []), logger);
+      this.#clientPort = await this.#process.ready;
+      await this.#applyRoutes();
+      this.#isReady = true;
+      logger.info({ natsPid: this.#process.pid, gossip: formatEndpoint(settings.listen) }, "nats-server started");
+    });
+  }
+
+  async #applyRoutes(): Promise<void> {
+    await this.#write(1, await this.#needs.prepare());
+    await this.#process?.reload();
+  }
+
+  /** Resolves with the file's path. */
+  async #write(placeholders: number, addresses: readonly string[]): Promise<string> {
+    const { settings } = this.#needs;
+    const routes = [
+      ...Array.from({ length: placeholders }, () => placeholderRoute(this.#placeholders++, settings.credential)),
+      ...addresses.map((address) => routeTo(address, settings.credential)),
+    ];
+    const path = join(settings.storeDir, "nats-server.conf");
+    await replaceFile(createFiles(), path, Buffer.from(configFile(settings, this.#clientPort, routes)));
+    return path;
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => undefined);
+    return done;
+  }
+
+  /** nats-server opens its store before its ports, so a second one would get at the files of the first. */
+  async #untilPortIsFree(): Promise<void> {
+    const { settings, clock } = this.#needs;
+    const deadlineMs = clock.monotonicMs() + PORT_WAIT_MS;
+    for (;;) {
+      try {
+        const listener = createServer((socket) => socket.destroy());
+        await once(listener.listen(settings.listen.port, settings.listen.host), "listening");
+        await once(listener.close(), "close");
+        return;
+      } catch (cause) {
+        const { code } = cause as NodeJS.ErrnoException;
+        if (code !== "EADDRINUSE" || clock.monotonicMs() > deadlineMs) {
+          throw new Error(`cannot listen on ${formatEndpoint(settings.listen)} (ports.serf): ${code}`, { cause });
+        }
+        await clock.after(PORT_LOOK_MS, this.#closing.signal);
+      }
+    }
+  }
+}
