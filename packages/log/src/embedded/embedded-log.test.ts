@@ -75,6 +75,7 @@ describe("embedded log", () => {
     expect(all.map(({ index }) => index)).toEqual(range(5, 30));
     expect(all.map(numberOf)).toEqual(range(5, 30));
     expect([seen.size, count]).toEqual([1, 6]);
+    for await (const piece of log.pieces(40, 40)) expect(seen).toContain(piece.buffer);
     await log.truncate(10);
     await expect(log.pieces(10, 30).next()).rejects.toBeInstanceOf(LogGapError);
   });

@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "@steppe/model";
 import { linkOrCopy } from "../durable-files.ts";
-import { encodeRecord, RECORD_HEAD_BYTES } from "../journal/segment.ts";
+import { RECORD_HEAD_BYTES } from "../journal/segment.ts";
 import {
   AppendError,
   LogGapError,
@@ -45,7 +45,6 @@ const SNAPSHOT_CHUNK = 1024 * 1024;
 const FILE_READ = 1024 * 1024;
 /** What one read for a tail that is behind brings at most, bytes. */
 const READ_MAX = 1024 * 1024;
-const FEW_RECORDS = 64;
 /** Newest records kept in memory for the tails, bytes. */
 const RECENT_MAX = 8 * 1024 * 1024;
 
@@ -125,6 +124,8 @@ class SqliteLog implements EmbeddedLog {
   readonly #logger: Logger;
   /** What some tail has still to read, the oldest beyond the limit excepted. */
   readonly #recent = new RecentRecords(RECENT_MAX);
+  /** For `pieces`, which copies of this region call for every few records: V8 frees shared memory only much later. */
+  readonly #spareBuffers: Uint8Array<SharedArrayBuffer>[] = [];
   /** Each with the index that it reads next. */
   readonly #tails: Set<{ next: number }> = new Set();
   readonly #grown = createSignalGate();
@@ -219,19 +220,18 @@ class SqliteLog implements EmbeddedLog {
   }
 
   async *pieces(from: number, to: number): AsyncGenerator<Uint8Array> {
-    // Copies of this region ask for each few new records, and shared memory of megabytes is slow to get and to free.
-    const recent = to - from < FEW_RECORDS ? this.#recent.from(from)?.slice(0, to - from + 1) : undefined;
-    if (recent?.at(-1)?.index === to && recent.reduce((sum, it) => sum + it.payload.length, 0) <= READ_MAX) {
-      yield Buffer.concat(recent.map(encodeRecord));
-      return;
-    }
-    const into = new Uint8Array(new SharedArrayBuffer(RECORD_HEAD_BYTES + Math.max(this.payloadMax, READ_MAX)));
-    for (let next = from; next <= to; ) {
-      this.#assertKept(next);
-      const { records, bytes } = await this.#call({ name: "copy", from: next, to, into });
-      if (records === 0) throw new RangeError(`the log ends before record ${next}`);
-      yield into.subarray(0, bytes);
-      next += records;
+    const bytesMax = RECORD_HEAD_BYTES + Math.max(this.payloadMax, READ_MAX);
+    const into = this.#spareBuffers.pop() ?? new Uint8Array(new SharedArrayBuffer(bytesMax));
+    try {
+      for (let next = from; next <= to; ) {
+        this.#assertKept(next);
+        const { records, bytes } = await this.#call({ name: "copy", from: next, to, into });
+        if (records === 0) throw new RangeError(`the log ends before record ${next}`);
+        yield into.subarray(0, bytes);
+        next += records;
+      }
+    } finally {
+      this.#spareBuffers.push(into);
     }
   }
 

@@ -238,7 +238,9 @@ export class Journal {
     const segment = this.#segments.find(({ first, last }) => first <= from && from <= last);
     const place = segment?.places.before(from);
     if (segment === undefined || place === undefined) return [];
-    for (let length = READ_BYTES; ; length *= 4) {
+    // Copies of this region ask for every few records, and a buffer costs its size whatever is read into it.
+    const left = segment === this.#segments.at(-1) ? this.#durable - place.offset : READ_BYTES;
+    for (let length = Math.min(READ_BYTES, left); ; length *= 4) {
       const bytes = await this.#options.files.read(segment.path, place.offset, length);
       const records = readRecords(bytes, place.index).filter(({ index }) => index >= from && index <= segment.last);
       if (records.length > 0) return records;
