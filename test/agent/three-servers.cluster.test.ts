@@ -55,30 +55,32 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await expectVariables(fresh, ["before", "once", "without", "after"]);
 });
 
-test("nats-server is started again, hands over before a stop, and ends with its agent", async () => {
+test("nats-server hands over before a stop, is started again, and ends with its agent", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);
   const leader = await untilReplicas(three);
   const [one, other] = three.filter((it) => it !== leader) as [Machine, Machine];
 
-  const killed = one.natsPid as number;
-  process.kill(killed, "SIGKILL");
-  await one.process.line(({ msg, natsPid }) => msg === "nats-server started" && natsPid !== killed, SETTLED_MS);
-  await put(one, "supervised");
-  await untilReplicas(three);
-
   await leader.stop();
   expect(isRunning(leader.natsPid)).toBe(false);
   const handedOver = leader.process.lines.find(({ msg }) => msg === "handed over the leadership of the log");
-  expect([`${one.name}.global`, `${other.name}.global`]).toContain(handedOver?.leader);
+  expect([`${one.name}.global`, `${other.name}.global`], JSON.stringify(leader.process.lines.slice(-8))).toContain(
+    handedOver?.leader,
+  );
   await put(other, "handed-over");
 
   // The same name on an empty disk needs no command.
   rmSync(leader.dataDir, { recursive: true });
   await leader.start();
   await untilReplicas(three);
-  await expectVariables(leader, ["supervised", "handed-over"]);
+  await expectVariables(leader, ["handed-over"]);
+
+  // Last, since this may begin an election of NATS's own, during which no leadership can be handed over.
+  const killed = one.natsPid as number;
+  process.kill(killed, "SIGKILL");
+  await one.process.line(({ msg, natsPid }) => msg === "nats-server started" && natsPid !== killed, SETTLED_MS);
+  await put(one, "supervised");
 
   await other.process.kill();
   await expect.poll(() => isRunning(other.natsPid)).toBe(false);

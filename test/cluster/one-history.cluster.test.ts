@@ -24,20 +24,24 @@ async function start(name: string, server: object, more: object = {}) {
   return { ...agent, get, rpc: `127.0.0.1:${(await get("/v1/agent/self")).member.Port}` };
 }
 
-async function expectRefusal(file: string, remedy: string): Promise<void> {
-  const process = await startSteppe(["agent", "-config", file]);
+async function expectRefusal(file: string, remedy: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
+  const process = await startSteppe(["agent", "-config", file], env);
   onTestFinished(() => process.kill());
   await process.ended;
   expect(JSON.stringify(process.lines)).toContain(remedy);
   expect(process.child.exitCode).toBe(1);
 }
 
-test("bootstrap_expect without NATS: a new server refuses each time, and one with data warns", async () => {
+test("bootstrap_expect without a nats-server to run: a new server refuses each time, and one with data serves", async () => {
   const file = await configure("lone", { bootstrap_expect: 3 });
-  for (let n = 0; n < 2; n++) await expectRefusal(file, "set bootstrap_expect = 1");
+  const without = { NATS_SERVER: "" };
+  for (let n = 0; n < 2; n++) await expectRefusal(file, "needs nats-server, or a nats block", without);
   await (await start("lone", { bootstrap_expect: 1 })).process.stop();
-  const { process } = await start("lone", { bootstrap_expect: 3 });
-  expect(JSON.stringify(process.lines)).toContain("starts alone because it already has data");
+  const process = await startSteppe(["agent", "-config", await configure("lone", { bootstrap_expect: 3 })], without);
+  onTestFinished(() => process.kill());
+  for (const text of ["agent started", "this server stays alone on its embedded log"]) {
+    await process.line(({ msg }) => msg === text, 60_000);
+  }
 }, 120_000);
 
 test.each(["journal", "log"])(
