@@ -353,7 +353,8 @@ describe("JetStream log under faults (3 servers)", () => {
       last = (await other.request(regionNames("eu").logSubject, payload(n))).json<{ seq: number }>().seq;
       expect(await log.lastIndex()).toBe(last);
     }
-    expect(asked.getReceived()).toBeLessThan(25);
+    // Before nats-server 2.12 the state is the cheapest thing to ask for.
+    expect(asked.getReceived() < 25).toBe(!/^2\.(\d|10|11)\./.test(other.info?.version ?? ""));
     expect(await endOf(log)).toBe(last);
   });
 
