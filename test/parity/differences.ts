@@ -262,7 +262,8 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`/v1/operator/raft/*`",
-      steppe: "`configuration` lists the log's NATS nodes, for `operator` readers; `peer` is refused",
+      steppe:
+        "`configuration` lists the log's NATS nodes, for `operator` readers; `peer` removes only a dead server, and not from an outside NATS",
       nomad: "the servers",
       reason: "NATS replicates the log.",
       evidence: [],
