@@ -42,10 +42,10 @@ test("a service only in eu fails `crash eu`, on a cluster that is started and re
 });
 
 test.each([
-  [["-fault", "crash", "eu"], "needs quotes"],
-  [["-fault", "crash mars"], "no region mars"],
+  [["-fault", "crash", "eu"], "must be quoted"],
+  [["-fault", "crash mars"], "unknown region mars"],
   [["-seed", "1", "-duration", "5"], "-duration must be a duration"],
-  [[...SHOP, "-var", "region=eu"], "no variable region: there are regions"],
+  [[...SHOP, "-var", "region=eu"], "unknown variable region: expected one of regions"],
 ])("%j is refused before anything is created", async (args, message) => {
   const cwd = newFolder();
   expectExit(await chaos(cwd, ...args), 1, message);
@@ -70,7 +70,7 @@ describe("on a running cluster with access control", () => {
   });
 
   test("flags for a new cluster are refused", async () => {
-    expectExit(await chaos(cwd, ...CRASH_EU, "-servers", "3"), 1, "-servers cannot change the cluster");
+    expectExit(await chaos(cwd, ...CRASH_EU, "-servers", "3"), 1, "-servers cannot be applied to the cluster");
   });
 
   test("Ctrl-C undoes the faults and leaves a report", async () => {
@@ -91,7 +91,7 @@ describe("on a running cluster with access control", () => {
 
   test("once it is stopped, it is refused and not erased", SLOW, async () => {
     await steppeIn(cwd, ["cluster", "down", "-keep"]);
-    expectExit(await chaos(cwd, ...CRASH_EU), 1, "holds a stopped cluster");
+    expectExit(await chaos(cwd, ...CRASH_EU), 1, "contains a stopped cluster");
     expect(existsSync(join(cwd, "cluster/us/server-1"))).toBe(true);
   });
 });

@@ -36,14 +36,14 @@ async function serversOfUs(): Promise<{ leader: string; follower: string }> {
 test("a leader that is cut off is replaced, and only its own requests fail", async () => {
   const { leader, follower } = await serversOfUs();
   const cut = await perform(`cut ${leader}`);
-  expect(cut.lines).toContain(`${follower} leads us now, before it was ${leader}.`);
-  expect(cut.lines).toContain(`No write went through ${leader}.`);
-  expect(cut.text).toContain(`Requests for eu from ${leader} `);
+  expect(cut.lines).toContain(`The leader of us is now ${follower} (was ${leader}).`);
+  expect(cut.lines).toContain(`No write was acknowledged by ${leader}.`);
+  expect(cut.text).toContain(`eu is unreachable from ${leader}:`);
   expect(cut.unreachable).toEqual([]);
 
   const { text } = await perform("heal");
-  expect(text).toMatch(/every region knows the others.*Lost: nothing.*All 3 running allocations ran on.$/s);
-  expect(text).not.toMatch(/leads eu|Requests for|No write|Unchecked/);
+  expect(text).toMatch(/All regions can reach each other.*Lost: none.*All 3 allocations kept running.$/s);
+  expect(text).not.toMatch(/leader of eu|is unreachable|No write|Unchecked/);
 });
 
 test("a paused server is no outage of its region", async () => {
@@ -68,36 +68,38 @@ test("a short pause of the only server is an outage", async () => {
     await cluster.resume("eu/server-1");
   });
   expect(effects[1]?.longestPauseMs).toBeGreaterThan(0);
-  expect(lines.join()).toContain("eu could not be written to for");
-  expect(lines.join()).not.toContain("eu took writes all the time.");
+  expect(lines.join()).toContain("eu was unavailable for writes for");
+  expect(lines.join()).not.toContain("eu accepted writes throughout.");
 });
 
 test.each([
   ["freeze eu/client-1", "are frozen."],
-  ["resume eu/client-1", "run again."],
-  ["kill eu/client-1", "ran on without their agent; `crash` and `freeze` take tasks along."],
-  ["crash eu/client-1", "ended."],
+  ["resume eu/client-1", "resumed."],
+  ["kill eu/client-1", "kept running without their node agent. Use `crash` or `freeze` to affect tasks too."],
+  ["crash eu/client-1", "stopped."],
 ])("%s: the tasks %s", async (command, fate) => {
   const { lines } = await perform(command);
   expect(lines.filter((line) => line.startsWith("The tasks"))).toEqual([`The tasks of 3 allocations in eu ${fate}`]);
-  expect(lines.includes("All 3 running allocations ran on.")).toBe(command.startsWith("kill"));
+  expect(lines.includes("All 3 allocations kept running.")).toBe(command.startsWith("kill"));
 });
 
 test("crash, wipe and restart of a region: its writes are unchecked, then lost", async () => {
   const crashed = await perform("crash eu");
-  expect(crashed.text).toMatch(/eu takes no writes.*Requests for eu from us are refused.*Unchecked: /s);
+  expect(crashed.text).toMatch(
+    /eu is not accepting writes.*eu is unreachable from us: No path to region.*Unchecked: /s,
+  );
   expect(crashed.text).not.toContain("Lost:");
   expect(crashed.effects[1]?.lost).toBeUndefined();
   expect(crashed.effects[1]?.longestPauseMs).toBeGreaterThan(0);
   await perform("wipe eu");
   const restarted = await perform("restart eu");
-  expect(restarted.text).toMatch(/eu takes writes again.*Lost: \d+ of .*job "web"/s);
+  expect(restarted.text).toMatch(/eu accepted writes again.*Lost: \d+ of .*job "web"/s);
   expect(restarted.effects.map(({ lost }) => lost)).toEqual([0, crashed.ledger.unchecked]);
 });
 
 test("heal claims no recovery of a region without NATS", async () => {
   await cluster.kill("eu/nats-1");
   const { lines, text } = await perform("heal");
-  expect(lines[0]).toBe("All links are whole.");
-  expect(text).toContain("eu takes no writes");
+  expect(lines[0]).toBe("Removed all network and API faults.");
+  expect(text).toContain("eu is not accepting writes");
 });

@@ -95,7 +95,7 @@ test("a write is confirmed, unchecked after a crash, and lost after a wipe; a qu
   );
   await register(us, "late", "?region=eu&queue=10m");
   expect(await check()).toMatchObject({ acknowledged: 2, unchecked: 2 });
-  await expect(cluster.ledger.assertIntact()).rejects.toThrow("eu cannot be asked");
+  await expect(cluster.ledger.assertIntact()).rejects.toThrow("eu is unavailable, so");
   await cluster.wipe("eu");
   await restart("eu");
   await register(eu, "shop");

@@ -50,9 +50,9 @@ test("a suspended cluster is kept from new ones, and restored at the HTTP addres
   const folder = join(logFolder, "cluster");
   await using first = await Cluster.start({ ...SMALL, clients: 0, folder, logFolder });
   await first.suspend();
-  await expect(Cluster.start({ ...SMALL, folder })).rejects.toThrow("holds a suspended cluster");
-  await expect(ContainerCluster.start({ ...SMALL, folder })).rejects.toThrow("holds a suspended cluster");
-  await expect(startHolder(folder, [])).rejects.toThrow("holds a suspended cluster");
+  await expect(Cluster.start({ ...SMALL, folder })).rejects.toThrow("contains a suspended cluster");
+  await expect(ContainerCluster.start({ ...SMALL, folder })).rejects.toThrow("contains a suspended cluster");
+  await expect(startHolder(folder, [])).rejects.toThrow("contains a suspended cluster");
 
   const port = Number(new URL(first.part("us/server-1").http).port);
   const state = JSON.parse(JSON.stringify(first.state(), (key, value) => (key === "httpPort" ? undefined : value)));

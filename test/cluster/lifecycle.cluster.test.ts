@@ -109,7 +109,7 @@ test("a cluster survives its holder, and is resumed with its addresses, token an
     code: 1,
     stderr: expect.stringContaining("-clients is 1, not 2"),
   });
-  await expect(Cluster.start({ folder })).rejects.toThrow("holds a stopped cluster");
+  await expect(Cluster.start({ folder })).rejects.toThrow("contains a stopped cluster");
 
   const resumed = await steppe("up");
   expect(resumed).toMatchObject({ code: 0, stdout: expect.stringContaining(first.token) });
@@ -170,7 +170,7 @@ test("down removes everything without a holder or a usable state file", SLOW, as
   const holder = await until("there is a holder", () => readState(folder)?.holder);
   writeFileSync(join(folder, "state.json"), "{");
   process.kill(holder.pid, "SIGKILL");
-  expect(await steppe("up")).toMatchObject({ code: 1, stderr: expect.stringContaining("is damaged") });
+  expect(await steppe("up")).toMatchObject({ code: 1, stderr: expect.stringContaining("is corrupt") });
   expect(await steppe("down")).toMatchObject({ code: 0 });
   expect([processes.filter(isRunning), existsSync(folder)]).toEqual([[], false]);
 });

@@ -79,10 +79,10 @@ test("a crash is reported, and taken over (3 regions of 3 servers)", { tags: ["s
   const { lines } = await new Controls(cluster).perform({ kind: "crash", target: "eu" });
   await untilLive(cluster, [3, 0, 3]);
 
-  expect(lines).toContain("The tasks of 2 allocations in eu ended.");
-  expect(lines).toContain('Job "web" asks for failover, so instances may move after this report.');
+  expect(lines).toContain("The tasks of 2 allocations in eu stopped.");
+  expect(lines).toContain('Job "web" has failover enabled, so allocations may move after this report.');
   expect(await tasksOutsideEu(cluster)).toEqual(expect.arrayContaining(original));
-  await expect(cluster.apply("drain eu")).rejects.toThrow("cannot drain eu: none of its servers can take a write");
+  await expect(cluster.apply("drain eu")).rejects.toThrow("cannot drain eu: none of its servers can accept writes");
 });
 
 test("the example of failover, failback and a drain passes", { tags: ["slow"], timeout: 240_000 }, async () => {

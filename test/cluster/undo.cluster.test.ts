@@ -15,13 +15,13 @@ const kinds = () => cluster.faults.map(({ operation }) => operation.kind);
 const ask = async (path: string) => (await cluster.region("us").request("GET", path)).status;
 
 test.each([
-  ["crash us/server-7", "no us/server-7: there are"],
-  ["cut us -from mars", "no region mars"],
+  ["crash us/server-7", "unknown part us/server-7: expected one of"],
+  ["cut us -from mars", "unknown region mars"],
   ["wipe us", "us/nats-1 is running"],
   ["resume us", "cannot resume us: it must be paused or frozen"],
-  ["clock us -offset 1h", "clock needs containers"],
+  ["clock us -offset 1h", "clock requires containers"],
   ["api-refuse us/nats-1", "only to a server or client"],
-  ["undo 99", "fault 99 is not in effect"],
+  ["undo 99", "fault 99 is not active"],
 ])("%s is refused, and nothing happens", async (line, message) => {
   await expect(cluster.apply(line)).rejects.toThrow(message);
 
@@ -87,7 +87,7 @@ test("a chaos run names the API faults that hit no request, and starts NATS befo
   });
 
   expect([error, states(), kinds()]).toEqual([undefined, ["running", "running"], []]);
-  expect(notes.flatMap((it) => /"(.*)" at .* hit no request/.exec(it)?.[1] ?? [])).toEqual([
+  expect(notes.flatMap((it) => /"(.*)" at .* matched no request/.exec(it)?.[1] ?? [])).toEqual([
     "api-reset eu",
     "api-refuse eu",
   ]);

@@ -59,7 +59,9 @@ test("a start that is cancelled while containers are created leaves nothing", as
 
 test("a part that cannot start fails the start with its own words", async () => {
   const config = () => ({ server: { heartbeat_grace: "soon" } });
-  await expect(ContainerCluster.start({ ...SMALLEST, config })).rejects.toThrow(/us\/server-1 ended.*heartbeat_grace/s);
+  await expect(ContainerCluster.start({ ...SMALLEST, config })).rejects.toThrow(
+    /us\/server-1 exited during startup.*heartbeat_grace/s,
+  );
 });
 
 test("a volume that somebody else uses is reported, and removed by a later down", async () => {

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Machine, README_INSTALL } from "./machine.ts";
 
-const DEMO_END = "Work is back: 2 in us, 2 in eu, 2 in ap.";
+const DEMO_END = "Allocations failed back: 2 in us, 2 in eu, 2 in ap.";
 const TOOLS = [
   { npm: 10, node: 20 },
   { npm: 11, node: 22 },

@@ -1,7 +1,9 @@
 import { createServer } from "node:net";
 
 export function portInUse(port: number): Error {
-  return new Error(`port ${port} is in use: end what listens there, or give a new cluster other ports with -http-port`);
+  return new Error(
+    `port ${port} is in use: stop the program that listens on it, or start a new cluster on other ports with -http-port`,
+  );
 }
 
 /** Rejects, with what to do, when that port of loopback cannot be listened on. */

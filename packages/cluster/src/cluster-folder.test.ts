@@ -102,7 +102,7 @@ test("folders of a release without manifests go down, and keep the user's files"
 
 test("the folder of a later release is refused and left alone", async () => {
   put({ ".steppe-cluster": JSON.stringify({ version: 2, entries: ["log"] }), log: "" });
-  await expect(takeDown(dir)).rejects.toThrow("has version 2");
-  await expect(startHolder(dir, [])).rejects.toThrow("has version 2");
+  await expect(takeDown(dir)).rejects.toThrow("has format version 2");
+  await expect(startHolder(dir, [])).rejects.toThrow("has format version 2");
   expect(tree()).toEqual([".steppe-cluster", "log"]);
 });

@@ -48,7 +48,7 @@ export function readManifest(folder: string): Manifest | undefined {
   const stored = readJson<Manifest & { version: number }>(join(folder, MANIFEST));
   if ((stored?.version ?? VERSION) !== VERSION) {
     throw new Error(
-      `${folder} has version ${stored?.version}, and this Steppe reads ${VERSION}: use the release that wrote it`,
+      `${folder} has format version ${stored?.version}, but this release of Steppe reads version ${VERSION}: use the release that wrote it`,
     );
   }
   if (Array.isArray(stored?.entries)) return stored as Manifest;
@@ -79,18 +79,18 @@ export function claimFolder(folder: string, { forChild = false, isNew = false } 
   withLock(folder, () => {
     const found = readManifest(folder);
     if (found === undefined && readdirSync(folder).some((name) => name !== LOCK)) {
-      throw new Error(`${folder} is not empty and is not a cluster's folder: choose a new or empty folder`);
+      throw new Error(`${folder} is not empty and is not a cluster directory: choose a new or empty directory`);
     }
     const isHandedOver = found?.forChild === true && found.owner === process.ppid;
     if (found !== undefined && isInUse(folder, found) && !isHandedOver) {
       throw new FolderInUse(
-        `${folder} is in use by the cluster of process ${found.owner}: end it, or choose another folder`,
+        `${folder} is in use by the cluster of process ${found.owner}: stop that cluster, or choose another directory`,
       );
     }
     const isHeld = forChild || isHandedOver;
     if (found?.entries.includes(STATE_FILE) && !isHeld) {
       throw new Error(
-        `${folder} holds a stopped cluster: erase it with \`steppe cluster down\`, or choose another folder`,
+        `${folder} contains a stopped cluster: delete it with \`steppe cluster down\`, or choose another directory`,
       );
     }
     const { pid: owner, start: ownerStart } = identify(process.pid);
@@ -132,10 +132,10 @@ function tryLock(lock: string): boolean {
 export function reserveEntry(folder: string, entry: string): string {
   const path = join(folder, entry);
   const manifest = readManifest(folder);
-  if (manifest === undefined) throw new Error(`${folder} is no longer a cluster's folder`);
+  if (manifest === undefined) throw new Error(`${folder} is no longer a cluster directory`);
   if (!isInside(folder, entry)) throw new Error(`${JSON.stringify(entry)} is not a path inside ${folder}`);
   if (manifest.entries.includes(entry)) return path;
-  if (existsSync(path)) throw new Error(`${path} was not created by Steppe: move it, or choose another folder`);
+  if (existsSync(path)) throw new Error(`${path} was not created by Steppe: move it, or choose another directory`);
   writeManifest(folder, { ...manifest, entries: [...manifest.entries, entry] });
   return path;
 }

@@ -182,7 +182,7 @@ export class Cluster extends Regions<ProcessNetwork> {
   async #adopt({ regions, token, nats, fixedPorts }: ClusterState): Promise<void> {
     const binary = nats === "" || existsSync(nats) ? { path: nats } : await provideNatsServer(this.#options);
     if (binary.path === undefined)
-      throw new Error(`this cluster needs nats-server, and ${nats} is gone. ${binary.reason}`);
+      throw new Error(`this cluster requires nats-server, but ${nats} no longer exists. ${binary.reason}`);
     this.#nats = binary.path;
     this.token = token;
     this.#fixedPorts.push(...fixedPorts);

@@ -57,7 +57,7 @@ async function answer(
   // A page of some other site may not ask, whatever name it gives this machine.
   const { origin, host = "" } = headers;
   if (!LOOPBACK.test(host) || (origin !== undefined && !LOOPBACK.test(origin.replace(/^https?:\/\//, "")))) {
-    return reply(response, 403, { error: "only pages of this machine may ask" });
+    return reply(response, 403, { error: "the Host and Origin headers must name a loopback address" });
   }
   if (origin !== undefined) response.setHeader("access-control-allow-origin", origin);
   response.setHeader("access-control-allow-headers", "content-type");
@@ -153,7 +153,7 @@ async function bodyOf(request: IncomingMessage): Promise<unknown> {
   let text = "";
   for await (const piece of request.setEncoding("utf8")) {
     text += piece;
-    if (text.length > BODY_MAX) throw new Error("the body is too long");
+    if (text.length > BODY_MAX) throw new Error(`the request body exceeds ${BODY_MAX / 1024} KiB`);
   }
   return JSON.parse(text);
 }

@@ -13,7 +13,7 @@ export function dockerWith(variables: NodeJS.ProcessEnv, ...args: readonly strin
     execFile("docker", args, options, (error, stdout, stderr) => {
       if (error === null) resolve(stdout.trim());
       else if (error.code === "ENOENT") reject(new Error("docker is not on PATH: https://docs.docker.com/get-docker"));
-      else reject(new Error(`docker ${args[0]}: ${stderr.trim() || `ended with ${error.signal ?? error.code}`}`));
+      else reject(new Error(`docker ${args[0]}: ${stderr.trim() || `exited with ${error.signal ?? error.code}`}`));
     });
   });
 }

@@ -9,7 +9,7 @@ export async function setDraining(region: RegionView, isDraining: boolean): Prom
   const verb = isDraining ? "drain" : "undrain";
   const refusal = (reason: string): Error => new Error(`cannot ${verb} ${region.name}: ${reason}`);
   const [server] = viableServers(region);
-  if (server === undefined) throw refusal("none of its servers can take a write");
+  if (server === undefined) throw refusal("none of its servers can accept writes");
   const attempt = async (): Promise<true | ApiError> => {
     try {
       await directApi(region, server).call(`PUT /v1/operator/region/{id}/${verb}`, { id: region.name });

@@ -21,7 +21,7 @@ export function endProcesses(folder: string): void {
       new NodeTasks(join(folder, entry, "data")).discardSync();
     } catch (error) {
       // An engine that is down must not keep the rest of the cluster alive.
-      process.emitWarning(`containers of ${entry} may be left: ${(error as Error).message}`);
+      process.emitWarning(`could not remove the containers of ${entry}: ${(error as Error).message}`);
     }
   }
   // Beside a manifest's entries there may be the data of the user's own agent, or of another cluster.

@@ -50,7 +50,9 @@ export class Faults {
     const fault = faults.find((it) => it.id === id);
     if (fault !== undefined) return fault;
     const others = faults.map((it) => `${it.id} (${formatOperation(it.operation)})`).join(", ");
-    throw new Error(`fault ${id} is not in effect: ${others === "" ? "none is" : `there are ${others}`}`);
+    throw new Error(
+      `fault ${id} is not active: ${others === "" ? "there are no active faults" : `the active faults are ${others}`}`,
+    );
   }
 
   /** Resolves with the fault, where the operation is one. Links between processes change before this returns. */

@@ -28,9 +28,9 @@ export async function answers({ pid, url }: Holder, identity: Identity = identif
 }
 
 const REASONS = {
-  absent: "`steppe cluster up` starts one",
-  stopped: "it is stopped, with its data kept; `steppe cluster up` resumes it, `steppe cluster down` erases it",
-  changing: "another command is starting or ending it",
+  absent: "start one with `steppe cluster up`",
+  stopped: "it is stopped; resume it with `steppe cluster up`, or delete it with `steppe cluster down`",
+  changing: "another command is starting or stopping it",
 };
 
 /** No cluster runs in that folder. */
@@ -38,7 +38,7 @@ export class NoCluster extends Error {
   readonly reason: keyof typeof REASONS;
 
   constructor(reason: keyof typeof REASONS = "absent") {
-    super(`no cluster is up: ${REASONS[reason]}`);
+    super(`no cluster is running: ${REASONS[reason]}`);
     this.name = "NoCluster";
     this.reason = reason;
   }

@@ -47,7 +47,7 @@ export function sendSignal(identity: Identity, signal: NodeJS.Signals): void {
   if (!isRunning(identity)) return;
   if (!isVerifiable(identity)) {
     throw new Error(
-      `cannot verify that process ${identity.pid} is this cluster's without /proc or ps: end it yourself`,
+      `cannot verify that process ${identity.pid} belongs to this cluster, because neither /proc nor ps is available: stop it manually`,
     );
   }
   try {

@@ -31,7 +31,7 @@ export type Operation =
 export type OperationKind = Operation["kind"];
 
 export interface Declaration<Op = Operation> {
-  readonly group: "Processes" | "Machines" | "Links between parts" | "The client's link" | "Regions" | "Recovery";
+  readonly group: "Processes" | "Machines" | "Network" | "HTTP API" | "Regions" | "Recovery";
   readonly summary: string;
   readonly parameters: readonly Parameter[];
   /** What was done, as a sentence. It claims no effect: effects are observed. */
@@ -60,11 +60,16 @@ const STALLED: readonly PartState[] = ["paused", "frozen"];
 /** Who depends on others ends before them. */
 export const STOP_ORDER: readonly Role[] = ["client", "worker", "server", "nats"];
 
-const TARGET: Parameter = { field: "target", type: "name", isRequired: true, help: "A part or a region." };
-const REGION: Parameter = { ...TARGET, help: "A region." };
+const TARGET: Parameter = { field: "target", type: "name", isRequired: true, help: "The region or part to act on." };
+const REGION: Parameter = { ...TARGET, help: "The region to act on." };
 const FILTER: readonly Parameter[] = [
-  { field: "count", flag: "count", type: "count", help: "Only the next N. Default: all, until it is undone." },
-  { field: "path", flag: "path", type: "path", help: "Only requests whose path starts with this." },
+  {
+    field: "count",
+    flag: "count",
+    type: "count",
+    help: "Affect only the next N requests. Default: all, until the fault is undone.",
+  },
+  { field: "path", flag: "path", type: "path", help: "Affect only requests whose path starts with this prefix." },
 ];
 
 const TAKES_DOWN = {
@@ -75,7 +80,7 @@ const TAKES_DOWN = {
 } as const;
 const STALLS = { parameters: [TARGET], lastsWhile: STALLED, revert: (part: Part) => part.resume() } as const;
 const HITS_REQUESTS = {
-  group: "The client's link",
+  group: "HTTP API",
   roles: ["server", "client"],
   parameters: [TARGET, ...FILTER],
 } as const;
@@ -84,7 +89,7 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
   kill: {
     ...TAKES_DOWN,
     group: "Processes",
-    summary: "Kill the process (SIGKILL). A node agent's tasks may run on.",
+    summary: "Kill the process (SIGKILL). A node agent's tasks may keep running.",
     describe: ({ target }) => `Killed ${target}.`,
     act: (parts) => onEach(parts, (part) => part.kill()),
   },
@@ -98,7 +103,7 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
   pause: {
     ...STALLS,
     group: "Processes",
-    summary: "Suspend the process: connections stay open, and nothing is answered.",
+    summary: "Suspend the process. Its connections stay open, but it does not respond.",
     states: ["running"],
     describe: ({ target }) => `Paused ${target}.`,
     act: (parts) => onEach(parts, (part) => part.pause()),
@@ -106,30 +111,30 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
   crash: {
     ...TAKES_DOWN,
     group: "Machines",
-    summary: "Lose the machine with its tasks. Its disk survives.",
+    summary: "Simulate a machine crash: kill the process and its tasks. Data on disk is kept.",
     describe: ({ target }) => `Crashed ${target}.`,
     act: (parts) => onEach(parts, (part) => part.crash()),
   },
   freeze: {
     ...STALLS,
     group: "Machines",
-    summary: "Stall the machine with its tasks.",
+    summary: "Simulate a hung machine: suspend the process and its tasks.",
     states: ["running", "paused", "stopped", "killed", "failed"],
     describe: ({ target }) => `Froze ${target}.`,
     act: (parts) => onEach(parts, (part) => part.freeze()),
   },
   wipe: {
     group: "Machines",
-    summary: "Erase the disk of what was stopped, killed or crashed.",
+    summary: "Delete all data on disk. The target must be stopped, killed or crashed first.",
     parameters: [TARGET],
     states: DOWN,
     isDestructive: true,
-    describe: ({ target }) => `Erased the data of ${target}.`,
+    describe: ({ target }) => `Deleted the data of ${target}.`,
     act: (parts) => onEach(parts, (part) => part.wipe()),
   },
   clock: {
     group: "Machines",
-    summary: "Make the wall clock jump. Containers only.",
+    summary: "Shift the wall clock. Containers only.",
     parameters: [
       TARGET,
       {
@@ -137,7 +142,7 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
         flag: "offset",
         type: "offset",
         isRequired: true,
-        help: "From the true time; -90s is behind.",
+        help: "Offset from the real time. A negative value, such as -90s, sets the clock back.",
       },
     ],
     roles: ["server", "worker", "client"],
@@ -158,46 +163,46 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
     revert: async (part) => await part.setDiskFull?.(false),
   },
   cut: {
-    group: "Links between parts",
-    summary: "Partition it from all other parts. Clients still reach it and its tasks.",
+    group: "Network",
+    summary: "Partition the target from all other parts. Clients can still reach its API and tasks.",
     parameters: [
       TARGET,
-      { field: "from", flag: "from", type: "name", help: "Only from this part or region." },
+      { field: "from", flag: "from", type: "name", help: "Partition it only from this region or part." },
       {
         field: "oneWay",
         flag: "one-way",
         type: "switch",
         default: false,
-        help: "It receives nothing, but can still send.",
+        help: "Drop only inbound traffic: the target can still send.",
       },
     ],
     describe: ({ target, from = "*", oneWay }) =>
-      oneWay ? `${target} hears nothing from ${named(from)} any more.` : `Cut ${target} from ${named(from)}.`,
+      oneWay ? `Dropping all traffic to ${target} from ${named(from)}.` : `Partitioned ${target} from ${named(from)}.`,
     rules: ({ target, from = "*", oneWay }) =>
       oneWay ? [{ from, to: target, quality: "cut" }] : bothWays(target, from, "cut"),
   },
   slow: {
-    group: "Links between parts",
-    summary: "Degrade the link between two.",
+    group: "Network",
+    summary: "Add latency, packet loss or a bandwidth limit between two regions or parts.",
     parameters: [
       TARGET,
-      { field: "from", type: "name", isRequired: true, help: "The other end." },
-      { field: "latencyMs", flag: "latency", type: "latency", default: 0, help: "Added in each direction." },
-      { field: "loss", flag: "loss", type: "share", default: 0, help: "Packet loss." },
-      { field: "rate", flag: "rate", type: "count", help: "Bytes per second on each connection." },
+      { field: "from", type: "name", isRequired: true, help: "The region or part at the other end of the link." },
+      { field: "latencyMs", flag: "latency", type: "latency", default: 0, help: "Latency to add in each direction." },
+      { field: "loss", flag: "loss", type: "share", default: 0, help: "Percentage of packets to lose." },
+      { field: "rate", flag: "rate", type: "count", help: "Bandwidth limit per connection, in bytes per second." },
     ],
     describe: ({ target, from, latencyMs = 0, loss = 0, rate }) =>
-      `Between ${target} and ${named(from)}: ${latencyMs} ms each way, ${VALUE_TYPES.share.format(loss)} of packets lost` +
+      `Slowed the link between ${target} and ${named(from)}: ${latencyMs} ms each way, ${VALUE_TYPES.share.format(loss)} packet loss` +
       `${rate === undefined ? "" : `, at most ${rate} bytes per second`}.`,
     rules: ({ target, from, latencyMs = 0, loss = 0, rate = Number.POSITIVE_INFINITY }) =>
       bothWays(target, from, { latencyMs, loss, rate }),
   },
   "api-delay": {
     ...HITS_REQUESTS,
-    summary: "Delay requests to its HTTP API.",
+    summary: "Delay requests to the target's HTTP API.",
     parameters: [
       TARGET,
-      { field: "latencyMs", flag: "latency", type: "latency", isRequired: true, help: "Added to each request." },
+      { field: "latencyMs", flag: "latency", type: "latency", isRequired: true, help: "Delay to add to each request." },
       ...FILTER,
     ],
     requests: "delay",
@@ -211,33 +216,33 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
   },
   "api-refuse": {
     ...HITS_REQUESTS,
-    summary: "Answer requests with 503 instead of passing them on.",
+    summary: "Reject requests with status 503 before they reach the agent.",
     requests: "refuse",
     describe: (operation) => `Refusing ${matching(operation, "request")}.`,
   },
   "api-lose-response": {
     ...HITS_REQUESTS,
-    summary: "Let a write take effect, then lose its response.",
+    summary: "Apply a write, then drop its response and reset the connection.",
     requests: "lose-response",
-    describe: (operation) => `Losing the response of ${matching(operation, "write")}.`,
+    describe: (operation) => `Dropping the response to ${matching(operation, "write")}.`,
   },
   drain: {
     group: "Regions",
-    summary: "Move the region's share of jobs with failover to their other regions.",
+    summary: "Drain a region: move the allocations of jobs with failover to their other regions.",
     parameters: [REGION],
     drains: true,
-    describe: ({ target }) => `Started a drain of ${target}.`,
+    describe: ({ target }) => `Started draining ${target}.`,
   },
   undrain: {
     group: "Recovery",
-    summary: "End a region's drain.",
+    summary: "Stop draining a region.",
     parameters: [REGION],
     drains: false,
-    describe: ({ target }) => `Ended any drain of ${target}.`,
+    describe: ({ target }) => `${target} is no longer draining.`,
   },
   restart: {
     group: "Recovery",
-    summary: "Stop it if it runs, and start it on its data.",
+    summary: "Stop the target if it is running, then start it with its existing data.",
     parameters: [TARGET],
     describe: ({ target }) => `Restarted ${target}.`,
     async act(parts) {
@@ -247,7 +252,7 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
   },
   resume: {
     group: "Recovery",
-    summary: "End a pause or a freeze.",
+    summary: "Resume a paused or frozen target.",
     parameters: [TARGET],
     states: STALLED,
     describe: ({ target }) => `Resumed ${target}.`,
@@ -255,14 +260,14 @@ const TABLE: { readonly [Kind in OperationKind]: Declaration<Operation & { reado
   },
   heal: {
     group: "Recovery",
-    summary: "Undo all faults of links, the client's too.",
+    summary: "Undo all network and HTTP API faults.",
     parameters: [],
-    describe: () => "All links are whole.",
+    describe: () => "Removed all network and API faults.",
   },
   undo: {
     group: "Recovery",
-    summary: "Undo one fault by its ID, and leave the others in effect.",
-    parameters: [{ field: "id", type: "count", isRequired: true, help: "The fault's ID, as `status` lists it." }],
+    summary: "Undo one fault by its ID, and leave the others active.",
+    parameters: [{ field: "id", type: "count", isRequired: true, help: "The fault's ID, as listed by `status`." }],
     describe: ({ id }) => `Undid fault ${id}.`,
   },
 };

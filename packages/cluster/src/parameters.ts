@@ -36,8 +36,7 @@ export const VALUE_TYPES: Readonly<
 > = {
   name: {
     placeholder: "NAME",
-    expected: "a region, eu, or a part, eu/server-1",
-    expectedText: "a name, such as eu or eu/server-1",
+    expected: "a region or part, such as eu or eu/server-1",
     accepts: (value) => typeof value === "string" && value !== "",
     parse: (text) => text,
     format: String,
@@ -52,7 +51,7 @@ export const VALUE_TYPES: Readonly<
   latency: {
     placeholder: "80ms",
     expected: `a number from 0 to ${LATENCY_MAX_MS}`,
-    expectedText: "a time such as 80ms, at most 1m",
+    expectedText: "a duration such as 80ms, at most 1m",
     accepts: (value) => isBetween(value, 0, LATENCY_MAX_MS),
     parse: (text) => (NUMBER.test(text) ? Number(text) : parseDuration(text)),
     format: (ms) => formatDuration(Number(ms)),
@@ -60,7 +59,7 @@ export const VALUE_TYPES: Readonly<
   offset: {
     placeholder: "90s",
     expected: "a number of milliseconds other than 0, at most ten years either way",
-    expectedText: "a time such as 90s or -2h, other than 0 and at most ten years either way",
+    expectedText: "a duration such as 90s or -2h, other than 0 and at most ten years either way",
     accepts: (value) => value !== 0 && isBetween(value, -OFFSET_MAX_MS, OFFSET_MAX_MS),
     parse: parseDuration,
     format: (ms) => formatDuration(Number(ms)),
@@ -68,7 +67,7 @@ export const VALUE_TYPES: Readonly<
   share: {
     placeholder: "5%",
     expected: "a number from 0 to 1",
-    expectedText: "a share such as 5%",
+    expectedText: "a percentage such as 5%",
     accepts: (value) => isBetween(value, 0, 1),
     parse: (text) => (text.endsWith("%") ? parseNumber(text.slice(0, -1)) / 100 : parseNumber(text)),
     format: (share) => `${Number((Number(share) * 100).toFixed(6))}%`,
@@ -82,7 +81,7 @@ export const VALUE_TYPES: Readonly<
   },
   path: {
     placeholder: "PREFIX",
-    expected: "the start of a URL path, such as /v1/job/",
+    expected: "a URL path prefix, such as /v1/job/",
     accepts: (value) => typeof value === "string" && /^\/\S*$/.test(value),
     parse: (text) => text,
     format: String,

@@ -12,7 +12,7 @@ test.each([
 });
 
 test.each([
-  [null, "an operation is an object"],
+  [null, "an operation must be an object"],
   [{ kind: "explode" }, "kind must be one of kill, stop"],
   [{ kind: "kill" }, "target must be a region"],
   [{ kind: "kill", target: "eu", latencyMs: 5 }, "kill has no field latencyMs"],
@@ -55,15 +55,15 @@ test.each([
 });
 
 test.each([
-  ["explode eu", 'no operation "explode": there are kill, stop'],
-  ["crash", 'crash needs the argument "target": a name, such as eu'],
+  ["explode eu", 'unknown operation "explode": expected one of kill, stop'],
+  ["crash", 'crash requires the argument "target": a region or part, such as eu'],
   ["crash eu us", 'unexpected argument "us"'],
   ["crash eu -latency 5ms", "crash has no option -latency"],
-  ["api-delay eu", "api-delay needs -latency"],
-  ["api-refuse eu -count 0", '-count needs a whole number of at least 1, got "0"'],
-  ["slow us eu -loss 120%", '-loss needs a share such as 5%, got "120%"'],
-  ["clock eu -offset 90", "-offset needs a time such as 90s"],
-  ["cut eu -from", "-from needs a name"],
+  ["api-delay eu", "api-delay requires -latency"],
+  ["api-refuse eu -count 0", '-count must be a whole number of at least 1, got "0"'],
+  ["slow us eu -loss 120%", '-loss must be a percentage such as 5%, got "120%"'],
+  ["clock eu -offset 90", "-offset must be a duration such as 90s"],
+  ["cut eu -from", "-from must be a region or part"],
 ])("%j is refused with what is wrong", (line, message) => {
   expect(() => parseOperation(line)).toThrow(message);
 });

@@ -4,7 +4,7 @@ import { type Parameter, VALUE_TYPES, type Value } from "./parameters.ts";
 
 /** An operation out of JSON. Throws with the name of the field that is wrong. */
 export function readOperation(value: unknown): Operation {
-  if (typeof value !== "object" || value === null) throw new Error("an operation is an object with a kind");
+  if (typeof value !== "object" || value === null) throw new Error("an operation must be an object with a kind field");
   const given = new Map<string, unknown>(Object.entries(value));
   const kind = OPERATION_KINDS.find((it) => it === given.get("kind"));
   if (kind === undefined) throw new Error(`kind must be one of ${OPERATION_KINDS.join(", ")}`);
@@ -12,7 +12,8 @@ export function readOperation(value: unknown): Operation {
   const known = ["kind", ...parameters.map(({ field }) => field)];
   for (const [field, it] of given) {
     // A client with one structure for all kinds sends the others' fields empty.
-    if (it && !known.includes(field)) throw new Error(`${kind} has no field ${field}: it has ${known.join(", ")}`);
+    if (it && !known.includes(field))
+      throw new Error(`${kind} has no field ${field}: expected one of ${known.join(", ")}`);
   }
   const fields = parameters.flatMap(({ field, type, isRequired, default: fallback }) => {
     const it = given.get(field) ?? fallback;
@@ -28,7 +29,7 @@ export function parseOperation(line: string | readonly string[]): Operation {
   const [verb = "", ...words] = typeof line === "string" ? line.trim().split(/\s+/) : line;
   const kind = OPERATION_KINDS.find((it) => it === verb);
   if (kind === undefined)
-    throw new Error(`no operation ${JSON.stringify(verb)}: there are ${OPERATION_KINDS.join(", ")}`);
+    throw new Error(`unknown operation ${JSON.stringify(verb)}: expected one of ${OPERATION_KINDS.join(", ")}`);
   const { parameters } = OPERATIONS[kind];
   const texts = assignWords(kind, parameters, words);
   const fields = parameters.map((it) => [it.field, parseValue(kind, it, texts.get(it))]);
@@ -71,10 +72,10 @@ function parseValue(kind: string, { field, flag, type, isRequired }: Parameter, 
   const { expected, expectedText = expected, parse, accepts } = VALUE_TYPES[type];
   const name = flag === undefined ? `the argument "${field}"` : `-${flag}`;
   if (text === undefined) {
-    if (isRequired) throw new Error(`${kind} needs ${name}: ${expectedText}`);
+    if (isRequired) throw new Error(`${kind} requires ${name}: ${expectedText}`);
     return undefined;
   }
   const value = parse(text);
-  if (!accepts(value)) throw new Error(`${name} needs ${expectedText}, got ${JSON.stringify(text)}`);
+  if (!accepts(value)) throw new Error(`${name} must be ${expectedText}, got ${JSON.stringify(text)}`);
   return value;
 }

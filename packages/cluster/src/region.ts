@@ -84,10 +84,10 @@ export class Region {
   async isReady(server: Part, regions: readonly string[]): Promise<boolean> {
     const { body: known } = await this.#ask(server, "/v1/regions");
     if (JSON.stringify(known) !== JSON.stringify(regions))
-      throw new Error(`${server.id} knows ${JSON.stringify(known)}`);
+      throw new Error(`${server.id} lists the regions ${JSON.stringify(known)}, expected ${JSON.stringify(regions)}`);
     await this.#checkNodes(server);
     const { body: leader } = await this.#ask(server, "/v1/status/leader");
-    if (!/:\d+$/.test(String(leader))) throw new Error(`${server.id} knows of no leader: ${leader}`);
+    if (!/:\d+$/.test(String(leader))) throw new Error(`${server.id} reports no leader: ${leader}`);
     return true;
   }
 
@@ -104,7 +104,7 @@ export class Region {
     }
     if (status !== 200) throw new Error(`${server.id} does not list its nodes: ${text}`);
     const ready = body.filter(({ Status }) => Status === "ready").length;
-    if (ready < clients.length) throw new Error(`${server.id} has ${ready} of ${clients.length} nodes: ${text}`);
+    if (ready < clients.length) throw new Error(`${server.id} has ${ready} of ${clients.length} nodes ready: ${text}`);
   }
 
   #ask<Body>({ directHttp }: Part, path: string): Promise<Answer<Body>> {
@@ -113,7 +113,7 @@ export class Region {
 
   #firstServer(): Part {
     const [server] = this.runningServers;
-    if (server === undefined) throw new Error(`no server of ${this.name} runs`);
+    if (server === undefined) throw new Error(`no server in ${this.name} is running`);
     return server;
   }
 

@@ -103,7 +103,8 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
 
   region(name: string): Region {
     const region = this.#named.get(name);
-    if (region === undefined) throw new Error(`no region ${name}: there are ${[...this.#named.keys()].join(", ")}`);
+    if (region === undefined)
+      throw new Error(`unknown region ${name}: expected one of ${[...this.#named.keys()].join(", ")}`);
     return region;
   }
 
@@ -111,7 +112,8 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
   part(id: string): Part {
     const { parts } = this.region(id.split("/", 1)[0] as string);
     const part = parts.find((it) => it.id === id);
-    if (part === undefined) throw new Error(`no ${id}: there are ${parts.map((it) => it.id).join(", ")}`);
+    if (part === undefined)
+      throw new Error(`unknown part ${id}: expected one of ${parts.map((it) => it.id).join(", ")}`);
     return part;
   }
 
@@ -123,7 +125,8 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
   /** Throws when this cluster can never do it; with `now`, also when it cannot in its present state. */
   check(operation: Operation, { now = false }: { readonly now?: boolean } = {}): void {
     const { kind } = operation;
-    if (!this.operations.includes(kind)) throw new Error(`${kind} needs containers: use -docker, or ContainerCluster`);
+    if (!this.operations.includes(kind))
+      throw new Error(`${kind} requires containers: use -docker, or ContainerCluster`);
     const parts = partsTargeted(this, operation);
     const ofProxy = OPERATIONS[kind].requests && this.apiProxy.limitation(parts.map(({ id }) => id));
     const limitation = ofProxy ?? this.limitation(operation);
@@ -266,7 +269,7 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
   }
 
   protected createRegion(name: string, options: { readonly schedules: boolean }): Region {
-    if (this.#named.has(name)) throw new Error(`there is a region ${name} already`);
+    if (this.#named.has(name)) throw new Error(`region ${name} already exists`);
     const region = new Region(this, name, options);
     region.token = this.#token;
     this.#named.set(name, region);
@@ -313,7 +316,7 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     await this.bootstrapAcl(AbortSignal.timeout(BOOTSTRAP_AGAIN_MS)).catch(() => {
       this.#mayHaveLostToken = true;
       this.warn(
-        "access control could not be bootstrapped again after the wipe; it is tried again after the next operation",
+        "access control could not be bootstrapped again after the wipe; this will be retried after the next operation",
       );
     });
   }

@@ -31,7 +31,7 @@ export async function reservePort(server: Server, host: string, port: number): P
       const { code } = error as NodeJS.ErrnoException;
       if (code !== "EADDRINUSE") throw error;
       if (port === 0 && attempt < ATTEMPTS) continue;
-      throw codedError(`port ${candidate} is in use: end the program or cluster that holds it`, code);
+      throw codedError(`port ${candidate} is in use: stop the program or cluster that uses it`, code);
     }
   }
 }

@@ -13,7 +13,8 @@ export function partsTargeted<P extends Pick<Part, "role">>(cluster: Named<P>, o
   if (!("target" in operation)) return [];
   const { kind, target } = operation;
   const { roles, rules, drains } = OPERATIONS[kind];
-  if (drains !== undefined && target.includes("/")) throw new Error(`${kind} takes a whole region, not ${target}`);
+  if (drains !== undefined && target.includes("/"))
+    throw new Error(`${kind} applies to a whole region, not to ${target}`);
   const partsOf = (name: string): readonly P[] =>
     name === "*" && rules !== undefined ? cluster.parts : cluster.partsOf(name);
   if ("from" in operation) partsOf(operation.from);

@@ -27,7 +27,7 @@ export async function until<T>(
     return found === undefined || found === false ? Promise.reject() : (found as Exclude<T, undefined | false>);
   };
   const found = await retry(CLOCK, signal, check, (cause) => {
-    if (performance.now() > end) throw new Error(`not within ${timeoutMs} ms: ${what}`, { cause });
+    if (performance.now() > end) throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}`, { cause });
     return pauseMs;
   });
   if (found === undefined) throw signal.reason;

@@ -14,10 +14,11 @@ const COMMANDS = new Map(Object.entries({ ...subcommands, hold: holder, reap: { 
 
 export const cluster: Command = {
   usage: ["cluster <command> [options]", ...Object.values(subcommands).map(({ usage }) => usage)].join("\n"),
-  description: "Runs several regions on this machine, as processes or in containers, and breaks them on purpose.",
+  description:
+    "Run a multi-region test cluster on this machine, as processes or in containers, and inject faults into it.",
   flags: COMMON_FLAGS,
   subcommands,
-  epilogue: `${OPERATIONS_HELP}\n\n  Exit codes: 0 done; 1 not done; 2 no cluster is up.`,
+  epilogue: `${OPERATIONS_HELP}\n\n  Exit codes: 0 success; 1 error; 2 no cluster is running.`,
   async run([command = "", ...args]) {
     try {
       return await (COMMANDS.get(command)?.run(args) ?? runOperation(command, args));

@@ -3,9 +3,9 @@ import { command } from "../command.ts";
 
 export const demo = command({
   usage: "demo",
-  description: `Starts three regions on this machine (us, eu, ap), runs an HTTP service in them, and keeps requesting it.
-  Then eu crashes: work and traffic move to the others, and return when eu does. Takes about half a minute, and leaves
-  nothing behind. To go on with such a cluster: steppe cluster up.`,
+  description: `Demonstrate regional failover. Starts three regions on this machine (us, eu, ap), runs an HTTP service in them, and
+  sends it requests. Then crashes eu: allocations and traffic move to the other regions, and move back when eu restarts.
+  Takes about 30 seconds and cleans up afterwards. For a cluster that keeps running, use "steppe cluster up".`,
   flags: {},
   maxNames: 0,
   async run() {

@@ -47,9 +47,7 @@ export class ApiProxy {
   /** Why faults cannot be injected at these parts; undefined if they can. */
   limitation(parts: readonly string[]): string | undefined {
     const part = parts.find((it) => this.#tlsParts.has(it));
-    return (
-      part && `${part} serves HTTPS, so the API proxy cannot see its requests: turn off tls.http to use API faults`
-    );
+    return part && `${part} serves HTTPS, so the API proxy cannot see its requests: disable tls.http to use API faults`;
   }
 
   async add(id: string, fault: ApiFault): Promise<void> {

@@ -10,7 +10,7 @@ function attempt(command: string, timeoutMs = 3_600_000, stop = new AbortControl
 test("a command passes by its exit code, and is not waited for past its end or its timeout", async () => {
   expect(await attempt("sleep 600 & true")).toEqual({ ok: true });
   expect(await attempt("echo no stock >&2; exit 7")).toEqual({ ok: false, detail: "exit code 7: no stock" });
-  expect(await attempt("sleep 600", 10)).toEqual({ ok: false, detail: "no answer within 10ms" });
+  expect(await attempt("sleep 600", 10)).toEqual({ ok: false, detail: "timed out after 10ms" });
 });
 
 test("what a command has started ends with its attempt", async () => {

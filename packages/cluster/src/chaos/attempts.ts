@@ -20,7 +20,7 @@ const DETAIL_MAX = 400;
 export async function attemptWithin(timeoutMs: number, stop: AbortSignal, attempt: Attempt): Promise<Outcome> {
   const over = new AbortController();
   setMaxListeners(Infinity, over.signal);
-  const timer = setTimeout(() => over.abort(new Error(`no answer within ${formatDuration(timeoutMs)}`)), timeoutMs);
+  const timer = setTimeout(() => over.abort(new Error(`timed out after ${formatDuration(timeoutMs)}`)), timeoutMs);
   try {
     return {
       ok: true,

@@ -11,7 +11,7 @@ type Setting = Pick<ChaosTarget, "parts" | "faults" | "containers">;
 export function caveatsOf(plan: Plan, setting: Setting): string[] {
   const earlier = setting.faults.map(({ operation }) => formatOperation(operation)).join(", ");
   return [
-    earlier !== "" && `In effect before the run, and not part of its scenario: ${earlier}.`,
+    earlier !== "" && `These faults were active before the run, and are not part of its scenario: ${earlier}.`,
     plan.probes.length === 0 && "The run has no probe, so it says nothing about any service.",
     plan.steps.length === 0 ? "The run has no fault." : sparedTasks(plan, setting),
   ].filter((it) => it !== false);
@@ -22,9 +22,10 @@ function sparedTasks({ jobs, probes, steps }: Plan, setting: Setting): string | 
   const all = regionNames(setting);
   const homes = [...new Set(jobs.flatMap((job) => regionsOf(job, all)))];
   const hit = steps.flatMap((step) => (step.do === undefined ? all : regionsLosingTasks(step.do, setting)));
-  if (hit.length === 0) return "No fault is aimed at tasks: to lose them, `crash` or `freeze` a region or node.";
+  if (hit.length === 0)
+    return "No fault affects running tasks. To test losing them, `crash` or `freeze` a region or node.";
   const isMissed = homes.length > 0 && !homes.some((region) => hit.includes(region));
-  return isMissed && `The jobs run in ${homes.join(", ")}, where no fault is aimed at tasks.`;
+  return isMissed && `The jobs run in ${homes.join(", ")}, where no fault affects running tasks.`;
 }
 
 function regionsLosingTasks(operation: Operation, setting: Setting): string[] {

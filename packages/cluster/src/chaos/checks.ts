@@ -75,7 +75,7 @@ async function countLive(live: LiveAllocations, regions: readonly string[], chec
 async function countListed(target: ChaosTarget, regions: readonly string[], check: Check): Promise<Outcome> {
   const counts = await Promise.all(regions.map((name) => countRunning(target, name, check.job)));
   const known = counts.filter((it) => it !== "unknown");
-  const silence = `${regions.filter((_, index) => counts[index] === "unknown").join(", ")} did not answer`;
+  const silence = `${regions.filter((_, index) => counts[index] === "unknown").join(", ")} did not respond`;
   if (known.length === 0) return { ok: false, detail: silence };
   const total = known.reduce((sum, it) => sum + it);
   const detail = `${total} running${known.length < counts.length ? `; ${silence}` : ""}`;

@@ -20,10 +20,11 @@ export function about<T>(item: Located, subject: string, action: () => T): T {
 }
 
 export function requireOne(choices: string, ...values: readonly unknown[]): void {
-  if (values.filter((it) => it !== undefined).length !== 1) throw new Error(`needs exactly one of ${choices}`);
+  if (values.filter((it) => it !== undefined).length !== 1) throw new Error(`requires exactly one of ${choices}`);
 }
 
 export function requireKnown(noun: string, name: string | undefined, known: readonly string[]): void {
   if (name === undefined || known.includes(name)) return;
-  throw new Error(`no ${noun} ${name}: there are ${[...new Set(known)].join(", ") || "none"}`);
+  const expected = known.length === 0 ? "none is defined" : `expected one of ${[...new Set(known)].join(", ")}`;
+  throw new Error(`unknown ${noun} ${name}: ${expected}`);
 }

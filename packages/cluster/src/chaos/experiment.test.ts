@@ -103,7 +103,7 @@ test("a live check counts tasks, and remembers their jobs for when the servers a
   ]);
   expect(unknown.expectations[0]).toMatchObject({
     status: "violated",
-    observed: "no server of eu tells the job of allocation a",
+    observed: "cannot find the job of allocation a: no server in eu lists it",
   });
 });
 
@@ -184,9 +184,9 @@ test("a function probe that hangs from a function step on is an open outage, how
     probes: [{ run: () => !isBroken || new Promise(() => {}), intervalMs: HOUR_MS, timeoutMs: 20, maxOutageMs: 0 }],
     steps: [{ name: "break", run: breakIt }],
   });
-  expect(describeResult(result)).toContain("still down at the end: no answer within 20ms");
+  expect(describeResult(result)).toContain("still down at the end: timed out after 20ms");
   expect([result.verdict, isBroken]).toEqual(["violated", false]);
-  expect(result.scenario).toContain('# The step "break" needs a function');
+  expect(result.scenario).toContain('# The step "break" calls a function');
 });
 
 test("a failure at the very end is followed until it is over", async () => {
@@ -214,7 +214,7 @@ test("a check is retried only within its time, and a silent region confirms no c
   expect(result.expectations.slice(0, 3).map(({ status, observed }) => `${status}: ${observed}`)).toEqual([
     "violated: returned false",
     "held: passed",
-    "violated: eu did not answer",
+    "violated: eu did not respond",
   ]);
   expect(result.regions[0]?.samples).toMatchObject([{ leader: "unknown", allocations: "unknown" }]);
 });

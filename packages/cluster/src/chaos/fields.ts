@@ -48,7 +48,7 @@ const SPAN: FieldType = {
   accepts: (it) => TIME.accepts(it) && it !== 0,
 };
 const SHARE: FieldType = {
-  expected: 'a share such as "99.5%" or 0.995',
+  expected: 'a percentage such as "99.5%", or a fraction such as 0.995',
   accepts: VALUE_TYPES.share.accepts,
   read: (it) => VALUE_TYPES.share.parse(String(it)),
   write: VALUE_TYPES.share.format,
@@ -162,7 +162,7 @@ export function checkFields(fields: Fields, given: object, others: readonly stri
     if (value === undefined || property === "origin" || others.includes(property)) continue;
     const type = types.get(property);
     if (type === undefined)
-      throw new Error(`no option ${property}: there are ${[...types.keys(), ...others].join(", ")}`);
+      throw new Error(`unknown option ${property}: expected one of ${[...types.keys(), ...others].join(", ")}`);
     const expected = type.expected
       .replace('a duration such as "5s"', "milliseconds")
       .replace('"unlimited"', "Infinity");

@@ -33,10 +33,10 @@ export async function readJobs(sources: readonly JobSource[]): Promise<JobSpec[]
 async function readJob(source: JobSource): Promise<JobSpec> {
   checkFields(FIELDS.job, source);
   const { file, region } = source;
-  requireOne("a file and a job's specification", file, source.job);
+  requireOne("file and spec (in the library: file and job)", file, source.job);
   const given = (file === undefined ? source.job : await readJobFile(file, source)) as JobSpec & { Job?: JobSpec };
   const job = given.Job ?? given;
-  if (typeof job.ID !== "string" || job.ID === "") throw new Error(`${file ?? "it"} has no ID`);
+  if (typeof job.ID !== "string" || job.ID === "") throw new Error(`${file ?? "the specification"} has no job ID`);
   if (region === undefined) return job;
   if (job.Multiregion?.Regions?.length) throw new Error(`${job.ID} has a multiregion block, so region cannot be set`);
   return { ...job, Region: region };

@@ -12,7 +12,7 @@ import { randomSteps } from "./random-steps.ts";
 /** The plan with the cluster's shape and with its random faults drawn. Throws if it cannot run there. */
 export function fitPlan(plan: Plan, layout: Layout): Plan {
   const differences = shapeDifferences(plan.cluster, layout.shape);
-  if (differences.length > 0) throw new Error(`the cluster does not fit the scenario: ${differences.join("; ")}`);
+  if (differences.length > 0) throw new Error(`the cluster does not match the scenario: ${differences.join("; ")}`);
   const regions = regionNames(layout);
   for (const job of plan.jobs) {
     for (const region of regionsOf(job, regions))
@@ -35,9 +35,7 @@ export function checkForNewCluster(plan: Plan): void {
   for (const probe of probes) {
     const name = probe.service && splitService(probe.service).name;
     if (name === undefined || jobs.some((job) => mayDeclare(job, name))) continue;
-    about(probe, `probe "${probe.name}"`, () =>
-      requireKnown("job declares the service", name, jobs.flatMap(servicesOf)),
-    );
+    about(probe, `probe "${probe.name}"`, () => requireKnown("service", name, jobs.flatMap(servicesOf)));
   }
 }
 
@@ -60,7 +58,7 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     about(step, `step "${nameOf(step)}"`, () => {
       const { states, isDestructive, lastsWhile, group, needsContainers, act } = OPERATIONS[operation.kind];
       if (needsContainers && !layout.shape.docker)
-        throw new Error(`${operation.kind} needs a cluster in containers (-docker)`);
+        throw new Error(`${operation.kind} requires a cluster in containers (-docker)`);
       // A state is named after the fault that leads to it, as "crashed" is; "frozen" comes last of its kind.
       const state = lastsWhile?.find((it) => it.startsWith(operation.kind)) ?? lastsWhile?.at(-1);
       const named = targetsOf(operation, layout).map(({ id }) => id);

@@ -7,7 +7,7 @@ export function formatScenario(plan: Plan): string {
   const isDrawn = seed !== undefined && steps.length > 0;
   const functionProbes = probes.filter(({ run }) => run !== undefined).map((probe) => probe.name);
   const sections = [
-    `# Replay with: steppe chaos run scenario.hcl${isDrawn ? `\n# The steps were drawn from seed ${seed}.` : ""}`,
+    `# Replay with: steppe chaos run scenario.hcl${isDrawn ? `\n# The steps were generated from seed ${seed}.` : ""}`,
     options(FIELDS.scenario, isDrawn ? { name, durationMs, readyTimeoutMs } : plan).join("\n"),
     block("cluster", FIELDS.cluster, plan.cluster),
     ...probes.map((it) => (it.run ? omitted("probe", it.name) : block(`probe ${quote(it.name)}`, FIELDS.probe, it))),
@@ -22,7 +22,7 @@ export function formatScenario(plan: Plan): string {
 }
 
 function omitted(type: string, name = "function"): string {
-  return `# The ${type} ${quote(name)} needs a function of the test, and is not replayed.`;
+  return `# The ${type} ${quote(name)} calls a function in the test code, so it is not replayed.`;
 }
 
 function block(head: string, fields: Fields, values: object): string {

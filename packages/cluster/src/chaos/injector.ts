@@ -115,7 +115,9 @@ export class Injector {
     const hasMissed = ({ id }: Injection): boolean => target.faults.some((it) => it.id === id && it.hits === 0);
     if (ending.some(hasMissed)) await target.refresh();
     for (const { record } of ending.filter(hasMissed)) {
-      note(`"${record.text}" at ${seconds(record.startMs)} hit no request: only your own clients of that API meet it.`);
+      note(
+        `"${record.text}" at ${seconds(record.startMs)} matched no request: API faults affect only your own clients, such as command probes.`,
+      );
     }
   }
 

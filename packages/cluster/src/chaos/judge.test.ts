@@ -29,7 +29,7 @@ test.each<[string, ProbeLimits, ...string[]]>([
   [".x", { maxRecoveryMs: 9_000 }, "violated: did not recover"],
   [".s.", { maxLatencyMs: 100 }, "held: no outage", "violated: p99 900ms"],
   [`s${".".repeat(99)}`, { maxLatencyMs: 100 }, "held: no outage", "held: p99 0ms"],
-  ["xx", { maxLatencyMs: 100, maxOutageMs: Infinity }, "violated: no answer"],
+  ["xx", { maxLatencyMs: 100, maxOutageMs: Infinity }, "violated: no response"],
 ])("probe %s under %j", (trace, limits, ...expected) => {
   expect(judge(trace, limits).map(({ status, observed }) => `${status}: ${observed}`)).toEqual(expected);
 });

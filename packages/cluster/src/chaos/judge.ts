@@ -95,7 +95,7 @@ export function judgeWrites(
     .filter(([, limit]) => limit !== Infinity)
     .map(([kind, limit]): ExpectationResult => {
       const name = `${limit === 0 ? "no" : `at most ${limit}`} ${kind} writes`;
-      if (ledger === undefined) return unchecked(name, "the ledger was not checked");
+      if (ledger === undefined) return unchecked(name, "acknowledged writes were not checked");
       if (ledger.acknowledged === 0 && ledger[kind] === 0) return unchecked(name, "no write was acknowledged");
       const unknown = kind === "unchecked" ? 0 : ledger.unchecked;
       const observed = `${ledger[kind]} ${kind} of ${ledger.acknowledged} acknowledged${unknown > 0 ? `, ${unknown} unchecked` : ""}`;
@@ -139,7 +139,7 @@ function judgeRecovery(
     .map((it) => ({
       atMs: it.startMs,
       endMs: it.endMs,
-      text: `down for ${seconds(lengthOf(it))} with no fault in effect`,
+      text: `down for ${seconds(lengthOf(it))} with no fault active`,
     }));
   const observed = outages.length === 0 ? "no outage" : `slowest recovery ${longest(spans)}`;
   return {
@@ -164,7 +164,7 @@ function judgeLatency(samples: readonly ProbeSample[], limitMs: number): Finding
   const latencies = samples.filter(({ ok, latencyMs }) => ok || latencyMs > limitMs).map(({ latencyMs }) => latencyMs);
   const p99 = latencies.sort((a, b) => a - b)[Math.ceil(latencies.length * 0.99) - 1];
   const name = `p99 latency of at most ${formatDuration(limitMs)}`;
-  if (p99 === undefined) return { name, observed: "no answer", violations: [{ atMs: 0, text: "no attempt passed" }] };
+  if (p99 === undefined) return { name, observed: "no response", violations: [{ atMs: 0, text: "no attempt passed" }] };
   const text = `${slow.length} of ${latencies.length} attempts took longer`;
   const violations = p99 > limitMs ? [{ atMs: slow[0]?.atMs ?? 0, endMs: slow.at(-1)?.atMs, text }] : [];
   return { name, observed: `p99 ${seconds(p99)}`, violations };

@@ -29,7 +29,8 @@ export class LiveAllocations {
 
   #jobOf(id: string, region: string): string {
     const job = this.#jobs.get(id);
-    if (job === undefined) throw new Error(`no server of ${region} tells the job of allocation ${id.slice(0, 8)}`);
+    if (job === undefined)
+      throw new Error(`cannot find the job of allocation ${id.slice(0, 8)}: no server in ${region} lists it`);
     return job;
   }
 }

@@ -22,7 +22,7 @@ export function findOutages(samples: readonly ProbeSample[], endMs: number, pati
       startMs: atMs,
       endMs: joined?.endMs ?? Math.min(successMs, endMs),
       isOpen: joined?.isOpen ?? successMs === Infinity,
-      detail: ok ? `answered only after ${seconds(latencyMs)}` : detail,
+      detail: ok ? `response took ${seconds(latencyMs)}` : detail,
     });
   }
   return outages.reverse();

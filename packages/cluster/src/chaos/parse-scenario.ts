@@ -45,7 +45,7 @@ export function assignedVariables(text: string, filename: string): string[] {
 
 function readBlocks<T>(file: Body, type: BlockType): T[] {
   const unnamed = file.blocks.find((it) => it.type === "probe" && it.labels.length === 0);
-  if (unnamed !== undefined) throw errorAt(unnamed.at, 'a probe needs a name: probe "shop" { … }');
+  if (unnamed !== undefined) throw errorAt(unnamed.at, 'a probe block requires a name: probe "shop" { … }');
   return new BodyReader(file).blocks(type, type === "probe" ? 1 : 0).map(({ labels: [name], body, at }) => {
     return { ...(name !== undefined && { name }), ...readOptions(body, FIELDS[type]), origin: formatPlace(at) } as T;
   });
@@ -61,7 +61,8 @@ function readOptions(body: Body, fields: Fields, blocks: readonly string[] = [])
   const reader = new BodyReader(body);
   const known = [...Object.keys(fields), ...blocks];
   const unknown = reader.names().find(({ name }) => !known.includes(name));
-  if (unknown !== undefined) throw errorAt(unknown.at, `unknown key "${unknown.name}": there are ${known.join(", ")}`);
+  if (unknown !== undefined)
+    throw errorAt(unknown.at, `unknown key "${unknown.name}": expected one of ${known.join(", ")}`);
   const written = (name: string): unknown => {
     const attribute = reader.attribute(name);
     // The parser gives large whole numbers, such as a year in nanoseconds, as bigints, which JSON cannot hold.

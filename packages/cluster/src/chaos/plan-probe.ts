@@ -39,7 +39,9 @@ export function planProbe(given: string | Probe, limits: ProbeLimits): PlannedPr
     const { maxLatencyMs = limits.maxLatencyMs ?? 0, intervalMs = pace.intervalMs } = probe;
     const { timeoutMs = Math.max(pace.timeoutMs, 2 * maxLatencyMs) } = probe;
     if (timeoutMs <= maxLatencyMs) {
-      throw new Error(`it times out after ${formatDuration(timeoutMs)}, so it could never exceed its latency limit`);
+      throw new Error(
+        `its timeout (${formatDuration(timeoutMs)}) must be longer than its latency limit (${formatDuration(maxLatencyMs)})`,
+      );
     }
     return { ...probe, name, intervalMs, timeoutMs, ...(command !== undefined && { dir: resolve(probe.dir ?? ".") }) };
   });
@@ -50,12 +52,12 @@ function checkKind({ url, service, command, run, namespace, dir, region }: Probe
   if (url !== undefined && !(/^https?:\/\//i.test(url) && URL.canParse(url)))
     throw new Error("not a valid http or https URL");
   if (service !== undefined && !/^[\w.-]+$/.test(splitService(service).name)) {
-    throw new Error("a service is written NAME/PATH, such as shop/health");
+    throw new Error("service must have the form NAME/PATH, such as shop/health");
   }
-  if (namespace !== undefined && service === undefined) throw new Error("namespace needs a service");
+  if (namespace !== undefined && service === undefined) throw new Error("namespace applies only to a service probe");
   if (region !== undefined && (service ?? command) === undefined)
-    throw new Error("region needs a service or a command");
+    throw new Error("region applies only to a service or command probe");
   if (dir === undefined) return;
-  if (command === undefined) throw new Error("dir needs a command");
-  if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`its dir ${dir} is not a directory`);
+  if (command === undefined) throw new Error("dir applies only to a command probe");
+  if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`dir ${dir} is not a directory`);
 }

@@ -34,12 +34,13 @@ export function readStep(given: string | Step): ParsedStep {
   const { do: written, ...step } = given;
   return about(step, typeof written === "string" ? `step "${written}"` : "step", () => {
     checkFields(FIELDS.step, given, ["run"]);
-    requireOne("do and, in the library, run", written, step.run);
+    requireOne("do and run (library only)", written, step.run);
     if (written === undefined) return step;
     const operation = typeof written === "string" ? parseOperation(written) : readOperation(written);
-    if (operation.kind === "undo") throw new Error('fault IDs differ from run to run: give the fault a "for" instead');
+    if (operation.kind === "undo")
+      throw new Error('undo cannot be a step, because fault IDs differ between runs: set "for" on the fault instead');
     if (step.forMs !== undefined && !isFault(operation.kind)) {
-      throw new Error(`${operation.kind} cannot be undone, so it takes no "for"`);
+      throw new Error(`${operation.kind} cannot be undone, so "for" is not allowed`);
     }
     return { ...step, do: operation };
   });
@@ -57,7 +58,9 @@ export function timeSteps(steps: readonly ParsedStep[], durationMs: number): Pla
     const { atMs = spread, forMs = 0 } = step;
     about(step, `step "${nameOf(step)}"`, () => {
       if (atMs < durationMs && atMs + forMs <= durationMs) return;
-      throw new Error(`it reaches ${formatDuration(atMs + forMs)}, but the run ends at ${formatDuration(durationMs)}`);
+      throw new Error(
+        `it lasts until ${formatDuration(atMs + forMs)}, but the run ends at ${formatDuration(durationMs)}: increase the duration`,
+      );
     });
     timed.push({ ...step, atMs });
   }

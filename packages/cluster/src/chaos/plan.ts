@@ -48,13 +48,14 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
 
 function checkCombination({ seed, kinds, overlap, steps = [], probes = [], checks = [], expect = {} }: Scenario): void {
   if (seed === undefined) {
-    if (kinds !== undefined || overlap) throw new Error("kinds and overlap are for random faults: give a seed");
+    if (kinds !== undefined || overlap) throw new Error("kinds and overlap apply only to random faults: set a seed");
     if (steps.length + probes.length + checks.length === 0)
-      throw new Error("nothing to test: give a probe, and a fault or a seed");
-  } else if (steps.length > 0) throw new Error("a seed draws its own faults: give either a seed or faults");
+      throw new Error("nothing to test: specify a probe, and a fault or a seed");
+  } else if (steps.length > 0)
+    throw new Error("a seed generates random faults: specify either a seed or faults, not both");
   const limit = expect.maxOutageMs ?? expect.minAvailability ?? expect.maxLatencyMs ?? expect.maxRecoveryMs;
   if (limit !== undefined && probes.length === 0) {
-    throw new Error("limits on outage, availability, latency and recovery need a probe");
+    throw new Error("limits on outage, availability, latency and recovery require a probe");
   }
 }
 
@@ -69,10 +70,11 @@ function validateCheck(check: Check, probes: readonly string[], durationMs: numb
   const { atMs, probe, passes, running, minRunning, job, region, live, run } = check;
   requireOne("probe, running and min_running", probe, running, minRunning, run);
   requireKnown("probe", probe, probes);
-  if (!(atMs <= durationMs)) throw new Error(`needs a time (at) within the run's ${formatDuration(durationMs)}`);
-  if (passes !== undefined && probe === undefined) throw new Error("passes needs a probe");
-  if (live && (running ?? minRunning) === undefined) throw new Error("live needs running or min_running");
+  if (!(atMs <= durationMs))
+    throw new Error(`"at" must be a time within the run's duration of ${formatDuration(durationMs)}`);
+  if (passes !== undefined && probe === undefined) throw new Error("passes requires probe");
+  if (live && (running ?? minRunning) === undefined) throw new Error("live requires running or min_running");
   if ((job ?? region) !== undefined && (running ?? minRunning) === undefined) {
-    throw new Error("job and region need running or min_running");
+    throw new Error("job and region require running or min_running");
   }
 }

@@ -57,7 +57,7 @@ function kindsOf({ kinds }: RandomOptions, { shape }: Layout): OperationKind[] {
   const possible = OPERATION_KINDS.filter(
     (kind) => (isFault(kind) || kind === "wipe") && (shape.docker || !OPERATIONS[kind].needsContainers),
   );
-  for (const kind of kinds ?? []) requireKnown("random fault on this cluster is called", kind, possible);
+  for (const kind of kinds ?? []) requireKnown("kind of random fault", kind, possible);
   if (kinds?.length) return possible.filter((kind) => kinds.includes(kind));
   // The others lose data, need a special cluster, or hit only clients of the API or jobs with failover.
   return possible.filter((kind) => {

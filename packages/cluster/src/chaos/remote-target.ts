@@ -68,7 +68,10 @@ export class RemoteTarget implements ChaosTarget {
   async #readStatus(): Promise<void> {
     const { regions, faults, containers } = await this.#call<ClusterStatus>("GET", "/v1/cluster?leaders=false");
     // Its holder would also take a request to check an operation for one to apply it.
-    if (faults === undefined) throw new Error("an older Steppe runs this cluster: take it down, or give another -dir");
+    if (faults === undefined)
+      throw new Error(
+        "this cluster was started by an older Steppe release: run `steppe cluster down`, or use another -dir",
+      );
     this.parts = regions.flatMap(({ name, parts }) => parts.map((part) => ({ ...part, region: name }) as TargetPart));
     this.faults = faults;
     this.containers = containers;
@@ -92,7 +95,7 @@ export class RemoteTarget implements ChaosTarget {
   async #call<Body>(method: string, path: string, body?: object): Promise<Body> {
     const asked = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, { timeoutMs: TIMEOUT_MS });
     const answer = await asked.catch((cause) => {
-      throw new Error(`the cluster's controls did not answer: ${messageOf(cause)}`, { cause });
+      throw new Error(`the cluster's control API did not respond: ${messageOf(cause)}`, { cause });
     });
     if (answer.status !== 200) throw new Error(answer.body.error ?? answer.text);
     return answer.body;

@@ -23,8 +23,8 @@ export function callServer<R extends Route>(
 ): Promise<Routes[R]> {
   const api = apiAt(directHttp, token, TIMEOUT_MS);
   return api.call(route, ...options).catch((cause: Error) => {
-    if (cause instanceof ApiError) throw new Error(`${id} answered ${cause.status}: ${cause.message}`);
+    if (cause instanceof ApiError) throw new Error(`${id} returned ${cause.status}: ${cause.message}`);
     const reason = cause.name === "AbortError" ? "timed out" : messageOf(cause);
-    throw new Error(`${id} did not answer (${reason})`, { cause });
+    throw new Error(`${id} did not respond (${reason})`, { cause });
   });
 }

@@ -34,7 +34,7 @@ export class SteadyState {
     if (worst === "fatal") throw new Error(`the test cannot start:${listed(left)}`);
     if (worst === "pending") throw new Error(`not ready within ${formatDuration(plan.readyTimeoutMs)}:${listed(left)}`);
     this.#acceptsMinor = worst === "minor";
-    if (this.#acceptsMinor) note(`The run began although:${listed(left)}`);
+    if (this.#acceptsMinor) note(`The test started despite these problems:${listed(left)}`);
   }
 
   /** After a fault. A service that fails to recover once is not waited for again. */
@@ -44,7 +44,7 @@ export class SteadyState {
     this.#hasGivenUp = left.some(({ severity }) => severity !== "minor" || !this.#acceptsMinor);
     if (this.#hasGivenUp) {
       this.#context.note(
-        `Faults went on after ${formatDuration(SETTLE_TIMEOUT_MS)} without a full recovery:${listed(left)}`,
+        `Jobs and probes did not fully recover within ${formatDuration(SETTLE_TIMEOUT_MS)}, so the run continued with the next fault:${listed(left)}`,
       );
     }
   }

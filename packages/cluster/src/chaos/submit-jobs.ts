@@ -54,7 +54,7 @@ function writeOf(job: JobSpec) {
 /** A server of the first of the regions. */
 function serverOf(target: ChaosTarget, [region = ""]: readonly string[]): TargetPart {
   const [server] = runningServers(target, region);
-  if (server === undefined) throw new Error(`no server of ${region} is running`);
+  if (server === undefined) throw new Error(`no server in ${region} is running`);
   // The ledger records only what passes the API proxy, but a fault there from before the run is not meant for us.
   const isProxyBroken = target.faults.some(({ operation }) => OPERATIONS[operation.kind].requests !== undefined);
   return isProxyBroken ? server : { ...server, directHttp: server.http };

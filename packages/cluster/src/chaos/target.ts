@@ -51,6 +51,6 @@ export async function onAnyServer<T>(
   attempt: (server: TargetPart) => Promise<T>,
 ): Promise<T> {
   const servers = runningServers(target, region);
-  if (servers.length === 0) throw new Error(`no server of ${region} is running`);
+  if (servers.length === 0) throw new Error(`no server in ${region} is running`);
   return await Promise.any(servers.map(attempt));
 }

@@ -93,7 +93,7 @@ export class ContainerCluster extends Regions<Router> {
       await allEnded(cluster.parts.map((part) => part.refresh()));
       if (!(await cluster.network.call("hasData"))) {
         cluster.warn(
-          "The cluster's data are gone: its volumes were removed, or were in memory when the engine stopped.",
+          "The cluster's data is lost: its volumes were removed, or were in memory when the Docker engine stopped.",
         );
       }
       if (!options.adopt) {
@@ -139,7 +139,9 @@ export class ContainerCluster extends Regions<Router> {
       const statuses = await this.#project.statuses();
       const hasRouter = statuses.get(this.network.container) === "running" && (await this.network.answers());
       if (!hasRouter) {
-        this.warn("The router container was stopped from outside, which broke all links. It was started again.");
+        this.warn(
+          "The router container was stopped externally, which interrupted all connections between parts. It has been restarted.",
+        );
         await this.#startRouter();
       }
       await allEnded(this.parts.map((part) => part.refresh(hasRouter ? statuses.get(part.container) : undefined)));

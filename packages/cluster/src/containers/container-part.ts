@@ -118,7 +118,8 @@ export class ContainerPart implements Part {
     const isSettled = (): Promise<boolean> | boolean =>
       this.#isReleased || this.#state !== "starting" || this.#isReady();
     await until(`${this.id} has started`, isSettled, { timeoutMs: START_TIMEOUT_MS, pauseMs: 100, signal });
-    if (this.#pid === undefined) throw new Error(`${this.id} ended at its start:\n${this.#log?.lastLines.join("\n")}`);
+    if (this.#pid === undefined)
+      throw new Error(`${this.id} exited during startup:\n${this.#log?.lastLines.join("\n")}`);
     if (this.#state === "starting") this.#setState("running");
   }
 
@@ -175,7 +176,7 @@ export class ContainerPart implements Part {
 
   wipe(): Promise<void> {
     return this.#change(async () => {
-      if (isUp(await inspect(this.container))) throw new Error(`${this.id} cannot be wiped while it runs`);
+      if (isUp(await inspect(this.container))) throw new Error(`${this.id} cannot be wiped while it is running`);
       await this.#tasks?.kill();
       if (hasDisk(this)) await this.#context.router.call("wipe", this.name);
       return this.#state;
@@ -187,7 +188,8 @@ export class ContainerPart implements Part {
   }
 
   async setClock(offsetMs: number): Promise<void> {
-    if (this.role === "nats") throw new Error(`the clock of ${this.id} cannot be set: nats-server reads the kernel's`);
+    if (this.role === "nats")
+      throw new Error(`the clock of ${this.id} cannot be set: nats-server uses the kernel's clock`);
     await this.#context.router.call("writeFiles", this.name, { "clock-offset": String(Math.round(offsetMs)) });
     await setTimeout(CLOCK_DELAY_MS);
   }

@@ -10,7 +10,7 @@ export function deployPath(...names: readonly string[]): string {
   const roots = isBundled ? ["..", "../../.."] : ["../../../.."];
   const folders = roots.map((root) => join(import.meta.dirname, root, "deploy"));
   const found = folders.find((folder) => existsSync(join(folder, "Dockerfile")));
-  if (found === undefined) throw new Error("the folder deploy/ is missing from this installation of Steppe");
+  if (found === undefined) throw new Error("the directory deploy/ is missing from this installation of Steppe");
   return join(found, ...names);
 }
 

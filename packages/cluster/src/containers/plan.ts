@@ -97,7 +97,7 @@ export function hasDisk({ role }: Pick<PartPlan, "role">): boolean {
 function shapeOf(region: RegionOptions, shared: ClusterOptions, warnings: string[]): Record<Role, number> {
   const { servers = shared.servers, workers = shared.workers, clients = shared.clients } = region;
   const nats = region.natsNodes ?? shared.natsNodes ?? 1;
-  if (servers === 0) throw new Error(`region ${region.name} needs at least one server`);
+  if (servers === 0) throw new Error(`region ${region.name} requires at least one server`);
   // The two shapes of deploy/compose.yaml.
   const others = servers === 3 && nats === 3 ? 2 : 1;
   if (nats > 0) return { nats, server: servers ?? 2, worker: workers ?? others, client: clients ?? others };
@@ -129,12 +129,12 @@ function planPart(region: RegionOptions, role: Role, n: number, index: number, o
 
 /** They become part of host names. */
 function checkNames(names: readonly string[]): void {
-  if (names.length === 0) throw new Error("a container cluster needs at least one region");
+  if (names.length === 0) throw new Error("a container cluster requires at least one region");
   const seen = new Set<string>();
   for (const name of names) {
     if (!/^[a-z0-9][a-z0-9-]{0,49}$/i.test(name)) {
       throw new Error(
-        `in containers a region's name has up to 50 letters, digits and dashes, got ${JSON.stringify(name)}`,
+        `in containers, a region name must consist of at most 50 letters, digits and dashes, got ${JSON.stringify(name)}`,
       );
     }
     if (seen.has(name.toLowerCase())) throw new Error(`region ${name} differs from another only in case`);

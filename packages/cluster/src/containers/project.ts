@@ -124,7 +124,9 @@ export class Project {
     const names = await this.#list("network");
     const counts = linesOf(await docker("network", "inspect", "--format={{len .Containers}}", ...names));
     if (counts.some((count) => count !== "0")) throw error;
-    process.emitWarning(`the empty network ${names.join(", ")} can only be removed after a restart of the engine`);
+    process.emitWarning(
+      `the empty network ${names.join(", ")} can only be removed after the Docker engine is restarted`,
+    );
   }
 
   async #list(kind: Kind): Promise<string[]> {
@@ -137,7 +139,7 @@ export class Project {
   async #subnet(): Promise<string> {
     const all = await docker("network", "inspect", "--format={{range .IPAM.Config}}{{.Subnet}} {{end}}", this.name);
     const subnet = all.split(" ").find((it) => it.includes("."));
-    if (subnet === undefined) throw new Error(`the engine gave the network ${this.name} no IPv4 subnet`);
+    if (subnet === undefined) throw new Error(`the Docker network ${this.name} has no IPv4 subnet`);
     return subnet;
   }
 }

@@ -7,7 +7,9 @@ const RESERVED = 2;
 export function fixedAddress(subnet: string, index: number): string {
   const { first, size } = parse(subnet);
   if (RESERVED + index >= size / 2) {
-    throw new Error(`the engine's subnet ${subnet} is too small for this cluster: see its default-address-pools`);
+    throw new Error(
+      `the Docker subnet ${subnet} is too small for this cluster: enlarge default-address-pools in the engine's configuration`,
+    );
   }
   return format(first + RESERVED + index);
 }

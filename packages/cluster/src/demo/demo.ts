@@ -23,24 +23,24 @@ export async function demo(say: (line: string) => void): Promise<void> {
 
   await api.call("PUT /v1/jobs", { body: { Job: shopJob(REGIONS, 2, DELAY) } });
   say(`Registered the HTTP service "shop" with steppe_failover_after = "${DELAY}".`);
-  say(`It runs: ${await running(2, 2, 2)}.`);
+  say(`Allocations running: ${await running(2, 2, 2)}.`);
   await using customer = new Customer(["eu", "us", "ap"].map((name) => cluster.region(name).http));
   const answer = async (...regions: string[]): Promise<string> => {
     const { region, url } = await customer.answerFrom(...regions);
-    return `${region} answers at ${url}`;
+    return `${region} responds at ${url}`;
   };
-  say(`A customer in eu keeps requesting the nearest healthy instance: ${await answer("eu")}`);
+  say(`A client in eu sends requests to the nearest healthy instance: ${await answer("eu")}`);
 
   await cluster.crash("eu");
-  say("Crashed eu: its servers, its node and its instances are dead.");
-  say(`Traffic moved: ${await answer("us", "ap")}`);
-  say(`Work moved: ${await running(3, 0, 3)}.`);
+  say("Crashed eu: its servers, node and allocations are down.");
+  say(`Traffic failed over: ${await answer("us", "ap")}`);
+  say(`Allocations failed over: ${await running(3, 0, 3)}.`);
 
   await cluster.restart("eu");
-  say(`Restarted eu. The extra instances stay until it has been healthy for ${DELAY}.`);
-  say(`Traffic is back: ${await answer("eu")}`);
-  say(`Work is back: ${await running(2, 2, 2)}.`);
-  say(`The customer got answers to ${customer.answered} of ${customer.answered + customer.failed} requests.`);
+  say(`Restarted eu. The extra allocations keep running until eu has been healthy for ${DELAY}.`);
+  say(`Traffic failed back: ${await answer("eu")}`);
+  say(`Allocations failed back: ${await running(2, 2, 2)}.`);
+  say(`${customer.answered} of ${customer.answered + customer.failed} client requests succeeded.`);
 }
 
 /** Waits until each region has that many instances: healthy according to Steppe, and alive according to the system. */

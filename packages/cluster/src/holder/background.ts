@@ -36,7 +36,7 @@ export async function findControls(folder: string): Promise<string> {
     if (state?.holder === undefined) throw new NoCluster(isChanging(folder) ? "changing" : state && "stopped");
     if (performance.now() > deadline) {
       throw new Error(
-        `the cluster's holder, process ${state.holder.pid}, does not answer: kill it, and a new one takes over`,
+        `the cluster's background process (PID ${state.holder.pid}) is not responding: kill it, and a new one will take over`,
       );
     }
     if (!isRunning(state.holder)) await replaceHolder(state.folder);
@@ -52,7 +52,7 @@ export async function startHolder(folder: string, args: readonly string[], optio
   if (state === undefined && readHolder(folder) !== undefined) {
     leaveFolder(folder);
     throw new Error(
-      `${folder} holds the data of an older release's cluster, which cannot be resumed: \`up -fresh\` erases them`,
+      `${folder} contains a cluster from an older release, which cannot be resumed: replace it with \`steppe cluster up -fresh\``,
     );
   }
   try {
@@ -75,7 +75,10 @@ export async function suspendCluster(folder: string): Promise<void> {
     throw error;
   }
   const state = readState(folder);
-  if (state === undefined) throw new Error("an older release runs this cluster and cannot keep it: `down` erases it");
+  if (state === undefined)
+    throw new Error(
+      "this cluster was started by an older release, which does not support -keep: delete it with `steppe cluster down`",
+    );
   if (state.holder !== undefined) await terminate(state.holder);
   if (readState(folder)?.holder !== undefined) throw new Error(`the cluster did not stop: see ${folder}/log`);
 }
@@ -132,7 +135,12 @@ function untilReady(child: ChildProcess, { signal, onMessage }: HolderOptions): 
     child.once("error", reject);
     child.once("exit", (code, killedBy) => {
       if (code === 0 || signal?.aborted) resolve(false);
-      else reject(new Error(failure ?? `the cluster's holder ended during the start (${killedBy ?? `exit ${code}`})`));
+      else
+        reject(
+          new Error(
+            failure ?? `the cluster's background process exited during startup (${killedBy ?? `exit ${code}`})`,
+          ),
+        );
     });
   });
 }

@@ -33,10 +33,12 @@ export function readState(folder: string): HeldState | undefined {
   const { version, ...state } = readJson<HeldState & { version: number }>(path) ?? {};
   if (!existsSync(path)) return undefined;
   if (version !== undefined && version !== VERSION) {
-    throw new Error(`${path} has version ${version}, and this Steppe reads ${VERSION}: use the release that wrote it`);
+    throw new Error(
+      `${path} has format version ${version}, but this release of Steppe reads version ${VERSION}: use the release that wrote it`,
+    );
   }
   if (state.folder === undefined)
-    throw new DamagedState(`${path} is damaged: \`steppe cluster down\` erases the cluster`);
+    throw new DamagedState(`${path} is corrupt: delete the cluster with \`steppe cluster down\``);
   // A copy names the processes of the original.
   if (!isSameFolder(state.folder, folder)) {
     throw new Error(

@@ -93,7 +93,8 @@ async function dismissHolder(folder: string, { entries }: Manifest, holder: Hold
 async function endOwner(folder: string, deadline: number): Promise<void> {
   const { owner: pid, ownerStart: start = "", isHeld, forChild } = readManifest(folder) ?? {};
   if (pid === undefined) return;
-  if (!isHeld || performance.now() > deadline) throw new Error(`${folder} is in use by process ${pid}: end it first`);
+  if (!isHeld || performance.now() > deadline)
+    throw new Error(`${folder} is in use by process ${pid}: stop that process first`);
   const holder = intactState(folder)?.holder;
   const owner = holder?.pid === pid && holder.start === start ? holder : { pid, start };
   if (!forChild && isVerifiable(owner)) await terminate(owner);
@@ -124,7 +125,9 @@ function killLegacyHolder(folder: string, { pid }: Holder): void {
   const isHolder = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
   // Only the holder can end containers, or processes on a system without /proc.
   if (!isHolder || existsSync(join(folder, "compose.json"))) {
-    throw new Error(`an older Steppe runs this cluster and would remove all of ${folder}: move your files out first`);
+    throw new Error(
+      `this cluster was started by an older release, which would delete all of ${folder}: move your files out first`,
+    );
   }
   process.kill(pid, "SIGKILL");
 }

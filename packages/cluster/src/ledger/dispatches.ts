@@ -100,5 +100,5 @@ export async function findUnansweredDispatches(
 
 function describeDouble(first: string, second: string): string {
   const jobs = `${JSON.stringify(first)} and ${JSON.stringify(second)}`;
-  return `A dispatch was repeated after its response was lost, and created both ${jobs}: send one Idempotency-Key with every attempt.`;
+  return `A dispatch was retried after its response was lost, and created both ${jobs}: send the same Idempotency-Key with every attempt.`;
 }

@@ -34,7 +34,7 @@ export class Ledger {
   /** Reads every region back. */
   async check({ since }: CheckOptions = {}): Promise<LedgerSummary> {
     const from = since === undefined ? 0 : Date.parse(since);
-    if (Number.isNaN(from)) throw new Error(`since must be a time in ISO 8601, not ${JSON.stringify(since)}`);
+    if (Number.isNaN(from)) throw new Error(`since must be an ISO 8601 time, got ${JSON.stringify(since)}`);
     const checking = this.#lastCheck.then(() => this.#checkRegions());
     this.#lastCheck = checking.catch(() => undefined);
     const regions = await checking;

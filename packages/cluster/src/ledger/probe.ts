@@ -33,7 +33,7 @@ export class Probe {
     const { status, body } = sent.answer;
     this.hasConflict = status === 409;
     if (this.hasConflict && body.Items?.write !== Items.write) return { ...sent, outcome: "failed" };
-    const doubled = this.hasConflict ? `${region} executed a test write twice despite its Idempotency-Key.` : undefined;
+    const doubled = this.hasConflict ? `${region} applied a test write twice despite its Idempotency-Key.` : undefined;
     this.#entries.update(this.id, { count: count + 1, index: body.ModifyIndex, doubled });
     return sent;
   }

@@ -16,47 +16,47 @@ const NOTABLE_GAP_MS = 300;
 
 const OPERATION: Table<Facts> = {
   done: (facts) => !isReunited(facts) && describeOperation(facts.operation),
-  reunited: (facts) => isReunited(facts) && "All links are whole, and every region knows the others.",
+  reunited: (facts) => isReunited(facts) && "Removed all network and API faults. All regions can reach each other.",
   apiFault: ({ operation }) =>
-    operation.kind.startsWith("api-") && "The test writes below bypass this fault: only your own clients meet it.",
+    operation.kind.startsWith("api-") && "The test writes below bypass this fault: it affects only your own clients.",
 };
 
 const REGION: Table<Effect> = {
-  denied: (it) => it.isDenied && `${it.region} could not be observed: its access control rejects the test writes.`,
+  denied: (it) => it.isDenied && `${it.region} could not be observed: access control rejected the test writes.`,
   unwritable: ({ region, isWritable, isDenied, refusal }) =>
-    !isWritable && !isDenied && `${region} takes no writes${refusal === undefined ? "" : ` (${refusal})`}.`,
+    !isWritable && !isDenied && `${region} is not accepting writes${refusal === undefined ? "" : ` (${refusal})`}.`,
   uninterrupted: (it) =>
-    hadNoOutage(it) && it.longestGapMs < NOTABLE_GAP_MS && `${it.region} took writes all the time.`,
+    hadNoOutage(it) && it.longestGapMs < NOTABLE_GAP_MS && `${it.region} accepted writes throughout.`,
   delayed: (it) =>
     hadNoOutage(it) &&
     it.longestGapMs >= NOTABLE_GAP_MS &&
-    `${it.region} took writes all the time. The longest gap between acknowledgements was ${seconds(it.longestGapMs)}.`,
+    `${it.region} accepted writes throughout. The longest gap between acknowledgements was ${seconds(it.longestGapMs)}.`,
   interrupted: ({ region, isWritable, wasWritable, longestPauseMs: ms }) =>
-    isWritable && wasWritable && ms > 0 && `${region} could not be written to for ${seconds(ms)}.`,
+    isWritable && wasWritable && ms > 0 && `${region} was unavailable for writes for ${seconds(ms)}.`,
   recovered: (it) =>
-    it.isWritable && !it.wasWritable && `${it.region} takes writes again after ${seconds(it.longestPauseMs)}.`,
+    it.isWritable && !it.wasWritable && `${it.region} accepted writes again after ${seconds(it.longestPauseMs)}.`,
   silentServers: ({ isWritable, silentServers }) =>
-    isWritable && silentServers.length > 0 && `No write went through ${silentServers.join(" or ")}.`,
+    isWritable && silentServers.length > 0 && `No write was acknowledged by ${silentServers.join(" or ")}.`,
   newLeader: ({ region, leader, formerLeader }) =>
     leader !== undefined &&
     leader !== formerLeader &&
-    `${leader} leads ${region} now${formerLeader === undefined ? "" : `, before it was ${formerLeader}`}.`,
-  noLeader: (it) => it.isWritable && it.leader === undefined && `No working leader of ${it.region} was seen.`,
+    `The leader of ${region} is now ${leader}${formerLeader === undefined ? "" : ` (was ${formerLeader})`}.`,
+  noLeader: (it) => it.isWritable && it.leader === undefined && `No working leader was found in ${it.region}.`,
 };
 
 const ROUTE: Table<Unreachable> = {
-  refused: ({ from, to, answer }) =>
-    answer !== NO_RESPONSE && `Requests for ${to} from ${from} are refused: ${answer}.`,
-  unanswered: ({ from, to, answer }) => answer === NO_RESPONSE && `Requests for ${to} from ${from} got no response.`,
+  refused: ({ from, to, answer }) => answer !== NO_RESPONSE && `${to} is unreachable from ${from}: ${answer}.`,
+  unanswered: ({ from, to, answer }) =>
+    answer === NO_RESPONSE && `${to} is unreachable from ${from}: requests got no response.`,
 };
 
 const NODE: Table<string> = {
-  unreadyNode: (id) => `${id} runs, but its region does not list it as ready.`,
+  unreadyNode: (id) => `${id} is running, but its region does not list it as ready.`,
 };
 
 const LEDGER: Table<LedgerSummary> = {
   nothingLost: ({ acknowledged, lost, unchecked }) =>
-    acknowledged > 0 && lost + unchecked === 0 && `Lost: nothing of ${counted(acknowledged, "acknowledged write")}.`,
+    acknowledged > 0 && lost + unchecked === 0 && `Lost: none of ${counted(acknowledged, "acknowledged write")}.`,
   lost: ({ acknowledged, lost }) => lost > 0 && `Lost: ${lost} of ${counted(acknowledged, "acknowledged write")}.`,
   doubled: ({ acknowledged, doubled }) =>
     doubled > 0 && `Doubled: ${doubled} of ${counted(acknowledged, "acknowledged write")}.`,
@@ -68,27 +68,28 @@ const LEDGER: Table<LedgerSummary> = {
 const ALL_TASKS: Table<readonly Running[]> = {
   allRanOn: (regions) => {
     const total = regions.reduce((sum, { ranOn }) => sum + ranOn, 0);
-    const subject = total === 1 ? "The only running allocation" : `All ${total} running allocations`;
-    return total > 0 && regions.every((it) => it.ranOn === it.before) && `${subject} ran on.`;
+    const subject = total === 1 ? "The only allocation" : `All ${total} allocations`;
+    return total > 0 && regions.every((it) => it.ranOn === it.before) && `${subject} kept running.`;
   },
 };
 
 const TASKS: Table<Running> = {
   unlisted: (it) =>
     (it.before === undefined || it.after === undefined) && `The tasks in ${it.region} could not be listed.`,
-  ended: (it) => tasksOf(it, it.ended, "ended."),
+  ended: (it) => tasksOf(it, it.ended, "stopped."),
   restarted: (it) => tasksOf(it, it.restarted, "were restarted."),
   frozen: (it) => tasksOf(it, it.frozen, "are frozen."),
-  thawed: (it) => tasksOf(it, it.thawed, "run again."),
-  someRanOn: (it) => it.ranOn !== it.before && tasksOf(it, it.ranOn - it.unattended, "ran on."),
-  unattended: (it) => tasksOf(it, it.unattended, "ran on without their agent; `crash` and `freeze` take tasks along."),
+  thawed: (it) => tasksOf(it, it.thawed, "resumed."),
+  someRanOn: (it) => it.ranOn !== it.before && tasksOf(it, it.ranOn - it.unattended, "kept running."),
+  unattended: (it) =>
+    tasksOf(it, it.unattended, "kept running without their node agent. Use `crash` or `freeze` to affect tasks too."),
   started: (it) => tasksOf(it, it.started, "started."),
 };
 
 const FAILOVER: Table<readonly string[]> = {
   failover: (jobs) => {
-    const subject = jobs.length === 1 ? `Job ${JSON.stringify(jobs[0])} asks` : `${jobs.length} jobs ask`;
-    return jobs.length > 0 && `${subject} for failover, so instances may move after this report.`;
+    const subject = jobs.length === 1 ? `Job ${JSON.stringify(jobs[0])} has` : `${jobs.length} jobs have`;
+    return jobs.length > 0 && `${subject} failover enabled, so allocations may move after this report.`;
   },
 };
 

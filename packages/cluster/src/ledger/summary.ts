@@ -64,9 +64,11 @@ function findingsOf({ region, wasAsked, entries }: CheckedRegion): Finding[] {
     ...finding("lost", applied, (writes) => `${region} lost ${writes}.`),
     ...entries.flatMap(({ time, doubled: text }): Finding[] => (text ? [{ kind: "doubled", region, time, text }] : [])),
     ...finding("unchecked", applied, (writes) =>
-      wasAsked ? `${region} has no evidence for or against ${writes}.` : `${region} cannot be asked about ${writes}.`,
+      wasAsked
+        ? `Could not determine whether ${region} still has ${writes}.`
+        : `${region} is unavailable, so ${writes} could not be checked.`,
     ),
-    ...finding("unchecked", queued, (writes) => `Queued for ${region}, and not seen to be applied: ${writes}.`),
+    ...finding("unchecked", queued, (writes) => `Queued for ${region}, and not yet confirmed as applied: ${writes}.`),
   ];
 }
 

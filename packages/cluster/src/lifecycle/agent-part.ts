@@ -75,7 +75,9 @@ function httpTarget({ msg, host, port, tls }: LogLine): HttpTarget | undefined {
 function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more }: AgentContext): AgentConfig {
   const { id, region, role, folder, api, door } = place;
   if (/^(warn|err|error|off|silent)$/i.test(String(more.log_level))) {
-    throw new Error(`${id}: log_level must be info, debug or trace, because the cluster reads its ports from its log`);
+    throw new Error(
+      `${id}: log_level must be info, debug or trace, because the cluster reads the agent's ports from its log`,
+    );
   }
   const common = {
     name: id.replace("/", "-"),

@@ -73,7 +73,9 @@ export class ClusterHome {
 /** A new cluster would erase the data that were kept. */
 export function refuseSuspended(folder: string | undefined): void {
   if (folder === undefined || !readManifest(folder)?.entries.includes(SUSPENDED)) return;
-  throw new Error(`${folder} holds a suspended cluster: restore it, or erase it with \`steppe cluster down -dir\``);
+  throw new Error(
+    `${folder} contains a suspended cluster: restore it, or delete it with \`steppe cluster down -dir ${folder}\``,
+  );
 }
 
 /** The log files of the cluster in that folder, whether or not it runs. */

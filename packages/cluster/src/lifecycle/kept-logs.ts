@@ -32,7 +32,7 @@ export class KeptLogs {
       announce(this.folder);
       prune(defaultParent());
     } catch (error) {
-      process.emitWarning(`The cluster's logs could not be kept: ${(error as Error).message}`);
+      process.emitWarning(`The cluster's logs could not be saved: ${(error as Error).message}`);
     }
   }
 
@@ -44,7 +44,7 @@ export class KeptLogs {
         mkdirSync(this.folder, { recursive: true, mode: 0o700 });
         await saveTaskLogs(allocDir, join(this.folder, name));
       } catch (error) {
-        process.emitWarning(`The task logs of ${name} could not be kept: ${(error as Error).message}`);
+        process.emitWarning(`The task logs of ${name} could not be saved: ${(error as Error).message}`);
       }
     }
   }

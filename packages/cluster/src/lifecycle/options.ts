@@ -72,7 +72,7 @@ export function checkRegions(regions: readonly (string | RegionOptions)[], exist
     const region = typeof it === "string" ? { name: it } : it;
     const { name } = region;
     if (typeof name !== "string" || !/^[^/*]+$/.test(name)) {
-      throw new Error(`a region needs a name without "/" or "*", got ${JSON.stringify(name)}`);
+      throw new Error(`a region name must be a non-empty string without "/" or "*", got ${JSON.stringify(name)}`);
     }
     if (names.has(name)) throw new Error(`two regions are named ${name}`);
     names.add(name);
@@ -95,5 +95,7 @@ function checkCounts(options: Partial<RegionOptions>): void {
 function unknownKeys(options: object, known: readonly string[], owner: string): string[] {
   return Object.entries(options)
     .filter(([key, value]) => value !== undefined && !known.includes(key))
-    .map(([key]) => `Unknown option ${JSON.stringify(key)} of ${owner} is ignored. It takes: ${known.join(", ")}.`);
+    .map(
+      ([key]) => `Unknown option ${JSON.stringify(key)} of ${owner} is ignored. Valid options: ${known.join(", ")}.`,
+    );
 }

@@ -82,7 +82,7 @@ export class PartProcess {
       await sleep(LOG_POLL_MS);
     }
     const last = this.lines.slice(-15).map((line) => JSON.stringify(line));
-    throw new Error(`${this.#end ?? `not ready within ${timeoutMs} ms`}; its last lines:\n${last.join("\n")}`);
+    throw new Error(`${this.#end ?? `not ready within ${timeoutMs} ms`}; last log lines:\n${last.join("\n")}`);
   }
 
   /** SIGTERM, then SIGKILL after `graceMs`. */
@@ -108,14 +108,16 @@ export class PartProcess {
 
   async #awaitExit(child: ChildProcess): Promise<void> {
     this.#end = await new Promise<string>((resolve) => {
-      child.once("exit", (code, signal) => resolve(`ended (exit ${code}, signal ${signal})`));
+      child.once("exit", (code, signal) =>
+        resolve(signal === null ? `exited with code ${code}` : `killed by ${signal}`),
+      );
       child.on("error", ({ message }) => resolve(message));
     });
   }
 
   async #pollExit(): Promise<void> {
     while (isRunning(this.saved)) await sleep(EXIT_POLL_MS);
-    this.#end = "ended";
+    this.#end = "exited";
   }
 }
 
@@ -125,5 +127,5 @@ export async function killRecorded(folder: string): Promise<void> {
   if (record?.identity === undefined || !isSameFolder(record.folder ?? "", folder)) return;
   sendSignal(record.identity, "SIGKILL");
   if (!(await untilEnded(record.identity, KILL_TIMEOUT_MS)))
-    throw new Error(`process ${record.identity.pid} of ${folder} does not end`);
+    throw new Error(`process ${record.identity.pid} of ${folder} did not exit after SIGKILL`);
 }

@@ -219,7 +219,7 @@ export class ProcessPart implements Part {
     try {
       if (this.#isFrozen) await this.#thaw();
       const args = await this.#options.args();
-      if (this.#isRetired || this.#state !== "starting") throw new Error(`${this.id} was ended before it started`);
+      if (this.#isRetired || this.#state !== "starting") throw new Error(`${this.id} was stopped before it started`);
       const started = PartProcess.spawn(command, args, { env, logFile: this.logFile, isHeld });
       for (const { door } of openings) door.hold();
       this.#follow(started);

@@ -38,7 +38,7 @@ test.each<[object, string]>([
   [{ servers: 1.5 }, "whole number"],
   [{ regions: [{ name: "us", natsNodes: 2 }] }, "0, 1 or 3"],
   [{ regions: ["us", "us"] }, "two regions"],
-  [{ regions: ["a/b"] }, "needs a name"],
+  [{ regions: ["a/b"] }, "a region name must be"],
   [{ regions: "us" }, "must be a list"],
   [{ acl: { enabled: true } }, "true or false"],
 ])("%j is refused", (options, message) => {

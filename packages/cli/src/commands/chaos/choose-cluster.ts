@@ -31,12 +31,12 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, tell: Tell): 
   const given = givenUpFlags(flags).join(", ");
   if (given !== "") {
     throw new UsageError(
-      `${given} cannot change the cluster that is up in ${folder}: leave that out, or give another -dir for a new cluster`,
+      `${given} cannot be applied to the cluster already running in ${folder}: omit these flags, or use another -dir to start a new cluster`,
     );
   }
   const differences = shapeDifferences(plan.cluster, layoutOf(running).shape);
   if (differences.length > 0 && flags.dir === undefined) {
-    tell(`The running cluster is left alone, because it does not fit the scenario: ${differences.join("; ")}`);
+    tell(`Not using the running cluster, because it does not match the scenario: ${differences.join("; ")}`);
     return onNewCluster(plan, undefined, tell);
   }
   const checked = await checkPlan(running, plan);
@@ -54,7 +54,7 @@ async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteT
   } catch (error) {
     if (!(error instanceof NoCluster) || error.reason === "changing") throw error;
     if (error.reason === "absent" || dir === undefined) return undefined;
-    throw new Error(`${folder} holds a stopped cluster: resume it with \`steppe cluster up\`, or give another -dir`);
+    throw new Error(`${folder} contains a stopped cluster: resume it with \`steppe cluster up\`, or use another -dir`);
   }
 }
 
@@ -64,7 +64,8 @@ function onNewCluster(plan: Plan, folder: string | undefined, tell: Tell): Runne
   const httpPort = USUAL_ADDRESS.test(JSON.stringify([plan.probes, plan.jobs])) ? USUAL_HTTP_PORT : 0;
   const flags = upFlagsOf({ httpPort, ...plan.cluster });
   checkUpFlags(flags);
-  if (image !== undefined && !docker) throw new Error("the scenario's image needs a cluster in containers");
+  if (image !== undefined && !docker)
+    throw new Error("the scenario sets image, which requires docker = true or -docker");
   checkForNewCluster(plan);
   return async (options) => {
     const cluster = await start(flags, {

@@ -7,49 +7,55 @@ import { httpPortFlag, UP_FLAGS, type UpFlags } from "../cluster/up-flags.ts";
 
 export const FLAGS = {
   ...section("What to test", {
-    job: flag.texts("FILE", "A job in HCL or JSON; repeatable."),
-    var: flag.texts("NAME=VALUE", "A variable of the job files; repeatable."),
-    "var-file": flag.texts("PATH", "A file of such variables; repeatable."),
+    job: flag.texts("FILE", "Job file to run, in HCL or JSON. Can be repeated."),
+    var: flag.texts("NAME=VALUE", "Set a variable in the job files. Can be repeated."),
+    "var-file": flag.texts("PATH", "Read job variables from a file. Can be repeated."),
     probe: flag.texts(
       "PROBE",
-      `A URL, a shell command, or service:NAME/PATH, which passes while an instance listed by any reachable
-      region answers 2xx; repeatable.`,
+      `What to probe: a URL, a shell command, or service:NAME/PATH. A service probe passes if any instance in a reachable
+      region responds with 2xx. Can be repeated.`,
     ),
-    "ready-timeout": flag.text("2m", "How long jobs and probes may take to come up."),
+    "ready-timeout": flag.text(
+      "2m",
+      "How long to wait for jobs to run and probes to pass before the test. Default: 2m.",
+    ),
   }),
   ...section("Faults", {
     fault: flag.texts(
       "'crash eu'",
-      `An operation of "steppe cluster"; repeatable. Faults are spread over the run and last to its end, unless
-      timed: 'crash eu -at 5s -for 10s'.`,
+      `Fault to inject, written as for "steppe cluster". Can be repeated. Faults are spread over the run and last until
+      it ends, unless you time them: 'crash eu -at 5s -for 10s'.`,
     ),
-    seed: flag.text("N", "Random faults, one at a time. The same seed gives the same faults."),
+    seed: flag.text("N", "Inject random faults, one at a time. The same seed gives the same faults."),
     kinds: flag.list(
       "crash,cut",
-      "The kinds that the seed draws from. Default: kill, stop, pause, crash, freeze, cut, slow.",
+      "With -seed: the kinds of fault to choose from. Default: kill, stop, pause, crash, freeze, cut, slow.",
     ),
-    overlap: flag.toggle("Let the seed break several regions at once."),
-    duration: flag.text("30s", "Default: 30s, or 10s past the last timed step."),
+    overlap: flag.toggle("With -seed: allow faults in several regions at once."),
+    duration: flag.text("30s", "Length of the run. Default: 30s, or until 10s after the last timed step."),
   }),
   ...section("Expectations", {
     "max-outage": flag.text(
       "5s",
-      `Longest outage of each probe, or "unlimited". Default 5s, unless one of the next two is given. An outage
-      that never ends violates any limit.`,
+      `Longest allowed outage of each probe, or "unlimited". An outage that never ends violates any limit.
+      Default: 5s, unless -min-availability or -max-recovery is set.`,
     ),
-    "min-availability": flag.text("99%", "Share of the run without an outage."),
-    "max-recovery": flag.text("10s", "How long an outage may go on once its fault is undone."),
-    "max-latency": flag.text("200ms", "Of each probe's 99th percentile."),
-    "max-lost-writes": flag.text("N", "Of acknowledged writes. Default 0."),
-    "max-doubled-writes": flag.text("N", "Of acknowledged writes. Default 0."),
-    "max-unchecked-writes": flag.text("N", "Of acknowledged writes. Default unlimited."),
+    "min-availability": flag.text("99%", "Minimum percentage of the run during which each probe must pass."),
+    "max-recovery": flag.text("10s", "How long an outage may continue after its fault is undone."),
+    "max-latency": flag.text("200ms", "Maximum 99th percentile latency of each probe."),
+    "max-lost-writes": flag.text("N", "How many acknowledged writes may be lost. Default: 0."),
+    "max-doubled-writes": flag.text("N", "How many acknowledged writes may be applied twice. Default: 0."),
+    "max-unchecked-writes": flag.text("N", "How many acknowledged writes may remain unverified. Default: unlimited."),
   }),
   ...section("Output", {
-    report: flag.text("DIR", "For the HTML page, JSON, JUnit XML, logs and scenario.hcl. Default: a temporary folder."),
+    report: flag.text(
+      "DIR",
+      "Directory for the report: HTML, JSON, JUnit XML, logs and scenario.hcl. Default: a temporary directory.",
+    ),
     json: flag.switch("Print the result as JSON. Progress goes to standard error."),
   }),
-  ...section("The cluster that is up is used. If there is none, one is started and removed afterwards", {
-    dir: flag.text("DIR", "The cluster's folder."),
+  ...section("Cluster (uses the running cluster, or starts a temporary one with these options)", {
+    dir: flag.text("DIR", "The cluster's data directory. Default: ~/.cache/steppe/cluster."),
     ...UP_FLAGS,
     "http-port": httpPortFlag(0),
   }),
@@ -82,7 +88,8 @@ export function upFlagsOf(shape: ClusterShape): UpFlags {
 function jobsOf({ jobs = [] }: Scenario, flags: ChaosFlags): NonNullable<Scenario["jobs"]> {
   const sources = [...jobs, ...flags.job].map((it) => (typeof it === "string" ? { file: it } : it));
   if (flags.var.length + flags["var-file"].length === 0) return sources;
-  if (sources.every(({ file }) => file === undefined)) throw new UsageError("-var and -var-file need a job file");
+  if (sources.every(({ file }) => file === undefined))
+    throw new UsageError("-var and -var-file require a job file: add -job");
   const vars = Object.fromEntries(flags.var.map((text) => assignmentOf("var", text)));
   return sources.map((it) => ({
     ...it,

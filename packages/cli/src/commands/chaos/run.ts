@@ -20,19 +20,19 @@ const EXIT_CODES = { passed: 0, error: 1, violated: 3 } as const;
 
 export const run = command({
   usage: "chaos run [options] [SCENARIO]",
-  description: `Runs jobs, waits until the probes pass, then injects faults while it probes.
-  SCENARIO: a scenario file. Flags override its options, and add jobs, probes and faults.
+  description: `Test that a service survives faults: run its jobs, wait until the probes pass, then inject faults while probing.
+  SCENARIO is a scenario file. Flags override its options, and add to its jobs, probes and faults.
 
     steppe chaos run -job shop.nomad.hcl -probe service:shop/health -fault 'crash eu' -max-outage 5s
     steppe chaos run -job shop.nomad.hcl -probe service:shop/ -seed 7 -duration 5m
     steppe chaos run scenario.hcl
 
-  Exit codes: 0 expectations held; 3 one was violated; 1 could not run; 130 interrupted.`,
+  Exit codes: 0 passed; 3 an expectation was violated; 1 the test could not run; 130 interrupted.`,
   flags: FLAGS,
   async run({ flags, names: [file, extra], args }) {
-    if (args.length === 0) throw new UsageError("give a scenario file, or -job, -probe and -fault");
+    if (args.length === 0) throw new UsageError("expected a scenario file, or -job, -probe and -fault");
     if (file !== undefined && !existsSync(file) && flags.fault.some((it) => !it.includes(" "))) {
-      throw new UsageError("a fault needs quotes: -fault 'crash eu'");
+      throw new UsageError("the value of -fault must be quoted: -fault 'crash eu'");
     }
     if (extra !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(extra)}`);
     const plan = await planScenario(withFlags(file === undefined ? {} : await readScenario(file), flags));

@@ -5,8 +5,11 @@ import { type CommandLine, type Flags, type FlagTable, type ReadOptions, readArg
 import { flag, section } from "../../flag.ts";
 
 export const COMMON_FLAGS = section("General options", {
-  json: flag.switch("Print JSON."),
-  dir: flag.text("DIR", "A new or empty folder for data and logs; another folder is another cluster."),
+  json: flag.switch("Print the result as JSON."),
+  dir: flag.text(
+    "DIR",
+    "Directory for the cluster's data and logs. Each directory is a separate cluster. Default: ~/.cache/steppe/cluster.",
+  ),
 });
 
 export const JSON_FLAGS = { json: COMMON_FLAGS.json };

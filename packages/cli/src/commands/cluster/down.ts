@@ -5,20 +5,20 @@ import { print } from "./print.ts";
 
 export const down = clusterCommand({
   usage: "cluster down [options]",
-  description: "End the cluster and erase its data.",
-  flags: { keep: flag.switch("Keep the data, for the next `up`."), ...JSON_FLAGS },
+  description: "Stop the cluster and delete its data.",
+  flags: { keep: flag.switch("Keep the data, so that the next `up` resumes the cluster."), ...JSON_FLAGS },
   async run({ folder, flags }) {
     if (flags.keep) {
       await suspendCluster(folder);
       return print(flags, { kept: folder }, [
-        `The cluster is stopped, and its data are kept in ${folder}. \`steppe cluster up\` resumes it.`,
+        `Stopped the cluster and kept its data in ${folder}. Run \`steppe cluster up\` to resume it.`,
       ]);
     }
     const left = await takeDown(folder);
-    if (left.length === 0) return print(flags, {}, ["The cluster is down, and its data are removed."]);
+    if (left.length === 0) return print(flags, {}, ["Stopped the cluster and deleted its data."]);
     return print(flags, { left }, [
-      "The cluster is down.",
-      `Left in ${folder}, because Steppe did not create them or may not remove them: ${left.join(", ")}`,
+      "Stopped the cluster.",
+      `Left in ${folder}, because Steppe did not create them or cannot delete them: ${left.join(", ")}`,
     ]);
   },
 });

@@ -8,14 +8,15 @@ import { clusterCommand } from "./arguments.ts";
 /** Reads the files, so that it works for a cluster that is starting or stopped, or has lost its holder. */
 export const logs = clusterCommand({
   usage: "cluster logs [options] [NAME]",
-  description: "Print the log of a part, a region or all.",
-  flags: { f: flag.switch("Follow it.") },
+  description: "Print the logs of one part (eu/server-1), one region (eu), or by default the whole cluster.",
+  flags: { f: flag.switch("Follow the logs as they grow.") },
   maxNames: 1,
   async run({ folder, flags, names: [name] }) {
     const parts = partLogs(folder).filter(({ logFile }) => existsSync(logFile));
     if (parts.length === 0) throw new NoCluster();
     const wanted = parts.filter(({ id }) => name === undefined || id === name || id.startsWith(`${name}/`));
-    if (wanted.length === 0) throw new Error(`no ${name}: there are ${parts.map(({ id }) => id).join(", ")}`);
+    if (wanted.length === 0)
+      throw new Error(`unknown part or region ${name}: expected one of ${parts.map(({ id }) => id).join(", ")}`);
     const files = wanted.map(({ logFile }) => logFile);
     const tail = spawn("tail", ["-n", "+1", ...(flags.f ? ["-F"] : []), ...files], { stdio: "inherit" });
     const [code] = await once(tail, "close");

@@ -21,7 +21,8 @@ import { print } from "./print.ts";
 const TIMEOUT_MS = 600_000;
 
 export const OPERATIONS_HELP: string = [
-  "  NAME is a part, eu/server-1, or a region, eu. Each verb below reports what clients noticed and what was lost.",
+  "  NAME is a region (eu) or one part of it (eu/server-1, eu/worker-1, eu/client-1, eu/nats-1).",
+  "  Each command below reports its effect on writes, leaders and tasks, and any acknowledged writes that were lost.",
   ...[...Map.groupBy(OPERATION_KINDS, (kind) => OPERATIONS[kind].group)].flatMap(([group, kinds]) => [
     "",
     `  ${group}:`,
@@ -42,13 +43,13 @@ export async function runOperation(verb: string, args: readonly string[]): Promi
   return print(
     flags,
     body,
-    fault === undefined ? lines : [...lines, `This is fault ${fault.id}: \`undo ${fault.id}\` ends it.`],
+    fault === undefined ? lines : [...lines, `Undo this fault with \`steppe cluster undo ${fault.id}\`.`],
   );
 }
 
 function readVerb(verb: string, words: readonly string[]): Operation {
-  if (verb === "") throw new UsageError("a command is needed");
-  if (!Object.hasOwn(OPERATIONS, verb)) throw new UsageError(`no command ${JSON.stringify(verb)}`);
+  if (verb === "") throw new UsageError("a subcommand is required");
+  if (!Object.hasOwn(OPERATIONS, verb)) throw new UsageError(`unknown command ${JSON.stringify(verb)}`);
   try {
     return parseOperation([verb, ...words]);
   } catch (error) {

@@ -10,7 +10,8 @@ const HEAD = ["Part", "State", "HTTP API", "PID"];
 
 export const status = clusterCommand({
   usage: "cluster status [options]",
-  description: "Show parts, leaders and faults. Exits with 3 when something is broken.",
+  description:
+    "Show the cluster's parts, leaders and active faults. Exits with 3 if a fault is active or a part is not running.",
   flags: JSON_FLAGS,
   async run({ folder, flags }) {
     const now = await statusOf(folder);
@@ -36,7 +37,7 @@ export function describeStatus({ regions, links, faults, token }: Status): strin
   return [
     ...partsTable(regions),
     ...section("Links", links.map(describeLink)),
-    ...section("Faults (`steppe cluster undo ID` ends one)", faultLines),
+    ...section("Active faults (undo one with `steppe cluster undo ID`)", faultLines),
     ...section("Management token", token === undefined ? [] : [`export NOMAD_TOKEN=${token}`]),
   ];
 }
@@ -45,7 +46,7 @@ function partsTable(regions: Status["regions"]): string[] {
   const rows = regions.flatMap(({ leader, parts }) =>
     parts.map(({ id, state, http, pid }) => [
       id,
-      id === leader ? `${state}, leads` : state,
+      id === leader ? `${state}, leader` : state,
       http || "-",
       String(pid ?? "-"),
     ]),
@@ -61,7 +62,7 @@ function partsTable(regions: Status["regions"]): string[] {
 
 function describeLink({ from, to, cut, latencyMs, loss }: Status["links"][number]): string {
   const named = (name: string): string => (name === "*" ? "all others" : name);
-  return `${named(from)} -> ${named(to)}: ${cut ? "cut" : `${latencyMs} ms, ${Math.round(loss * 1000) / 10}% lost`}`;
+  return `${named(from)} -> ${named(to)}: ${cut ? "cut" : `${latencyMs} ms, ${Math.round(loss * 1000) / 10}% packet loss`}`;
 }
 
 function section(title: string, lines: readonly string[]): string[] {

@@ -5,12 +5,12 @@ import { checkUpFlags, conflicts, UP_FLAGS } from "./up-flags.ts";
 const flags = (line: string) => readArguments(line.split(" "), UP_FLAGS)[0];
 
 test.each([
-  ["-docker-jobs", "needs -docker"],
-  ["-disk-size 1GB", "needs -docker"],
+  ["-docker-jobs", "requires -docker"],
+  ["-disk-size 1GB", "requires -docker"],
   ["-docker -disk-size big", "such as 256MB"],
   ["-http-port 70000", "from 0 to 65535"],
   ["-nats-nodes 2", "0, 1 or 3"],
-  ["-regions us,us", "different names"],
+  ["-regions us,us", "unique names"],
 ])("%s is refused", (line, message) => {
   expect(() => checkUpFlags(flags(line))).toThrow(message);
 });

@@ -14,16 +14,22 @@ import { flag } from "../../flag.ts";
 const HTTP_PORT = 4646;
 
 export const UP_FLAGS = {
-  regions: flag.list("us,eu,ap", "Their names. Default us,eu,ap."),
-  servers: flag.number("N", "Servers of each region. Default 2."),
-  workers: flag.number("N", "Processes of each that only schedule. Default 0: servers schedule. With -docker, 1."),
-  clients: flag.number("N", "Node agents of each. Default 1."),
-  "nats-nodes": flag.number("N", "NATS nodes of each, 1 or 3; 0: none, with one server. Default 1."),
+  regions: flag.list("us,eu,ap", "Names of the regions. Default: us,eu,ap."),
+  servers: flag.number("N", "Servers per region. Default: 2."),
+  workers: flag.number(
+    "N",
+    "Scheduler worker processes per region. With 0, the servers schedule. Default: 0, or 1 with -docker.",
+  ),
+  clients: flag.number("N", "Node agents (Nomad's clients) per region. Default: 1."),
+  "nats-nodes": flag.number(
+    "N",
+    "NATS nodes per region: 0, 1 or 3. With 0, each region has one server on its embedded log. Default: 1.",
+  ),
   "http-port": httpPortFlag(HTTP_PORT),
   acl: flag.toggle("Enable access control, with one management token for all regions."),
-  docker: flag.toggle("In containers, with mutual TLS between all parts."),
-  "docker-jobs": flag.toggle("With -docker: jobs may run containers on this machine's engine."),
-  "disk-size": flag.text("256MB", "With -docker: the size of each part's disk, for fill-disk."),
+  docker: flag.toggle("Run each part in a Docker container, with mutual TLS between them."),
+  "docker-jobs": flag.toggle("With -docker: allow jobs to run containers on this machine's Docker engine."),
+  "disk-size": flag.text("256MB", "With -docker: limit each part's disk to this size. Required by fill-disk."),
 };
 
 export type UpFlags = Flags<typeof UP_FLAGS>;
@@ -34,8 +40,8 @@ type Settings = Readonly<Record<string, string>>;
 export function httpPortFlag(fallback: number): Flag<number | undefined> {
   return flag.number(
     "N",
-    `HTTP API of the first server of the first region; each further region has 1000 more, each further server 10 more.
-    0: any that are free. Default ${fallback}.`,
+    `HTTP port of the first region's first server. Each further region adds 1000, and each further server adds 10.
+    0 picks free ports. Default: ${fallback}.`,
   );
 }
 
@@ -48,11 +54,14 @@ export function start(flags: UpFlags, more: ClusterOptions = {}): Promise<AnyClu
 /** Throws `UsageError` unless the flags describe a cluster. */
 export function checkUpFlags(flags: UpFlags): ClusterOptions {
   if (flags["docker-jobs"] && !flags.docker) {
-    throw new UsageError("-docker-jobs needs -docker: without it, node agents already use this machine's engine");
+    throw new UsageError(
+      "-docker-jobs requires -docker: without it, node agents already use this machine's Docker engine",
+    );
   }
-  if (diskSizeMb(flags) !== undefined && !flags.docker) throw new UsageError("-disk-size needs -docker");
+  if (diskSizeMb(flags) !== undefined && !flags.docker) throw new UsageError("-disk-size requires -docker");
   const natsNodes = ([0, 1, 3] as const).find((count) => count === flags["nats-nodes"]);
-  if (natsNodes !== flags["nats-nodes"]) throw new UsageError("-nats-nodes must be 0, 1 or 3");
+  if (natsNodes !== flags["nats-nodes"])
+    throw new UsageError(`-nats-nodes must be 0, 1 or 3, got ${flags["nats-nodes"]}`);
   return {
     regions: regionsOf(flags),
     servers: inRange("servers", flags.servers, 1, 9),
@@ -105,7 +114,9 @@ function regionsOf(flags: UpFlags): ClusterOptions["regions"] {
   const names = flags.regions.length > 0 ? flags.regions : DEFAULT_REGIONS;
   const wrong = names.find((name, i) => !/^[a-z0-9][a-z0-9-]*$/i.test(name) || names.indexOf(name) !== i);
   if (wrong !== undefined) {
-    throw new UsageError(`-regions needs different names of letters, digits and dashes, got ${JSON.stringify(wrong)}`);
+    throw new UsageError(
+      `-regions must be unique names made of letters, digits and dashes, got ${JSON.stringify(wrong)}`,
+    );
   }
   const given = inRange("http-port", flags["http-port"], 0, 65_535);
   const port = given ?? HTTP_PORT;
@@ -118,11 +129,12 @@ function regionsOf(flags: UpFlags): ClusterOptions["regions"] {
 function diskSizeMb({ "disk-size": text }: UpFlags): number | undefined {
   if (text === undefined) return undefined;
   const [, number, unit = "m"] = /^([1-9]\d*)(?:([mg])(?:i?b)?)?$/.exec(text.toLowerCase()) ?? [];
-  if (number === undefined) throw new UsageError(`-disk-size needs a size such as 256MB, got ${JSON.stringify(text)}`);
+  if (number === undefined)
+    throw new UsageError(`-disk-size must be a size such as 256MB, got ${JSON.stringify(text)}`);
   return Number(number) * (unit === "g" ? 1024 : 1);
 }
 
 function inRange(name: string, value: number | undefined, min: number, max: number): number | undefined {
   if (value === undefined || (Number.isInteger(value) && value >= min && value <= max)) return value;
-  throw new UsageError(`-${name} must be a whole number from ${min} to ${max}`);
+  throw new UsageError(`-${name} must be a whole number from ${min} to ${max}, got ${value}`);
 }

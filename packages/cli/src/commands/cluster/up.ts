@@ -8,13 +8,13 @@ import { checkUpFlags, conflicts, settingsOf, start, UP_FLAGS, type UpFlags } fr
 
 const FLAGS = {
   ...UP_FLAGS,
-  fresh: flag.switch("First erase the cluster that is there, running or stopped."),
+  fresh: flag.switch("Delete the existing cluster first, whether it is running or stopped."),
   ...JSON_FLAGS,
 };
 
 export const up = clusterCommand({
   usage: "cluster up [options]",
-  description: "Start a cluster, or resume the one that was stopped, and leave it running.",
+  description: "Start a cluster in the background, or resume a stopped one.",
   flags: FLAGS,
   async run({ folder, flags, args }) {
     const isResumed = !flags.fresh && readState(folder) !== undefined;
@@ -41,7 +41,7 @@ export const up = clusterCommand({
       if (!signal.aborted) throw error;
       return signal.reason;
     }
-    const ready = `Ready after ${seconds()} s. It runs until \`steppe cluster down\`.`;
+    const ready = `Ready after ${seconds()} s. Stop the cluster with \`steppe cluster down\`.`;
     const now = await statusOf(folder);
     return print(flags, now, [...describeStatus(now), "", ready]);
   },
@@ -62,13 +62,15 @@ export const holder = clusterCommand({
 
 async function refuseExisting(folder: string, flags: UpFlags): Promise<void> {
   if (await findControls(folder).catch(unlessNoCluster)) {
-    throw new Error("a cluster is up already: `steppe cluster status` shows it, `steppe cluster down` ends it");
+    throw new Error(
+      "a cluster is already running: show it with `steppe cluster status`, or delete it with `steppe cluster down`",
+    );
   }
   const stopped = readState(folder);
   const differences = stopped === undefined ? [] : conflicts(flags, stopped.settings);
   if (differences.length === 0) return;
   throw new Error(
-    `${folder} holds a stopped cluster whose ${differences.join("; ")}. Leave such flags out to resume it, or add -fresh to erase it`,
+    `${folder} contains a stopped cluster whose ${differences.join("; ")}. Omit these flags to resume it, or add -fresh to delete it`,
   );
 }
 

@@ -18,7 +18,7 @@ export async function clearFolder(folder: string): Promise<void> {
   if (isTaken(folder, LOGS) && !lstatSync(join(folder, LOGS)).isDirectory()) obstacles.push(LOGS);
   if (obstacles.length > 0) {
     throw new Error(
-      `it would overwrite what Steppe did not write, or what was edited since: ${obstacles.join(", ")}. Move that, or choose another folder`,
+      `it would overwrite files that you created or edited: ${obstacles.join(", ")}. Move them, or choose another directory`,
     );
   }
   for (const path of own) {

@@ -12,7 +12,7 @@ export function renderJunit(result: ChaosResult): string {
   const testCase = (title: string, time: string, body: Content) => markup`
     <testcase classname="${name}" name="${title}" time="${time}">${body}</testcase>`;
   const cases = [
-    testCase("the scenario runs to its end", seconds, error),
+    testCase("the scenario runs to completion", seconds, error),
     ...expectations.map((it) => testCase(it.name, "0", outcomeOf(it))),
   ];
   return markup`<?xml version="1.0" encoding="UTF-8"?>

@@ -36,7 +36,7 @@ test.each<Claim>([
   ["1s to 7s: down", VIOLATED, HELD],
   [" more<", expectation("violated", 4), expectation("violated", 3)],
   ["seed", { seed: 0 }, {}],
-  ["The run ended before its timeline began.", { durationMs: 0 }, { verdict: "error" }],
+  ["The run ended before the test began.", { durationMs: 0 }, { verdict: "error" }],
   ["No probe results were recorded.", {}, outages()],
   ["Outages", outages([1000, 2000]), outages()],
   ["1s to 2s: failing", outages([1000, 2000]), outages()],
@@ -63,10 +63,10 @@ test.each<Claim>([
   ["no leader", region({ leader: "none" }), region({ leader: "unknown" })],
   ["0s to 10s: 0", region({ allocations: 0 }), region({ allocations: "unknown" })],
   ["0s to 10s: unknown", region({ allocations: "unknown" }), region({ allocations: 0 })],
-  ["The ledger was not checked.", {}, { ledger: ledgerWith() }],
+  ["Acknowledged writes were not checked.", {}, { ledger: ledgerWith() }],
   ['"violated">2<', { ledger: ledgerWith({ lost: 2 }) }, { ledger: ledgerWith({ unchecked: 2 }) }],
   ["Unchecked writes could not be verified.", { ledger: ledgerWith({ unchecked: 1 }) }, { ledger: ledgerWith() }],
-  ["In this folder, run", {}, { scenario: "" }],
+  ["s directory, run", {}, { scenario: "" }],
   ["No logs were saved.", {}, { logs: [{ name: "a", path: "logs/a.log" }] }],
 ])("the page says %j only when it is true", (text, whenTrue, whenFalse) => {
   expect(renderPage(resultWith(whenTrue))).toContain(text);

@@ -17,11 +17,11 @@ const HEADLINES: Readonly<Record<Verdict, string>> = {
 export function renderPage(result: ChaosResult): string {
   const { durationMs, probes, faults, ledger } = result;
   const sections = [
-    section("Timeline", durationMs > 0 ? renderTimeline(result) : absent("The run ended before its timeline began.")),
+    section("Timeline", durationMs > 0 ? renderTimeline(result) : absent("The run ended before the test began.")),
     section("Probes", probeTable(probes) ?? absent("No probe results were recorded.")),
     section("Outages", outageTable(result)),
     section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
-    section("Ledger of acknowledged writes", ledger ? ledgerTables(ledger) : absent("The ledger was not checked.")),
+    section("Acknowledged writes", ledger ? ledgerTables(ledger) : absent("Acknowledged writes were not checked.")),
     section("Replay", result.scenario !== "" && replay(result.scenario)),
     section("Logs", result.logs.length > 0 ? logLinks(result.logs) : absent("No logs were saved.")),
   ];
@@ -47,7 +47,7 @@ function header(result: ChaosResult): Markup {
   return markup`<header class="${verdict}">
 <h1><strong>${HEADLINES[verdict]}</strong> ${result.name}</h1>
 <p class="faint">${counts.length > 0 ? `Expectations: ${counts.join(", ")}` : "No expectation was checked"} ·
-${formatTime(result.durationMs)} from ${result.startedAt} · ${seed !== undefined && `seed ${seed} ·`}
+ran for ${formatTime(result.durationMs)} · started ${result.startedAt} · ${seed !== undefined && `seed ${seed} ·`}
 <a href="${FILES.json}">JSON</a> · <a href="${FILES.junit}">JUnit XML</a></p>
 ${error !== undefined && markup`<pre>${error}</pre>`}
 ${expectationTable(result)}
@@ -64,7 +64,7 @@ function absent(sentence: string): Markup {
 }
 
 function replay(scenario: string): Markup {
-  return markup`<p>In this folder, run <code>steppe chaos run <a href="${FILES.scenario}">${FILES.scenario}</a></code></p>
+  return markup`<p>In the report's directory, run <code>steppe chaos run <a href="${FILES.scenario}">${FILES.scenario}</a></code></p>
 ${folded("The scenario", markup`<pre>${scenario}</pre>`)}`;
 }
 

@@ -58,7 +58,7 @@ export function outageTable({ probes, faults, durationMs }: ChaosResult): Conten
       during(it).join(", ") || "none",
       it.detail,
     ]);
-  return longTable("outages", ["Probe", "From", "Until", "Length", "Faults meanwhile", "First error"], rows);
+  return longTable("outages", ["Probe", "From", "Until", "Duration", "Active faults", "First error"], rows);
 }
 
 function lengthOf({ startMs, endMs, isOpen }: Outage): string {

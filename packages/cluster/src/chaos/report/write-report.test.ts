@@ -65,7 +65,7 @@ test.each([...REPORT.slice(1), "logs"])("the user's own %s is refused, and nothi
   await writeReport(resultWith(), folder);
   put(folder, { [name]: "mine" });
   const before = entries().map(read);
-  await expect(beginReport(folder, "")).rejects.toThrow(`edited since: ${name}. Move`);
+  await expect(beginReport(folder, "")).rejects.toThrow(`created or edited: ${name}. Move`);
   expect(entries().map(read)).toEqual(before);
 });
 

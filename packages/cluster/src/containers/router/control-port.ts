@@ -20,8 +20,8 @@ export function createControlPort({ secret, commands, mayReach }: ControlOptions
 
   const server = createServer(async (request, response) => {
     const command = byPath.get(request.url ?? "");
-    if (!hasSecret(request)) return response.writeHead(403).end("the secret is wrong");
-    if (command === undefined) return response.writeHead(404).end("there is no such command");
+    if (!hasSecret(request)) return response.writeHead(403).end("invalid secret");
+    if (command === undefined) return response.writeHead(404).end("unknown command");
     try {
       const result = await command(...((await json(request)) as unknown[]));
       return response.end(JSON.stringify(result ?? null));

@@ -40,9 +40,10 @@ export class Router implements Links {
     const secret = env.find((it) => it.startsWith(`${SECRET_VARIABLE}=`))?.split("=")[1];
     this.#control = { url: `http://127.0.0.1:${publishedPort}`, headers: { authorization: `Bearer ${secret}` } };
     const hasEnded = async () => !isUp(await inspect(this.container));
-    const what = `${this.container} answers at ${this.#control.url} (the engine must publish ports on this machine)`;
+    const what = `${this.container} responds at ${this.#control.url} (the Docker engine must publish ports on this machine)`;
     await until(what, async () => (await this.answers()) || hasEnded(), { timeoutMs: TIMEOUT_MS, pauseMs: 100 });
-    if (!(await this.answers())) throw new Error(`${this.container} ended at its start: is its image one of Steppe?`);
+    if (!(await this.answers()))
+      throw new Error(`${this.container} exited during startup: check that its image is a Steppe image`);
     if (this.#rules !== undefined) await this.setRules(this.#rules);
   }
 
@@ -68,7 +69,7 @@ export class Router implements Links {
     const { url, headers } = this.#control;
     const options = { headers: { ...headers, connection: "close" }, timeoutMs: TIMEOUT_MS };
     const { status, text } = await request("POST", `${url}/${name}`, args, options).catch((cause: Error) => {
-      throw new Error(`${this.container} does not answer: ${cause.message}`, { cause });
+      throw new Error(`${this.container} is not responding: ${cause.message}`, { cause });
     });
     if (status !== 200) throw new Error(`${this.container}: ${name} failed: ${text}`);
     return JSON.parse(text);
