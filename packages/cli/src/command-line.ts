@@ -58,7 +58,7 @@ export function readArguments<F extends FlagTable>(
     const flag = declared.get(name);
     if (flag === undefined) throw new UsageError(`unknown option -${name}`);
     const text = value ?? (flag.isBoolean ? "true" : left.shift());
-    if (text === undefined) throw new UsageError(`-${name} needs a value`);
+    if (text === undefined) throw new UsageError(`-${name} requires a value`);
     given.set(name, [...(given.get(name) ?? []), text]);
   }
   const values = [...declared].map(([name, flag]) => [name, flag.parse(name, given.get(name) ?? [])]);
@@ -69,6 +69,6 @@ export function readArguments<F extends FlagTable>(
 /** What a flag such as `-meta NAME=VALUE` was given. */
 export function assignmentOf(flag: string, text: string): [string, string] {
   const at = text.indexOf("=");
-  if (at < 1) throw new UsageError(`-${flag} needs NAME=VALUE, got ${JSON.stringify(text)}`);
+  if (at < 1) throw new UsageError(`-${flag} must have the form NAME=VALUE, got ${JSON.stringify(text)}`);
   return [text.slice(0, at), text.slice(at + 1)];
 }

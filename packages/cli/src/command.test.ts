@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, test } from "vitest";
-import { command, commandGroup } from "./command.ts";
+import { type Command, command } from "./command.ts";
 import { flag, section } from "./flag.ts";
 import { allFlags, helpOf, helpRow } from "./help.ts";
 
@@ -16,13 +16,19 @@ const save = command({
   },
 });
 const drop = command({ usage: "log drop", description: "Drops the log.", flags: GENERAL, run: async () => 0 });
-const group = commandGroup("Manages the log.", { "log save": save, "log drop": drop });
+const group: Command = {
+  usage: `${save.usage}\n${drop.usage}`,
+  description: "Manages the log.",
+  flags: {},
+  subcommands: { "log save": save, "log drop": drop },
+  run: async () => 0,
+};
 
 test("a command gets the values of its declared flags", async () => {
-  expect(await group.run(["log", "save", "-n", "3", "file"])).toBe(3);
+  expect(await save.run(["-n", "3", "file"])).toBe(3);
   expect(await save.run(["-sync=false"])).toBe(1);
   await expect(save.run(["a", "b"])).rejects.toThrow('unexpected argument "b"');
-  await expect(group.run(["log", "drop", "-n=3"])).rejects.toThrow("unknown option -n");
+  await expect(drop.run(["-n=3"])).rejects.toThrow("unknown option -n");
 });
 
 test("help and completion list every flag, and shared ones once", () => {
@@ -43,6 +49,15 @@ General options:
 });
 
 test("a long flag gets its own line, and its description wraps", () => {
-  const lines = helpRow(`-${"x".repeat(29)}`, `${"word ".repeat(19)}end`).split("\n");
-  expect(lines.map(({ length }) => length)).toEqual([30, 119, 28]);
+  const lines = helpRow(`-${"x".repeat(29)}`, `${"word ".repeat(11)}end`).split("\n");
+  expect(lines.map(({ length }) => length)).toEqual([30, 79, 28]);
+});
+
+test("a description is wrapped to 80 columns, and its examples keep their lines", () => {
+  const description = `${"word\n  ".repeat(16)}end\n\n    steppe log drop\n    steppe log save`;
+  expect(helpOf({ ...drop, description, flags: {} }).split("\n\n")).toEqual([
+    "Usage: steppe log drop",
+    ` ${" word".repeat(15)}\n  word end`,
+    "    steppe log drop\n    steppe log save",
+  ]);
 });

@@ -1,11 +1,4 @@
-import {
-  type CommandLine,
-  type Flags,
-  type FlagTable,
-  type ReadOptions,
-  readArguments,
-  UsageError,
-} from "./command-line.ts";
+import { type CommandLine, type Flags, type FlagTable, type ReadOptions, readArguments } from "./command-line.ts";
 
 export interface Command {
   /** What follows `steppe`, with a line for each form. */
@@ -42,23 +35,6 @@ export function command<F extends FlagTable>(declaration: Declaration<F>): Comma
     async run(args) {
       const [flags, names] = readArguments(args, declaration.flags, declaration);
       return await declaration.run({ flags, names, args });
-    },
-  };
-}
-
-/** Subcommands of two words, such as `snapshot save`, that share one page of help. */
-export function commandGroup(description: string, subcommands: Readonly<Record<string, Command>>): Command {
-  const usages = Object.values(subcommands).map(({ usage }) => usage);
-  return {
-    usage: usages.join("\n"),
-    description,
-    flags: {},
-    subcommands,
-    async run([noun, verb, ...args]) {
-      const subcommand = subcommands[`${noun} ${verb}`];
-      if (subcommand !== undefined) return await subcommand.run(args);
-      const names = Object.keys(subcommands).map((name) => `"${name}"`);
-      throw new UsageError(`say ${names.slice(0, -1).join(", ")} or ${names.at(-1)}`);
     },
   };
 }

@@ -19,7 +19,7 @@ const NAMES: Readonly<Record<string, readonly [list: List, field: string]>> = {
   DEPLOYMENT: ["GET /v1/deployments", "ID"],
   EVALUATION: ["GET /v1/evaluations", "ID"],
   PATH: ["GET /v1/vars", "Path"],
-  NAME: ["GET /v1/namespaces", "Name"],
+  NAMESPACE: ["GET /v1/namespaces", "Name"],
   POOL: ["GET /v1/node/pools", "Name"],
   POLICY: ["GET /v1/acl/policies", "Name"],
   ROLE: ["GET /v1/acl/roles", "ID"],

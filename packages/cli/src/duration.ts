@@ -5,5 +5,5 @@ import { UsageError } from "./command-line.ts";
 export function secondsOf(flag: string, text: string): number {
   const duration = parseDuration(text.replace(/\d$/, "$&s"));
   if (duration !== undefined && duration >= 0) return duration / SECOND;
-  throw new UsageError(`-${flag} needs a span such as 1h30m, got ${JSON.stringify(text)}`);
+  throw new UsageError(`-${flag} must be a duration such as 1h30m, got ${JSON.stringify(text)}`);
 }

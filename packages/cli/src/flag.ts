@@ -45,14 +45,14 @@ function last<T, D>(parse: (name: string, text: string) => T, fallback: D): Flag
 
 function truthOf(name: string, text: string): boolean {
   if (!/^(1|0|t|f|true|false)$/i.test(text))
-    throw new UsageError(`-${name} needs true or false, got ${JSON.stringify(text)}`);
+    throw new UsageError(`-${name} must be true or false, got ${JSON.stringify(text)}`);
   return /^(1|t)/i.test(text);
 }
 
 function numberOf(name: string, text: string): number {
   const number = Number(text);
   if (text === "" || !Number.isFinite(number) || number < 0) {
-    throw new UsageError(`-${name} needs a number, got ${JSON.stringify(text)}`);
+    throw new UsageError(`-${name} must be a non-negative number, got ${JSON.stringify(text)}`);
   }
   return number;
 }

@@ -1,9 +1,9 @@
 import type { Command } from "./command.ts";
 import type { Flag } from "./command-line.ts";
 
+/** The width of a standard terminal. */
+const WIDTH = 80;
 const COLUMN = 25;
-/** As many words as fit between `COLUMN` and column 120. */
-const LINE = /\S.{0,94}(?= |$)|\S+/g;
 
 type NamedFlag = readonly [name: string, flag: Flag];
 
@@ -14,11 +14,11 @@ export function helpOf(command: Command): string {
   sections.delete(undefined);
   const paragraphs = [
     [`Usage: steppe ${usage.replaceAll("\n", "\n       steppe ")}`],
-    [`  ${description}`],
+    ...paragraphsOf(description).map(paragraphLines),
     ownRows(command, "  "),
     ...Object.entries(subcommands).map(([name, it]) => [helpRow(`  ${name}`, it.description), ...ownRows(it, "    ")]),
     ...[...sections].map(([heading, flags]) => [`${heading}:`, ...flags.map((it) => flagRow(it, "  "))]),
-    [epilogue],
+    ...paragraphsOf(epilogue).map(paragraphLines),
   ];
   return paragraphs.flatMap((lines) => lines.join("\n") || []).join("\n\n");
 }
@@ -31,8 +31,37 @@ export function allFlags(command: Command): ReadonlyMap<string, Flag> {
 /** A term, and its wrapped description in a second column. */
 export function helpRow(term: string, description: string): string {
   const newLine = `\n${" ".repeat(COLUMN)}`;
-  const lines = description.replace(/\s+/g, " ").match(LINE) ?? [];
+  const lines = wrap(description, WIDTH - COLUMN);
   return (term.length < COLUMN ? term.padEnd(COLUMN) : term + newLine) + lines.join(newLine);
+}
+
+export interface Paragraph {
+  readonly text: string;
+  /** An example or a table, whose lines and spaces must stay as they are. */
+  readonly isVerbatim: boolean;
+}
+
+/** Blank lines separate paragraphs. One that is indented by four spaces, or has columns, is verbatim. */
+export function paragraphsOf(text: string): Paragraph[] {
+  return text
+    .split("\n\n")
+    .filter((it) => it !== "")
+    .map((it) =>
+      /^ {4}|\S {2}/m.test(it) ? { text: it, isVerbatim: true } : { text: oneLine(it), isVerbatim: false },
+    );
+}
+
+export function oneLine(text: string): string {
+  return text.trim().replace(/\s+/g, " ");
+}
+
+export function wrap(text: string, width: number): string[] {
+  return oneLine(text).match(new RegExp(`\\S.{0,${width - 1}}(?= |$)|\\S+`, "g")) ?? [];
+}
+
+function paragraphLines({ text, isVerbatim }: Paragraph): string[] {
+  if (isVerbatim) return [text.startsWith(" ") ? text : `  ${text}`];
+  return wrap(text, WIDTH - 2).map((line) => `  ${line}`);
 }
 
 function ownRows({ flags }: Command, indent: string): string[] {

@@ -1,6 +1,6 @@
 // The command.
 import { type CommandLine, UsageError } from "./command-line.ts";
-import { COMMANDS, findCommand } from "./commands.ts";
+import { findCommand } from "./commands.ts";
 
 const HELP_FLAGS = ["-h", "-help", "--help"];
 const VERSION_FLAGS = ["-v", "-version", "--version"];
@@ -10,7 +10,7 @@ async function main(args: CommandLine): Promise<number> {
   const asksHelp = args[0] === "help" || (args[0] !== undefined && HELP_FLAGS.includes(args[0]));
   const words = asksHelp ? args.slice(1) : args;
   const found = findCommand(VERSION_FLAGS.includes(words[0] ?? "") ? ["version"] : words);
-  if (found === undefined) return help(words);
+  if (found === undefined) return await listCommands(words);
   const { name, load, rest } = found;
   const command = await load();
   // What follows a command to run beside a task is that command's.
@@ -24,23 +24,24 @@ async function main(args: CommandLine): Promise<number> {
     return await command.run(rest);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    process.stderr.write(`steppe ${name}: ${error.message}\n\`steppe ${name} -help\` tells all options.\n`);
+    process.stderr.write(`steppe ${name}: ${error.message}\nRun \`steppe ${name} -help\` for usage.\n`);
     return 1;
   }
 }
 
-/** Of all commands, or of those that begin with a word such as `job`. */
-function help([group, ...more]: CommandLine): number {
-  const names = Object.keys(COMMANDS).filter((name) => group === undefined || name.startsWith(`${group} `));
-  const isUnknown = names.length === 0 || more.some((arg) => !HELP_FLAGS.includes(arg));
-  const out = isUnknown ? process.stderr : process.stdout;
-  if (isUnknown) out.write(`steppe: no command ${JSON.stringify([group, ...more].join(" "))}\n\n`);
-  const shown = names.length === 0 ? Object.keys(COMMANDS) : names;
-  const width = Math.max(...shown.map((name) => name.length));
-  const rows = shown.map((name) => `    ${name.padEnd(width)}    ${COMMANDS[name]?.summary}`);
-  const head = `Usage: steppe ${names.length === 0 || group === undefined ? "<command>" : `${group} <command>`} [options]`;
-  out.write([head, "", "Commands:", ...rows, "", "steppe <command> -help tells its options.\n"].join("\n"));
-  return isUnknown ? 127 : 0;
+/** For a command line that names no command: the subcommands of the group that it names, such as `job`, or the overview. */
+async function listCommands(args: CommandLine): Promise<number> {
+  const { groupHelp, longestGroup, overview } = await import("./command-list.ts");
+  const words = args.filter((arg) => !HELP_FLAGS.includes(arg));
+  const group = longestGroup(words);
+  const list = `${group.length === 0 ? overview() : groupHelp(group.join(" "))}\n`;
+  if (group.length === words.length) {
+    process.stdout.write(list);
+    return 0;
+  }
+  process.stderr.write(`steppe: unknown command ${JSON.stringify(words.join(" "))}\n\n${list}`);
+  // Scripts get the code of a usage error for these two groups, and the shell's "not found" for the others.
+  return ["operator", "tls"].includes(group[0] ?? "") ? 1 : 127;
 }
 
 /** Exiting would drop what a slow reader has not taken yet. A reader that has gone ends the wait. */

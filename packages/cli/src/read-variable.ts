@@ -19,9 +19,9 @@ const isFile = (arg: string): boolean => arg === "-" || (arg.startsWith("@") && 
 export async function readVariable(args: readonly string[], namespace: string): Promise<GivenVariable> {
   const [first = "-", ...rest] = args;
   const [path, sources] = isFile(first) ? [undefined, args] : [first, rest];
-  if (sources.length === 0) throw new UsageError("PATH and KEY=VALUE are needed, or @FILE");
+  if (sources.length === 0) throw new UsageError("PATH requires at least one KEY=VALUE item or @FILE");
   if (sources.filter((it) => /^([^=]*=)?-$/.test(it)).length > 1)
-    throw new UsageError("only one - can read standard input");
+    throw new UsageError("only one argument can read standard input (-)");
   const items = new Map<string, string>();
   let file: VariableFile | undefined;
   for (const source of sources) {
@@ -36,7 +36,7 @@ export async function readVariable(args: readonly string[], namespace: string): 
     else items.set(key, value);
   }
   const Path = (path ?? file?.Path ?? "").replace(/^\/+|\/+$/g, "");
-  if (Path === "") throw new UsageError("PATH is needed, as an argument or in the file");
+  if (Path === "") throw new UsageError("PATH is required, either as an argument or in the file");
   const Namespace = namespace || file?.Namespace || "";
   const isSame = Path === file?.Path && (Namespace || "default") === (file.Namespace || "default");
   return { Path, Namespace, Items: Object.fromEntries(items), ModifyIndex: (isSame && file?.ModifyIndex) || 0 };

@@ -10,20 +10,34 @@ import { flag, section } from "../flag.ts";
 import { agentTransport } from "./transport.ts";
 
 export const AGENT_FLAGS = section("General options", {
-  address: flag.text("URL", "An agent's HTTP API, also unix://PATH; NOMAD_ADDR or http://127.0.0.1:4646."),
-  region: flag.text("NAME", "Where it is not the agent's own; NOMAD_REGION."),
-  namespace: flag.text("NAME", '"default" unless set; "*" is all, for lists. NOMAD_NAMESPACE.'),
-  token: flag.text("SECRET", "NOMAD_TOKEN."),
-  stale: flag.switch("Any server may answer reads, and an unreachable region is read from its copy."),
-  "ca-cert": flag.text("PATH", "For https: the CA certificate; NOMAD_CACERT."),
-  "ca-path": flag.text("DIR", "For https: a folder of CA certificates; NOMAD_CAPATH."),
-  "client-cert": flag.text("PATH", "For https: the client certificate; NOMAD_CLIENT_CERT."),
-  "client-key": flag.text("PATH", "For https: its private key; NOMAD_CLIENT_KEY."),
-  "tls-server-name": flag.text("NAME", "For https: the server name to verify; NOMAD_TLS_SERVER_NAME."),
-  "tls-skip-verify": flag.switch("For https: do not verify the agent's certificate; NOMAD_SKIP_VERIFY."),
+  address: flag.text(
+    "URL",
+    "Address of an agent's HTTP API, or unix://PATH. Default: NOMAD_ADDR, or http://127.0.0.1:4646.",
+  ),
+  region: flag.text(
+    "NAME",
+    `Region to send the request to. "*" lists across all regions. Default: NOMAD_REGION, or the agent's region.`,
+  ),
+  namespace: flag.text(
+    "NAME",
+    'Namespace of the request. "*" lists across all namespaces. Default: NOMAD_NAMESPACE, or "default".',
+  ),
+  token: flag.text("SECRET", "Secret ID of an ACL token. Default: NOMAD_TOKEN."),
+  stale: flag.switch(
+    "Allow stale reads: any server may answer, and an unreachable region is read from its read replica.",
+  ),
+  "ca-cert": flag.text("PATH", "CA certificate that verifies the agent. Default: NOMAD_CACERT."),
+  "ca-path": flag.text("DIR", "Directory of CA certificates, used if -ca-cert is not set. Default: NOMAD_CAPATH."),
+  "client-cert": flag.text("PATH", "Client certificate for mutual TLS. Default: NOMAD_CLIENT_CERT."),
+  "client-key": flag.text("PATH", "Private key of the client certificate. Default: NOMAD_CLIENT_KEY."),
+  "tls-server-name": flag.text(
+    "NAME",
+    "Server name to expect in the agent's certificate. Default: NOMAD_TLS_SERVER_NAME, or the host of -address.",
+  ),
+  "tls-skip-verify": flag.switch("Do not verify the agent's certificate. Default: NOMAD_SKIP_VERIFY."),
   insecure: flag.switch("Same as -tls-skip-verify."),
-  "no-color": flag.switch("Plain text on a terminal, too; NOMAD_CLI_NO_COLOR."),
-  "force-color": flag.switch("Colours elsewhere, too; NOMAD_CLI_FORCE_COLOR."),
+  "no-color": flag.switch("Disable colored output. Default: NOMAD_CLI_NO_COLOR."),
+  "force-color": flag.switch("Color the output even if it is not a terminal. Default: NOMAD_CLI_FORCE_COLOR."),
 });
 
 /** A command that calls an agent: it also takes the general options, and gets a client for them. */
@@ -51,7 +65,7 @@ interface AgentConnection extends Connection {
 export function connect(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv = process.env): Api {
   const address = flags.address || env.NOMAD_ADDR || "http://127.0.0.1:4646";
   const url = URL.parse(address.includes("://") ? address : `http://${address}`);
-  if (url === null) throw new UsageError(`-address or NOMAD_ADDR needs a URL, got ${JSON.stringify(address)}`);
+  if (url === null) throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(address)}`);
   const isSecure = url.protocol === "https:";
   const place = url.protocol === "unix:" ? { socketPath: url.pathname } : { host: hostOf(url), port: portOf(url) };
   const options = { ...place, ...(isSecure && tlsOptions(flags, env)) };

@@ -46,7 +46,7 @@ export async function runInTask(api: Api, command: TaskCommand): Promise<number>
     socket.on("close", (_, reason) => {
       if (command.isTerminal) process.stdin.setRawMode(false);
       if (code !== undefined) resolve(code);
-      else reject(new Error(String(reason) || "the session ended before the command did"));
+      else reject(new Error(String(reason) || "the exec session closed before the command exited"));
     });
   });
 }

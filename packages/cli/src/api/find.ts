@@ -20,7 +20,7 @@ export async function findById<Kind extends "node" | "allocation" | "deployment"
   const matching = found.filter(({ ID }) => ID.startsWith(prefix));
   const exact = matching.find(({ ID }) => ID === prefix);
   const [only, another] = exact === undefined ? matching : [exact];
-  if (only === undefined) throw notFound(`no ${kind} has an ID that begins with "${prefix}"`, missing);
+  if (only === undefined) throw notFound(`no ${kind} found with ID prefix "${prefix}"`, missing);
   if (another === undefined) return only;
   print(
     table(
@@ -28,7 +28,7 @@ export async function findById<Kind extends "node" | "allocation" | "deployment"
       matching.map((it) => [shortId(it.ID, true), "Name" in it ? it.Name : undefined]),
     ),
   );
-  throw new AmbiguousError(`"${prefix}" is the beginning of ${matching.length} ${kind}s' IDs`);
+  throw new AmbiguousError(`prefix "${prefix}" matches ${matching.length} ${kind}s; use a longer prefix`);
 }
 
 function notFound(text: string, missing: readonly string[]): Error {
@@ -63,7 +63,7 @@ async function matchJob(api: Api, name: string): Promise<FoundJob> {
   const matching = exact.length > 0 ? exact : found;
   const [only, another] = matching;
   if (only === undefined)
-    throw notFound(`no job "${name}"${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing);
+    throw notFound(`job "${name}" not found${namespace === "" ? "" : ` in namespace "${namespace}"`}`, missing);
   if (another === undefined)
     return { ID: only.ID, Namespace: only.Namespace ?? (namespace || "default"), Region: only.Region };
   // The regions of a multiregion job hold one job, not several.
@@ -78,7 +78,7 @@ async function matchJob(api: Api, name: string): Promise<FoundJob> {
       matching.map((it) => [it.ID, it.Namespace]),
     ),
   );
-  throw new AmbiguousError(`"${name}" is the beginning of ${matching.length} jobs' names`);
+  throw new AmbiguousError(`"${name}" matches ${matching.length} jobs; use the full job ID, and -namespace if needed`);
 }
 
 /** The node of that ID, or its beginning; with `self` that of the agent which is asked. */
@@ -87,14 +87,15 @@ export async function findNode(api: Api, name: string | undefined, self = false)
 }
 
 async function idOf(api: Api, name: string | undefined): Promise<string> {
-  if (name === undefined) throw new UsageError("NODE is needed, or -self");
+  if (name === undefined) throw new UsageError("NODE or -self is required");
   return (await findById(api, "node", name)).ID;
 }
 
 async function ownNode(api: Api): Promise<string> {
   const { stats } = await api.call("GET /v1/agent/self");
   const id = stats.client?.node_id;
-  if (id === undefined) throw new Error("the agent that is asked is no node");
+  if (id === undefined)
+    throw new Error(`-self requires a node agent, but the agent at ${api.connection.address} is not one`);
   return id;
 }
 
@@ -118,6 +119,6 @@ async function runningOf(api: Api, name: string, group: string | undefined): Pro
   );
   const found = running ?? allocations[0];
   if (found === undefined)
-    throw new Error(`job "${job.ID}" has no allocation${group === undefined ? "" : ` of group "${group}"`}`);
+    throw new Error(`job "${job.ID}" has no allocations${group === undefined ? "" : ` in task group "${group}"`}`);
   return found;
 }

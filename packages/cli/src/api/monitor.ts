@@ -31,7 +31,9 @@ export async function monitorEvaluation(api: Api, id: string, verbose = false): 
   );
   for (const failure of failures) print(`    ${styled("red", failure)}`);
   if (evaluation.BlockedEval !== "") {
-    line(`Evaluation ${short(evaluation.BlockedEval)} waits for more room to place the rest`);
+    line(
+      `Evaluation ${short(evaluation.BlockedEval)} is blocked until there is capacity for the remaining allocations`,
+    );
   }
   // Whether there will ever be room, nobody knows.
   if (failures.length > 0) return 2;
@@ -47,7 +49,7 @@ async function finished(api: Api, id: string): Promise<Evaluation> {
   for await (const evaluation of api.watch("GET /v1/evaluation/{id}", { id })) {
     if (["complete", "failed", "canceled"].includes(evaluation.Status)) return evaluation;
   }
-  throw new Error(`evaluation ${id} is gone`);
+  throw new Error(`evaluation ${id} no longer exists`);
 }
 
 /** Prints each step of a deployment until it ends; resolves with its last status. */
@@ -74,7 +76,7 @@ export async function monitorDeployment(api: Api, id: string, verbose = false): 
     }
     if (isOver) return deployment.Status;
   }
-  throw new Error(`deployment ${id} is gone`);
+  throw new Error(`deployment ${id} no longer exists`);
 }
 
 function erase(printed: string): void {

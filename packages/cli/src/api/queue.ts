@@ -8,7 +8,10 @@ import { print } from "../output/print.ts";
 import { type Api, apiCommand } from "./connection.ts";
 
 const QUEUE_FLAGS = {
-  queue: flag.text("SPAN", "If the region is unreachable, queue the write for this long, such as 10m; 24h at most."),
+  queue: flag.text(
+    "DURATION",
+    "If the region is unreachable, queue the write for up to this long, such as 10m. Maximum: 24h.",
+  ),
 };
 
 /** Thrown in place of a write's result, so that no command goes on as if it were done. */
@@ -34,14 +37,14 @@ function withQueue(api: Api, { queue }: Flags<typeof QUEUE_FLAGS>): Api {
   if (queue === undefined) return api;
   const seconds = secondsOf("queue", queue);
   if (seconds === 0 || seconds > 86_400)
-    throw new UsageError(`-queue needs a span above 0 and up to 24h, got "${queue}"`);
+    throw new UsageError(`-queue must be a duration greater than 0 and at most 24h, got "${queue}"`);
   const send = api.connection.transport;
   const transport: Transport = async (request) => {
     const response = await send(request);
     if (response.status === 202) {
       const { QueuedWriteID } = JSON.parse(await readText(response.body));
       throw new Queued(
-        `Queued, not done yet: it waits up to ${queue} for the region\nQueued Write ID: ${QueuedWriteID}`,
+        `Write queued, not applied yet: it waits up to ${queue} for the region to become reachable\nQueued Write ID: ${QueuedWriteID}`,
       );
     }
     // Commands look up what they change. For an unreachable region, only its copy can answer that.

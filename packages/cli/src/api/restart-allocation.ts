@@ -18,7 +18,7 @@ export async function restartInPlace(api: Api, id: string, tasks: readonly strin
     await api.call("PUT /v1/client/allocation/{id}/restart", { id, body: { TaskName, AllTasks } });
   }
   for await (const allocation of api.watch("GET /v1/allocation/{id}", { id })) {
-    if (isBroken(allocation)) throw new CapacityLost(`it is ${allocation.ClientStatus} after the restart`);
+    if (isBroken(allocation)) throw new CapacityLost(`its status is "${allocation.ClientStatus}" after the restart`);
     // The status alone says "running" until the node reports the restart.
     const isBack = restarted.every(([name, { StartedAt }]) => {
       const now = stateOf(allocation, name);
@@ -53,7 +53,9 @@ async function replacementOf(api: Api, id: string): Promise<string> {
     break;
   }
   const advice = `see "steppe job status ${JobID}"`;
-  throw new CapacityLost([`nothing replaces allocation "${shortId(id)}"; ${advice}`, ...failures].join("\n      "));
+  throw new CapacityLost(
+    [`no replacement was placed for allocation "${shortId(id)}"; ${advice}`, ...failures].join("\n      "),
+  );
 }
 
 /** In JSON the time is text, and the year 1 when it is unset. */

@@ -19,10 +19,10 @@ export function agentTransport(address: string, options: RequestOptions): Transp
     });
     if (response.status >= 400) return response;
     const missing = missingRegions(response).join(", ");
-    if (missing !== "") noteOnce(`No answer of region ${missing}`);
+    if (missing !== "") noteOnce(`No response from region ${missing}`);
     const copied = copiedRegions(response).join(", ");
     const age = formatSpan(lastContactMs(response) / 1000);
-    if (copied !== "") noteOnce(`Region ${copied} is read from a copy`, `, ${age} old`);
+    if (copied !== "") noteOnce(`Region ${copied} is served from a read replica`, `, ${age} old`);
     if (nextToken(response) !== "") process.stderr.write(`Next page token: ${nextToken(response)}\n`);
     return response;
   };

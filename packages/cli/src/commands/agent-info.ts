@@ -6,7 +6,7 @@ import { print } from "../output/print.ts";
 
 export const info = apiCommand({
   usage: "agent-info [options]",
-  description: "Shows the statistics of an agent; with -json also its configuration.",
+  description: "Shows an agent's statistics. With -json, the output includes its configuration.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const self = await api.call("GET /v1/agent/self");
@@ -27,10 +27,12 @@ export const info = apiCommand({
 
 export const check = apiCommand({
   usage: "check [options]",
-  description: "Checks an agent's health for Nagios and the like. Exits with 0 if it is healthy, and with 2 if not.",
+  description: `Checks an agent's health, for monitoring systems such as Nagios.
+
+  Exit codes: 0 healthy; 2 unhealthy or unreachable.`,
   flags: {
-    "min-peers": flag.number("N", "How many other servers a server must know in its region. Default: 0."),
-    "min-servers": flag.number("N", "How many servers a node agent must know. Default: 1."),
+    "min-peers": flag.number("N", "Minimum number of other servers that a server must know in its region. Default: 0."),
+    "min-servers": flag.number("N", "Minimum number of servers that a node agent must know. Default: 1."),
   },
   async run({ api, flags: { "min-peers": peers = 0, "min-servers": servers = 1 } }) {
     const problem = await problemOf(api, peers, servers).catch(({ message }: Error) => message);
@@ -42,12 +44,14 @@ export const check = apiCommand({
 async function problemOf(api: Api, peersMin: number, serversMin: number): Promise<string | undefined> {
   const { raft, client = {} } = (await api.call("GET /v1/agent/self")).stats;
   if (raft !== undefined) {
-    return Number(raft.num_peers) < peersMin ? `${raft.num_peers} peers are known, fewer than ${peersMin}` : undefined;
+    return Number(raft.num_peers) < peersMin
+      ? `known peers: ${raft.num_peers}, expected at least ${peersMin}`
+      : undefined;
   }
   const { last_heartbeat: silence = "", heartbeat_ttl: ttl = "" } = client;
   if (secondsOf("last_heartbeat", silence) > secondsOf("heartbeat_ttl", ttl)) {
-    return `the last heartbeat was ${silence} ago, and its TTL is ${ttl}`;
+    return `the last heartbeat was ${silence} ago, longer than the heartbeat TTL of ${ttl}`;
   }
   const { length } = await api.call("GET /v1/agent/servers");
-  return length < serversMin ? `${length} servers are known, fewer than ${serversMin}` : undefined;
+  return length < serversMin ? `known servers: ${length}, expected at least ${serversMin}` : undefined;
 }

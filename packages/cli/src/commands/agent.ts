@@ -47,34 +47,36 @@ function text(placeholder: string): (description: string) => Flag {
 
 const FLAGS = {
   dev: flag.switch(
-    "Server, worker and node agent in one process on 127.0.0.1. Keeps nothing unless -data-dir is given.",
+    `Development mode: run a server, a worker and a node agent in one process on 127.0.0.1. State is not persisted
+    unless -data-dir is set.`,
   ),
   config: flag.list(
     "PATH",
-    "Configuration file (HCL or JSON, as Nomad's agent reads them), or a folder of them. Later ones win.",
+    `Configuration file in Nomad's HCL or JSON format, or a directory of such files; repeatable. Later files
+    override earlier ones.`,
   ),
-  name: flag.text("NAME", "Name of this agent; unique in its region."),
+  name: flag.text("NAME", "Name of this agent, unique in its region. Default: the host name."),
   node: flag.text("NAME", "Same as -name."),
-  region: flag.text("NAME", 'Region; "global" unless set.'),
-  dc: flag.text("NAME", 'Datacenter; "dc1" unless set.'),
-  "data-dir": flag.text("PATH", "Where everything durable is kept."),
-  bind: flag.text("ADDRESS", "Address to listen on."),
-  "http-port": flag.number("PORT", "HTTP API; 4646 unless set, 0 = any free port."),
-  "rpc-port": flag.number("PORT", "gRPC; 4647 unless set, 0 = any free port."),
-  server: flag.switch("Be a server."),
-  client: flag.switch("Be a node agent."),
-  join: flag.list("ADDRESS", "gRPC address of a server of any region; repeatable."),
-  servers: flag.list("ADDRESS", "gRPC address of a server, for a node agent; repeatable."),
-  "node-class": flag.text("NAME", "Class of this node."),
+  region: flag.text("NAME", "Region of this agent. Default: global."),
+  dc: flag.text("NAME", "Datacenter of this agent. Default: dc1."),
+  "data-dir": flag.text("PATH", "Directory for the agent's persistent state."),
+  bind: flag.text("ADDRESS", "Address to listen on. Default: 0.0.0.0, or 127.0.0.1 with -dev."),
+  "http-port": flag.number("PORT", "Port of the HTTP API; 0 picks a free port. Default: 4646."),
+  "rpc-port": flag.number("PORT", "Port for gRPC; 0 picks a free port. Default: 4647."),
+  server: flag.switch("Run as a server."),
+  client: flag.switch("Run as a node agent, which Nomad calls a client."),
+  join: flag.list("ADDRESS", "gRPC address of a server to join, in any region; repeatable."),
+  servers: flag.list("ADDRESS", "gRPC address of a server that the node agent connects to; repeatable."),
+  "node-class": flag.text("NAME", "Node class of this node."),
   nats: flag.list(
     "URL",
-    `NATS server of this region; repeatable. Without one, a server keeps the log itself: alone, or with the
-    others of -bootstrap-expect.`,
+    `URL of an external NATS server for this region; repeatable. Default: the server stores the log itself, alone
+    or replicated across the servers of -bootstrap-expect.`,
   ),
-  meta: flag.texts("NAME=VALUE", "Metadata of this node; repeatable."),
+  meta: flag.texts("NAME=VALUE", "Set a metadata key of this node; repeatable."),
   ...LOG_FLAGS,
   ...section(
-    "Options of the configuration files",
+    "Overrides of configuration options",
     Object.fromEntries(
       Object.entries(OPTION_FLAGS).map(([name, [option, make]]) => [name, make(`Sets ${option}.`)]),
     ) as object as Record<never, Flag>,
@@ -83,12 +85,15 @@ const FLAGS = {
 
 export const agent = command({
   usage: "agent -dev | -config PATH [-config PATH …] [options]",
-  description: "Runs an agent until SIGINT or SIGTERM, on which it leaves cleanly.",
+  description: `Runs an agent: a server, a node agent, or both. SIGINT or SIGTERM shuts it down gracefully, and a
+  second signal ends it immediately. SIGHUP reloads the configuration. Flags override the configuration files.`,
   flags: FLAGS,
   maxNames: 0,
   async run({ flags }) {
     if (!flags.dev && flags.config.length === 0 && !flags.server && !flags.client) {
-      throw new UsageError("say -dev, or -config with a file or folder, or -server or -client with -data-dir");
+      throw new UsageError(
+        "one of -dev, -config, -server or -client is required; -server and -client also need -data-dir",
+      );
     }
     const read = () => loadConfig(flags.config, overridesOf(flags));
     return await runAgent(await read(), read);
@@ -97,10 +102,10 @@ export const agent = command({
 
 export const validate = command({
   usage: "config validate PATH …",
-  description: "Checks an agent's configuration files, or folders of them, without starting it.",
+  description: "Validates agent configuration files, or directories of them, without starting an agent.",
   flags: {},
   async run({ names }) {
-    if (names.length === 0) throw new UsageError("PATH is needed");
+    if (names.length === 0) throw new UsageError("PATH is required");
     const { warnings } = await loadConfig(names);
     for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
     print("Configuration is valid!");

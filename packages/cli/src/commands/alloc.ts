@@ -14,9 +14,9 @@ import { formatTime, formatWhen } from "../output/time.ts";
 import { MONITOR_FLAGS } from "../shared-flags.ts";
 
 const STATUS_FLAGS = {
-  short: flag.switch("The state of each task only."),
-  stats: flag.switch("What its tasks use now, too."),
-  verbose: flag.switch("Whole IDs and times, and how nodes scored for it."),
+  short: flag.switch("Show only a summary of each task."),
+  stats: flag.switch("Also show the current resource usage of each task."),
+  verbose: flag.switch("Show full IDs, timestamps and placement metrics."),
   ...FORMAT_FLAGS,
 };
 
@@ -24,13 +24,13 @@ type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
 export const status = apiCommand({
   usage: "alloc status [options] ALLOC",
-  description:
-    "Tells what an allocation is, how its tasks are, and what happened to them. With -json or -t and no ALLOC: all of them.",
+  description: `Shows an allocation's status, and the state and recent events of its tasks. ALLOC is an allocation ID
+  or a prefix of one. With -json or -t and no ALLOC, lists all allocations.`,
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) {
       if (await printFormatted(flags, () => api.call("GET /v1/allocations"))) return 0;
-      throw new UsageError("ALLOC is needed");
+      throw new UsageError("ALLOC is required");
     }
     const allocation = await findAllocation(api, name);
     if (await printFormatted(flags, allocation)) return 0;
@@ -151,9 +151,9 @@ async function use(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promi
 
 /** How much of an output or a file is wanted. */
 const TAIL_FLAGS = {
-  tail: flag.switch("The last lines only."),
-  n: flag.number("N", "So many lines of them; 10 unless set."),
-  c: flag.number("N", "So many bytes."),
+  tail: flag.switch("Start near the end instead of at the beginning."),
+  n: flag.number("N", "Number of lines to show from the end; implies -tail. Default: 10."),
+  c: flag.number("N", "Number of bytes to show from the end; overrides -n."),
 };
 
 const LINES = 10;
@@ -165,24 +165,24 @@ function followOptions({ f, tail, n, c }: Flags<typeof TAIL_FLAGS> & { readonly 
 
 /** Which allocation is meant. */
 const ANY_FLAGS = {
-  job: flag.switch("Of any running allocation of that job."),
-  group: flag.text("NAME", "With -job: of that group."),
-  verbose: flag.switch("Accepted for scripts; has no effect."),
+  job: flag.switch("Treat the argument as a job ID, and use one of the job's allocations, preferably a running one."),
+  group: flag.text("NAME", "With -job, choose a running allocation of this task group."),
+  verbose: flag.switch("Accepted for compatibility with Nomad; has no effect."),
 };
 
 export const logs = apiCommand({
   usage: "alloc logs [options] ALLOC [TASK]\nalloc logs -job [options] JOB [TASK]",
-  description: "Prints what a task wrote.",
+  description: "Prints the logs of a task. TASK is required if the allocation has more than one task.",
   flags: {
-    f: flag.switch("Go on with what it writes, of both streams unless one is named."),
-    stderr: flag.switch("Standard error."),
-    stdout: flag.switch("Standard output; the default."),
-    task: flag.text("NAME", "Where the allocation has several."),
+    f: flag.switch("Follow the logs. Follows both streams unless -stdout or -stderr is set."),
+    stderr: flag.switch("Show the task's standard error."),
+    stdout: flag.switch("Show the task's standard output. Default: enabled unless -stderr is set."),
+    task: flag.text("NAME", "Name of the task. Required if the allocation has more than one."),
     ...TAIL_FLAGS,
     ...ANY_FLAGS,
   },
   async run({ api, flags, names: [name, taskName] }) {
-    if (name === undefined) throw new UsageError(flags.job ? "JOB is needed" : "ALLOC is needed");
+    if (name === undefined) throw new UsageError(flags.job ? "JOB is required" : "ALLOC is required");
     const found = await findAllocation(api, name, flags);
     const task = taskOf(found, flags.task ?? taskName);
     const types = flags.stderr
@@ -208,29 +208,36 @@ function taskOf({ ID, Job, TaskGroup }: Allocation, name: string | undefined): s
   const names = tasks.map(({ Name }) => Name);
   if (name !== undefined && names.includes(name)) return name;
   if (name !== undefined)
-    throw new Error(`allocation ${ID.slice(0, 8)} has no task "${name}", but ${names.join(", ")}`);
+    throw new Error(`allocation ${ID.slice(0, 8)} has no task "${name}"; its tasks are: ${names.join(", ")}`);
   const [only, another] = names;
-  if (only === undefined || another !== undefined) throw new UsageError(`name one of the tasks ${names.join(", ")}`);
+  if (only === undefined || another !== undefined)
+    throw new UsageError(`the allocation has several tasks; choose one with -task: ${names.join(", ")}`);
   return only;
 }
 
 const SESSION_FLAGS = {
-  i: flag.negatable("Without standard input."),
-  t: flag.negatable("Without a terminal; there is one where this is one."),
-  e: flag.text("CHARACTER", 'Behind a new line, followed by ".", it ends the session; "~" unless set, "none".'),
+  i: flag.negatable("Do not pass standard input to the command."),
+  t: flag.negatable(
+    "Do not allocate a pseudo-terminal. Default: one is allocated if standard input and output are terminals.",
+  ),
+  e: flag.text(
+    "CHARACTER",
+    'Escape character, or "none". Typing it and "." at the start of a line closes a terminal session. Default: ~.',
+  ),
 };
 
 export const exec = apiCommand({
   usage: "alloc exec [options] ALLOC COMMAND [ARGUMENT …]\nalloc exec -job [options] JOB COMMAND [ARGUMENT …]",
-  description: "Runs a command beside a task, and ends with its exit code.",
+  description: `Runs a command in the environment of a running task, and exits with the command's exit code. Options
+  must come before ALLOC.`,
   flags: {
-    task: flag.text("NAME", "Where the allocation has several."),
+    task: flag.text("NAME", "Name of the task. Required if the allocation has more than one."),
     ...SESSION_FLAGS,
     ...ANY_FLAGS,
   },
   flagsFirst: true,
   async run({ api, flags, names: [name, ...command] }) {
-    if (name === undefined || command.length === 0) throw new UsageError("ALLOC and COMMAND are needed");
+    if (name === undefined || command.length === 0) throw new UsageError("ALLOC and COMMAND are required");
     const found = await findAllocation(api, name, flags);
     return await runSession(api, found, taskOf(found, flags.task), command, flags);
   },
@@ -238,18 +245,18 @@ export const exec = apiCommand({
 
 export const action = apiCommand({
   usage: "job action -job JOB [options] ACTION",
-  description: "Runs an action that a task defines, and exits with its exit code.",
+  description: "Runs an action that a task defines, and exits with the action's exit code.",
   flags: {
-    job: flag.text("JOB", "The job."),
-    group: flag.text("NAME", "The group; any running allocation of it is used."),
-    alloc: flag.text("ALLOC", "The allocation to use."),
-    task: flag.text("NAME", "Needed if several tasks define the action."),
+    job: flag.text("JOB", "Job that defines the action. Required unless -alloc is set."),
+    group: flag.text("NAME", "Task group; the action runs in one of its running allocations."),
+    alloc: flag.text("ALLOC", "Allocation to run the action in. Default: a running allocation of the job."),
+    task: flag.text("NAME", "Name of the task. Required if several tasks define the action."),
     ...SESSION_FLAGS,
   },
   maxNames: 1,
   async run({ api, flags: { job, group, alloc, ...flags }, names: [name] }) {
     const place = alloc ?? job;
-    if (name === undefined || place === undefined) throw new UsageError("ACTION and -job are needed");
+    if (name === undefined || place === undefined) throw new UsageError("ACTION and -job are required");
     const found = await findAllocation(api, place, { job: alloc === undefined, group });
     const tasks = found.Job?.TaskGroups?.find(({ Name }) => Name === found.TaskGroup)?.Tasks ?? [];
     const [only, another] = tasks
@@ -258,7 +265,7 @@ export const action = apiCommand({
         (task.Actions ?? []).filter(({ Name }) => Name === name).map((it) => ({ ...it, task: task.Name })),
       );
     if (only === undefined)
-      throw new Error(`no task of group "${found.TaskGroup}" has an action "${name}"; try -group or -task`);
+      throw new Error(`action "${name}" not found in task group "${found.TaskGroup}"; try -group or -task`);
     if (another !== undefined) throw new UsageError(`several tasks have the action "${name}"; choose one with -task`);
     return await runSession(api, found, only.task, [only.Command, ...(only.Args ?? [])], flags);
   },
@@ -283,7 +290,7 @@ export const checks = apiCommand({
   description: "Shows the latest results of an allocation's service checks.",
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("ALLOC is needed");
+    if (name === undefined) throw new UsageError("ALLOC is required");
     const { ID, Namespace: namespace } = await findAllocation(api, name);
     const byId = await api.call("GET /v1/client/allocation/{id}/checks", { id: ID, namespace });
     if (await printFormatted(flags, byId)) return 0;
@@ -307,17 +314,18 @@ export const checks = apiCommand({
 
 export const fs = apiCommand({
   usage: "alloc fs [options] ALLOC [PATH]",
-  description: "Lists a folder of an allocation, or prints a file.",
+  description: `Lists a directory of an allocation, or prints a file. PATH is relative to the allocation directory,
+  and defaults to /.`,
   flags: {
-    stat: flag.switch("Facts of the file, not what is in it."),
-    H: flag.switch("Sizes in bytes."),
-    f: flag.switch("Go on with what is added to the file."),
+    stat: flag.switch("Show the file's metadata instead of its contents."),
+    H: flag.switch("Show sizes in bytes."),
+    f: flag.switch("Follow the file as it grows."),
     ...TAIL_FLAGS,
     ...ANY_FLAGS,
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name, path = "/"] }) {
-    if (name === undefined) throw new UsageError("ALLOC is needed");
+    if (name === undefined) throw new UsageError("ALLOC is required");
     const { ID, Namespace } = await findAllocation(api, name, flags);
     const target = api.with({ namespace: Namespace });
     const file = await target.call("GET /v1/client/fs/stat/{id}", { id: ID, query: { path } });
@@ -348,15 +356,15 @@ export const fs = apiCommand({
 
 export const restart = apiCommand({
   usage: "alloc restart [options] ALLOC [TASK]",
-  description: "Restarts the tasks of an allocation that run, or one of them, where they are.",
+  description: "Restarts an allocation's running tasks in place, or only TASK.",
   flags: {
-    "all-tasks": flag.switch("Also those that ended, and hooks."),
-    task: flag.text("NAME", "That one."),
-    verbose: flag.switch("Accepted for scripts; has no effect."),
+    "all-tasks": flag.switch("Restart all tasks, including lifecycle tasks and tasks that have finished."),
+    task: flag.text("NAME", "Restart only this task."),
+    verbose: flag.switch("Accepted for compatibility with Nomad; has no effect."),
   },
   async run({ api, flags, names }) {
     const [name, task = flags.task ?? ""] = names;
-    if (name === undefined) throw new UsageError("ALLOC is needed");
+    if (name === undefined) throw new UsageError("ALLOC is required");
     const { ID, Namespace } = await findAllocation(api, name);
     const body = { TaskName: task, AllTasks: flags["all-tasks"] };
     await api.call("PUT /v1/client/allocation/{id}/restart", { id: ID, namespace: Namespace, body });
@@ -366,10 +374,10 @@ export const restart = apiCommand({
 
 export const stop = queueableCommand({
   usage: "alloc stop [options] ALLOC",
-  description: "Stops an allocation; its job places another one.",
-  flags: { "no-shutdown-delay": flag.switch("Do not wait for shutdown_delay."), ...MONITOR_FLAGS },
+  description: "Stops an allocation, and monitors the evaluation that places its replacement.",
+  flags: { "no-shutdown-delay": flag.switch("Ignore the shutdown_delay of task groups and tasks."), ...MONITOR_FLAGS },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("ALLOC is needed");
+    if (name === undefined) throw new UsageError("ALLOC is required");
     const { ID, Namespace } = await findAllocation(api, name);
     const target = api.with({ namespace: Namespace });
     const query = { no_shutdown_delay: flags["no-shutdown-delay"] };
@@ -382,15 +390,15 @@ export const stop = queueableCommand({
 
 export const signal = apiCommand({
   usage: "alloc signal [options] ALLOC [TASK]",
-  description: "Sends a signal to the tasks of an allocation, or to one of them.",
+  description: "Sends a signal to all tasks of an allocation, or only to TASK.",
   flags: {
-    s: flag.text("SIGNAL", "SIGKILL unless set."),
-    task: flag.text("NAME", "To that one."),
-    verbose: flag.switch("Accepted for scripts; has no effect."),
+    s: flag.text("SIGNAL", "Signal to send. Default: SIGKILL."),
+    task: flag.text("NAME", "Signal only this task."),
+    verbose: flag.switch("Accepted for compatibility with Nomad; has no effect."),
   },
   async run({ api, flags, names }) {
     const [name, task = flags.task ?? ""] = names;
-    if (name === undefined) throw new UsageError("ALLOC is needed");
+    if (name === undefined) throw new UsageError("ALLOC is required");
     const { ID, Namespace } = await findAllocation(api, name);
     const body = { Signal: flags.s ?? "SIGKILL", Task: task };
     await api.call("PUT /v1/client/allocation/{id}/signal", { id: ID, namespace: Namespace, body });

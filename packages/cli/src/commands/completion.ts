@@ -10,16 +10,17 @@ const SCRIPTS: Readonly<Record<string, string>> = {
 
 export const completion = command({
   usage: "completion bash|zsh|fish",
-  description: `Prints what makes a shell complete commands, flags, and names of jobs, allocations and nodes:
+  description: `Prints a script that enables shell completion of commands, flags, and IDs such as those of jobs,
+  allocations and nodes. Add the line for your shell to its startup file:
 
-  bash                 eval "$(steppe completion bash)" in ~/.bashrc
-  zsh                  eval "$(steppe completion zsh)" in ~/.zshrc
-  fish                 steppe completion fish | source in ~/.config/fish/config.fish`,
+    eval "$(steppe completion bash)"    # ~/.bashrc
+    eval "$(steppe completion zsh)"     # ~/.zshrc
+    steppe completion fish | source     # ~/.config/fish/config.fish`,
   flags: {},
   keepUnknown: true,
   async run({ names: [shell = ""] }) {
     const script = SCRIPTS[shell];
-    if (script === undefined) throw new UsageError("say bash, zsh or fish");
+    if (script === undefined) throw new UsageError(`the shell must be bash, zsh or fish, got "${shell}"`);
     print(script);
     return 0;
   },

@@ -12,10 +12,10 @@ import { MONITOR_FLAGS } from "../shared-flags.ts";
 
 export const list = apiCommand({
   usage: "deployment list [options]",
-  description: "Lists deployments, the newest first. With -region '*': of all regions.",
+  description: "Lists deployments, newest first. With -region '*', lists those of all regions.",
   flags: {
-    filter: flag.text("EXPRESSION", "Only those that it fits."),
-    verbose: flag.switch("Whole IDs."),
+    filter: flag.text("EXPRESSION", "Show only results that match this filter expression."),
+    verbose: flag.switch("Show full IDs."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
@@ -45,11 +45,11 @@ export async function printDeployments(
 
 export const status = apiCommand({
   usage: "deployment status [options] [DEPLOYMENT]",
-  description: "Tells how far a deployment is; without one, lists them.",
+  description: "Shows the status of a deployment. Without DEPLOYMENT, lists all deployments.",
   flags: {
-    monitor: flag.switch("Until it is over. Exit code 1 unless it succeeds."),
-    wait: flag.text("SPAN", "Accepted for scripts; what changes is told at once."),
-    verbose: flag.switch("Whole IDs."),
+    monitor: flag.switch("Monitor the deployment until it ends. Exits with 1 unless it succeeds."),
+    wait: flag.text("DURATION", "Accepted for compatibility with Nomad; changes are shown as they happen."),
+    verbose: flag.switch("Show full IDs."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names }) {
@@ -67,8 +67,11 @@ export const status = apiCommand({
 
 export const promote = queueableCommand({
   usage: "deployment promote [options] DEPLOYMENT",
-  description: "Goes on from canaries to all instances.",
-  flags: { group: flag.list("NAME", "Of that group only; repeatable."), ...MONITOR_FLAGS },
+  description: "Promotes a deployment's canaries, so that the remaining allocations are updated.",
+  flags: {
+    group: flag.list("NAME", "Promote only this task group; repeatable. Default: all task groups."),
+    ...MONITOR_FLAGS,
+  },
   async run({ api, flags, names }) {
     const deployment = await findDeployment(api, names[0]);
     const { group: Groups } = flags;
@@ -78,7 +81,7 @@ export const promote = queueableCommand({
 
 export const fail = queueableCommand({
   usage: "deployment fail [options] DEPLOYMENT",
-  description: "Ends a deployment as failed; jobs with auto_revert go back to their last stable version.",
+  description: "Marks a deployment as failed. A job with auto_revert reverts to its latest stable version.",
   flags: MONITOR_FLAGS,
   async run({ api, flags, names }) {
     return await changeDeployment(api, await findDeployment(api, names[0]), "fail", {}, flags);
@@ -87,7 +90,7 @@ export const fail = queueableCommand({
 
 export const pause = queueableCommand({
   usage: "deployment pause [options] DEPLOYMENT",
-  description: "Holds a deployment: no more instances are changed until it is resumed.",
+  description: "Pauses a deployment. No more allocations are updated until it is resumed.",
   flags: MONITOR_FLAGS,
   async run({ api, flags, names }) {
     const deployment = await findDeployment(api, names[0]);
@@ -97,7 +100,7 @@ export const pause = queueableCommand({
 
 export const resume = queueableCommand({
   usage: "deployment resume [options] DEPLOYMENT",
-  description: "Goes on with a deployment that was paused.",
+  description: "Resumes a paused deployment.",
   flags: MONITOR_FLAGS,
   async run({ api, flags, names }) {
     const deployment = await findDeployment(api, names[0]);
@@ -107,8 +110,8 @@ export const resume = queueableCommand({
 
 export const unblock = queueableCommand({
   usage: "deployment unblock [options] DEPLOYMENT",
-  description: `Unblocks one region's deployment of a multiregion job: one that waits for a lost region starts, and one
-  that is blocked by another region's failure ends as successful.`,
+  description: `Unblocks one region's deployment of a multiregion job. A deployment that is waiting for a lost region
+  starts. One that is blocked by a failure in another region is marked successful.`,
   flags: MONITOR_FLAGS,
   async run({ api, flags, names }) {
     return await changeDeployment(api, await findDeployment(api, names[0]), "unblock", {}, flags);
@@ -116,7 +119,7 @@ export const unblock = queueableCommand({
 });
 
 async function findDeployment(api: Api, name: string | undefined): Promise<Deployment> {
-  if (name === undefined) throw new UsageError("DEPLOYMENT is needed");
+  if (name === undefined) throw new UsageError("DEPLOYMENT is required");
   // An ID says where it is.
   const everywhere = api.with({ namespace: api.connection.namespace || "*" });
   return await findById(everywhere, "deployment", name);

@@ -12,14 +12,16 @@ import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 export const status = apiCommand({
   usage: "eval status [options] EVALUATION",
-  description: "Tells what an evaluation came to, and why groups found no node.",
+  description: "Shows the status of an evaluation, and the reasons for any placement failures.",
   flags: {
-    monitor: flag.switch("Until it is over. Exit code 2 when something could not be placed."),
-    verbose: flag.switch("Whole IDs and times."),
+    monitor: flag.switch(
+      "Monitor the evaluation until it completes. Exits with 2 if an allocation could not be placed.",
+    ),
+    verbose: flag.switch("Show full IDs and timestamps."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("EVALUATION is needed");
+    if (name === undefined) throw new UsageError("EVALUATION is required");
     const everywhere = api.with({ namespace: api.connection.namespace || "*" });
     const found = await findById(everywhere, "evaluation", name);
     const target = api.with({ namespace: found.Namespace });
@@ -51,11 +53,14 @@ export const status = apiCommand({
 
 export const list = apiCommand({
   usage: "eval list [options]",
-  description: "Lists evaluations, the newest first. With -region '*': of all regions.",
+  description: "Lists evaluations, newest first. With -region '*', lists those of all regions.",
   flags: {
-    job: flag.text("NAME", "Of that job."),
-    status: flag.text("STATUS", "pending, complete, blocked, failed or canceled."),
-    verbose: flag.switch("Whole IDs."),
+    job: flag.text("NAME", "Show only evaluations of this job."),
+    status: flag.text(
+      "STATUS",
+      "Show only evaluations with this status: pending, complete, blocked, failed or canceled.",
+    ),
+    verbose: flag.switch("Show full IDs."),
     ...PAGE_FLAGS,
     ...FORMAT_FLAGS,
   },
@@ -82,14 +87,16 @@ export const list = apiCommand({
 export const remove = apiCommand({
   usage: "eval delete [options] EVALUATION\neval delete -filter EXPRESSION -yes [options]",
   description: `Deletes evaluations, to recover from an outage. Pause the evaluation broker first:
-  steppe operator scheduler set-config -pause-eval-broker`,
+
+    steppe operator scheduler set-config -pause-eval-broker`,
   flags: {
-    filter: flag.text("EXPRESSION", "Delete all that match."),
-    yes: flag.switch("Needed with -filter; without it, the matches are only counted."),
+    filter: flag.text("EXPRESSION", "Delete all evaluations that match this filter expression."),
+    yes: flag.switch("Confirm deletion by -filter. Without it, the matches are only counted."),
   },
   maxNames: 1,
   async run({ api, flags: { filter, yes }, names: [name] }) {
-    if ((name === undefined) === (filter === undefined)) throw new UsageError("either EVALUATION or -filter is needed");
+    if ((name === undefined) === (filter === undefined))
+      throw new UsageError("exactly one of EVALUATION and -filter is required");
     if (filter !== undefined && !yes) {
       const { Count } = await api.call("GET /v1/evaluations/count", { query: { filter } });
       throw new Error(`${Count} evaluations match; add -yes to delete them`);

@@ -7,15 +7,17 @@ import { rewriteFile } from "../job-file/rewrite-file.ts";
 import { print } from "../output/print.ts";
 
 export const fmt = command({
-  usage: "fmt [options] [FILE|FOLDER|-] …",
-  description: `Puts indents and equals signs of job files in order, and prints the names of those that change. Without a name: all
-  *.nomad and *.hcl files of this folder; -: from standard input to standard output. A file that is not valid HCL
-  in UTF-8 is reported and left as it is; the exit code is then 1.`,
+  usage: "fmt [options] [FILE|DIR|-] …",
+  description: `Formats the indentation and alignment of HCL files, and prints the names of the files that change.
+  Without arguments, formats all *.nomad and *.hcl files in the current directory. With -, reads standard input and
+  writes standard output.
+
+  A file that is not valid HCL in UTF-8 is reported and left unchanged, and the exit code is 1.`,
   flags: {
-    check: flag.switch("Change nothing; exit code 1 when something would."),
-    write: flag.negatable("Change nothing."),
-    list: flag.negatable("Print no names; with -write=false: print the files as they would be."),
-    recursive: flag.switch("Folders in folders, too."),
+    check: flag.switch("Do not write files; exit with 1 if any file needs formatting."),
+    write: flag.negatable("Do not write files."),
+    list: flag.negatable("Do not print file names. With -write=false, print the formatted files instead."),
+    recursive: flag.switch("Also format files in subdirectories."),
   },
   async run({ flags, names }) {
     const [writes, lists] = [!flags.check && flags.write, flags.list];

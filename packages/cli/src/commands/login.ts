@@ -10,15 +10,18 @@ import { printToken } from "./acl/token.ts";
 
 export const login = apiCommand({
   usage: "login [options]",
-  description: "Gives a token to those whom somebody else vouches for, as the cluster's auth methods say.",
+  description: "Logs in with an auth method, and prints the ACL token that it issues.",
   flags: {
-    method: flag.text("NAME", "The default one unless set."),
-    "login-token": flag.text("TOKEN", "The identity to log in with; methods of type OIDC ask in a browser instead."),
+    method: flag.text("NAME", "Name of the auth method. Default: the default auth method."),
+    "login-token": flag.text(
+      "TOKEN",
+      "JWT to log in with. Required unless the auth method is of type OIDC, which uses a browser.",
+    ),
     "oidc-callback-addr": flag.text(
       "HOST:PORT",
-      "Where this command waits for the browser; localhost:4649 unless set.",
+      "Address on which to listen for the OIDC callback. Default: localhost:4649.",
     ),
-    type: flag.text("TYPE", "Accepted for older scripts; the method's own type counts."),
+    type: flag.text("TYPE", "Accepted for compatibility with Nomad; the auth method determines the type."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
@@ -26,12 +29,15 @@ export const login = apiCommand({
     const method = methods.find(({ Name, Default }) => (flags.method === undefined ? Default : Name === flags.method));
     if (method === undefined) {
       throw new UsageError(
-        flags.method === undefined ? "-method is needed: there is no default" : "no such auth method",
+        flags.method === undefined
+          ? "-method is required, because there is no default auth method"
+          : `auth method "${flags.method}" not found`,
       );
     }
     const { Name: AuthMethodName, Type } = method;
     const LoginToken = flags["login-token"];
-    if (Type !== "OIDC" && LoginToken === undefined) throw new UsageError("-login-token is needed");
+    if (Type !== "OIDC" && LoginToken === undefined)
+      throw new UsageError(`-login-token is required for the ${Type} auth method "${AuthMethodName}"`);
     const token =
       Type === "OIDC"
         ? await byBrowser(api, AuthMethodName, flags["oidc-callback-addr"] ?? "localhost:4649")
@@ -46,7 +52,7 @@ export const login = apiCommand({
 /** The provider sends the browser back to this command, with what the cluster needs to ask who it was. */
 async function byBrowser(api: Api, AuthMethodName: string, address: string): Promise<AclToken> {
   const place = URL.parse(`http://${address}`);
-  if (place === null) throw new UsageError("-oidc-callback-addr needs HOST:PORT");
+  if (place === null) throw new UsageError(`-oidc-callback-addr must have the form HOST:PORT, got "${address}"`);
   const RedirectURI = `http://${address}/oidc/callback`;
   const came = Promise.withResolvers<URLSearchParams>();
   const server = createServer((request, reply) => {
@@ -59,7 +65,7 @@ async function byBrowser(api: Api, AuthMethodName: string, address: string): Pro
   try {
     const request = { AuthMethodName, RedirectURI, ClientNonce: randomUUID() };
     const { AuthURL } = await api.call("PUT /v1/acl/oidc/auth-url", { body: request });
-    process.stderr.write(`Log in here, in a browser on this machine:\n\n${AuthURL}\n\n`);
+    process.stderr.write(`To log in, open this URL in a browser on this machine:\n\n${AuthURL}\n\n`);
     const given = await came.promise;
     if (given.has("error")) throw new Error(`${given.get("error")}: ${given.get("error_description") ?? ""}`);
     const [Code, State, Iss] = ["code", "state", "iss"].map((name) => given.get(name) ?? "");

@@ -3,12 +3,12 @@ import { flag } from "../flag.ts";
 
 export const monitor = apiCommand({
   usage: "monitor [options]",
-  description: "Follows the log of an agent, until it is interrupted.",
+  description: "Streams an agent's log until interrupted.",
   flags: {
-    "log-level": flag.text("LEVEL", "trace, debug, info, warn or error; info unless set."),
-    "node-id": flag.text("ID", "Of that node's agent."),
-    "server-id": flag.text("NAME", 'Of that server, or "leader".'),
-    json: flag.switch("As JSON."),
+    "log-level": flag.text("LEVEL", "Log level: trace, debug, info, warn or error. Default: info."),
+    "node-id": flag.text("ID", "Stream the log of this node. Default: the agent at -address."),
+    "server-id": flag.text("NAME", 'Stream the log of this server, or of "leader".'),
+    json: flag.switch("Print log lines as JSON."),
   },
   async run({ api, flags }) {
     const query = {

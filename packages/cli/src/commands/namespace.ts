@@ -25,16 +25,16 @@ export const list = apiCommand({
 });
 
 export const apply = queueableCommand({
-  usage: "namespace apply [options] NAME\nnamespace apply [options] FILE|-",
-  description: `Makes a namespace, or changes what is said of one: by its name, or by a file with name, description, meta, capabilities,
-  node_pool_config.`,
+  usage: "namespace apply [options] NAMESPACE\nnamespace apply [options] FILE|-",
+  description: `Creates or updates a namespace, by name or from a specification file. The file may set name,
+  description, meta, capabilities and node_pool_config.`,
   flags: {
-    description: flag.text("TEXT", "What it is for."),
-    json: flag.switch("The file is JSON as the API has it."),
-    quota: flag.text("NAME", "The quota to store with the namespace."),
+    description: flag.text("TEXT", "Description of the namespace."),
+    json: flag.switch("Parse the file as JSON, in the format of the HTTP API."),
+    quota: flag.text("NAME", "Name of a quota to store with the namespace."),
   },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("NAME is needed");
+    if (name === undefined) throw new UsageError("NAMESPACE is required");
     const namespace =
       name === "-" || existsSync(name) ? await readFile(name, flags.json) : { Name: name, ...(await find(api, name)) };
     const { description: Description, quota: Quota } = flags;
@@ -60,11 +60,11 @@ async function find(api: Api, name: string): Promise<Namespace | undefined> {
 }
 
 export const status = apiCommand({
-  usage: "namespace status [options] NAME",
-  description: "Tells all of a namespace.",
+  usage: "namespace status [options] NAMESPACE",
+  description: "Shows a namespace.",
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("NAME is needed");
+    if (name === undefined) throw new UsageError("NAMESPACE is required");
     const namespace = await api.call("GET /v1/namespace/{id}", { id: name });
     if (await printFormatted(flags, namespace)) return 0;
     const { Capabilities: may, NodePoolConfiguration: pools } = namespace;
@@ -94,11 +94,11 @@ export const status = apiCommand({
 });
 
 export const inspect = apiCommand({
-  usage: "namespace inspect [options] NAME",
+  usage: "namespace inspect [options] NAMESPACE",
   description: "Prints a namespace as JSON.",
-  flags: { t: flag.text("TEMPLATE", "By a Go template.") },
+  flags: { t: flag.text("TEMPLATE", "Format the output with a Go template.") },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("NAME is needed");
+    if (name === undefined) throw new UsageError("NAMESPACE is required");
     const namespace = await api.call("GET /v1/namespace/{id}", { id: name });
     await printFormatted({ json: true, t: flags.t }, namespace);
     return 0;
@@ -106,11 +106,11 @@ export const inspect = apiCommand({
 });
 
 export const remove = queueableCommand({
-  usage: "namespace delete [options] NAME",
+  usage: "namespace delete [options] NAMESPACE",
   description: "Deletes a namespace that has no jobs.",
   flags: {},
   async run({ api, names: [name] }) {
-    if (name === undefined) throw new UsageError("NAME is needed");
+    if (name === undefined) throw new UsageError("NAMESPACE is required");
     await api.call("DELETE /v1/namespace/{id}", { id: name });
     print(`Successfully deleted namespace "${name}"!`);
     return 0;

@@ -5,12 +5,18 @@ import { print } from "../output/print.ts";
 
 export const create = apiCommand({
   usage: "node intro create [options]",
-  description: `Makes a token that introduces a new node to servers that ask for one. Put it into the file
-  client/intro_token.jwt in the node agent's data directory.`,
+  description: `Creates an introduction token, which lets a new node register with servers that require one. Save it
+  as client/intro_token.jwt in the node agent's data directory.`,
   flags: {
-    "node-name": flag.text("NAME", "The only node it is for; any of the pool unless set."),
-    "node-pool": flag.text("NAME", '"default" unless set.'),
-    ttl: flag.text("SPAN", "How long it is valid, as in 10m."),
+    "node-name": flag.text(
+      "NAME",
+      "Restrict the token to the node with this name. Default: any node in the node pool.",
+    ),
+    "node-pool": flag.text("NAME", 'Node pool that the token is valid for. Default: "default".'),
+    ttl: flag.text(
+      "DURATION",
+      "Lifetime of the token, such as 10m. Default: the servers' default_identity_ttl, 5m unless configured.",
+    ),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {

@@ -13,11 +13,16 @@ import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 export const apply = queueableCommand({
   usage: "node pool apply [options] FILE|-",
-  description:
-    'Makes a node pool, or changes it: node_pool "name" { description = "…", meta { … }, scheduler_config { … } }',
-  flags: { json: flag.switch("The file is JSON as the API has it.") },
+  description: `Creates or updates a node pool from a specification file, such as:
+
+    node_pool "name" {
+      description = "…"
+      meta { … }
+      scheduler_config { … }
+    }`,
+  flags: { json: flag.switch("Parse the file as JSON, in the format of the HTTP API.") },
   async run({ api, flags, names: [file] }) {
-    if (file === undefined) throw new UsageError("FILE is needed");
+    if (file === undefined) throw new UsageError("FILE is required");
     const text = await readInput(file);
     const { parseNodePool } = await import("@steppe/job-files");
     const pool: { Name?: unknown } = flags.json ? JSON.parse(text) : parseNodePool(text, file);
@@ -45,10 +50,10 @@ export const list = apiCommand({
 
 export const info = apiCommand({
   usage: "node pool info [options] POOL",
-  description: "Tells all of a node pool.",
+  description: "Shows a node pool.",
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("POOL is needed");
+    if (name === undefined) throw new UsageError("POOL is required");
     const pool = await api.call("GET /v1/node/pool/{id}", { id: name });
     if (await printFormatted(flags, pool)) return 0;
     const { NodeIdentityTTL: ttl, SchedulerConfiguration: scheduler } = pool;
@@ -75,9 +80,9 @@ export const info = apiCommand({
 export const nodes = apiCommand({
   usage: "node pool nodes [options] POOL",
   description: "Lists the nodes of a node pool.",
-  flags: { verbose: flag.switch("Whole IDs, addresses, versions."), ...PAGE_FLAGS, ...FORMAT_FLAGS },
+  flags: { verbose: flag.switch("Show full IDs, addresses and versions."), ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("POOL is needed");
+    if (name === undefined) throw new UsageError("POOL is required");
     const nodes = await api.call("GET /v1/node/pool/{id}/nodes", { id: name, query: pageQuery(flags) });
     if (await printFormatted(flags, nodes)) return 0;
     print(nodes.length === 0 ? "No nodes registered" : nodeTable(nodes, api.connection, flags));
@@ -90,7 +95,7 @@ export const jobs = apiCommand({
   description: "Lists the jobs of a node pool.",
   flags: { ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("POOL is needed");
+    if (name === undefined) throw new UsageError("POOL is required");
     const { body: jobs, copied } = await api.reply("GET /v1/node/pool/{id}/jobs", {
       id: name,
       query: pageQuery(flags),
@@ -108,7 +113,7 @@ export const remove = queueableCommand({
   description: "Deletes a node pool that has no nodes and no jobs.",
   flags: {},
   async run({ api, names: [name] }) {
-    if (name === undefined) throw new UsageError("POOL is needed");
+    if (name === undefined) throw new UsageError("POOL is required");
     await api.call("DELETE /v1/node/pool/{id}", { id: name });
     print(`Successfully deleted node pool "${name}"!`);
     return 0;

@@ -6,17 +6,22 @@ import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection } from "../output/print.ts";
 
-const NODE_FLAGS = { "node-id": flag.text("NODE", "Default: the node of the agent that is asked.") };
+const NODE_FLAGS = {
+  "node-id": flag.text("NODE", "ID or ID prefix of the node. Default: the node of the agent at -address."),
+};
 
 const idOf = async (api: Api, name: string | undefined): Promise<string> =>
   name ? (await findNode(api, name)).ID : "";
 
 export const applyMeta = apiCommand({
   usage: "node meta apply [options] [KEY=VALUE …]",
-  description: "Sets dynamic metadata of a node. It lasts over restarts of the agent.",
-  flags: { unset: flag.list("KEY", "Remove this key, also a static one; repeatable."), ...NODE_FLAGS },
+  description: "Sets a node's dynamic metadata. It persists across restarts of the node agent.",
+  flags: {
+    unset: flag.list("KEY", "Remove this key, even if it is set in the configuration; repeatable."),
+    ...NODE_FLAGS,
+  },
   async run({ api, flags, names }) {
-    if (names.length + flags.unset.length === 0) throw new UsageError("KEY=VALUE or -unset is needed");
+    if (names.length + flags.unset.length === 0) throw new UsageError("KEY=VALUE or -unset is required");
     const set = names.map((it) => [it.split("=", 1)[0], it.replace(/^[^=]*=?/, "")]);
     const Meta = Object.fromEntries([...set, ...flags.unset.map((key) => [key, null])]);
     const NodeID = await idOf(api, flags["node-id"]);
@@ -27,7 +32,8 @@ export const applyMeta = apiCommand({
 
 export const readMeta = apiCommand({
   usage: "node meta read [options]",
-  description: "Shows a node's metadata: what is in effect, what was set dynamically, and what its configuration has.",
+  description: `Shows a node's effective metadata, its dynamic metadata, and the static metadata from its
+  configuration.`,
   flags: { ...NODE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags }) {
     const meta = await api.call("GET /v1/client/metadata", { query: { node_id: await idOf(api, flags["node-id"]) } });
@@ -49,15 +55,15 @@ export const config = apiCommand({
   usage: "node config -servers [options]\nnode config -update-servers [options] ADDRESS …",
   description: "Lists or replaces the servers that a node agent connects to.",
   flags: {
-    servers: flag.switch("List them."),
-    "update-servers": flag.switch("Replace them, until the agent restarts."),
+    servers: flag.switch("List the server addresses."),
+    "update-servers": flag.switch("Replace the server addresses until the agent restarts."),
   },
   async run({ api, flags, names }) {
     if (flags.servers) print((await api.call("GET /v1/agent/servers")).join("\n"));
     else if (flags["update-servers"] && names.length > 0) {
       await api.call("PUT /v1/agent/servers", { query: { address: names } });
       print("Updated server list");
-    } else throw new UsageError("-servers is needed, or -update-servers with addresses");
+    } else throw new UsageError("either -servers, or -update-servers with at least one ADDRESS, is required");
     return 0;
   },
 });

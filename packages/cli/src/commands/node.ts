@@ -13,13 +13,13 @@ import { formatSpan, formatTime } from "../output/time.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 const STATUS_FLAGS = {
-  self: flag.switch("The node of the agent that is asked."),
-  allocs: flag.switch("In the list, how many allocations run on each."),
-  stats: flag.switch("What the machine uses now, too."),
-  short: flag.switch("Only facts and allocations."),
-  os: flag.switch("In the list, the operating system of each."),
-  quiet: flag.switch("In the list, only whole IDs."),
-  verbose: flag.switch("Whole IDs, addresses, drivers, attributes."),
+  self: flag.switch("Use the node of the agent at -address."),
+  allocs: flag.switch("In the list, show the number of running allocations on each node."),
+  stats: flag.switch("Also show the host's current resource usage."),
+  short: flag.switch("Omit node events and resources."),
+  os: flag.switch("In the list, show each node's operating system."),
+  quiet: flag.switch("In the list, print only full node IDs."),
+  verbose: flag.switch("Show full IDs, addresses, versions and attributes."),
   ...PAGE_FLAGS,
   ...FORMAT_FLAGS,
 };
@@ -28,7 +28,8 @@ type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
 export const status = apiCommand({
   usage: "node status [options] [NODE]",
-  description: "Lists nodes, or tells all of one. With -region '*': nodes of all regions.",
+  description: `Lists nodes, or shows the status of one. NODE is a node ID or a prefix of one. With -region '*', lists
+  the nodes of all regions.`,
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined && !flags.self) return await list(api, flags);
@@ -145,28 +146,32 @@ function printResources(node: Node, allocations: readonly AllocationRow[], stats
 const DRAIN_FLAGS = {
   enable: flag.switch("Start draining the node."),
   disable: flag.switch("Stop draining the node."),
-  deadline: flag.text("SPAN", "How long they may take, as in 1h; then they are stopped. 1h unless set."),
-  force: flag.switch("Stop them at once."),
-  "no-deadline": flag.switch("Wait for as long as they take."),
-  "ignore-system": flag.switch("Leave those of system jobs."),
-  "keep-ineligible": flag.switch("With -disable: the node still takes no new ones."),
-  m: flag.text("TEXT", "Why; kept with the node."),
-  meta: flag.texts("NAME=VALUE", "Kept with the node, too; repeatable."),
-  monitor: flag.switch("Only tell of a drain that goes on."),
-  detach: flag.switch("Do not wait for its end."),
-  self: flag.switch("The node of the agent that is asked."),
-  yes: flag.switch("Accepted for scripts; nothing is asked."),
+  deadline: flag.text(
+    "DURATION",
+    "Time allowed for migration, after which the remaining allocations are stopped. Default: 1h.",
+  ),
+  force: flag.switch("Stop all allocations immediately."),
+  "no-deadline": flag.switch("Wait for allocations to migrate without a deadline."),
+  "ignore-system": flag.switch("Leave allocations of system jobs running."),
+  "keep-ineligible": flag.switch("With -disable, keep the node ineligible for scheduling."),
+  m: flag.text("TEXT", "Message to record with the drain."),
+  meta: flag.texts("NAME=VALUE", "Metadata to record with the drain; repeatable."),
+  monitor: flag.switch("Monitor a drain in progress without changing it."),
+  detach: flag.switch("Exit immediately instead of monitoring the drain."),
+  self: flag.switch("Use the node of the agent at -address."),
+  yes: flag.switch("Accepted for compatibility with Nomad; the command never prompts."),
 };
 
 type DrainFlags = Flags<typeof DRAIN_FLAGS>;
 
 export const drain = queueableCommand({
   usage: "node drain -enable|-disable|-monitor [options] NODE",
-  description: "Moves allocations away from a node, and tells of each, or ends that.",
+  description: `Starts or stops draining a node. A draining node is ineligible for scheduling, and its allocations
+  migrate to other nodes. With -enable, the command monitors the drain until it completes.`,
   flags: DRAIN_FLAGS,
   async run({ api, flags, names }) {
     if ([flags.enable, flags.disable, flags.monitor].filter(Boolean).length !== 1) {
-      throw new UsageError("say one of -enable, -disable and -monitor");
+      throw new UsageError("exactly one of -enable, -disable and -monitor is required");
     }
     const node = await findNode(api, names[0], flags.self);
     const { ID } = node;
@@ -218,14 +223,14 @@ async function monitor(api: Api, id: string): Promise<void> {
 
 export const eligibility = queueableCommand({
   usage: "node eligibility -enable|-disable [options] NODE",
-  description: "Lets a node take new allocations, or not. What runs there goes on.",
+  description: "Marks a node as eligible or ineligible for new allocations. Running allocations are not affected.",
   flags: {
     enable: flag.switch("Mark the node as eligible."),
     disable: flag.switch("Mark the node as ineligible."),
-    self: flag.switch("The node of the agent that is asked."),
+    self: flag.switch("Use the node of the agent at -address."),
   },
   async run({ api, flags, names }) {
-    if (flags.enable === flags.disable) throw new UsageError("say -enable or -disable");
+    if (flags.enable === flags.disable) throw new UsageError("exactly one of -enable and -disable is required");
     const { ID } = await findNode(api, names[0], flags.self);
     const Eligibility = flags.enable ? "eligible" : "ineligible";
     await api.call("PUT /v1/node/{id}/eligibility", { id: ID, body: { NodeID: ID, Eligibility } });

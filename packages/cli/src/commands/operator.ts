@@ -4,14 +4,14 @@ import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { askForRebuild, inspectLog, inspectSnapshot } from "@steppe/server";
 import { apiCommand } from "../api/connection.ts";
-import { command, commandGroup } from "../command.ts";
+import { command } from "../command.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 
-const save = apiCommand({
+export const save = apiCommand({
   usage: "operator snapshot save [-stale] [options] [FILE]",
-  description: `Writes the state of a region into FILE, which appears only when it is whole.
-    Unless named, it is steppe-state-DATE-TIME.snap.`,
+  description: `Saves a snapshot of a region's state to FILE, which is created only after the snapshot is complete and
+  verified. The default name is steppe-state-DATE-TIME.snap.`,
   flags: {},
   async run({ api, names }) {
     const now = new Date()
@@ -36,28 +36,29 @@ const save = apiCommand({
   },
 });
 
-const restore = apiCommand({
+export const restore = apiCommand({
   usage: "operator snapshot restore [options] FILE",
-  description: `Replaces the region's state by the one in FILE, under a larger index than any
-    before. What was written since the snapshot is gone.`,
+  description: `Replaces a region's state with the snapshot in FILE. All writes made since the snapshot are lost. The
+  region continues at an index higher than any it has used.`,
   flags: {},
   async run({ api, names: [file] }) {
-    if (file === undefined) throw new UsageError("FILE is needed");
+    if (file === undefined) throw new UsageError("FILE is required");
     await inspectSnapshot(file);
     const { Index, Warnings } = await api.call("PUT /v1/operator/snapshot", { upload: createReadStream(file) });
-    process.stdout.write(`restored ${file}; the region goes on at index ${Index}\n`);
+    process.stdout.write(`restored ${file}; the region continues at index ${Index}\n`);
     if (Warnings !== undefined) process.stderr.write(`Warning: ${Warnings}\n`);
     return 0;
   },
 });
 
-const inspect = command({
+export const inspect = command({
   usage: "operator snapshot inspect FILE",
-  description: "Tells what is in FILE, and whether it is whole.",
+  description: `Verifies the snapshot in FILE, and shows its region, index and object counts. Does not contact an
+  agent.`,
   flags: {},
   keepUnknown: true,
   async run({ names: [file] }) {
-    if (file === undefined) throw new UsageError("FILE is needed");
+    if (file === undefined) throw new UsageError("FILE is required");
     const { about, bytes, counts } = await inspectSnapshot(file);
     const rows: [string, string | number][] = [
       ["region", about.region],
@@ -74,10 +75,11 @@ const inspect = command({
   },
 });
 
-const keyringStatus = apiCommand({
+export const keyringStatus = apiCommand({
   usage: "operator keyring status [options]",
-  description: `Tells whether variables can be written, and lists those that cannot be read.
-    Exits with 1 when something is wrong.`,
+  description: `Shows whether the keyring can encrypt variables, and lists the variables that it cannot decrypt.
+
+  Exit codes: 0 healthy; 1 the keyring has a problem, or the request failed.`,
   flags: {},
   async run({ api }) {
     const { Problem, UnreadableVariables } = await api.call("GET /v1/operator/keyring/status");
@@ -88,30 +90,30 @@ const keyringStatus = apiCommand({
   },
 });
 
-const resetKeyring = apiCommand({
+export const resetKeyring = apiCommand({
   usage: "operator keyring reset [options]",
-  description: `Begins a new keyring when the wrapping key is lost. Deletes nothing: old
-    variables can be read again if that key is found.`,
+  description: `Creates a new keyring after the wrapping key was lost. Nothing is deleted: existing variables become
+  readable again if the old wrapping key is restored.`,
   flags: {},
   async run({ api }) {
     const { Key } = await api.call("PUT /v1/operator/keyring/reset");
-    process.stdout.write(`began a new keyring with root key ${Key.KeyID}; back up its wrapping key\n`);
+    process.stdout.write(`created a new keyring with root key ${Key.KeyID}; back up its wrapping key\n`);
     process.stdout.write("`steppe operator keyring status` lists the variables to overwrite or delete\n");
     return 0;
   },
 });
 
-const DATA_DIR_FLAGS = { "data-dir": flag.text("PATH", "The data_dir of the server.") };
+const DATA_DIR_FLAGS = { "data-dir": flag.text("PATH", "The server's data directory. Required.") };
 
 function dataDirOf({ "data-dir": dataDir }: Flags<typeof DATA_DIR_FLAGS>): string {
-  if (dataDir === undefined) throw new UsageError("-data-dir is needed");
+  if (dataDir === undefined) throw new UsageError("-data-dir is required");
   return dataDir;
 }
 
-const status = command({
+export const logStatus = command({
   usage: "operator log status -data-dir PATH",
-  description: `Tells which log the server of this data directory follows, or why it follows
-    none, and how far its journal goes. On the server's machine.`,
+  description: `Shows which log a server follows, or why it follows none, and the range of indexes in its journal. Run
+  it on the server's machine.`,
   flags: DATA_DIR_FLAGS,
   maxNames: 0,
   async run({ flags }) {
@@ -129,33 +131,21 @@ const status = command({
   },
 });
 
-const rebuild = command({
+export const rebuildLog = command({
   usage: "operator log rebuild -data-dir PATH",
-  description: `Asks the server of this data directory, which must be running and wait, to
-    rebuild the region's log from what it holds. Entries that only other servers
-    hold are then lost: choose the one whose journal goes furthest.`,
+  description: `Asks a server to rebuild the region's log from its own data. Run it on the server's machine, while the
+  server is running and waiting for a log.
+
+  Entries that only other servers hold are lost, so choose the server whose journal has the highest index. "steppe
+  operator log status" shows it.`,
   flags: DATA_DIR_FLAGS,
   maxNames: 0,
   async run({ flags }) {
     await askForRebuild(dataDirOf(flags));
-    process.stdout.write("asked; the server's log tells what comes of it\n");
+    process.stdout.write("rebuild requested; see the server's log output for the result\n");
     return 0;
   },
 });
-
-export const operator = commandGroup(
-  `Manages snapshots, the keyring and a region's log. \`steppe help\` lists the other operator commands: api, autopilot,
-  debug, metrics, raft, root keyring and scheduler.`,
-  {
-    "snapshot save": save,
-    "snapshot restore": restore,
-    "snapshot inspect": inspect,
-    "keyring status": keyringStatus,
-    "keyring reset": resetKeyring,
-    "log status": status,
-    "log rebuild": rebuild,
-  },
-);
 
 function print(rows: readonly (readonly [string, string | number])[]): void {
   const width = rows.reduce((widest, [name]) => Math.max(widest, name.length), 0);

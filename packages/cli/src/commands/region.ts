@@ -12,7 +12,7 @@ const NAMES_MAX = 10;
 
 export const list = apiCommand({
   usage: "region list [options]",
-  description: "Lists all known regions, including those that are stopped or cannot be reached.",
+  description: "Lists all known regions, including those that are stopped or unreachable.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     // The plain list needs no token, and older agents have it too.
@@ -28,7 +28,8 @@ export const list = apiCommand({
 
 export const status = apiCommand({
   usage: "region status [options] REGION",
-  description: "Shows who cannot reach a region, and which of its jobs the others have taken over.",
+  description: `Shows a region's failover status: which regions cannot reach it, and which of its jobs they have taken
+  over.`,
   flags: FORMAT_FLAGS,
   async run({ api, flags, names }) {
     const region = await api.call("GET /v1/operator/region/{id}", { id: onlyRegion(names) });
@@ -43,15 +44,16 @@ export const status = apiCommand({
         ["Majority", `${Majority} regions`],
       ]),
     );
-    if (Problem !== "") print(`\nIt cannot take part in failover: ${Problem}.`);
-    if (Status === "missing") print(`\nNo majority calls it lost. If it is, run: steppe region fail ${Name}`);
+    if (Problem !== "") print(`\nThe region cannot take part in failover: ${Problem}.`);
+    if (Status === "missing")
+      print(`\nNo majority of regions has declared it lost. If it is down, run: steppe region fail ${Name}`);
     if (!region.Jobs) return 0;
     const jobs = tableOf(region.Jobs, [
       ["ID", (it) => it.ID],
       ["Namespace", (it) => it.Namespace],
       ["Instances", (it) => it.Placed, Reachable],
       ["Covered By", (it) => it.CoveredBy?.join(", ")],
-      ["No Room In", (it) => it.Blocked?.join(", ")],
+      ["No Capacity In", (it) => it.Blocked?.join(", ")],
     ]);
     printSection("Jobs With Failover", jobs);
     return 0;
@@ -60,9 +62,10 @@ export const status = apiCommand({
 
 export const drain = apiCommand({
   usage: "region drain [options] REGION",
-  description: `Moves the jobs that ask for failover to their other regions. An instance stops only once its replacement
-  is healthy. The drain lasts until \`steppe region undrain\`, also if this command is interrupted.`,
-  flags: { detach: flag.switch("Return at once, without waiting until the region is drained.") },
+  description: `Moves jobs that have failover enabled out of a region, to their other regions. An allocation stops
+  only after its replacement is healthy. The drain stays in effect until "steppe region undrain", even if this command
+  is interrupted.`,
+  flags: { detach: flag.switch("Exit immediately instead of waiting until the region is drained.") },
   async run({ api, flags, names }) {
     const id = onlyRegion(names);
     const before = await api.call("GET /v1/operator/region/{id}", { id });
@@ -86,7 +89,7 @@ export const drain = apiCommand({
 
 export const undrain = apiCommand({
   usage: "region undrain [options] REGION",
-  description: "Ends a drain. The region starts its instances again, and the others then fail back.",
+  description: `Ends a region's drain. The region starts its allocations again, and the other regions then fail back.`,
   flags: {},
   async run({ api, names }) {
     const id = onlyRegion(names);
@@ -98,21 +101,22 @@ export const undrain = apiCommand({
 
 export const fail = apiCommand({
   usage: "region fail [options] REGION",
-  description: `Declares an unreachable region lost, so that the others take over its work at once and without a majority.
-  This ends when it answers again. If it is only cut off, its instances keep running meanwhile.`,
+  description: `Declares an unreachable region lost, so that the other regions take over its jobs immediately, without
+  waiting for a majority. The declaration ends when the region responds again. If the region is only partitioned, its
+  allocations keep running in the meantime.`,
   flags: {},
   async run({ api, names }) {
     const id = onlyRegion(names);
     await api.call("PUT /v1/operator/region/{id}/fail", { id });
-    print(`Region "${id}" counts as lost until it answers again`);
+    print(`Region "${id}" is marked as lost until it responds again`);
     return 0;
   },
 });
 
 export const remove = apiCommand({
   usage: "region remove [options] REGION",
-  description: `Makes all servers forget a region that has no live server, so that it is no longer reported as missing.
-  It is added again if one of its servers returns.`,
+  description: `Removes a region that has no live server from the known regions of all servers, so that it is no
+  longer reported as missing. It is added again if one of its servers returns.`,
   flags: {},
   async run({ api, names }) {
     const id = onlyRegion(names);
@@ -123,7 +127,7 @@ export const remove = apiCommand({
 });
 
 function onlyRegion([name, ...more]: readonly string[]): string {
-  if (!name || more.length > 0) throw new UsageError("exactly one REGION is needed");
+  if (!name || more.length > 0) throw new UsageError("exactly one REGION is required");
   return name;
 }
 
@@ -131,18 +135,18 @@ async function printStayingJobs(api: Api, { Name, Jobs }: RegionStatus): Promise
   const all = await api.with({ region: Name, namespace: "*" }).call("GET /v1/jobs").catch(ignoreApiError);
   const moving = new Set(Jobs?.map(({ Namespace, ID }) => `${Namespace}/${ID}`));
   const staying = (all ?? []).filter((it) => it.Status !== "dead" && !moving.has(`${it.Namespace}/${it.ID}`));
-  if (staying.length > 0) print(`These jobs have no failover, and stay: ${someOf(staying)}`);
+  if (staying.length > 0) print(`These jobs have no failover and stay in the region: ${someOf(staying)}`);
 }
 
 function drainProgress({ Jobs }: RegionStatus): string {
   const left = (Jobs ?? []).filter(({ Placed }) => Placed > 0);
-  if (left.length === 0) return "Waiting for jobs that this token may not read";
+  if (left.length === 0) return "Waiting for jobs that this token is not allowed to read";
   const full = left.filter((it) => it.CoveredBy && it.Blocked?.length === it.CoveredBy.length);
   const uncovered = left.filter((it) => !it.CoveredBy);
   return [
     `Instances left: ${left.reduce((sum, { Placed }) => sum + Placed, 0)}`,
     ...(uncovered.length > 0 ? [`waiting for another region to take over ${someOf(uncovered)}`] : []),
-    ...(full.length > 0 ? [`no other region has room for ${someOf(full)}`] : []),
+    ...(full.length > 0 ? [`no other region has capacity for ${someOf(full)}`] : []),
   ].join("; ");
 }
 

@@ -8,10 +8,10 @@ import { formatTime } from "../output/time.ts";
 
 export const events = apiCommand({
   usage: "job scaling-events [options] JOB",
-  description: "Lists a job's recent scaling events, the newest first.",
-  flags: { verbose: flag.switch("Also messages, evaluations and metadata.") },
+  description: "Lists a job's recent scaling events, newest first.",
+  flags: { verbose: flag.switch("Also show errors, messages, evaluation IDs and metadata.") },
   async run({ api, flags: { verbose }, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace: namespace } = await findJob(api, name);
     const { TaskGroups } = await api.call("GET /v1/job/{id}/scale", { id: ID, namespace });
     const all = Object.entries(TaskGroups ?? {})
@@ -36,9 +36,9 @@ export const list = apiCommand({
   usage: "scaling policy list [options]",
   description: "Lists scaling policies.",
   flags: {
-    job: flag.text("JOB", "Only those of this job."),
-    type: flag.text("TYPE", "Only those of this type, such as horizontal."),
-    verbose: flag.switch("Whole IDs."),
+    job: flag.text("JOB", "Show only policies of this job."),
+    type: flag.text("TYPE", "Show only policies of this type, such as horizontal."),
+    verbose: flag.switch("Show full IDs."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
@@ -56,14 +56,14 @@ export const list = apiCommand({
 });
 
 export const info = apiCommand({
-  usage: "scaling policy info [options] POLICY",
-  description: "Shows a scaling policy, by its ID or a prefix of it.",
-  flags: { verbose: flag.switch("Whole IDs."), ...FORMAT_FLAGS },
+  usage: "scaling policy info [options] ID",
+  description: "Shows a scaling policy. ID may be a prefix.",
+  flags: { verbose: flag.switch("Show full IDs."), ...FORMAT_FLAGS },
   async run({ api, flags, names: [prefix] }) {
-    if (prefix === undefined) throw new UsageError("POLICY is needed");
+    if (prefix === undefined) throw new UsageError("ID is required");
     const found = (await api.call("GET /v1/scaling/policies")).filter(({ ID }) => ID.startsWith(prefix));
     if (found[0] === undefined || found.length > 1)
-      throw new Error(`"${prefix}" matches ${found.length} scaling policies`);
+      throw new Error(`prefix "${prefix}" matches ${found.length} scaling policies, expected exactly one`);
     const policy = await api.call("GET /v1/scaling/policy/{id}", { id: found[0].ID });
     if (await printFormatted(flags, policy)) return 0;
     const about = facts([

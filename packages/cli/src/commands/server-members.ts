@@ -7,9 +7,9 @@ import { print, tableOf } from "../output/print.ts";
 
 export const members = apiCommand({
   usage: "server members [options]",
-  description: "Lists the servers of all regions, and who leads each.",
+  description: "Lists the servers of all regions, and shows the leader of each region.",
   flags: {
-    verbose: flag.switch("All that they tell of themselves."),
+    verbose: flag.switch("Also show each server's tags."),
     detailed: flag.switch("Same as -verbose."),
     ...FORMAT_FLAGS,
   },
@@ -44,13 +44,15 @@ export const members = apiCommand({
 });
 
 export const forceLeave = apiCommand({
-  usage: "server force-leave [options] NAME",
-  description: "Marks a failed server as left. It joins again if it returns.",
-  flags: { prune: flag.switch("Also remove it from the list of members.") },
+  usage: "server force-leave [options] SERVER",
+  description: `Marks a failed server as left. SERVER is its name in "steppe server members". It rejoins if it
+  returns.`,
+  flags: { prune: flag.switch("Also remove the server from the member list.") },
   async run({ api, flags, names: [node, ...more] }) {
-    if (node === undefined || more.length > 0) throw new UsageError("exactly one NAME is needed");
+    if (node === undefined || more.length > 0) throw new UsageError("exactly one SERVER is required");
     const member = (await api.call("GET /v1/agent/members")).Members.find(({ Name }) => Name === node);
-    if (member === undefined) throw new Error(`no server is named "${node}"; \`steppe server members\` lists them`);
+    if (member === undefined)
+      throw new Error(`server "${node}" not found; \`steppe server members\` lists the servers`);
     if (member.Status === "alive") throw new Error(`server "${node}" is alive; stop it first`);
     await api.call("PUT /v1/agent/force-leave", { query: { node, prune: flags.prune } });
     return 0;
@@ -69,12 +71,12 @@ async function leadersOf(api: Api, regions: readonly string[]): Promise<Readonly
 
 export const join = apiCommand({
   usage: "server join [options] ADDRESS …",
-  description: "Joins a server to others, of any region, by their gRPC addresses.",
+  description: `Joins the server at -address to other servers, in any region. Each ADDRESS is a server's gRPC address.`,
   flags: {},
   async run({ api, names }) {
-    if (names.length === 0) throw new UsageError("ADDRESS is needed");
+    if (names.length === 0) throw new UsageError("ADDRESS is required");
     const { num_joined, error } = await api.call("PUT /v1/agent/join", { query: { address: names } });
-    if (num_joined === 0) throw new Error(`no server was joined: ${error}`);
+    if (num_joined === 0) throw new Error(`failed to join any server: ${error}`);
     print(`Joined ${num_joined} servers successfully`);
     return 0;
   },

@@ -7,8 +7,8 @@ import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 export const list = apiCommand({
   usage: "service list [options]",
-  description: "Lists services that jobs offer. With -region '*': of all regions.",
-  flags: { name: flag.text("NAME", "Only that one."), ...FORMAT_FLAGS },
+  description: "Lists registered services. With -region '*', lists those of all regions.",
+  flags: { name: flag.text("NAME", "Show only the service with this name."), ...FORMAT_FLAGS },
   async run({ api, flags }) {
     const namespaces = await api.call("GET /v1/services");
     if (await printFormatted(flags, namespaces)) return 0;
@@ -27,16 +27,17 @@ export const list = apiCommand({
 
 export const info = apiCommand({
   usage: "service info [options] SERVICE",
-  description: "Tells where a service is offered, and by whom. With -region '*': in all regions.",
+  description: `Lists the registered instances of a service, with their addresses and allocations. With -region '*',
+  lists those of all regions.`,
   flags: {
-    passing: flag.switch("Only instances whose checks all pass."),
-    nearest: flag.switch("Only the passing instances of the nearest region that has any."),
-    verbose: flag.switch("Whole IDs."),
+    passing: flag.switch("Show only instances whose checks all pass."),
+    nearest: flag.switch("Show only the passing instances in the nearest region that has any."),
+    verbose: flag.switch("Show full IDs."),
     ...PAGE_FLAGS,
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("SERVICE is needed");
+    if (name === undefined) throw new UsageError("SERVICE is required");
     const { passing, nearest } = flags;
     const places = await api.call("GET /v1/service/{id}", {
       id: name,
@@ -44,7 +45,7 @@ export const info = apiCommand({
     });
     if (await printFormatted(flags, places)) return 0;
     if (places.length === 0 && (passing || nearest)) throw new Error(`service "${name}" has no passing instance`);
-    if (places.length === 0) throw new Error(`nobody offers a service "${name}"`);
+    if (places.length === 0) throw new Error(`no registrations found for service "${name}"`);
     const listed = tableOf(places, [
       ["Region", (it) => it.Region, api.connection.region === "*" || nearest],
       ["Job ID", (it) => it.JobID],
@@ -60,10 +61,10 @@ export const info = apiCommand({
 
 export const remove = apiCommand({
   usage: "service delete [options] SERVICE ID",
-  description: "Deletes one registration of a service. `service info -json` shows the IDs.",
+  description: 'Deletes one registration of a service. "steppe service info -json" shows the registration IDs.',
   flags: {},
   async run({ api, names }) {
-    if (names.length !== 2) throw new UsageError("SERVICE and ID are needed");
+    if (names.length !== 2) throw new UsageError("SERVICE and ID are required");
     await api.call("DELETE /v1/service/{id}", { id: names });
     print("Successfully deleted service registration");
     return 0;

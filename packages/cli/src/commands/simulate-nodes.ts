@@ -6,29 +6,30 @@ import { LOG_FLAGS } from "../shared-flags.ts";
 
 export const simulateNodes = command({
   usage: "simulate-nodes -servers ADDRESS -count N [options]",
-  description: `Registers N nodes from one process, keeps them alive by heartbeats and reports their allocations
-  running, without running anything. Ends with SIGINT or SIGTERM; the nodes are then missed.
+  description: `Simulates many nodes in one process, for load tests. The nodes register, send heartbeats and report
+  their allocations as running, but run no tasks. After SIGINT or SIGTERM they miss their heartbeats and are marked
+  down.
 
-  Task order, status and health follow the node agent's rules. Tasks end as run_for and exit_code in
-  their config say and are not restarted; health is reported at once, as if all checks passed.`,
+  Task order, status and health follow the same rules as on a node agent. A task exits according to run_for and
+  exit_code in its config, and is not restarted. Health is reported immediately, as if all checks passed.`,
   flags: {
-    servers: flag.list("ADDRESS", "gRPC address (host:port) of a server; repeatable."),
-    count: flag.number("N", "Nodes. Default 10."),
-    cpu: flag.number("MHZ", "CPU of each. Default 16000."),
-    memory: flag.number("MB", "Memory of each. Default 32768."),
-    disk: flag.number("MB", "Disk of each. Default 102400."),
-    datacenters: flag.list("A,B", "Given to the nodes in turn. Default dc1."),
-    classes: flag.list("A,B", "Node classes, given in turn."),
-    "node-pool": flag.text("NAME", 'Default "default".'),
-    attributes: flag.list("K=V,K=V", "Further attributes of each node."),
-    seed: flag.text("HEX", "32 hexadecimal digits: the same ones make the same node IDs."),
+    servers: flag.list("ADDRESS", "gRPC address (host:port) of a server; repeatable. Required."),
+    count: flag.number("N", "Number of nodes. Default: 10."),
+    cpu: flag.number("MHZ", "CPU of each node. Default: 16000."),
+    memory: flag.number("MB", "Memory of each node. Default: 32768."),
+    disk: flag.number("MB", "Disk space of each node. Default: 102400."),
+    datacenters: flag.list("A,B", "Datacenters, assigned to the nodes round-robin. Default: dc1."),
+    classes: flag.list("A,B", "Node classes, assigned to the nodes round-robin."),
+    "node-pool": flag.text("NAME", 'Node pool of the nodes. Default: "default".'),
+    attributes: flag.list("K=V,K=V", "Additional attributes of each node."),
+    seed: flag.text("HEX", "Seed of 32 hexadecimal digits; the same seed produces the same node IDs. Default: random."),
     ...LOG_FLAGS,
   },
   maxNames: 0,
   async run({ flags }) {
-    if (flags.servers.length === 0) throw new UsageError("-servers is needed");
+    if (flags.servers.length === 0) throw new UsageError("-servers is required");
     if (flags.seed !== undefined && !/^[0-9a-f]{32}$/i.test(flags.seed)) {
-      throw new UsageError("-seed needs 32 hexadecimal digits");
+      throw new UsageError(`-seed must be 32 hexadecimal digits, got "${flags.seed}"`);
     }
     return await runSimulatedNodes({
       servers: flags.servers,

@@ -17,13 +17,13 @@ const KINDS: readonly (readonly [context: string, load: Loader])[] = [
 ];
 
 export const status = apiCommand({
-  usage: "status [options] [NAME|ID]",
-  description:
-    "Lists jobs, or tells all of what has that name or ID: a job, an allocation, a node, a deployment or an evaluation.",
+  usage: "status [options] [JOB|ID]",
+  description: `Shows the status of the job, allocation, node, deployment or evaluation that matches an ID or ID
+  prefix. Without an argument, lists jobs.`,
   flags: {
-    short: flag.switch("Less."),
-    verbose: flag.switch("Whole IDs and times."),
-    evals: flag.switch("For a job: its evaluations, too."),
+    short: flag.switch("For a job, allocation or node, show only a summary."),
+    verbose: flag.switch("Show full IDs and timestamps."),
+    evals: flag.switch("For a job, also list its evaluations."),
     ...FORMAT_FLAGS,
   },
   async run({ api, names: [Prefix], args }) {

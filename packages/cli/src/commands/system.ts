@@ -2,7 +2,8 @@ import { apiCommand } from "../api/connection.ts";
 
 export const gc = apiCommand({
   usage: "system gc [options]",
-  description: "Takes away jobs, allocations, evaluations and nodes that have ended, without waiting for their time.",
+  description: `Runs garbage collection now. Removes terminal jobs, allocations, evaluations and deployments, and
+  nodes that are down, regardless of their age.`,
   flags: {},
   async run({ api }) {
     await api.call("PUT /v1/system/gc");

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { tls } from "./tls.ts";
+import { createCa, createCert } from "./tls.ts";
 
 let folder: string;
 let before: string;
@@ -23,8 +23,8 @@ const certificate = (name: string) => new X509Certificate(readFileSync(join(fold
 
 describe("steppe tls", () => {
   it("ca and certificates, belong together, name role and region, and keys are the owner's only", async () => {
-    await tls.run(["ca", "create"]);
-    await tls.run(["cert", "create", "-server", "-region", "EU", "-additional-dnsname", "api.example", "-days=30"]);
+    await createCa.run([]);
+    await createCert.run(["-server", "-region", "EU", "-additional-dnsname", "api.example", "-days=30"]);
     const [ca, server] = [certificate("steppe-agent-ca.pem"), certificate("EU-server-steppe.pem")];
 
     expect(server.checkIssued(ca)).toBe(true);
@@ -35,18 +35,17 @@ describe("steppe tls", () => {
   });
 
   it("what exists, is not overwritten", async () => {
-    await expect(tls.run(["ca", "create"])).rejects.toThrow("steppe-agent-ca-key.pem exists; it is not overwritten");
+    await expect(createCa.run([])).rejects.toThrow("steppe-agent-ca-key.pem already exists; move or delete it first");
   });
 
   it.each([
-    [["cert", "create"], "say one of -server, -client, -worker, -nats and -cli"],
-    [["cert", "create", "-server", "-client"], "say one of"],
-    [["cert"], 'say "ca create" or "cert create"'],
+    [[], "exactly one of -server, -client, -worker, -nats and -cli is required"],
+    [["-server", "-client"], "exactly one of"],
     [
-      ["cert", "create", "-client", "-ca", "none.pem"],
-      'none.pem cannot be read (ENOENT); "steppe tls ca create" makes it',
+      ["-client", "-ca", "none.pem"],
+      'cannot read none.pem (ENOENT); create a CA with "steppe tls ca create", or set -ca and -key',
     ],
   ])("%j, is refused with what to say", async (args, message) => {
-    await expect(tls.run(args)).rejects.toThrow(message);
+    await expect(createCert.run(args)).rejects.toThrow(message);
   });
 });

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { createAuthority, openAuthority } from "@steppe/certificates";
-import { command, commandGroup } from "../command.ts";
+import { command } from "../command.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 
@@ -9,14 +9,19 @@ const CERT_DAYS = 365;
 /** Readable by the owner only. */
 const KEY_MODE = 0o600;
 
-const createCa = command({
+export const createCa = command({
   usage: "tls ca create [options]",
-  description: `Writes DOMAIN-agent-ca.pem, which every agent gets, and DOMAIN-agent-ca-key.pem,
-    which none gets: whoever has it can be anybody.`,
+  description: `Creates a certificate authority (CA) for mutual TLS. Writes DOMAIN-agent-ca.pem and
+  DOMAIN-agent-ca-key.pem to the current directory, and never overwrites a file.
+
+  Copy the certificate to every agent. Keep the key off the agents: anyone who has it can impersonate any agent.`,
   flags: {
-    days: flag.number("N", "How long it is valid; 1825 unless set."),
-    domain: flag.text("NAME", '"steppe" unless set. Agents accept certificates of "steppe" and "nomad".'),
-    "common-name": flag.text("NAME", "Name of the authority."),
+    days: flag.number("N", "Validity in days. Default: 1825."),
+    domain: flag.text(
+      "NAME",
+      'Domain in certificate and file names. Agents accept "steppe" and "nomad". Default: steppe.',
+    ),
+    "common-name": flag.text("NAME", 'Common name of the CA. Default: "DOMAIN agent authority".'),
   },
   maxNames: 0,
   async run({ flags }) {
@@ -27,33 +32,36 @@ const createCa = command({
   },
 });
 
-const createCert = command({
+export const createCert = command({
   usage: "tls cert create -server|-client|-worker|-nats|-cli [options]",
-  description: "Writes REGION-ROLE-DOMAIN.pem and REGION-ROLE-DOMAIN-key.pem.",
+  description: `Creates a certificate signed by the CA, for the tls or nats block of an agent's configuration. Writes
+  REGION-ROLE-DOMAIN.pem and REGION-ROLE-DOMAIN-key.pem to the current directory, and never overwrites a file.`,
   flags: {
-    server: flag.switch("For a server: server.REGION.DOMAIN."),
-    client: flag.switch("For a node agent: client.REGION.DOMAIN."),
-    worker: flag.switch("For a scheduling worker, which shows it to its region's NATS: worker.REGION.DOMAIN."),
-    nats: flag.switch("For a node of a region's NATS: nats.REGION.DOMAIN."),
-    cli: flag.switch("For a person or a script that calls the HTTP API where it asks for certificates."),
-    region: flag.text("NAME", '"global" unless set.'),
-    ca: flag.text("PATH", `The authority's certificate; that of "ca create" unless set.`),
-    key: flag.text("PATH", `The authority's key; that of "ca create" unless set.`),
-    days: flag.number("N", "365 unless set."),
-    domain: flag.text("NAME", "As above."),
-    "additional-dnsname": flag.list(
-      "NAME",
-      "Under which clients of the HTTP API reach it, beside localhost; repeatable.",
+    server: flag.switch("Create a server certificate, named server.REGION.DOMAIN."),
+    client: flag.switch("Create a node agent certificate, named client.REGION.DOMAIN."),
+    worker: flag.switch(
+      "Create a certificate that a scheduling worker presents to its region's NATS, named worker.REGION.DOMAIN.",
     ),
-    "additional-ipaddress": flag.list("IP", "The same, beside 127.0.0.1."),
-    out: flag.text("NAME", "Write NAME.pem and NAME-key.pem."),
+    nats: flag.switch("Create a certificate for a NATS node, named nats.REGION.DOMAIN."),
+    cli: flag.switch("Create a client certificate for the CLI or another client of the HTTP API."),
+    region: flag.text("NAME", "Region in the certificate's name. Default: global."),
+    ca: flag.text("PATH", "CA certificate. Default: DOMAIN-agent-ca.pem."),
+    key: flag.text("PATH", "Private key of the CA. Default: DOMAIN-agent-ca-key.pem."),
+    days: flag.number("N", "Validity in days. Default: 365."),
+    domain: flag.text(
+      "NAME",
+      'Domain in certificate and file names. Agents accept "steppe" and "nomad". Default: steppe.',
+    ),
+    "additional-dnsname": flag.list("NAME", "DNS name to include in addition to localhost; repeatable."),
+    "additional-ipaddress": flag.list("IP", "IP address to include in addition to 127.0.0.1; repeatable."),
+    out: flag.text("NAME", "Write NAME.pem and NAME-key.pem. Default: REGION-ROLE-DOMAIN."),
   },
   maxNames: 0,
   async run({ flags }) {
     const roles = (["server", "client", "worker", "nats", "cli"] as const).filter((role) => flags[role]);
     const [role] = roles;
     if (role === undefined || roles.length > 1)
-      throw new UsageError("say one of -server, -client, -worker, -nats and -cli");
+      throw new UsageError("exactly one of -server, -client, -worker, -nats and -cli is required");
     const { region = "global", domain = "steppe", days = CERT_DAYS } = flags;
     const ca = flags.ca ?? `${domain}-agent-ca.pem`;
     const key = flags.key ?? `${domain}-agent-ca-key.pem`;
@@ -71,18 +79,12 @@ const createCert = command({
   },
 });
 
-export const tls = commandGroup(
-  `Makes a certificate authority, and certificates signed by it, for the tls and nats blocks of an
-  agent's configuration. Files are written into the current folder; none that exists is overwritten.`,
-  { "ca create": createCa, "cert create": createCert },
-);
-
 async function readText(file: string): Promise<string> {
   try {
     return await readFile(file, "utf8");
   } catch (cause) {
     throw new Error(
-      `${file} cannot be read (${(cause as NodeJS.ErrnoException).code}); "steppe tls ca create" makes it`,
+      `cannot read ${file} (${(cause as NodeJS.ErrnoException).code}); create a CA with "steppe tls ca create", or set -ca and -key`,
       {
         cause,
       },
@@ -101,6 +103,6 @@ async function writeNew(file: string, text: string, mode: number): Promise<void>
     await writeFile(file, text, { mode, flag: "wx" });
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== "EEXIST") throw cause;
-    throw new Error(`${file} exists; it is not overwritten`, { cause });
+    throw new Error(`${file} already exists; move or delete it first`, { cause });
   }
 }

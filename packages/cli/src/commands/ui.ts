@@ -7,8 +7,8 @@ import { print } from "../output/print.ts";
 
 export const ui = apiCommand({
   usage: "ui [options] [JOB|ALLOC|NODE]",
-  description: "Opens the web interface in a browser, at the page of a job, an allocation or a node.",
-  flags: { "show-url": flag.switch("Only print the address.") },
+  description: "Opens the web UI in a browser, optionally at the page of a job, an allocation or a node.",
+  flags: { "show-url": flag.switch("Print the URL without opening a browser.") },
   maxNames: 1,
   async run({ api, flags, names: [name] }) {
     const { address, region } = api.connection;
@@ -21,7 +21,7 @@ export const ui = apiCommand({
       detached: true,
     });
     await once(opener, "spawn").catch(() =>
-      process.stderr.write("No browser could be started; open the address yourself.\n"),
+      process.stderr.write("Could not start a browser; open the URL manually.\n"),
     );
     return 0;
   },

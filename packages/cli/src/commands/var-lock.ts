@@ -11,26 +11,26 @@ const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export const lock = apiCommand({
   usage: "var lock [options] PATH COMMAND [ARGUMENT …]",
-  description: `Runs a command while holding the lock of a variable, and exits with its exit code. It waits for the lock, and
-  kills the command if the lock cannot be renewed.`,
+  description: `Acquires the lock on a variable, runs a command while holding it, and exits with the command's exit
+  code. Waits if the lock is held, and kills the command if the lock cannot be renewed. Options must come before PATH.`,
   flags: {
     ttl: flag.text("DURATION", "How long the lock lasts without renewal. Default: 15s."),
-    delay: flag.text("DURATION", "How long an expired lock stays blocked. Default: 15s."),
-    backoff: flag.text("DURATION", "The wait between attempts to acquire the lock. Default: 1s."),
+    delay: flag.text("DURATION", "How long an expired lock cannot be acquired again. Default: 15s."),
+    backoff: flag.text("DURATION", "Time between attempts to acquire the lock. Default: 1s."),
     "early-return": flag.switch("Exit with 0, without running the command, if the lock is held."),
     shell: flag.negatable("Run the command directly, not through $SHELL."),
     verbose: flag.switch("Report each step on standard error."),
   },
   flagsFirst: true,
   async run({ api, flags, names: [Path, ...command] }) {
-    if (Path === undefined || command.length === 0) throw new UsageError("PATH and COMMAND are needed");
+    if (Path === undefined || command.length === 0) throw new UsageError("PATH and COMMAND are required");
     const say = (text: string) => flags.verbose && process.stderr.write(`${text}\n`);
     const ttlMs = secondsOf("ttl", flags.ttl ?? "15s") * 1000;
     const backoffMs = secondsOf("backoff", flags.backoff ?? "1s") * 1000;
     const Lock = { TTL: `${ttlMs}ms`, LockDelay: `${secondsOf("delay", flags.delay ?? "15s")}s` };
     let held = await acquire(api, Path, Lock);
     for (; held === undefined; held = await acquire(api, Path, Lock)) {
-      say("The lock is held by another");
+      say("Lock is held by another client");
       if (flags["early-return"]) return 0;
       await delay(backoffMs);
     }

@@ -10,26 +10,28 @@ import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 /** How a variable is shown. */
 const FORM_FLAGS = {
-  template: flag.text("TEXT", "A Go template."),
-  t: flag.text("TEXT", "Same as -template."),
+  template: flag.text("TEMPLATE", "Format the output with a Go template."),
+  t: flag.text("TEMPLATE", "Same as -template."),
   json: flag.switch("Same as -out json."),
 };
 
 export const put = apiCommand({
   usage: "var put [options] PATH [@FILE|-] [KEY=VALUE …]\nvar put [options] @FILE|- [KEY=VALUE …]",
-  description: `Writes a variable from a file in HCL or JSON, from these items, or from both. A VALUE may be @FILE, or - for
-  standard input; \\@ begins one with @. An empty VALUE leaves the item out. An existing variable is replaced only with
-  -check-index, -force, or its modify index in the file.`,
+  description: `Creates or updates a variable from an HCL or JSON file, from KEY=VALUE items, or from both. Updating
+  an existing variable requires -check-index, -force, or its current modify index in the file.
+
+  A VALUE of @FILE is read from that file, and a VALUE of - from standard input. Write \\@ for a value that starts
+  with @. An empty VALUE omits the item.`,
   flags: {
-    "check-index": flag.number("N", "Only if its modify index is N."),
-    force: flag.switch("Whatever there is."),
+    "check-index": flag.number("N", "Proceed only if the variable's modify index is N."),
+    force: flag.switch("Overwrite the variable regardless of its modify index."),
     out: flag.text(
-      "FORM",
-      `What was written as table, json, hcl, or go-template with -template; none says only that it was, as on a
-      terminal unless set. To a pipe it is json.`,
+      "FORMAT",
+      `Output format: table, json, hcl, go-template (with -template), or none for only a confirmation. Default: none
+    on a terminal, otherwise json.`,
     ),
-    in: flag.text("json|hcl", "Accepted for scripts; a file tells by what is in it."),
-    verbose: flag.switch("With output other than none: also confirm the write on standard error."),
+    in: flag.text("json|hcl", "Accepted for compatibility with Nomad; the format is detected from the content."),
+    verbose: flag.switch("Also print the confirmation on standard error when the output format is not none."),
     ...FORM_FLAGS,
   },
   async run({ api, flags, names }) {
@@ -45,9 +47,12 @@ export const put = apiCommand({
       return 0;
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== 409) throw error;
-      throw new Error(`variable "${Path}" has another modify index; say it by -check-index, or -force`, {
-        cause: error,
-      });
+      throw new Error(
+        `variable "${Path}" was not written: its modify index does not match, or it is locked; pass the current index with -check-index, or use -force`,
+        {
+          cause: error,
+        },
+      );
     }
   },
 });
@@ -96,17 +101,17 @@ function hclText(text: string): string {
 
 export const get = apiCommand({
   usage: "var get [options] PATH",
-  description: "Prints a variable.",
+  description: "Shows a variable and its items.",
   flags: {
-    item: flag.text("KEY", "Only the value of that item."),
+    item: flag.text("KEY", "Print only the value of this item."),
     out: flag.text(
-      "FORM",
-      "table, json, hcl, or go-template with -template; unless set, table on a terminal, and json to a pipe.",
+      "FORMAT",
+      "Output format: table, json, hcl or go-template (with -template). Default: table on a terminal, otherwise json.",
     ),
     ...FORM_FLAGS,
   },
   async run({ api, flags, names: [path] }) {
-    if (path === undefined) throw new UsageError("PATH is needed");
+    if (path === undefined) throw new UsageError("PATH is required");
     const variable = await api.call("GET /v1/var/{id}", { id: path });
     if (flags.item !== undefined) {
       const value = variable.Items[flags.item];
@@ -121,14 +126,14 @@ export const get = apiCommand({
 
 export const list = apiCommand({
   usage: "var list [options] [PREFIX]",
-  description: "Lists the paths of variables.",
+  description: "Lists variables without their items, optionally only those whose path starts with PREFIX.",
   flags: {
     out: flag.text(
-      "FORM",
-      `table, json, terse (only the paths), or go-template with -template; unless set, table on a terminal, and
-      json to a pipe.`,
+      "FORMAT",
+      `Output format: table, json, terse (paths only) or go-template (with -template). Default: table on a terminal,
+    otherwise json.`,
     ),
-    q: flag.switch("Only the paths."),
+    q: flag.switch("Print only the paths; same as -out terse."),
     ...FORM_FLAGS,
     ...PAGE_FLAGS,
   },
@@ -149,10 +154,10 @@ export const list = apiCommand({
 
 export const purge = apiCommand({
   usage: "var purge [options] PATH",
-  description: "Deletes a variable.",
-  flags: { "check-index": flag.number("N", "Only if its modify index is N.") },
+  description: "Permanently deletes a variable.",
+  flags: { "check-index": flag.number("N", "Proceed only if the variable's modify index is N.") },
   async run({ api, flags, names: [path] }) {
-    if (path === undefined) throw new UsageError("PATH is needed");
+    if (path === undefined) throw new UsageError("PATH is required");
     await api.call("DELETE /v1/var/{id}", { id: path, query: { cas: flags["check-index"] } });
     print(`Successfully purged variable "${path}"!`);
     return 0;

@@ -3,7 +3,7 @@ import { command } from "../command.ts";
 
 export const version = command({
   usage: "version",
-  description: "Prints the version of Steppe, of the Nomad API it speaks and of its Node.",
+  description: "Prints the versions of Steppe, of the Nomad API that it implements, and of Node.js.",
   flags: {},
   keepUnknown: true,
   async run() {

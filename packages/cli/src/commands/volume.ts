@@ -10,12 +10,17 @@ import { facts, print, printSection, shortId, tableOf } from "../output/print.ts
 import { formatSize } from "../output/size.ts";
 import { readInput } from "../read-input.ts";
 
-const TYPE_FLAGS = { type: flag.text("host", "Accepted for scripts: there are no CSI volumes.") };
+const TYPE_FLAGS = {
+  type: flag.text("host", "Accepted for compatibility with Nomad; only host volumes are supported."),
+};
 
-export const create = writeCommand("create", "Creates a dynamic host volume with a plugin, or updates it.");
+export const create = writeCommand(
+  "create",
+  "Creates or updates a dynamic host volume from a specification file, using a plugin.",
+);
 export const register = writeCommand(
   "register",
-  "Registers a folder of a node as a dynamic host volume, or updates it.",
+  "Registers an existing directory on a node as a dynamic host volume, or updates the registration.",
 );
 
 function writeCommand(action: "create" | "register", description: string): Command {
@@ -23,13 +28,13 @@ function writeCommand(action: "create" | "register", description: string): Comma
     usage: `volume ${action} [options] FILE|-`,
     description,
     flags: {
-      id: flag.text("VOLUME", "The volume to update, instead of the file's id."),
-      detach: flag.switch("Accepted for scripts: the volume is ready when the command ends."),
-      verbose: flag.switch("Whole IDs."),
+      id: flag.text("VOLUME", "Volume to update. Default: the id in the file."),
+      detach: flag.switch("Accepted for compatibility with Nomad; the volume is ready when the command exits."),
+      verbose: flag.switch("Show full IDs."),
     },
     maxNames: 1,
     async run({ api, flags, names: [file] }) {
-      if (file === undefined) throw new UsageError("FILE is needed");
+      if (file === undefined) throw new UsageError("FILE is required");
       const { parseVolume } = await import("@steppe/job-files");
       const given = parseVolume(await readInput(file), file === "-" ? "standard input" : file);
       const { ID, Namespace } = flags.id === undefined ? given : await findVolume(api, flags.id);
@@ -45,12 +50,12 @@ function writeCommand(action: "create" | "register", description: string): Comma
 
 export const status = apiCommand({
   usage: "volume status [options] [VOLUME]",
-  description: "Lists dynamic host volumes, or shows one, by its name, its ID or a prefix of its ID.",
+  description: "Lists dynamic host volumes, or shows one. VOLUME is a name, an ID or an ID prefix.",
   flags: {
-    node: flag.text("NODE", "Only those of this node."),
-    "node-pool": flag.text("NAME", "Only those in this node pool."),
-    short: flag.switch("Without allocations."),
-    verbose: flag.switch("Whole IDs."),
+    node: flag.text("NODE", "List only volumes on this node."),
+    "node-pool": flag.text("NAME", "List only volumes in this node pool."),
+    short: flag.switch("Omit the volume's allocations."),
+    verbose: flag.switch("Show full IDs."),
     ...TYPE_FLAGS,
     ...FORMAT_FLAGS,
   },
@@ -87,12 +92,12 @@ export const status = apiCommand({
 
 export const remove = apiCommand({
   usage: "volume delete [options] VOLUME",
-  description:
-    "Deletes a dynamic host volume, by its ID or a prefix of it. A created volume loses its data; a registered one keeps it.",
+  description: `Deletes a dynamic host volume. VOLUME is an ID or an ID prefix. The data of a created volume is
+  deleted; the data of a registered volume is kept.`,
   flags: TYPE_FLAGS,
   maxNames: 1,
   async run({ api, names: [prefix] }) {
-    if (!prefix) throw new UsageError("VOLUME is needed");
+    if (!prefix) throw new UsageError("VOLUME is required");
     const { ID: id, Namespace: namespace } = await findVolume(api, prefix, false);
     await api.call("DELETE /v1/volume/host/{id}", { id, namespace });
     print(`Successfully deleted volume "${id}"!`);
@@ -103,8 +108,7 @@ export const remove = apiCommand({
 async function findVolume(api: Api, name: string, byName = true): Promise<Pick<HostVolume, "ID" | "Namespace">> {
   const candidates = await api.call("GET /v1/volumes", { query: { type: "host" } });
   const [only, ...more] = candidates.filter(({ ID, Name }) => ID.startsWith(name) || (byName && Name === name));
-  if (only === undefined)
-    throw new Error(`no volume has ${byName ? "the name or " : ""}an ID that begins with "${name}"`);
+  if (only === undefined) throw new Error(`no volume found with ${byName ? "name or " : ""}ID prefix "${name}"`);
   if (more.length > 0)
     throw new Error(`"${name}" matches ${more.length + 1} volumes; \`steppe volume status\` lists their IDs`);
   return only;

@@ -6,19 +6,22 @@ import { LOG_FLAGS } from "../shared-flags.ts";
 
 export const worker = command({
   usage: "worker -config PATH [options]",
-  description: `Runs a scheduling worker until SIGINT or SIGTERM: it takes evaluations from the leader of its
-  region, places allocations on its own copy of the state, and submits plans. Run as many as there
-  are cores to spare; they settle races in the log.`,
+  description: `Runs a scheduling worker until SIGINT or SIGTERM. A worker takes evaluations from its region's leader,
+  computes placements on its own replica of the state, and submits plans. You can run one per spare CPU core:
+  conflicts between plans are resolved in log order.`,
   flags: {
-    config: flag.list("PATH", "Configuration as of the agent: name, region and nats are used. Repeatable."),
-    name: flag.text("NAME", "Name of this worker; unique in its region."),
-    region: flag.text("NAME", "Region."),
-    nats: flag.list("URL", "NATS server of the region; repeatable."),
+    config: flag.list(
+      "PATH",
+      "Agent configuration file or directory; repeatable. The worker uses its name, region and nats options.",
+    ),
+    name: flag.text("NAME", "Name of this worker, unique in its region."),
+    region: flag.text("NAME", "Region of this worker. Default: global."),
+    nats: flag.list("URL", "URL of a NATS server of the region; repeatable."),
     ...LOG_FLAGS,
   },
   maxNames: 0,
   async run({ flags }) {
-    if (flags.config.length === 0 && flags.nats.length === 0) throw new UsageError("-config or -nats is needed");
+    if (flags.config.length === 0 && flags.nats.length === 0) throw new UsageError("-config or -nats is required");
     const overrides = {
       worker: true,
       ...(flags.name !== undefined && { name: flags.name }),

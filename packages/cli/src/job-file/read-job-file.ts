@@ -4,17 +4,20 @@ import { buffer } from "node:stream/consumers";
 import { decodeUtf8, readJob } from "@steppe/job-files";
 import type { Job, JobSubmission } from "@steppe/proto";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
-import { flag } from "../flag.ts";
+import { flag, section } from "../flag.ts";
 import { fileFunctions } from "./file-functions.ts";
 
-export const JOB_FILE_FLAGS = {
-  var: flag.texts("NAME=VALUE", "Of the file's variables; repeatable. Also NOMAD_VAR_NAME in the environment."),
-  "var-file": flag.texts("PATH", "A file with values of variables; repeatable."),
-  json: flag.switch('The file has a job in JSON, as "job inspect" prints it.'),
-  "hcl2-strict": flag.negatable("Ignore values of variables that the file does not have."),
-  "consul-namespace": flag.text("NAME", "Kept with the job."),
-  "vault-namespace": flag.text("NAME", "Kept with the job."),
-};
+export const JOB_FILE_FLAGS = section("Job file options", {
+  var: flag.texts(
+    "NAME=VALUE",
+    "Set an HCL variable of the job file; repeatable. The environment variable NOMAD_VAR_name sets one too.",
+  ),
+  "var-file": flag.texts("PATH", "Read HCL variables from this file; repeatable."),
+  json: flag.switch('Parse the job file as JSON, in the format that "job inspect" prints.'),
+  "hcl2-strict": flag.negatable("Ignore values given for variables that the job file does not declare."),
+  "consul-namespace": flag.text("NAME", "Consul namespace to store in the job."),
+  "vault-namespace": flag.text("NAME", "Vault namespace to store in the job."),
+});
 
 export interface ReadJob {
   readonly Job: Job;
@@ -23,7 +26,7 @@ export interface ReadJob {
 
 /** The job of a file, and how it was written, which is kept with the job. */
 export async function readJobFile(path: string | undefined, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
-  if (path === undefined) throw new UsageError("FILE is needed");
+  if (path === undefined) throw new UsageError("FILE is required");
   const { Job, Submission } = await read(path, flags);
   const { "consul-namespace": ConsulNamespace, "vault-namespace": VaultNamespace } = flags;
   const more = { ...(ConsulNamespace && { ConsulNamespace }), ...(VaultNamespace && { VaultNamespace }) };
@@ -70,7 +73,7 @@ async function sourceOf(path: string): Promise<string> {
   if (path === "-") return decodeUtf8(await buffer(process.stdin));
   if (!isAlone(path)) return decodeUtf8(readFileSync(path));
   const response = await fetch(path);
-  if (!response.ok) throw new Error(`${path}: ${response.status} ${response.statusText}`);
+  if (!response.ok) throw new Error(`cannot download ${path}: ${response.status} ${response.statusText}`);
   return await response.text();
 }
 

@@ -1,11 +1,11 @@
 import type { Flags } from "../command-line.ts";
-import { flag } from "../flag.ts";
+import { flag, section } from "../flag.ts";
 import { print } from "./print.ts";
 
-export const FORMAT_FLAGS = {
-  json: flag.switch("As JSON."),
-  t: flag.text("TEMPLATE", "By a Go template."),
-};
+export const FORMAT_FLAGS = section("Output options", {
+  json: flag.switch("Print the output as JSON."),
+  t: flag.text("TEMPLATE", "Format the output with a Go template."),
+});
 
 /** Prints the value, or what it takes to ask for, by `-json` or `-t`; false when neither is given. */
 export async function printFormatted(flags: Flags<typeof FORMAT_FLAGS>, value: unknown): Promise<boolean> {

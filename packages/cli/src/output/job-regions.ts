@@ -53,14 +53,14 @@ function regionStatus({ Contact, Job, Draining, Standby }: JobRegion): string {
 function* notesOn(region: JobRegion): Generator<string> {
   const { Contact, CopyAge, Job, TakenOver, Covers } = region;
   if (CopyAge != null) {
-    const then = Contact === "reachable" ? "" : `, with ${region.LastRunning} running then`;
-    yield `shown from a copy, ${formatSpan(CopyAge / 1e9)} old${then}`;
+    const then = Contact === "reachable" ? "" : `, with ${region.LastRunning} running at that time`;
+    yield `shown from a read replica, ${formatSpan(CopyAge / 1e9)} old${then}`;
   } else if (Contact !== "reachable") yield region.ContactDescription;
   if (TakenOver > 0) {
     const covered = (Covers ?? []).map((it) => ` for ${it.Region} (${it.Reason}, ${formatWhen(it.Since)})`);
     yield `took over ${TakenOver}${covered.join(",")}`;
   }
-  if (region.Blocked) yield "cannot place all that is wanted";
+  if (region.Blocked) yield "cannot place all wanted allocations";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];
   for (const { Kind, From, Status, Reason, QueuedWriteID } of region.Undelivered ?? []) {

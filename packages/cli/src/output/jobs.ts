@@ -15,7 +15,7 @@ export function jobTable(
     const whole = Multiregion && byName.get(`${Namespace}/${ID}`);
     if (whole) return overallHealth(whole);
     const local = healthOf(JobSummary ?? undefined);
-    return copied.includes(Region) ? `unreachable (copy: ${local})` : local;
+    return copied.includes(Region) ? `unreachable (read replica: ${local})` : local;
   };
   return tableOf(jobs, [
     ["Region", (it) => it.Region, region === "*"],

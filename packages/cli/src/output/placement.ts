@@ -25,16 +25,18 @@ function placementFailures(metric: AllocMetric): string[] {
 export function whyWaiting({ FailedTGAllocs }: Pick<Evaluation, "FailedTGAllocs">): string[] {
   return Object.entries(FailedTGAllocs ?? {}).map(([group, metric]) => {
     const failed = metric.CoalescedFailures + 1;
-    return `Waiting: no node for ${failed} more of group "${group}", ${mainReason(metric)}`;
+    return `Waiting: cannot place ${failed} allocation${failed === 1 ? "" : "s"} of task group "${group}": ${mainReason(metric)}`;
   });
 }
 
 function mainReason({ NodesEvaluated, DimensionExhausted, ConstraintFiltered }: AllocMetric): string {
   const short = Object.keys(DimensionExhausted ?? {});
   const constraints = Object.keys(ConstraintFiltered ?? {});
-  if (short.length > 0) return `as too little ${short.join(" and ")} is free`;
-  if (constraints.length > 0) return `as none fits ${constraints.map((it) => `"${it}"`).join(" and ")}`;
-  return NodesEvaluated === 0 ? "as none is ready in its datacenters and node pool" : "as none has room";
+  if (short.length > 0) return `resources exhausted (${short.join(", ")})`;
+  if (constraints.length > 0) return `no node satisfies ${constraints.map((it) => `"${it}"`).join(" and ")}`;
+  return NodesEvaluated === 0
+    ? "no node is ready in the job's datacenters and node pool"
+    : "no node has enough capacity";
 }
 
 /** Each group that could not be placed, with its reasons. */

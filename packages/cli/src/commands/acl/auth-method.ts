@@ -7,12 +7,15 @@ import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { readInput } from "../../read-input.ts";
 
 const FLAGS = {
-  type: flag.text("TYPE", "JWT or OIDC."),
-  "max-token-ttl": flag.text("SPAN", "How long the tokens that it gives are valid, as in 1h."),
-  "token-locality": flag.text("WHERE", "local (this region) or global."),
-  "token-name-format": flag.text("TEXT", `Name of those tokens, where \${value.x} is a claim.`),
-  default: flag.toggle("Logins that name no method use it. For update also -default=false."),
-  config: flag.text("JSON|@FILE|-", "Who signs identities, and what their claims mean."),
+  type: flag.text("TYPE", "Type of the auth method: JWT or OIDC."),
+  "max-token-ttl": flag.text("DURATION", "Lifetime of the tokens that it issues, such as 1h."),
+  "token-locality": flag.text("local|global", "Whether its tokens are valid only in this region, or in all regions."),
+  "token-name-format": flag.text(
+    "TEXT",
+    `Template for the names of its tokens; \${value.x} inserts the mapped claim x.`,
+  ),
+  default: flag.toggle("Make this the default auth method for logins; -default=false unsets that."),
+  config: flag.text("JSON|@FILE|-", "Configuration in JSON, such as signing keys, OIDC settings and claim mappings."),
   ...FORMAT_FLAGS,
 };
 
@@ -85,10 +88,10 @@ async function configText(given: string): Promise<string> {
 
 export const create = apiCommand({
   usage: "acl auth-method create [options]",
-  description: "Lets people or programs log in by an identity that somebody else gives them.",
-  flags: { name: flag.text("NAME", "Needed."), ...FLAGS },
+  description: "Creates an auth method, which exchanges an identity from a JWT or OIDC provider for an ACL token.",
+  flags: { name: flag.text("NAME", "Name of the auth method. Required."), ...FLAGS },
   async run({ api, flags }) {
-    if (flags.name === undefined) throw new UsageError("-name is needed");
+    if (flags.name === undefined) throw new UsageError("-name is required");
     const body = { Name: flags.name, ...(await fieldsOf(flags)) };
     const method = await api.call("PUT /v1/acl/auth-method", { body });
     if (!(await printFormatted(flags, method))) printMethod(method);
@@ -98,10 +101,10 @@ export const create = apiCommand({
 
 export const update = apiCommand({
   usage: "acl auth-method update [options] METHOD",
-  description: "Changes an auth method; what is not given stays.",
+  description: "Updates an auth method. Fields that are not specified keep their values.",
   flags: FLAGS,
   async run({ api, flags, names: [Name] }) {
-    if (Name === undefined) throw new UsageError("METHOD is needed");
+    if (Name === undefined) throw new UsageError("METHOD is required");
     const before = await api.call("GET /v1/acl/auth-method/{id}", { id: Name });
     const fields = await fieldsOf({ ...flags, default: flags.default ?? before.Default });
     const method = await api.call("PUT /v1/acl/auth-method/{id}", { id: Name, body: { Name, ...fields } });
@@ -112,7 +115,7 @@ export const update = apiCommand({
 
 export const list = apiCommand({
   usage: "acl auth-method list [options]",
-  description: "Lists the ways to log in. Needs no token.",
+  description: "Lists auth methods. Requires no token.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const methods = await api.call("GET /v1/acl/auth-methods");
@@ -129,10 +132,10 @@ export const list = apiCommand({
 
 export const info = apiCommand({
   usage: "acl auth-method info [options] METHOD",
-  description: "Tells all of an auth method but its secret.",
+  description: "Shows an auth method, with its client secret redacted.",
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("METHOD is needed");
+    if (name === undefined) throw new UsageError("METHOD is required");
     const method = await api.call("GET /v1/acl/auth-method/{id}", { id: name });
     if (!(await printFormatted(flags, method))) printMethod(method);
     return 0;
@@ -141,10 +144,10 @@ export const info = apiCommand({
 
 export const remove = apiCommand({
   usage: "acl auth-method delete [options] METHOD",
-  description: "Deletes an auth method. Tokens that it gave stay until they expire.",
+  description: "Deletes an auth method. Tokens that it issued remain valid until they expire.",
   flags: {},
   async run({ api, names: [name] }) {
-    if (name === undefined) throw new UsageError("METHOD is needed");
+    if (name === undefined) throw new UsageError("METHOD is required");
     await api.call("DELETE /v1/acl/auth-method/{id}", { id: name });
     print(`ACL auth method ${name} successfully deleted`);
     return 0;

@@ -7,10 +7,13 @@ import { facts, print, tableOf } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 
 const FLAGS = {
-  description: flag.text("TEXT", "What it is for."),
-  selector: flag.text("FILTER", `Whom it is for, as in '"dev" in list.groups'; unset: everybody.`),
-  "bind-type": flag.text("TYPE", "role, policy or management."),
-  "bind-name": flag.text("NAME", `The role or policy, where \${value.x} is a claim.`),
+  description: flag.text("TEXT", "Description of the binding rule."),
+  selector: flag.text(
+    "EXPRESSION",
+    `Identities that the rule applies to, such as '"dev" in list.groups'. An empty selector matches all.`,
+  ),
+  "bind-type": flag.text("TYPE", "What the rule grants: role, policy or management."),
+  "bind-name": flag.text("NAME", `Name of the role or policy; \${value.x} inserts the mapped claim x.`),
   ...FORMAT_FLAGS,
 };
 
@@ -40,11 +43,12 @@ const fieldsOf = (flags: Flags<typeof FLAGS>) => ({
 
 export const create = apiCommand({
   usage: "acl binding-rule create [options]",
-  description: "Says what those get who log in by an auth method.",
-  flags: { "auth-method": flag.text("NAME", "Needed."), ...FLAGS },
+  description: `Creates a binding rule, which grants a role, a policy or management rights to identities that log in
+  with an auth method.`,
+  flags: { "auth-method": flag.text("NAME", "Auth method that the rule belongs to. Required."), ...FLAGS },
   async run({ api, flags }) {
     const AuthMethod = flags["auth-method"];
-    if (AuthMethod === undefined) throw new UsageError("-auth-method is needed");
+    if (AuthMethod === undefined) throw new UsageError("-auth-method is required");
     const rule = await api.call("PUT /v1/acl/binding-rule", { body: { AuthMethod, ...fieldsOf(flags) } });
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
@@ -53,10 +57,10 @@ export const create = apiCommand({
 
 export const update = apiCommand({
   usage: "acl binding-rule update [options] RULE",
-  description: "Changes a binding rule, by its ID; what is not given stays.",
+  description: "Updates the binding rule with the ID RULE. Fields that are not specified keep their values.",
   flags: FLAGS,
   async run({ api, flags, names: [ID] }) {
-    if (ID === undefined) throw new UsageError("RULE is needed");
+    if (ID === undefined) throw new UsageError("RULE is required");
     const { Description, Selector } = await api.call("GET /v1/acl/binding-rule/{id}", { id: ID });
     const given = Object.entries(fieldsOf(flags)).filter(([, value]) => value !== undefined);
     const body = { ID, Description, Selector, ...Object.fromEntries(given) };
@@ -85,10 +89,10 @@ export const list = apiCommand({
 
 export const info = apiCommand({
   usage: "acl binding-rule info [options] RULE",
-  description: "Tells all of a binding rule, by its ID.",
+  description: "Shows the binding rule with the ID RULE.",
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [id] }) {
-    if (id === undefined) throw new UsageError("RULE is needed");
+    if (id === undefined) throw new UsageError("RULE is required");
     const rule = await api.call("GET /v1/acl/binding-rule/{id}", { id });
     if (!(await printFormatted(flags, rule))) printRule(rule);
     return 0;
@@ -97,10 +101,10 @@ export const info = apiCommand({
 
 export const remove = apiCommand({
   usage: "acl binding-rule delete [options] RULE",
-  description: "Deletes a binding rule, by its ID.",
+  description: "Deletes the binding rule with the ID RULE.",
   flags: {},
   async run({ api, names: [id] }) {
-    if (id === undefined) throw new UsageError("RULE is needed");
+    if (id === undefined) throw new UsageError("RULE is required");
     await api.call("DELETE /v1/acl/binding-rule/{id}", { id });
     print(`ACL binding rule ${id} successfully deleted`);
     return 0;

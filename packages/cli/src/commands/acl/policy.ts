@@ -7,19 +7,19 @@ import { facts, print, printSection, tableOf } from "../../output/print.ts";
 import { readInput } from "../../read-input.ts";
 
 export const apply = apiCommand({
-  usage: "acl policy apply [options] NAME FILE|-",
-  description: "Writes a policy: what tokens that have it may do.",
+  usage: "acl policy apply [options] POLICY FILE|-",
+  description: "Creates or updates the ACL policy named POLICY, with the rules in FILE.",
   flags: {
-    description: flag.text("TEXT", "What it is for."),
-    job: flag.text("JOB", "Who has it without a token: tasks of that job in -namespace."),
-    group: flag.text("GROUP", "With -job: only tasks of that group."),
-    task: flag.text("TASK", "With -group: only that task."),
+    description: flag.text("TEXT", "Description of the policy."),
+    job: flag.text("JOB", "Attach the policy to the workload identities of this job in -namespace."),
+    group: flag.text("GROUP", "With -job, attach the policy only to this task group."),
+    task: flag.text("TASK", "With -group, attach the policy only to this task."),
   },
   async run({ api, flags, names: [Name, file] }) {
-    if (Name === undefined || file === undefined) throw new UsageError("NAME and FILE are needed");
+    if (Name === undefined || file === undefined) throw new UsageError("POLICY and FILE are required");
     const { job: JobID, group: Group = "", task: Task = "" } = flags;
     if ((Group !== "" && JobID === undefined) || (Task !== "" && Group === ""))
-      throw new UsageError("-task needs -group, and -group needs -job");
+      throw new UsageError("-task requires -group, and -group requires -job");
     const JobACL = JobID && { Namespace: api.connection.namespace || "default", JobID, Group, Task };
     const body = { Name, Description: flags.description ?? "", JobACL, Rules: await readInput(file) };
     await api.call("PUT /v1/acl/policy/{id}", { id: Name, body });
@@ -30,7 +30,7 @@ export const apply = apiCommand({
 
 export const list = apiCommand({
   usage: "acl policy list [options]",
-  description: "Lists policies: all to a management token, to others their own.",
+  description: "Lists ACL policies. A management token sees all policies; other tokens see only their own.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const policies = await api.call("GET /v1/acl/policies");
@@ -46,10 +46,10 @@ export const list = apiCommand({
 
 export const info = apiCommand({
   usage: "acl policy info [options] POLICY",
-  description: "Tells all of a policy, with its rules.",
+  description: "Shows an ACL policy and its rules.",
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("POLICY is needed");
+    if (name === undefined) throw new UsageError("POLICY is required");
     const policy = await api.call("GET /v1/acl/policy/{id}", { id: name });
     if (await printFormatted(flags, policy)) return 0;
     const about = facts([
@@ -76,7 +76,7 @@ export const info = apiCommand({
 
 export const self = apiCommand({
   usage: "acl policy self [options]",
-  description: "Lists the policies of the token that is used, or of the task that asks by its identity.",
+  description: "Lists the ACL policies of the current token or workload identity.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const { Type } = await api.call("GET /v1/acl/token/self");
@@ -101,10 +101,10 @@ export const self = apiCommand({
 
 export const remove = apiCommand({
   usage: "acl policy delete [options] POLICY",
-  description: "Deletes a policy: tokens that have it may no longer do what it allows.",
+  description: "Deletes an ACL policy. Tokens that have the policy lose its permissions.",
   flags: {},
   async run({ api, names: [name] }) {
-    if (name === undefined) throw new UsageError("POLICY is needed");
+    if (name === undefined) throw new UsageError("POLICY is required");
     await api.call("DELETE /v1/acl/policy/{id}", { id: name });
     print(`Successfully deleted ${name} policy!`);
     return 0;

@@ -7,8 +7,10 @@ import { facts, print, printSection } from "../../output/print.ts";
 
 export const status = apiCommand({
   usage: "acl replication status [options]",
-  description: `Compares a region's access rules, namespaces and node pools with the authoritative region's.
-  Exits with 2 if replication is paused or failing.`,
+  description: `Shows the status of replication from the authoritative region, and how this region's ACL objects,
+  namespaces and node pools differ from it.
+
+  Exit codes: 0 no problem; 1 error; 2 replication is paused or failing.`,
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const replication = await api.call("GET /v1/acl/replication");
@@ -19,13 +21,18 @@ export const status = apiCommand({
 
 export const resume = apiCommand({
   usage: "acl replication resume -discard [options]",
-  description: "Replaces a paused region's access rules, namespaces and node pools with the authoritative region's.",
+  description: `Resumes paused replication by replacing this region's ACL objects, namespaces and node pools with
+  those of the authoritative region.`,
   flags: {
-    discard: flag.switch('Confirms the changes that "steppe acl replication status" lists. They cannot be undone.'),
+    discard: flag.switch(
+      'Confirm the changes that "steppe acl replication status" lists. They cannot be undone. Required.',
+    ),
   },
   async run({ api, flags }) {
     if (!flags.discard)
-      throw new UsageError("-discard is needed: resuming deletes what the authoritative region lacks");
+      throw new UsageError(
+        "-discard is required: resuming deletes objects that the authoritative region does not have",
+      );
     printReplication(await api.call("PUT /v1/acl/replication/resume"), "Changes");
     return 0;
   },

@@ -24,15 +24,15 @@ function roleFacts(role: AclRole): string {
 
 export const create = apiCommand({
   usage: "acl role create [options]",
-  description: "Makes a role: policies that tokens get together.",
+  description: "Creates an ACL role: a named set of policies that can be assigned to tokens.",
   flags: {
-    name: flag.text("NAME", "Needed."),
-    description: flag.text("TEXT", "What it is for."),
-    policy: flag.list("NAME", "Needed; repeatable."),
+    name: flag.text("NAME", "Name of the role. Required."),
+    description: flag.text("TEXT", "Description of the role."),
+    policy: flag.list("NAME", "Policy to include; repeatable. At least one is required."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
-    if (flags.name === undefined || flags.policy.length === 0) throw new UsageError("-name and -policy are needed");
+    if (flags.name === undefined || flags.policy.length === 0) throw new UsageError("-name and -policy are required");
     const Policies = flags.policy.map((Name) => ({ Name }));
     const fields = { Name: flags.name, Description: flags.description ?? "", Policies };
     const role = await api.call("PUT /v1/acl/role", { body: fields });
@@ -43,7 +43,7 @@ export const create = apiCommand({
 
 export const list = apiCommand({
   usage: "acl role list [options]",
-  description: "Lists roles.",
+  description: "Lists ACL roles.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const roles = await api.call("GET /v1/acl/roles");
@@ -61,10 +61,10 @@ export const list = apiCommand({
 
 export const info = apiCommand({
   usage: "acl role info [options] ROLE",
-  description: "Tells all of a role, by its ID.",
-  flags: { "by-name": flag.switch("ROLE is its name."), ...FORMAT_FLAGS },
+  description: "Shows the ACL role with the ID ROLE.",
+  flags: { "by-name": flag.switch("Treat ROLE as a name instead of an ID."), ...FORMAT_FLAGS },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("ROLE is needed");
+    if (name === undefined) throw new UsageError("ROLE is required");
     const route = flags["by-name"] ? "GET /v1/acl/role/name/{id}" : "GET /v1/acl/role/{id}";
     const role = await api.call(route, { id: name });
     if (!(await printFormatted(flags, role))) print(roleFacts(role));
@@ -74,22 +74,22 @@ export const info = apiCommand({
 
 export const update = apiCommand({
   usage: "acl role update [options] ROLE",
-  description: "Changes a role, by its ID; what is not given stays.",
+  description: "Updates the ACL role with the ID ROLE. Fields that are not specified keep their values.",
   flags: {
-    name: flag.text("NAME", "Another name."),
-    description: flag.text("TEXT", "What it is for."),
-    policy: flag.list("NAME", "One more policy; repeatable."),
-    "no-merge": flag.switch("These options are all that it has from now on."),
+    name: flag.text("NAME", "New name of the role."),
+    description: flag.text("TEXT", "Description of the role."),
+    policy: flag.list("NAME", "Policy to add; repeatable."),
+    "no-merge": flag.switch("Replace the role instead of merging the changes into it. Requires -name and -policy."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [ID] }) {
-    if (ID === undefined) throw new UsageError("ROLE is needed");
+    if (ID === undefined) throw new UsageError("ROLE is required");
     const { name, description, policy } = flags;
     const alone = flags["no-merge"];
     if (alone && (name === undefined || policy.length === 0))
-      throw new UsageError("-no-merge needs -name and -policy, too");
+      throw new UsageError("-no-merge requires -name and -policy");
     if (name === undefined && description === undefined && policy.length === 0)
-      throw new UsageError("-name, -description or -policy is needed");
+      throw new UsageError("-name, -description or -policy is required");
     const before = await api.call("GET /v1/acl/role/{id}", { id: ID });
     const policies = new Set([...(alone ? [] : (before.Policies ?? []).map(({ Name }) => Name)), ...policy]);
     const body = {
@@ -106,10 +106,10 @@ export const update = apiCommand({
 
 export const remove = apiCommand({
   usage: "acl role delete [options] ROLE",
-  description: "Deletes a role, by its ID.",
+  description: "Deletes the ACL role with the ID ROLE.",
   flags: {},
   async run({ api, names: [id] }) {
-    if (id === undefined) throw new UsageError("ROLE is needed");
+    if (id === undefined) throw new UsageError("ROLE is required");
     await api.call("DELETE /v1/acl/role/{id}", { id });
     print(`ACL role ${id} successfully deleted`);
     return 0;

@@ -39,8 +39,8 @@ function roleLinks(flags: { readonly [flag in "role-id" | "role-name"]: readonly
 
 export const bootstrap = apiCommand({
   usage: "acl bootstrap [options] [FILE|-]",
-  description:
-    "Makes the first management token of a cluster with access control, once. Its secret may be given in a file.",
+  description: `Bootstraps the ACL system by creating the first management token. This works only once. The token's
+  secret ID is read from FILE if given, and generated otherwise.`,
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [file] }) {
     const secret = file === undefined ? "" : await readInput(file);
@@ -52,15 +52,15 @@ export const bootstrap = apiCommand({
 
 export const create = apiCommand({
   usage: "acl token create [options]",
-  description: "Makes a token, and prints its secret, this once.",
+  description: "Creates an ACL token and prints it, including its secret ID.",
   flags: {
-    name: flag.text("TEXT", "For people."),
-    type: flag.text("TYPE", "client or management; client unless set."),
-    policy: flag.list("NAME", "What a client token may do; repeatable."),
-    "role-id": flag.list("ID", "Roles with their policies; repeatable."),
-    "role-name": flag.list("NAME", "The same, by name."),
-    ttl: flag.text("SPAN", "How long it is valid, as in 8h; for good unless set."),
-    global: flag.switch("In all regions."),
+    name: flag.text("TEXT", "Human-readable name of the token."),
+    type: flag.text("TYPE", "Token type: client or management. Default: client."),
+    policy: flag.list("NAME", "Policy to assign to a client token; repeatable."),
+    "role-id": flag.list("ID", "ID of a role to assign; repeatable."),
+    "role-name": flag.list("NAME", "Like -role-id, but by the role's name."),
+    ttl: flag.text("DURATION", "Lifetime of the token, such as 8h. Default: it never expires."),
+    global: flag.switch("Create a global token, which is valid in all regions."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
@@ -80,7 +80,7 @@ export const create = apiCommand({
 
 export const list = apiCommand({
   usage: "acl token list [options]",
-  description: "Lists tokens, without their secrets.",
+  description: "Lists ACL tokens, without their secret IDs.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const tokens = await api.call("GET /v1/acl/tokens");
@@ -99,10 +99,10 @@ export const list = apiCommand({
 
 export const info = apiCommand({
   usage: "acl token info [options] ACCESSOR",
-  description: "Tells all of a token, by its accessor ID.",
+  description: "Shows the ACL token with the accessor ID ACCESSOR.",
   flags: FORMAT_FLAGS,
   async run({ api, flags, names: [accessor] }) {
-    if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
+    if (accessor === undefined) throw new UsageError("ACCESSOR is required");
     const token = await api.call("GET /v1/acl/token/{id}", { id: accessor });
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
@@ -111,10 +111,10 @@ export const info = apiCommand({
 
 export const self = apiCommand({
   usage: "acl token self [options]",
-  description: "Tells all of the token that is used.",
+  description: "Shows the current ACL token.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
-    if (api.connection.token === "") throw new Error("no token is given: by -token or NOMAD_TOKEN");
+    if (api.connection.token === "") throw new Error("no ACL token is set; use -token or NOMAD_TOKEN");
     const token = await api.call("GET /v1/acl/token/self");
     if (!(await printFormatted(flags, token))) printToken(token);
     return 0;
@@ -123,17 +123,17 @@ export const self = apiCommand({
 
 export const update = apiCommand({
   usage: "acl token update [options] ACCESSOR",
-  description: "Changes a token; what is not given stays.",
+  description: `Updates the ACL token with the accessor ID ACCESSOR. Fields that are not specified keep their values.`,
   flags: {
-    name: flag.text("TEXT", "For people."),
-    type: flag.text("TYPE", "client or management."),
-    policy: flag.list("NAME", "Instead of its policies; repeatable."),
-    "role-id": flag.list("ID", "Instead of its roles; repeatable."),
-    "role-name": flag.list("NAME", "The same, by name."),
+    name: flag.text("TEXT", "Human-readable name of the token."),
+    type: flag.text("TYPE", "Token type: client or management."),
+    policy: flag.list("NAME", "Policy to assign, replacing the current policies; repeatable."),
+    "role-id": flag.list("ID", "ID of a role to assign, replacing the current roles; repeatable."),
+    "role-name": flag.list("NAME", "Like -role-id, but by the role's name."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [accessor] }) {
-    if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
+    if (accessor === undefined) throw new UsageError("ACCESSOR is required");
     const before = await api.call("GET /v1/acl/token/{id}", { id: accessor });
     const roles = roleLinks(flags);
     const body = {
@@ -151,10 +151,10 @@ export const update = apiCommand({
 
 export const remove = apiCommand({
   usage: "acl token delete [options] ACCESSOR",
-  description: "Deletes a token, by its accessor ID. Its secret is refused from then on.",
+  description: "Deletes the ACL token with the accessor ID ACCESSOR. Requests that use it are then rejected.",
   flags: {},
   async run({ api, names: [accessor] }) {
-    if (accessor === undefined) throw new UsageError("ACCESSOR is needed");
+    if (accessor === undefined) throw new UsageError("ACCESSOR is required");
     await api.call("DELETE /v1/acl/token/{id}", { id: accessor });
     print(`Token ${accessor} successfully deleted`);
     return 0;

@@ -6,26 +6,31 @@ import { print, styled } from "../../output/print.ts";
 import { jobs } from "./jobs.ts";
 import { type Finding, type Item, KINDS, type Kind } from "./kinds.ts";
 
-const SOURCE_FLAGS = section("The Nomad to read", {
-  from: flag.text("URL", "Its HTTP API."),
-  "from-token": flag.text("SECRET", "Its ACL token; STEPPE_IMPORT_TOKEN. NOMAD_TOKEN is never sent to it."),
-  "from-region": flag.text("NAME", "Default: the region of that agent."),
-  "from-ca-cert": flag.text("PATH", "For https: the CA certificate."),
-  "from-client-cert": flag.text("PATH", "For https: the client certificate."),
-  "from-client-key": flag.text("PATH", "For https: its private key."),
-  "from-tls-server-name": flag.text("NAME", "For https: the server name to verify."),
+const SOURCE_FLAGS = section("Source options", {
+  from: flag.text("URL", "Address of Nomad's HTTP API. Required."),
+  "from-token": flag.text(
+    "SECRET",
+    "ACL token for Nomad. NOMAD_TOKEN is never sent to Nomad. Default: STEPPE_IMPORT_TOKEN.",
+  ),
+  "from-region": flag.text("NAME", "Nomad region to import from. Default: the region of the agent at -from."),
+  "from-ca-cert": flag.text("PATH", "CA certificate that verifies Nomad's agent."),
+  "from-client-cert": flag.text("PATH", "Client certificate for mutual TLS with Nomad."),
+  "from-client-key": flag.text("PATH", "Private key of the client certificate."),
+  "from-tls-server-name": flag.text("NAME", "Server name to expect in the certificate of Nomad's agent."),
 });
 
 type Outcome = Finding["state"] | "written" | "failed";
 
 export const importFromNomad = apiCommand({
   usage: "import -from URL [-apply] [options]",
-  description: `Copies namespaces, node pools, ACL policies and roles, variables, and jobs with their sources from a running Nomad,
-  which is only read. Without -apply it shows what would be copied, and what each job lacks here. It can be repeated.
-  Exits with 1 if something failed, and with 2 if something that differs was kept.`,
+  description: `Imports namespaces, node pools, ACL policies and roles, variables, and jobs with their job files from
+  a running Nomad cluster. Nomad is only read. Without -apply, this is a dry run that shows what would be imported and
+  whether each job can run on Steppe. It is safe to run the import again.
+
+  Exit codes: 0 success; 1 an object failed to import; 2 an object differs in Steppe and was not overwritten.`,
   flags: {
-    apply: flag.switch("Write. Imported jobs start here, and go on running in Nomad."),
-    overwrite: flag.switch("With -apply: also replace what exists here and differs."),
+    apply: flag.switch("Perform the import. Imported jobs start on Steppe, and keep running on Nomad."),
+    overwrite: flag.switch("With -apply, also replace objects that already exist in Steppe and differ."),
     ...SOURCE_FLAGS,
   },
   maxNames: 0,
@@ -39,14 +44,15 @@ export const importFromNomad = apiCommand({
     const counts = [...Map.groupBy(outcomes, (it) => it)].map(([name, { length }]) => `${length} ${name}`);
     print(`\n${counts.join(", ") || "Nothing to import"}. Tokens, auth methods and volumes are not imported.`);
     if (!flags.apply) print("Nothing was written; add -apply to import.");
-    if (outcomes.includes("differs")) print("What differs is kept as it is here, unless you add -apply -overwrite.");
+    if (outcomes.includes("differs"))
+      print("Objects that differ were left unchanged; add -apply -overwrite to replace them.");
     return outcomes.includes("failed") ? 1 : outcomes.includes("differs") ? 2 : 0;
   },
 });
 
 /** Takes nothing from the environment that is meant for Steppe, and can only read. */
 function connectSource(flags: Flags<typeof SOURCE_FLAGS>): Api {
-  if (!flags.from) throw new UsageError("-from is needed");
+  if (!flags.from) throw new UsageError("-from is required");
   const given = {
     address: flags.from,
     token: flags["from-token"] ?? process.env.STEPPE_IMPORT_TOKEN,
@@ -58,7 +64,8 @@ function connectSource(flags: Flags<typeof SOURCE_FLAGS>): Api {
   };
   const source = connect(given, {});
   const transport: Transport = (request) => {
-    if (request.method !== "GET") throw new Error(`refused to send ${request.method} to the Nomad that is imported`);
+    if (request.method !== "GET")
+      throw new Error(`refused to send ${request.method} to Nomad: an import only reads its source`);
     return source.connection.transport(request);
   };
   return source.with({ transport });
@@ -68,7 +75,9 @@ function connectSource(flags: Flags<typeof SOURCE_FLAGS>): Api {
 async function requireSteppe(api: Api): Promise<void> {
   await api.call("GET /v1/status/summary").catch((cause: unknown) => {
     if (!(cause instanceof ApiError && cause.status === 404)) throw cause;
-    throw new Error(`${api.connection.address} is not Steppe; name the target with -address or NOMAD_ADDR`, { cause });
+    throw new Error(`${api.connection.address} is not a Steppe agent; set the target with -address or NOMAD_ADDR`, {
+      cause,
+    });
   });
 }
 
@@ -101,7 +110,7 @@ async function importItem({ name, compare }: Item, { apply, overwrite }: Choices
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return isAclOff(error)
-      ? report(name, "skipped", ["access control is off here"])
+      ? report(name, "skipped", ["ACLs are disabled in Steppe"])
       : report(name, "failed", [error.message]);
   }
 }

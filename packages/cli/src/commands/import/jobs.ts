@@ -18,9 +18,9 @@ export const jobs: Kind = {
 };
 
 async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api, target: Api): Promise<Finding> {
-  if (Stop) return { state: "skipped", notes: ["it is stopped"] };
+  if (Stop) return { state: "skipped", notes: ["the job is stopped"] };
   if (Status === "dead" && Type.endsWith("batch"))
-    return { state: "skipped", notes: ["it has finished, and would run again"] };
+    return { state: "skipped", notes: ["the job has finished, and importing it would run it again"] };
   const there = await source.call("GET /v1/job/{id}", { id });
   const Submission = await source
     .call("GET /v1/job/{id}/submission", { id, query: { version: there.Version } })
@@ -30,7 +30,7 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
   const { plan, notes } = await planOf(Job, target);
   const body = { Job, Submission, EnforceIndex: true, JobModifyIndex: here?.JobModifyIndex ?? 0 };
   const write = () => target.call("PUT /v1/job/{id}", { id, body });
-  if (Submission === undefined) notes.push("Nomad has no source for it");
+  if (Submission === undefined) notes.push("Nomad has not stored its job file");
   if (here === undefined) return { state: "new", notes, write };
   if (plan.Diff == null || plan.Diff.Type === "None") return { state: "unchanged", notes };
   const groups = (plan.Diff.TaskGroups ?? []).filter(({ Type }) => Type !== "None").map(({ Name }) => `group ${Name}`);

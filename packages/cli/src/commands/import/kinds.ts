@@ -99,7 +99,8 @@ const variables: Kind = {
       name: `${id} (namespace ${namespace})`,
       compare: async () => {
         const { Items } = await source.call("GET /v1/var/{id}", { id, namespace });
-        if (Object.keys(Items ?? {}).length === 0) return { state: "skipped", notes: ["it is only a lock"] };
+        if (Object.keys(Items ?? {}).length === 0)
+          return { state: "skipped", notes: ["the variable has no items, only a lock"] };
         const here = await target.call("GET /v1/var/{id}", { id, namespace }).catch(ignoreStatus(404));
         const request = { id, namespace, body: { Path: id, Items }, query: { cas: here?.ModifyIndex ?? 0 } };
         const state = here === undefined ? "new" : isDeepStrictEqual(Items, here.Items) ? "unchanged" : "differs";
@@ -112,7 +113,7 @@ const variables: Kind = {
 
 function hideConflict(error: unknown): never {
   throw error instanceof ApiError && error.status === 409
-    ? new ApiError(409, "it is locked here, or was just changed")
+    ? new ApiError(409, "the variable is locked in Steppe, or was changed during the import")
     : error;
 }
 

@@ -16,17 +16,17 @@ import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
 export const stop = queueableCommand({
   usage: "job stop [options] JOB …",
-  description: "Stops jobs, and tells what comes of it.",
+  description: "Stops one or more jobs, and monitors the resulting evaluations.",
   flags: {
-    purge: flag.switch("Forget the job at once."),
-    global: flag.switch("In all regions of a multi-region job."),
-    "no-shutdown-delay": flag.switch("Do not wait for shutdown_delay."),
-    "eval-priority": flag.number("N", "Priority of the evaluation, where it is not the job's."),
-    yes: flag.switch("Accepted for scripts; nothing is asked."),
+    purge: flag.switch("Also remove the job immediately, instead of leaving it to garbage collection."),
+    global: flag.switch("Stop a multiregion job in all of its regions."),
+    "no-shutdown-delay": flag.switch("Ignore the shutdown_delay of task groups and tasks."),
+    "eval-priority": flag.number("N", "Priority of the evaluation. Default: the job's priority."),
+    yes: flag.switch("Accepted for compatibility with Nomad; the command never prompts."),
     ...MONITOR_FLAGS,
   },
   async run({ api, flags, names }) {
-    if (names.length === 0) throw new UsageError("JOB is needed");
+    if (names.length === 0) throw new UsageError("JOB is required");
     const stopJob = async (name: string): Promise<number> => {
       const job = await findJob(api, name);
       const target = api.with({ namespace: job.Namespace });
@@ -50,10 +50,10 @@ export const stop = queueableCommand({
 
 export const start = apiCommand({
   usage: "job start [options] JOB",
-  description: "Starts a stopped job again, as a new version.",
+  description: "Starts a stopped job, as a new version of the job.",
   flags: MONITOR_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID: id, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const job = await target.call("GET /v1/job/{id}", { id });
@@ -71,11 +71,13 @@ export const start = apiCommand({
 
 export const scale = queueableCommand({
   usage: "job scale [options] JOB [GROUP] COUNT",
-  description: "Changes how many instances a group has, and tells what comes of it.",
-  flags: { "check-index": flag.number("N", "Only if the job's modify index is N."), ...MONITOR_FLAGS },
+  description: `Sets the count of a task group, and monitors the resulting evaluation. GROUP is required if the job
+  has more than one task group.`,
+  flags: { "check-index": flag.number("N", "Scale only if the job's modify index is N."), ...MONITOR_FLAGS },
   async run({ api, flags, names }) {
     const [name, group, count] = names.length === 2 ? [names[0], undefined, names[1]] : names;
-    if (name === undefined || !/^\d+$/.test(count ?? "")) throw new UsageError("JOB and COUNT are needed");
+    if (name === undefined || !/^\d+$/.test(count ?? ""))
+      throw new UsageError("JOB and COUNT are required, and COUNT must be a non-negative integer");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const Group = group ?? (await onlyGroup(await target.call("GET /v1/job/{id}", { id: ID })));
@@ -93,15 +95,18 @@ function onlyGroup({ TaskGroups }: Job): string {
   const names = (TaskGroups ?? []).map(({ Name }) => Name);
   const [only, another] = names;
   if (only !== undefined && another === undefined) return only;
-  throw new UsageError(`name one of the groups ${names.join(", ")}`);
+  throw new UsageError(`the job has several task groups; specify GROUP as one of: ${names.join(", ")}`);
 }
 
 export const evaluate = queueableCommand({
   usage: "job eval [options] JOB",
-  description: "Looks at a job again, and places what is missing.",
-  flags: { "force-reschedule": flag.switch("Also what has used up its attempts."), ...MONITOR_FLAGS },
+  description: "Creates an evaluation for a job, which places any missing allocations.",
+  flags: {
+    "force-reschedule": flag.switch("Also reschedule failed allocations that have no reschedule attempts left."),
+    ...MONITOR_FLAGS,
+  },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const body = { JobID: ID, EvalOptions: { ForceReschedule: flags["force-reschedule"] } };
     return await changeJob(api.with({ namespace: Namespace }), ID, "evaluate", body, flags);
@@ -109,37 +114,42 @@ export const evaluate = queueableCommand({
 });
 
 const RESTART_FLAGS = {
-  "batch-size": flag.text("N|N%", "So many at a time, or so many of a hundred; 1 unless set."),
-  "batch-wait": flag.text("SPAN|ask", "Between two batches: as in 30s, or until somebody says so; 0 unless set."),
-  group: flag.list("NAME", "Of that group only; repeatable."),
-  task: flag.list("NAME", "That task only; repeatable."),
-  "all-tasks": flag.switch("Also tasks that ended, and hooks."),
-  reschedule: flag.switch("Place them again, rather than restart them where they are."),
-  "no-shutdown-delay": flag.switch("With -reschedule: do not wait for shutdown_delay."),
+  "batch-size": flag.text("N|N%", "Allocations per batch, as a count or a percentage. Default: 1."),
+  "batch-wait": flag.text(
+    "DURATION|ask",
+    'Time to wait between batches, such as 30s, or "ask" to prompt before each. Default: 0.',
+  ),
+  group: flag.list("NAME", "Restart only allocations of this task group; repeatable."),
+  task: flag.list("NAME", "Restart only this task; repeatable."),
+  "all-tasks": flag.switch("Restart all tasks, including lifecycle tasks and tasks that have finished."),
+  reschedule: flag.switch("Stop and replace the allocations instead of restarting them in place."),
+  "no-shutdown-delay": flag.switch("With -reschedule, ignore the shutdown_delay of task groups and tasks."),
   "on-error": flag.text(
     "ask|fail",
-    'When one cannot be restarted, ask whether to go on, or end. "ask" unless set; where nobody can be asked, end.',
+    `After a failed restart, prompt whether to continue, or fail. Without a terminal or -yes, "ask" also fails.
+    Default: ask.`,
   ),
-  yes: flag.switch("Go on, and ask nothing."),
-  verbose: flag.switch("Whole IDs."),
+  yes: flag.switch("Answer yes to all prompts."),
+  verbose: flag.switch("Show full IDs."),
 };
 
 type RestartFlags = Flags<typeof RESTART_FLAGS>;
 
 export const restart = apiCommand({
   usage: "job restart [options] JOB",
-  description: `Restarts the allocations of a job that run, batch by batch. A batch begins once the one before runs again.
-  If an allocation does not come back, the command ends and leaves the rest running, even with -yes.`,
+  description: `Restarts a job's running allocations in batches. Each batch starts after the previous one is running
+  again. If an allocation does not recover, the command stops and leaves the remaining allocations running, even with
+  -yes.`,
   flags: RESTART_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     checkRestartFlags(flags);
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const all = await target.call("GET /v1/job/{id}/allocations", { id: ID });
     const running = all.filter((it) => isToRestart(it, flags));
     if (flags.reschedule && running.some(({ JobType }) => JobType === "sysbatch")) {
-      throw new UsageError("a sysbatch job cannot be rescheduled; leave out -reschedule to restart its tasks in place");
+      throw new UsageError("a sysbatch job cannot be rescheduled; omit -reschedule to restart its tasks in place");
     }
     if (running.length === 0 && flags.task.length > 0) {
       throw new Error(`no running allocation of job "${ID}" has a task named ${flags.task.join(" or ")}`);
@@ -153,7 +163,7 @@ export const restart = apiCommand({
     print(`==> Restarting ${running.length} allocation${running.length === 1 ? "" : "s"} of job "${ID}"`);
     for (let from = 0; from < running.length; from += size) {
       if (from > 0 && (hasLostCapacity || !(await goesOn(isWhole, waitMs, flags)))) {
-        print(`==> Ended: ${running.length - from} of ${running.length} are as they were`);
+        print(`==> Stopped: ${running.length - from} of ${running.length} allocations were not restarted`);
         return 1;
       }
       const batch = running.slice(from, from + size).map(async (allocation) => {
@@ -168,7 +178,9 @@ export const restart = apiCommand({
       });
       isWhole = (await Promise.allSettled(batch)).every(({ status }) => status === "fulfilled");
     }
-    print(failed === 0 ? "==> Finished job restart" : `==> ${failed} could not be restarted`);
+    print(
+      failed === 0 ? "==> Finished job restart" : `==> Failed to restart ${failed} of ${running.length} allocations`,
+    );
     return failed === 0 ? 0 : 1;
   },
 });
@@ -189,14 +201,14 @@ async function isAgreed(): Promise<boolean> {
   if (!process.stdin.isTTY) return false;
   const { createInterface } = await import("node:readline/promises");
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const answer = await terminal.question("Go on with the next batch? [y/N] ");
+  const answer = await terminal.question("Continue with the next batch? [y/N] ");
   terminal.close();
   return /^y/i.test(answer);
 }
 
 function checkRestartFlags(flags: RestartFlags): void {
   const { "on-error": onError = "ask" } = flags;
-  if (onError !== "ask" && onError !== "fail") throw new UsageError(`-on-error needs ask or fail, got "${onError}"`);
+  if (onError !== "ask" && onError !== "fail") throw new UsageError(`-on-error must be ask or fail, got "${onError}"`);
   if (flags.task.length > 0 && (flags.reschedule || flags["all-tasks"])) {
     throw new UsageError("-task cannot be combined with -reschedule or -all-tasks, which restart whole allocations");
   }
@@ -221,24 +233,25 @@ function say(text: string): void {
 
 function batchSize(text: string, of: number): number {
   const [, number = "", percent] = /^(\d+)(%?)$/.exec(text) ?? [];
-  if (Number(number) < 1) throw new UsageError(`-batch-size needs a number or a percentage, got "${text}"`);
+  if (Number(number) < 1) throw new UsageError(`-batch-size must be a positive integer or percentage, got "${text}"`);
   return percent === "%" ? Math.max(1, Math.ceil((of * Number(number)) / 100)) : Number(number);
 }
 
 export const dispatch = queueableCommand({
   usage: "job dispatch [options] JOB [FILE]",
-  description: "Starts an instance of a parameterized job, with a file as its payload, or - for standard input.",
+  description: `Dispatches an instance of a parameterized job. The payload is read from FILE, or from standard input
+  if FILE is -.`,
   flags: {
-    meta: flag.texts("NAME=VALUE", "Repeatable."),
-    "id-prefix-template": flag.text("TEXT", "Part of the new job's name."),
-    "idempotency-token": flag.text("TEXT", "One that was used already starts nothing."),
-    priority: flag.number("N", "Of the instance, where it is not the job's."),
-    wait: flag.switch("Until all it runs has ended; exit code 2 when something failed."),
-    detach: flag.switch("Do not wait for what comes of it."),
-    verbose: flag.switch("Whole IDs."),
+    meta: flag.texts("NAME=VALUE", "Metadata to pass to the dispatched job; repeatable."),
+    "id-prefix-template": flag.text("TEXT", "Text to include in the ID of the dispatched job."),
+    "idempotency-token": flag.text("TEXT", "If a job was already dispatched with this token, do not dispatch another."),
+    priority: flag.number("N", "Priority of the dispatched job. Default: the parent job's priority."),
+    wait: flag.switch("Wait until all allocations have finished. Exits with 2 if any did not complete successfully."),
+    detach: flag.switch("Exit immediately instead of monitoring the evaluation."),
+    verbose: flag.switch("Show full IDs."),
   },
   async run({ api, flags, names: [name, file] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const payload = file === undefined ? undefined : file === "-" ? await buffer(process.stdin) : readFileSync(file);
@@ -278,10 +291,10 @@ async function untilEnded(api: Api, id: string): Promise<number> {
 
 export const periodicForce = queueableCommand({
   usage: "job periodic force [options] JOB",
-  description: "Launches a periodic job now.",
+  description: "Launches a periodic job immediately, regardless of its schedule.",
   flags: MONITOR_FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     return await changeJob(api.with({ namespace: Namespace }), ID, "periodic/force", {}, flags);
   },

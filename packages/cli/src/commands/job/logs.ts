@@ -7,12 +7,12 @@ import { flag } from "../../flag.ts";
 import { shortId, styled } from "../../output/print.ts";
 
 const FLAGS = {
-  f: flag.switch("Go on with what they write, and with allocations that come."),
-  n: flag.number("N", "The last N lines of each; 10 with -f unless set, else all."),
-  group: flag.text("NAME", "Of that group only."),
-  task: flag.text("NAME", "Of that task only."),
-  stdout: flag.switch("Standard output; both streams unless one is named."),
-  stderr: flag.switch("Standard error."),
+  f: flag.switch("Follow the logs, including those of new allocations."),
+  n: flag.number("N", "Show only the last N lines of each log. Default: 10 with -f, otherwise all."),
+  group: flag.text("NAME", "Show only this task group."),
+  task: flag.text("NAME", "Show only this task."),
+  stdout: flag.switch("Show only standard output. Default: both streams."),
+  stderr: flag.switch("Show only standard error."),
 };
 
 type LogFlags = Flags<typeof FLAGS>;
@@ -21,10 +21,10 @@ const COLOURS = ["cyan", "magenta", "yellow", "green", "blue", "red"] as const;
 
 export const logs = apiCommand({
   usage: "job logs [options] JOB",
-  description: "Output of all tasks of a job, each line behind its allocation and task.",
+  description: "Prints the logs of all tasks of a job. Each line is prefixed with its allocation ID and task name.",
   flags: FLAGS,
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const shown = new Set<string>();

@@ -23,10 +23,10 @@ import { formatTime } from "../../output/time.ts";
 import { printDeployments } from "../deployment.ts";
 
 const STATUS_FLAGS = {
-  short: flag.switch("Only the job's own facts."),
-  evals: flag.switch("Its evaluations, too."),
-  "all-allocs": flag.switch("Also allocations of a job that had this name before."),
-  verbose: flag.switch("Whole IDs and times."),
+  short: flag.switch("Show only the job's basic information."),
+  evals: flag.switch("Also list the job's evaluations."),
+  "all-allocs": flag.switch("Include allocations of an earlier job with the same ID."),
+  verbose: flag.switch("Show full IDs and timestamps."),
   ...FORMAT_FLAGS,
 };
 
@@ -34,8 +34,9 @@ type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
 export const status = apiCommand({
   usage: "job status [options] [JOB]",
-  description: `Lists jobs with their health, or tells all of one: why it waits, if it does, on top.
-  A multiregion job is shown over all its regions. With -region '*': jobs of all regions.`,
+  description: `Lists jobs with their health, or shows the status of one job. If allocations cannot be placed, the
+  reason is shown first. A multiregion job is shown with all of its regions. With -region '*', lists the jobs of all
+  regions.`,
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) return await list(api, flags);
@@ -220,12 +221,12 @@ export const allocs = apiCommand({
   usage: "job allocs [options] JOB",
   description: "Lists a job's allocations.",
   flags: {
-    all: flag.switch("Also those of a job that had this name before."),
-    verbose: flag.switch("Whole IDs and times."),
+    all: flag.switch("Include those of an earlier job with the same ID."),
+    verbose: flag.switch("Show full IDs and timestamps."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const allocations = await api.call("GET /v1/job/{id}/allocations", {
       id: ID,
@@ -239,15 +240,15 @@ export const allocs = apiCommand({
 
 export const deployments = apiCommand({
   usage: "job deployments [options] JOB",
-  description: "Lists a job's deployments, the newest first.",
+  description: "Lists a job's deployments, newest first.",
   flags: {
-    latest: flag.switch("Only the newest, with its groups."),
-    all: flag.switch("Also those of a job that had this name before."),
-    verbose: flag.switch("Whole IDs."),
+    latest: flag.switch("Show only the latest deployment, with its task groups."),
+    all: flag.switch("Include those of an earlier job with the same ID."),
+    verbose: flag.switch("Show full IDs."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     if (!flags.latest) {

@@ -15,21 +15,25 @@ import { failuresByGroup } from "../../output/placement.ts";
 import { print, styled } from "../../output/print.ts";
 import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
-const ABOUT_FILE = "FILE: a job file, a URL, or - for standard input. It is read here, not by the agent.";
+const ABOUT_FILE = "FILE is a path, a URL, or - for standard input. The CLI parses it, not the agent.";
 
 export const run = queueableCommand({
   usage: "job run [options] FILE",
-  description: `Registers a job, new or changed, and tells what comes of it until its deployment is over.
-  Exit code 2: something could not be placed.
-  ${ABOUT_FILE}`,
+  description: `Registers a new job or updates an existing one, and monitors its evaluation and deployment until they
+  end. ${ABOUT_FILE}
+
+  Exit codes: 0 success; 1 error or failed deployment; 2 an allocation could not be placed.`,
   flags: {
     ...JOB_FILE_FLAGS,
-    "check-index": flag.number("N", `Only if the job's modify index is N, as "job plan" told it; 0 for a new job.`),
-    output: flag.switch("Print the job as JSON, and register nothing."),
-    "preserve-counts": flag.switch("Keep the counts that the job has now."),
-    "preserve-resources": flag.switch("Keep what its tasks may use now."),
-    "policy-override": flag.switch("Past soft policies."),
-    "eval-priority": flag.number("N", "Priority of the evaluation, where it is not the job's."),
+    "check-index": flag.number(
+      "N",
+      `Register only if the job's modify index is N, as printed by "job plan". 0 requires that the job does not exist.`,
+    ),
+    output: flag.switch("Print the job as JSON without registering it."),
+    "preserve-counts": flag.switch("Keep the current counts of the job's task groups."),
+    "preserve-resources": flag.switch("Keep the current resources of the job's tasks."),
+    "policy-override": flag.switch("Accepted for compatibility with Nomad; Steppe has no Sentinel policies."),
+    "eval-priority": flag.number("N", "Priority of the evaluation. Default: the job's priority."),
     ...MONITOR_FLAGS,
   },
   async run({ api, flags, names }) {
@@ -71,16 +75,16 @@ async function printRegions(api: Api, job: Pick<Job, "ID"> & { readonly Multireg
 
 const planJob = apiCommand({
   usage: "job plan [options] FILE",
-  description: `Tells what running a job file would change, and changes nothing.
-  Exit code 0: no allocation would be made or stopped; 1: some would; 255: an error.
-  ${ABOUT_FILE}`,
+  description: `Shows what running a job file would change, without changing anything. ${ABOUT_FILE}
+
+  Exit codes: 0 no allocations would be created or stopped; 1 some would; 255 error.`,
   flags: {
     ...JOB_FILE_FLAGS,
-    diff: flag.negatable("Without the differences to the job that is there."),
-    "policy-override": flag.switch("Past soft policies."),
-    verbose: flag.switch("What stays as it is, too."),
-    "json-output": flag.switch("The agent's answer as JSON."),
-    t: flag.text("TEMPLATE", "The agent's answer by a Go template."),
+    diff: flag.negatable("Omit the diff against the registered job."),
+    "policy-override": flag.switch("Accepted for compatibility with Nomad; Steppe has no Sentinel policies."),
+    verbose: flag.switch("Expand the diff to include unchanged, added and deleted task groups and tasks."),
+    "json-output": flag.switch("Print the plan as JSON."),
+    t: flag.text("TEMPLATE", "Format the plan with a Go template."),
   },
   async run({ api, flags, names: [path] }) {
     const { Job } = await readJobFile(path, flags);
@@ -116,13 +120,14 @@ function describe(answer: JobPlan, path: string, verbose: boolean): void {
   const index = answer.JobModifyIndex;
   const again = `steppe job run -check-index ${index} ${path}`;
   print(`\n${styled("bold", `Job Modify Index: ${index}`)}`);
-  print(`To run just this plan, and nothing if somebody changes the job before:\n\n    ${again}`);
+  print(`To register the job only if it has not changed since this plan, run:\n\n    ${again}`);
 }
 
 export const validate = apiCommand({
   usage: "job validate [options] FILE",
-  description: `Tells whether a job file would be taken. Exit code 1 when it would not.
-  ${ABOUT_FILE}`,
+  description: `Validates a job file without registering the job. ${ABOUT_FILE}
+
+  Exit codes: 0 valid; 1 invalid, or another error.`,
   flags: JOB_FILE_FLAGS,
   async run({ api, flags, names }) {
     const { Job } = await readJobFile(names[0], flags);
@@ -141,18 +146,18 @@ export const validate = apiCommand({
 
 const EXAMPLE = `# steppe job run example.nomad.hcl
 job "example" {
-  # Instances that run for good; "batch" jobs end, "system" jobs run on every node.
+  # A "service" job runs until it is stopped, a "batch" job runs to completion, and a "system" job runs on every node.
   type = "service"
 
   group "web" {
     count = 1
 
-    # A port of the node, which is in the environment as NOMAD_PORT_http.
+    # Reserves a dynamic port on the node. Tasks read it from the environment variable NOMAD_PORT_http.
     network {
       port "http" {}
     }
 
-    # How instances are told to others: steppe service info example-web
+    # Registers each allocation for service discovery. List them with: steppe service info example-web
     service {
       name     = "example-web"
       port     = "http"
@@ -160,14 +165,14 @@ job "example" {
     }
 
     task "server" {
-      # A program of the node. For containers: driver = "docker", with an image.
+      # raw_exec runs a program on the node, without isolation. For a container, use driver = "docker" with an image.
       driver = "raw_exec"
       config {
         command = "/bin/sh"
         args    = ["-c", "echo listening on $NOMAD_PORT_http; while true; do sleep 5; done"]
       }
 
-      # What it may need: MHz and MB.
+      # Resources to reserve for the task: CPU in MHz, memory in MB.
       resources {
         cpu    = 100
         memory = 64
@@ -182,11 +187,12 @@ const TEMPLATES = "nomad/job-templates/";
 
 export const init = apiCommand({
   usage: "job init [options] [FILE]",
-  description: "Writes a first job file, example.nomad.hcl unless named; none that exists is overwritten.",
+  description: `Creates an example job file. The default name is example.nomad.hcl. An existing file is never
+  overwritten.`,
   flags: {
-    short: flag.switch("Without comments."),
-    template: flag.text("NAME", `The one that is kept as variable ${TEMPLATES}NAME.`),
-    "list-templates": flag.switch("Only list the names of those."),
+    short: flag.switch("Omit the comments."),
+    template: flag.text("NAME", `Use the job template stored in the variable ${TEMPLATES}NAME.`),
+    "list-templates": flag.switch("List the stored job templates instead of creating a file."),
   },
   async run({ api, flags, names }) {
     if (flags["list-templates"]) {
@@ -195,7 +201,7 @@ export const init = apiCommand({
       return 0;
     }
     const [path = "example.nomad.hcl"] = names;
-    if (existsSync(path)) throw new UsageError(`${path} is there already`);
+    if (existsSync(path)) throw new UsageError(`${path} already exists; choose another FILE`);
     const example = flags.short ? EXAMPLE.replace(/^ *#.*\n/gm, "") : EXAMPLE;
     const content = flags.template === undefined ? example : await templateOf(api, flags.template);
     // The check above misses a dangling link, and a file made while the template was fetched.

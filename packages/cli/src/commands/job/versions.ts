@@ -14,24 +14,24 @@ import { changeDeployment } from "../deployment.ts";
 
 export const history = apiCommand({
   usage: "job history [options] JOB",
-  description: "Tells a job's versions, the newest first.",
+  description: "Lists a job's versions, newest first.",
   flags: {
-    p: flag.switch("Also what each changed."),
-    "diff-version": flag.number("N", "With -p: compared with that version, not with the one before."),
-    "diff-tag": flag.text("TAG", "The same, by tag."),
-    full: flag.switch("Also the whole job, as JSON."),
-    version: flag.number("N", "That version only."),
+    p: flag.switch("Show the diff between each version and the previous one."),
+    "diff-version": flag.number("N", "With -p, compare each version with this version instead."),
+    "diff-tag": flag.text("TAG", "With -p, compare each version with the version that has this tag instead."),
+    full: flag.switch("Also print each version's full definition as JSON."),
+    version: flag.number("N", "Show only this version."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const query = { diffs: flags.p, diff_version: flags["diff-version"], diff_tag: flags["diff-tag"] };
     const { Versions, Diffs } = await api.call("GET /v1/job/{id}/versions", { id: ID, namespace: Namespace, query });
     const told = Versions.map((job, i) => ({ job, diff: Diffs?.[i] })).filter(
       ({ job }) => flags.version === undefined || job.Version === flags.version,
     );
-    if (told.length === 0) throw new Error(`job "${ID}" has no version ${flags.version} any more`);
+    if (told.length === 0) throw new Error(`version ${flags.version} of job "${ID}" not found`);
     const jobs = told.map(({ job }) => job);
     if (await printFormatted(flags, flags.version === undefined ? jobs : jobs[0])) return 0;
     const texts = told.map(({ job, diff }) => {
@@ -51,17 +51,18 @@ export const history = apiCommand({
 
 export const inspect = apiCommand({
   usage: "job inspect [options] JOB",
-  description: 'Prints a job as JSON, as "job run -json" reads it. With -json or -t and no JOB: a list of all.',
+  description: `Prints a job as JSON, in the format that "job run -json" reads. With -json or -t and no JOB, lists all
+  jobs.`,
   flags: {
-    version: flag.number("N", "An older version."),
-    hcl: flag.switch("The job file, as it was written."),
-    "with-vars": flag.switch("With -hcl: also the values of its variables."),
+    version: flag.number("N", "Version to print. Default: the latest version."),
+    hcl: flag.switch("Print the original job file instead."),
+    "with-vars": flag.switch("With -hcl, also print the values of its HCL variables on standard error."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) {
       if (await printFormatted(flags, () => api.call("GET /v1/jobs"))) return 0;
-      throw new UsageError("JOB is needed");
+      throw new UsageError("JOB is required");
     }
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
@@ -78,7 +79,7 @@ export const inspect = apiCommand({
         ? { Versions: [current] }
         : await target.call("GET /v1/job/{id}/versions", { id: ID });
     const Job = Versions.find((it) => it.Version === version);
-    if (Job === undefined) throw new Error(`job "${ID}" has no version ${version} any more`);
+    if (Job === undefined) throw new Error(`version ${version} of job "${ID}" not found`);
     if (!(await printFormatted(flags, Job))) print(JSON.stringify({ Job }, null, 4));
     return 0;
   },
@@ -92,10 +93,10 @@ function printVariables({ Variables, VariableFlags }: JobSubmission): void {
 
 export const revert = queueableCommand({
   usage: "job revert [options] JOB VERSION|TAG",
-  description: "Goes back to an older version of a job, which becomes its newest one.",
+  description: "Reverts a job to an earlier version, which is registered as a new version.",
   flags: MONITOR_FLAGS,
   async run({ api, flags, names: [name, version] }) {
-    if (name === undefined || version === undefined) throw new UsageError("JOB and VERSION are needed");
+    if (name === undefined || version === undefined) throw new UsageError("JOB and VERSION are required");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
     const tagged = async () =>
@@ -110,10 +111,13 @@ export const revert = queueableCommand({
 
 export const promote = queueableCommand({
   usage: "job promote [options] JOB",
-  description: "Goes on from the canaries of a job's deployment to all instances.",
-  flags: { group: flag.list("NAME", "Of that group only; repeatable."), ...MONITOR_FLAGS },
+  description: "Promotes the canaries of a job's latest deployment, so that the remaining allocations are updated.",
+  flags: {
+    group: flag.list("NAME", "Promote only this task group; repeatable. Default: all task groups."),
+    ...MONITOR_FLAGS,
+  },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined) throw new UsageError("JOB is needed");
+    if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const deployment = await api.call("GET /v1/job/{id}/deployment", { id: ID, namespace: Namespace });
     if (deployment === null) throw new Error(`job "${ID}" has no deployment to promote`);
@@ -124,15 +128,15 @@ export const promote = queueableCommand({
 
 export const tag = queueableCommand({
   usage: "job tag apply -name NAME [options] JOB",
-  description:
-    "Tags a version of a job. A tagged version is never garbage collected, and can be reverted to by its tag.",
+  description: `Tags a version of a job. A tagged version is never garbage collected, and "job revert" accepts its
+  tag.`,
   flags: {
-    name: flag.text("NAME", "The tag."),
-    description: flag.text("TEXT", "Its description."),
-    version: flag.number("N", "Default: the latest version."),
+    name: flag.text("NAME", "Name of the tag. Required."),
+    description: flag.text("TEXT", "Description of the tag."),
+    version: flag.number("N", "Version to tag. Default: the latest version."),
   },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined || !flags.name) throw new UsageError("JOB and -name are needed");
+    if (name === undefined || !flags.name) throw new UsageError("JOB and -name are required");
     const { ID, Namespace: namespace } = await findJob(api, name);
     const { Version } =
       flags.version === undefined
@@ -148,9 +152,9 @@ export const tag = queueableCommand({
 export const untag = queueableCommand({
   usage: "job tag unset -name NAME [options] JOB",
   description: "Removes a tag from a version of a job.",
-  flags: { name: flag.text("NAME", "The tag.") },
+  flags: { name: flag.text("NAME", "Name of the tag. Required.") },
   async run({ api, flags, names: [name] }) {
-    if (name === undefined || !flags.name) throw new UsageError("JOB and -name are needed");
+    if (name === undefined || !flags.name) throw new UsageError("JOB and -name are required");
     const { ID, Namespace: namespace } = await findJob(api, name);
     await api.call("DELETE /v1/job/{id}/tag", { id: [ID, "versions", flags.name], namespace });
     print(`Tag "${flags.name}" removed from job "${ID}"`);

@@ -5,17 +5,19 @@ import { flag } from "../../flag.ts";
 
 export const api = apiCommand({
   usage: "operator api [options] PATH",
-  description: `Sends a request to the HTTP API, with the address, token and certificates of the other commands, and prints the
-  response. With -X PUT or POST, standard input is the body. Exits with 1 if the status is 400 or above.`,
+  description: `Sends a request to the HTTP API and prints the response, using the same address, token and TLS options
+  as other commands. With -X PUT or -X POST, the request body is read from standard input.
+
+  Exit codes: 0 success; 1 error, including an HTTP status of 400 or above.`,
   flags: {
-    X: flag.text("METHOD", "Default: GET."),
-    H: flag.texts("'NAME: VALUE'", "A header; repeatable."),
-    filter: flag.text("EXPRESSION", "Filter a list."),
-    verbose: flag.switch("Print the status and the headers on standard error."),
+    X: flag.text("METHOD", "HTTP method. Default: GET."),
+    H: flag.texts("'NAME: VALUE'", "Request header; repeatable."),
+    filter: flag.text("EXPRESSION", "Filter expression to add to the query."),
+    verbose: flag.switch("Print the response status and headers on standard error."),
   },
   maxNames: 1,
   async run({ api: { connection }, flags, names: [path] }) {
-    if (!path?.startsWith("/")) throw new UsageError("a PATH such as /v1/jobs is needed");
+    if (!path?.startsWith("/")) throw new UsageError("PATH is required and must start with /, such as /v1/jobs");
     const { pathname, searchParams: query } = new URL(`http://agent${path}`);
     const { region, namespace, stale, token, transport } = connection;
     for (const [name, value] of Object.entries({ region, namespace, stale, filter: flags.filter })) {
@@ -38,6 +40,6 @@ export const api = apiCommand({
 
 function headerOf(text: string): [name: string, value: string] {
   const [, name, value = ""] = /^([\w-]+):\s*(.*)$/.exec(text) ?? [];
-  if (name === undefined) throw new UsageError(`-H needs 'NAME: VALUE', got ${JSON.stringify(text)}`);
+  if (name === undefined) throw new UsageError(`-H must have the form 'NAME: VALUE', got ${JSON.stringify(text)}`);
   return [name, value];
 }

@@ -32,15 +32,18 @@ const AT_INTERVALS: readonly Readable[] = [
 
 export const debug = apiCommand({
   usage: "operator debug [options]",
-  description: `Collects a region's state, metrics and logs into an archive, for a bug report. It has no variables or tokens, but
-  check it before you share it: logs and names are in it.`,
+  description: `Collects a region's state, metrics and logs into an archive for a bug report. The archive contains no
+  variables or tokens, but it does contain logs and names, so review it before you share it.`,
   flags: {
-    duration: flag.text("DURATION", "How long logs are followed. Default: 5m."),
-    interval: flag.text("DURATION", "How often state and metrics are read. Default: 30s."),
-    "log-level": flag.text("LEVEL", "Default: debug."),
-    "node-id": flag.list("NODE", "Prefixes of the nodes whose logs are followed. Default: the first -max-nodes."),
-    "max-nodes": flag.number("N", "Default: 10."),
-    output: flag.text("FOLDER", "Leave a folder of files there, instead of an archive here."),
+    duration: flag.text("DURATION", "How long to collect. Default: 5m."),
+    interval: flag.text("DURATION", "Interval between captures of state and metrics. Default: 30s."),
+    "log-level": flag.text("LEVEL", "Level of the collected logs. Default: debug."),
+    "node-id": flag.list(
+      "NODE",
+      "ID prefix of a node to collect logs from; repeatable. Default: all ready nodes, up to -max-nodes.",
+    ),
+    "max-nodes": flag.number("N", "Maximum number of nodes to collect logs from. Default: 10."),
+    output: flag.text("DIR", "Write the files under this directory. Default: an archive in the current directory."),
   },
   maxNames: 0,
   async run({ api, flags }) {
@@ -53,7 +56,7 @@ export const debug = apiCommand({
     const signal = AbortSignal.any([interrupted.signal, AbortSignal.timeout(durationMs)]);
     const save = (place: string, route: Readable, query: Query = {}) =>
       capture(api, join(folder, place), route, query, signal);
-    print(`Collecting for ${flags.duration ?? "5m"}; Ctrl-C ends it early`);
+    print(`Collecting for ${flags.duration ?? "5m"}; press Ctrl-C to stop early`);
     const captures = [
       ...ONCE.map((route) => save("cluster", route)),
       ...agents.flatMap(([place, query]) => [

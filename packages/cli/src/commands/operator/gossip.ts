@@ -4,7 +4,8 @@ import { print } from "../../output/print.ts";
 
 export const generate = command({
   usage: "operator gossip keyring generate",
-  description: "Prints a new key for server.encrypt, by which the servers of a region know each other.",
+  description: `Generates a key for the server.encrypt option. The servers of a region use it to authenticate each
+  other.`,
   flags: {},
   maxNames: 0,
   run() {

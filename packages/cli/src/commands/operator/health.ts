@@ -7,10 +7,10 @@ import { type Column, facts, print, printSection, tableOf } from "../../output/p
 
 export const metrics = apiCommand({
   usage: "operator metrics [options]",
-  description: "Prints an agent's metrics, as JSON.",
+  description: "Prints an agent's metrics, by default as JSON.",
   flags: {
-    format: flag.text("prometheus", "In Prometheus' text format."),
-    pretty: flag.switch("Indented."),
+    format: flag.text("prometheus", "Print the metrics in the Prometheus text format."),
+    pretty: flag.switch("Indent the JSON output."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
@@ -23,7 +23,7 @@ export const metrics = apiCommand({
 
 export const autopilot = apiCommand({
   usage: "operator autopilot health [options]",
-  description: "Shows whether a region's servers and the replicas of its log are healthy.",
+  description: "Shows the health of a region's servers and log replicas.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const health = await api.call("GET /v1/operator/autopilot/health").catch((error: unknown) => {
@@ -51,7 +51,7 @@ export const autopilot = apiCommand({
 
 export const listPeers = apiCommand({
   usage: "operator raft list-peers [options]",
-  description: "Lists the replicas of a region's log: its NATS servers, or the server that has an embedded log.",
+  description: "Lists a region's log replicas: its NATS nodes, or the server that has an embedded log.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const { Servers } = await api.call("GET /v1/operator/raft/configuration");
@@ -68,10 +68,13 @@ export const listPeers = apiCommand({
 
 export const transferLeadership = apiCommand({
   usage: "operator raft transfer-leadership [options]",
-  description: "Makes another server the leader of its region.",
+  description: "Transfers the leadership of a region to another server.",
   flags: {
-    "peer-id": flag.text("ID", "The server's ID."),
-    "peer-address": flag.text("HOST:PORT", "Or its gRPC address."),
+    "peer-id": flag.text(
+      "ID",
+      "ID of the server that becomes the leader. Default: the first other server to take the lease.",
+    ),
+    "peer-address": flag.text("HOST:PORT", "gRPC address of that server, as an alternative to -peer-id."),
   },
   maxNames: 0,
   async run({ api, flags }) {
@@ -85,11 +88,11 @@ export const transferLeadership = apiCommand({
 
 export const removePeer = apiCommand({
   usage: "operator raft remove-peer [options]",
-  description:
-    "Removes a server that is gone for good from the replicas of its region's log. A new server takes its place.",
+  description: `Removes a permanently failed server from its region's log replicas, so that a new server can take its
+  place.`,
   flags: {
-    "peer-id": flag.text("ID", "The server's name, as `operator raft list-peers` shows it."),
-    "peer-address": flag.text("ADDRESS", "The same as -peer-id."),
+    "peer-id": flag.text("ID", 'Name of the server, as shown by "steppe operator raft list-peers". Required.'),
+    "peer-address": flag.text("ADDRESS", "Same as -peer-id."),
   },
   maxNames: 0,
   async run({ api, flags }) {

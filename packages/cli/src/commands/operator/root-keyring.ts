@@ -6,7 +6,7 @@ import { flag } from "../../flag.ts";
 import { print, shortId, tableOf } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
 
-const VERBOSE_FLAGS = { verbose: flag.switch("Whole IDs.") };
+const VERBOSE_FLAGS = { verbose: flag.switch("Show full IDs.") };
 
 export const list = apiCommand({
   usage: "operator root keyring list [options]",
@@ -20,16 +20,16 @@ export const list = apiCommand({
 
 export const rotate = apiCommand({
   usage: "operator root keyring rotate -now|-prepublish DURATION [options]",
-  description: "Creates a new root key.",
+  description: "Rotates the root key by creating a new one.",
   flags: {
-    now: flag.switch("Use it at once."),
-    prepublish: flag.text("DURATION", "Publish it now, and use it after this long."),
-    full: flag.switch("Also encrypt all variables again, in the background."),
+    now: flag.switch("Activate the new key immediately."),
+    prepublish: flag.text("DURATION", "Publish the new key now, and activate it after this duration."),
+    full: flag.switch("Also re-encrypt all variables with the new key, in the background."),
     ...VERBOSE_FLAGS,
   },
   maxNames: 0,
   async run({ api, flags: { now, prepublish, full, verbose } }) {
-    if (now === (prepublish !== undefined)) throw new UsageError("either -now or -prepublish is needed");
+    if (now === (prepublish !== undefined)) throw new UsageError("exactly one of -now and -prepublish is required");
     const publish_time =
       prepublish && BigInt(Date.now() + Math.round(secondsOf("prepublish", prepublish) * 1000)) * 1_000_000n;
     const query = { full: full || undefined, publish_time: publish_time?.toString() };
@@ -40,11 +40,15 @@ export const rotate = apiCommand({
 
 export const remove = apiCommand({
   usage: "operator root keyring remove [options] KEY",
-  description: "Removes an inactive root key, by its whole ID.",
-  flags: { force: flag.switch("Even if it is in use: its variables become unreadable, and its identities invalid.") },
+  description: "Removes an inactive root key. KEY is the full key ID.",
+  flags: {
+    force:
+      flag.switch(`Remove the key even if it is in use. Variables that it encrypted become unreadable, and identities that it
+    signed become invalid.`),
+  },
   maxNames: 1,
   async run({ api, flags, names: [id] }) {
-    if (id === undefined) throw new UsageError("KEY is needed");
+    if (id === undefined) throw new UsageError("KEY is required");
     await api.call("DELETE /v1/operator/keyring/key/{id}", { id, query: { force: flags.force || undefined } });
     print(`Removed encryption key ${id}`);
     return 0;

@@ -4,11 +4,11 @@ import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print } from "../../output/print.ts";
 
-const CONFLICT = "the configuration was changed meanwhile, or has another modify index; nothing was written";
+const CONFLICT = "the configuration was not updated, because its modify index does not match; read it again and retry";
 
 export const getScheduler = apiCommand({
   usage: "operator scheduler get-config [options]",
-  description: "Shows the scheduler's configuration.",
+  description: "Shows a region's scheduler configuration.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const reply = await api.call("GET /v1/operator/scheduler/configuration");
@@ -32,19 +32,20 @@ export const getScheduler = apiCommand({
 
 export const setScheduler = apiCommand({
   usage: "operator scheduler set-config [options]",
-  description: "Changes the scheduler's configuration. What is not named stays; -name=false turns a setting off.",
+  description: `Updates a region's scheduler configuration. Settings that are not specified keep their values. To
+  disable a setting, add =false to its flag.`,
   flags: {
-    "check-index": flag.number("N", "Only if the configuration's modify index is N."),
-    "scheduler-algorithm": flag.text("binpack|spread", "How nodes are ranked."),
-    "memory-oversubscription": flag.toggle("Let tasks use memory up to their memory_max."),
+    "check-index": flag.number("N", "Update only if the configuration's modify index is N."),
+    "scheduler-algorithm": flag.text("binpack|spread", "Algorithm that ranks nodes for placement."),
+    "memory-oversubscription": flag.toggle("Allow tasks to use memory up to their memory_max."),
     "reject-job-registration": flag.toggle(
-      "Refuse to register, dispatch and scale jobs, except for management tokens.",
+      "Reject requests to register, dispatch or scale jobs, unless they use a management token.",
     ),
-    "pause-eval-broker": flag.toggle("Process no evaluations."),
-    "preempt-system-scheduler": flag.toggle("System jobs may preempt allocations."),
-    "preempt-service-scheduler": flag.toggle("Service jobs may."),
-    "preempt-batch-scheduler": flag.toggle("Batch jobs may."),
-    "preempt-sysbatch-scheduler": flag.toggle("Sysbatch jobs may."),
+    "pause-eval-broker": flag.toggle("Pause the evaluation broker, so that no evaluations are processed."),
+    "preempt-system-scheduler": flag.toggle("Allow system jobs to preempt allocations."),
+    "preempt-service-scheduler": flag.toggle("Allow service jobs to preempt allocations."),
+    "preempt-batch-scheduler": flag.toggle("Allow batch jobs to preempt allocations."),
+    "preempt-sysbatch-scheduler": flag.toggle("Allow sysbatch jobs to preempt allocations."),
   },
   maxNames: 0,
   async run({ api, flags }) {
@@ -71,7 +72,7 @@ export const setScheduler = apiCommand({
 
 export const getAutopilot = apiCommand({
   usage: "operator autopilot get-config [options]",
-  description: "Shows the limits by which a replica of the log counts as healthy.",
+  description: "Shows the thresholds that determine whether a log replica is healthy.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const config = await api.call("GET /v1/operator/autopilot/configuration");
@@ -86,10 +87,14 @@ export const getAutopilot = apiCommand({
 
 export const setAutopilot = apiCommand({
   usage: "operator autopilot set-config [options]",
-  description: "Changes the limits by which a replica of the log counts as healthy.",
+  description: `Updates the thresholds that determine whether a log replica is healthy. Settings that are not
+  specified keep their values.`,
   flags: {
-    "last-contact-threshold": flag.text("DURATION", "How long it may be silent; less than 10s counts as 10s."),
-    "max-trailing-logs": flag.number("N", "How many entries it may be behind."),
+    "last-contact-threshold": flag.text(
+      "DURATION",
+      "Maximum time since the last contact with a healthy log replica. Values below 10s are treated as 10s.",
+    ),
+    "max-trailing-logs": flag.number("N", "Maximum number of log entries that a healthy log replica may lag behind."),
   },
   maxNames: 0,
   async run({ api, flags }) {

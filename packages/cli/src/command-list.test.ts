@@ -1,0 +1,45 @@
+import { expect, test } from "vitest";
+import { GROUPS, groupHelp, longestGroup, overview } from "./command-list.ts";
+import { COMMANDS } from "./commands.ts";
+
+const tooWide = (help: string): string[] => help.split("\n").filter(({ length }) => length > 80);
+
+/** The commands that a reader finds by asking for the help of every row, as far as rows go. */
+function reachable(help: string, prefix = ""): string[] {
+  return [...help.matchAll(/^ {2}(\S+(?: \S+)*) {2,}[A-Z]/gm)].flatMap(([, words]) => {
+    const name = prefix + words;
+    return Object.hasOwn(GROUPS, name) ? reachable(groupHelp(name), `${name} `) : name;
+  });
+}
+
+test("the overview fits one screen, and no list is wider than a terminal", () => {
+  expect(overview().split("\n").length).toBeLessThanOrEqual(40);
+  expect([overview(), ...Object.keys(GROUPS).map(groupHelp)].flatMap(tooWide)).toEqual([]);
+});
+
+test("every command is reachable from the overview, once and with a summary", () => {
+  expect(reachable(overview()).sort()).toEqual(Object.keys(COMMANDS).sort());
+});
+
+test("every beginning of a command's name is a group, and nothing else is", () => {
+  const beginnings = Object.keys(COMMANDS).flatMap((name) =>
+    [...name.matchAll(/ /g)].map(({ index }) => name.slice(0, index)),
+  );
+  expect(Object.keys(GROUPS).sort()).toEqual([...new Set(beginnings)].sort());
+});
+
+test.each([
+  [[], []],
+  [
+    ["acl", "token"],
+    ["acl", "token"],
+  ],
+  [
+    ["acl", "token", "make", "x"],
+    ["acl", "token"],
+  ],
+  [["jobs"], []],
+  [["constructor"], []],
+])("the words %j name the group %j", (words, group) => {
+  expect(longestGroup(words)).toEqual(group);
+});

@@ -1,0 +1,136 @@
+// The lists of commands: the overview of `steppe help`, and the subcommands of a group such as `job`. No command is loaded.
+import { COMMANDS, SHORT_FORMS } from "./commands.ts";
+import { wrap } from "./help.ts";
+
+/** Every top-level command, under the heading that the overview and the reference list it under. */
+export const CATEGORIES: Readonly<Record<string, readonly string[]>> = {
+  "Common commands": ["agent", "job", "status", "ui", "version"],
+  "Jobs and workloads": ["alloc", "deployment", "eval", "fmt", "namespace", "scaling", "service", "var", "volume"],
+  "Regions and testing": ["chaos", "cluster", "demo", "region", "simulate-nodes"],
+  "Operations and setup": [
+    "acl",
+    "agent-info",
+    "check",
+    "completion",
+    "config",
+    "import",
+    "login",
+    "monitor",
+    "node",
+    "operator",
+    "server",
+    "system",
+    "tls",
+    "worker",
+  ],
+};
+
+/** The summaries of words that only have subcommands. */
+export const GROUPS: Readonly<Record<string, string>> = {
+  acl: "Manage ACL tokens, policies, roles and auth methods",
+  "acl auth-method": "Manage auth methods, for logins with JWT or OIDC",
+  "acl binding-rule": "Manage the rules that grant permissions to logins",
+  "acl policy": "Manage ACL policies",
+  "acl replication": "Check or resume replication from the authoritative region",
+  "acl role": "Manage ACL roles",
+  "acl token": "Manage ACL tokens",
+  alloc: "Inspect allocations, read their logs, run commands in them",
+  chaos: "Test a service under faults and report the result",
+  config: "Validate agent configuration files",
+  deployment: "Monitor, promote, pause or fail deployments",
+  eval: "Inspect or delete evaluations",
+  job: "Run, plan, inspect, scale and stop jobs",
+  "job periodic": "Launch periodic jobs",
+  "job tag": "Manage the tags of job versions",
+  namespace: "Manage namespaces",
+  node: "Inspect and drain nodes, and manage node pools",
+  "node intro": "Create introduction tokens for new nodes",
+  "node meta": "Show or set a node's metadata",
+  "node pool": "Manage node pools",
+  operator: "Manage snapshots, keys, the log and the scheduler",
+  "operator autopilot": "Show the health of a region, and set its thresholds",
+  "operator gossip": "Generate the key that a region's servers share",
+  "operator gossip keyring": "Generate the key that a region's servers share",
+  "operator keyring": "Check or reset the keyring",
+  "operator log": "Inspect or rebuild a region's log",
+  "operator raft": "Manage log replicas and leadership",
+  "operator root": "Manage root keys",
+  "operator root keyring": "Manage root keys",
+  "operator scheduler": "Show or update the scheduler configuration",
+  "operator snapshot": "Save, restore and inspect snapshots",
+  region: "List, drain and fail over regions",
+  scaling: "Inspect scaling policies",
+  "scaling policy": "Inspect scaling policies",
+  server: "List servers, and join or remove them",
+  service: "Inspect or delete service registrations",
+  system: "Run garbage collection, or recompute job summaries",
+  "system reconcile": "Recompute job summaries",
+  tls: "Create a CA and certificates for mutual TLS",
+  "tls ca": "Create a certificate authority",
+  "tls cert": "Create certificates",
+  var: "Manage variables and locks",
+  volume: "Manage dynamic host volumes",
+};
+
+/** Of a command or a group. */
+export function summaryOf(name: string): string {
+  return COMMANDS[name]?.summary ?? GROUPS[name] ?? "";
+}
+
+/** The full names of the commands that a group contains at any depth, in alphabetical order. A command contains itself. */
+export function commandsIn(group: string): string[] {
+  return Object.keys(COMMANDS)
+    .filter((name) => `${name} `.startsWith(`${group} `))
+    .sort();
+}
+
+/** As many of the first words as name a group; none if the first one does not. */
+export function longestGroup(words: readonly string[]): readonly string[] {
+  const length = words.findIndex((_, last) => !Object.hasOwn(GROUPS, words.slice(0, last + 1).join(" ")));
+  return length === -1 ? words : words.slice(0, length);
+}
+
+/** Without blank lines between the categories, so that it fits one screen. */
+export function overview(): string {
+  const width = widest(Object.values(CATEGORIES).flat());
+  return [
+    "Usage: steppe <command> [options] [arguments]",
+    `Run "steppe help <command>" for a command's subcommands or options.`,
+    "",
+    ...Object.entries(CATEGORIES).flatMap(([heading, names]) => [
+      `${heading}:`,
+      ...names.map((name) => row(name, width, summaryOf(name))),
+    ]),
+  ].join("\n");
+}
+
+export function groupHelp(group: string): string {
+  const names = subcommandsOf(group);
+  const short = Object.entries(SHORT_FORMS).flatMap(([form, name]) => (name.startsWith(`${group} `) ? form : []));
+  return [
+    `Usage: steppe ${group} <subcommand> [options] [arguments]`,
+    "",
+    `  ${summaryOf(group)}.`,
+    "",
+    "Subcommands:",
+    ...names.map((name) => row(name, widest(names), summaryOf(`${group} ${name}`))),
+    "",
+    ...(short.length === 0 ? [] : wrap(`Short forms that directly follow "steppe": ${short.join(", ")}.`, 80)),
+    `Run "steppe help ${group} <subcommand>" for details.`,
+  ].join("\n");
+}
+
+/** The next word of each command, or the whole rest of its name where no other command shares that word. */
+function subcommandsOf(group: string): string[] {
+  const rests = commandsIn(group).map((name) => name.slice(group.length + 1));
+  const byWord = Map.groupBy(rests, (rest) => rest.replace(/ .*/, ""));
+  return [...byWord].flatMap(([word, sharing]) => (sharing.length === 1 ? sharing : word));
+}
+
+function widest(names: readonly string[]): number {
+  return Math.max(...names.map(({ length }) => length));
+}
+
+function row(name: string, width: number, summary: string): string {
+  return `  ${name.padEnd(width)}  ${summary}`;
+}

@@ -1,0 +1,25 @@
+import { globSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { expect, test } from "vitest";
+import { commandsPage } from "../../scripts/commands-page.ts";
+import { ENVIRONMENT } from "../../scripts/commands-page-texts.ts";
+
+const ROOT = resolve(import.meta.dirname, "../..");
+
+// It loads every command, and with them the whole product.
+test("docs/commands.md matches the declarations of the commands (npm run docs writes it)", {
+  timeout: 120_000,
+}, async () => {
+  // The formatter pads the columns of tables.
+  const unpadded = (page: string) => page.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---");
+  expect(unpadded(readFileSync(join(ROOT, "docs/commands.md"), "utf8"))).toBe(unpadded(await commandsPage()));
+});
+
+test("docs/commands.md lists every environment variable that the CLI reads", () => {
+  const sources = globSync("packages/cli/src/**/*.ts", { cwd: ROOT }).filter((path) => !path.endsWith(".test.ts"));
+  const read = sources.flatMap((path) =>
+    [...readFileSync(join(ROOT, path), "utf8").matchAll(/\benv\.([A-Z_]+)/g)].map(([, name = ""]) => name),
+  );
+  expect(read).toContain("NOMAD_ADDR");
+  expect(read.filter((name) => !Object.hasOwn(ENVIRONMENT, name))).toEqual([]);
+});
