@@ -48,7 +48,7 @@ step(
 );
 
 step(
-  "web page",
+  "web UI",
   ["package-lock.json", "packages/ui/build.js", ...[".html", ".svg", ".css", ".ts", ".tsx"].flatMap(pageFiles)],
   () => {
     run(join(root, NODE), [join(root, "packages/ui/build.js")]);
@@ -83,7 +83,7 @@ function installDependencies() {
     env: { ...process.env, npm_config_ignore_scripts: String(substitute !== undefined) },
   });
   if (substitute === undefined) return;
-  say(`the pinned Node needs glibc and libatomic, so this checkout uses ${substitute}`);
+  say(`the pinned Node version cannot run without glibc and libatomic, so this checkout uses ${substitute}`);
   for (const link of [join(root, NODE), join(binaries, "node")]) {
     mkdirSync(dirname(link), { recursive: true });
     rmSync(link, { force: true });
@@ -115,7 +115,7 @@ function fetchNewestNats() {
   const target = join(binaries, "nats-server");
   const tried = join(stamps, "nats-server");
   if (existsSync(target) || existsSync(tried) || !has("apt-get") || !has("dpkg-deb")) return;
-  say("newest nats-server (package of Debian's testing suite) …");
+  say("downloading nats-server from Debian's testing suite …");
   writeFileSync(tried, "");
   const folder = mkdtempSync(join(tmpdir(), "steppe-setup-"));
   try {
@@ -126,7 +126,9 @@ function fetchNewestNats() {
     renameSync(`${target}.new`, target);
     say(version);
   } catch (error) {
-    say(`could not download it, so clusters will look for another nats-server: ${error.message}`);
+    say(
+      `could not download nats-server, so clusters will use an installed one or download their own: ${error.message}`,
+    );
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
