@@ -9,7 +9,7 @@ export const SYNTAX: string = `- Write a flag as \`-name value\` or \`-name=valu
   disables it. A flag listed as \`-name=false\` is enabled by default.
 - Flags may come before or after the arguments, except in \`alloc exec\` and \`var lock\`, where they must come first.
 - A duration is a number with a unit, such as \`500ms\`, \`30s\` or \`1h30m\`.
-- \`JOB\`, \`ALLOC\`, \`NODE\`, \`DEPLOYMENT\` and \`EVALUATION\` are IDs. A unique prefix is enough.
+- The arguments \`JOB\`, \`ALLOC\`, \`NODE\`, \`DEPLOYMENT\` and \`EVALUATION\` are IDs. A unique prefix is enough.
 
 These commands also have a short form:`;
 

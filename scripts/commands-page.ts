@@ -32,7 +32,7 @@ export async function commandsPage(): Promise<string> {
       Object.entries(SHORT_FORMS).map(([form, name]) => [code(form), link(name)[0]]),
     ),
     "## Environment variables",
-    "A flag takes precedence over its environment variable.",
+    "A flag's value takes precedence over its environment variable.",
     table(
       ["variable", "meaning"],
       Object.entries(ENVIRONMENT).map(([name, meaning]) => [code(name), meaning]),
@@ -107,11 +107,22 @@ function prose(text: string): string {
   return wrap(inline(text), 120).join("\n");
 }
 
-/** Commands in quotes, flags, and words with characters that Markdown would interpret become code. */
+/** What becomes code in a description. Markdown would interpret the characters of the last kind. */
+const LITERAL = new RegExp(
+  [
+    /`[^`]+`/,
+    /"(?<command>steppe [^"]+)"/,
+    /(?<=^|[ (])(?:-[a-z][\w=-]*(?: '[^']+')?|'[^']+'(?!\w))/, // a flag, or a shell word in quotes
+    /(?<=^|[ (])(?:acl|server|consul|vault)\.[a-z]+(?=\.?(?: |$))/, // an option without an underscore
+    /(?<=^|[ (])[^\s(]*[*_<\\$~][^\s,;)]*?(?=[.:]?(?:[\s,;)]|$))/,
+  ]
+    .map(({ source }) => source)
+    .join("|"),
+  "gi",
+);
+
 function inline(text: string): string {
-  const literal =
-    /`[^`]+`|"(steppe [^"]+)"|(?<=^|[ (])(?:-[a-z][\w=-]*|[^\s(]*[*_<\\$~][^\s,;)]*?(?=[.:]?(?:[\s,;)]|$)))/gi;
-  return oneLine(text).replace(literal, (all, command?: string) => (all.startsWith("`") ? all : code(command ?? all)));
+  return oneLine(text).replace(LITERAL, (all, command?: string) => (all.startsWith("`") ? all : code(command ?? all)));
 }
 
 function dedent(text: string): string {

@@ -93,15 +93,17 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
     await degraded;
     await untilView("job/moving/regions", (it) => it.Regions[0].Healthy === 4);
     expect(await steppe("status")).toMatch(/web .*degraded: 2\/4 running \(eu unreachable\)/);
-    expect(await steppe("status web")).toMatch(/eu: shown from a copy, \w+ old, with 2 running then/);
+    expect(await steppe("status web")).toMatch(/eu: shown from a read replica, \w+ old, with 2 running at that time/);
     expect(await steppe("status moving")).toMatch(/healthy: 4\/4.*us: took over 2 for eu \(unreachable/s);
-    expect(await steppe("status -region *")).toMatch(/eu +local .*unreachable \(copy/);
+    expect(await steppe("status -region *")).toMatch(/eu +local .*unreachable \(read replica/);
     expect(await steppe("status -region * local")).toMatch(/ID += local/);
-    expect(await steppe("node status -region eu -stale")).toMatch(/Region eu is read from a copy, \w+ old/);
+    expect(await steppe("node status -region eu -stale")).toMatch(/Region eu is served from a read replica, \w+ old/);
   });
 
   test("writes for it are reported as queued or undelivered, and arrive after the cut", async () => {
-    expect(await steppe("job run -region eu -queue 10m -json", fileOf(service("late")))).toMatch(/^Queued, not done/);
+    expect(await steppe("job run -region eu -queue 10m -json", fileOf(service("late")))).toMatch(
+      /^Write queued, not applied yet/,
+    );
     expect((await steppe("job stop -region eu -queue 10m local system")).match(/Queued Write ID/g)).toHaveLength(2);
     expect(await steppe("job stop -queue 25h web")).toContain("up to 24h");
     expect(await steppe("status system")).toMatch(/eu: queued write .*jobs.deregister/);

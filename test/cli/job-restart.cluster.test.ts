@@ -52,7 +52,9 @@ test("a replacement that finds no node ends the restart, even with -yes", async 
   const [{ NodeID }] = await runService("no-room");
   await call("PUT", `${agent.http}/v1/node/${NodeID}/eligibility`, { Eligibility: "ineligible" });
   const { code, output } = await restart("-reschedule", "no-room");
-  expect(output).toMatch(/nothing replaces allocation.*failed to place.*2 of 3 are as they were/s);
+  expect(output).toMatch(
+    /no replacement was placed for allocation.*failed to place.*2 of 3 allocations were not restarted/s,
+  );
   expect(code).toBe(1);
   await untilRunning("no-room", 2);
 });

@@ -101,7 +101,7 @@ describe("three regions with access control", { tags: ["slow"], timeout: 120_000
     const output = await steppe("region drain eu", operator);
     expect(output).toContain('Region "eu" is drained');
     expect(output).not.toMatch(/web|local|left: 0/);
-    expect(await steppe("region drain eu")).toContain('These jobs have no failover, and stay: "local"');
+    expect(await steppe("region drain eu")).toContain('These jobs have no failover and stay in the region: "local"');
     expect(await steppe("region status eu")).toMatch(/web +default +0 +ap, us/);
   });
 

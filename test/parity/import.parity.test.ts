@@ -153,7 +153,7 @@ test("Nomad was only ever read, and only with its own token", () => {
 
 test("a target that is Nomad is refused", async () => {
   const { code, output } = await runImport("-apply", "-address", source.http);
-  expect([code, output]).toEqual([1, expect.stringContaining("is not Steppe")]);
+  expect([code, output]).toEqual([1, expect.stringContaining("is not a Steppe agent")]);
 });
 
 test("a token that may not read is reported", async () => {

@@ -33,6 +33,8 @@ async function main(args: CommandLine): Promise<number> {
 async function listCommands(args: CommandLine): Promise<number> {
   const { groupHelp, longestGroup, overview } = await import("./command-list.ts");
   const words = args.filter((arg) => !HELP_FLAGS.includes(arg));
+  // The help flag stood between the words of a command, as in `job -h run`.
+  if (findCommand(words) !== undefined) return await main(["help", ...words]);
   const group = longestGroup(words);
   const list = `${group.length === 0 ? overview() : groupHelp(group.join(" "))}\n`;
   if (group.length === words.length) {

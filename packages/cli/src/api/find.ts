@@ -114,10 +114,8 @@ export async function findAllocation(
 async function runningOf(api: Api, name: string, group: string | undefined): Promise<AllocListStub> {
   const job = await findJob(api, name);
   const allocations = await api.with({ namespace: job.Namespace }).call("GET /v1/job/{id}/allocations", { id: job.ID });
-  const running = allocations.find(
-    (it) => it.ClientStatus === "running" && (group === undefined || it.TaskGroup === group),
-  );
-  const found = running ?? allocations[0];
+  const ofGroup = allocations.filter((it) => group === undefined || it.TaskGroup === group);
+  const found = ofGroup.find((it) => it.ClientStatus === "running") ?? ofGroup[0];
   if (found === undefined)
     throw new Error(`job "${job.ID}" has no allocations${group === undefined ? "" : ` in task group "${group}"`}`);
   return found;

@@ -3,16 +3,16 @@ import { readText, type Transport } from "@steppe/api-client";
 import type { Command, Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { secondsOf } from "../duration.ts";
-import { flag } from "../flag.ts";
+import { flag, section } from "../flag.ts";
 import { print } from "../output/print.ts";
 import { type Api, apiCommand } from "./connection.ts";
 
-const QUEUE_FLAGS = {
+const QUEUE_FLAGS = section("Queue options", {
   queue: flag.text(
     "DURATION",
     "If the region is unreachable, queue the write for up to this long, such as 10m. Maximum: 24h.",
   ),
-};
+});
 
 /** Thrown in place of a write's result, so that no command goes on as if it were done. */
 class Queued extends Error {}

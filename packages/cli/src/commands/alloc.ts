@@ -152,7 +152,7 @@ async function use(api: Api, { ID, Namespace, ClientStatus }: Allocation): Promi
 /** How much of an output or a file is wanted. */
 const TAIL_FLAGS = {
   tail: flag.switch("Start near the end instead of at the beginning."),
-  n: flag.number("N", "Number of lines to show from the end; implies -tail. Default: 10."),
+  n: flag.number("N", "Number of lines to show from the end; implies -tail. Default: 10 with -tail."),
   c: flag.number("N", "Number of bytes to show from the end; overrides -n."),
 };
 
@@ -166,7 +166,7 @@ function followOptions({ f, tail, n, c }: Flags<typeof TAIL_FLAGS> & { readonly 
 /** Which allocation is meant. */
 const ANY_FLAGS = {
   job: flag.switch("Treat the argument as a job ID, and use one of the job's allocations, preferably a running one."),
-  group: flag.text("NAME", "With -job, choose a running allocation of this task group."),
+  group: flag.text("NAME", "With -job, choose an allocation of this task group."),
   verbose: flag.switch("Accepted for compatibility with Nomad; has no effect."),
 };
 

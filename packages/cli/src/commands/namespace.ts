@@ -6,7 +6,7 @@ import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
-import { readInput } from "../read-input.ts";
+import { parseJson, readInput } from "../read-input.ts";
 
 export const list = apiCommand({
   usage: "namespace list [options]",
@@ -52,7 +52,7 @@ export const apply = queueableCommand({
 async function readFile(file: string, isJson: boolean): Promise<{ readonly Name?: unknown }> {
   const text = await readInput(file);
   const { parseNamespace } = await import("@steppe/job-files");
-  return isJson ? JSON.parse(text) : parseNamespace(text, file);
+  return isJson ? parseJson(text, file) : parseNamespace(text, file);
 }
 
 async function find(api: Api, name: string): Promise<Namespace | undefined> {

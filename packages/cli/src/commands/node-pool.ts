@@ -8,7 +8,7 @@ import { jobTable } from "../output/jobs.ts";
 import { nodeTable } from "../output/nodes.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { formatSpan } from "../output/time.ts";
-import { readInput } from "../read-input.ts";
+import { parseJson, readInput } from "../read-input.ts";
 import { PAGE_FLAGS, pageQuery } from "../shared-flags.ts";
 
 export const apply = queueableCommand({
@@ -25,7 +25,7 @@ export const apply = queueableCommand({
     if (file === undefined) throw new UsageError("FILE is required");
     const text = await readInput(file);
     const { parseNodePool } = await import("@steppe/job-files");
-    const pool: { Name?: unknown } = flags.json ? JSON.parse(text) : parseNodePool(text, file);
+    const pool: { Name?: unknown } = flags.json ? parseJson<object>(text, file) : parseNodePool(text, file);
     await api.call("PUT /v1/node/pools", { body: pool });
     print(`Successfully applied node pool "${pool.Name}"!`);
     return 0;

@@ -5,6 +5,7 @@ import { decodeUtf8, readJob } from "@steppe/job-files";
 import type { Job, JobSubmission } from "@steppe/proto";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
+import { parseJson } from "../read-input.ts";
 import { fileFunctions } from "./file-functions.ts";
 
 export const JOB_FILE_FLAGS = section("Job file options", {
@@ -13,7 +14,7 @@ export const JOB_FILE_FLAGS = section("Job file options", {
     "Set an HCL variable of the job file; repeatable. The environment variable NOMAD_VAR_name sets one too.",
   ),
   "var-file": flag.texts("PATH", "Read HCL variables from this file; repeatable."),
-  json: flag.switch('Parse the job file as JSON, in the format that "job inspect" prints.'),
+  json: flag.switch('Parse the job file as JSON, in the format that "steppe job inspect" prints.'),
   "hcl2-strict": flag.negatable("Ignore values given for variables that the job file does not declare."),
   "consul-namespace": flag.text("NAME", "Consul namespace to store in the job."),
   "vault-namespace": flag.text("NAME", "Vault namespace to store in the job."),
@@ -36,7 +37,7 @@ export async function readJobFile(path: string | undefined, flags: Flags<typeof 
 async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
   const Source = await sourceOf(path);
   if (flags.json) {
-    const given = jsonOf(Source, path) as { Job?: Job } & Job;
+    const given = parseJson<{ Job?: Job } & Job>(Source, path);
     return { Job: given.Job ?? given, Submission: { Source, Format: "json" } };
   }
   const texts = new Map(flags.var.map((text) => assignmentOf("var", text)));
@@ -52,16 +53,6 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
   const VariableFlags = Object.fromEntries([...environment, ...texts]);
   const Variables = files.map(({ text }) => text).join("\n");
   return { Job, Submission: { Source, Format: "hcl2", VariableFlags, Variables } };
-}
-
-function jsonOf(text: string, path: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (cause) {
-    throw new Error(`${path === "-" ? "standard input" : path} is not valid JSON: ${(cause as Error).message}`, {
-      cause,
-    });
-  }
 }
 
 /** Without a folder of its own. */

@@ -4,7 +4,7 @@ import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../../output/print.ts";
-import { readInput } from "../../read-input.ts";
+import { parseJson, readInput } from "../../read-input.ts";
 
 const FLAGS = {
   type: flag.text("TYPE", "Type of the auth method: JWT or OIDC."),
@@ -77,7 +77,7 @@ async function fieldsOf(flags: Flags<typeof FLAGS>): Promise<object> {
     TokenLocality: flags["token-locality"],
     TokenNameFormat: flags["token-name-format"],
     Default: flags.default ?? false,
-    Config: flags.config === undefined ? undefined : JSON.parse(await configText(flags.config)),
+    Config: flags.config === undefined ? undefined : parseJson(await configText(flags.config), "-config"),
   };
 }
 

@@ -126,8 +126,8 @@ const RESTART_FLAGS = {
   "no-shutdown-delay": flag.switch("With -reschedule, ignore the shutdown_delay of task groups and tasks."),
   "on-error": flag.text(
     "ask|fail",
-    `After a failed restart, prompt whether to continue, or fail. Without a terminal or -yes, "ask" also fails.
-    Default: ask.`,
+    `What to do after a failed restart: "ask" whether to continue, or "fail". Without a terminal, "ask" stops
+    unless -yes is set. Default: ask.`,
   ),
   yes: flag.switch("Answer yes to all prompts."),
   verbose: flag.switch("Show full IDs."),

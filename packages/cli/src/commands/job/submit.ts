@@ -27,7 +27,7 @@ export const run = queueableCommand({
     ...JOB_FILE_FLAGS,
     "check-index": flag.number(
       "N",
-      `Register only if the job's modify index is N, as printed by "job plan". 0 requires that the job does not exist.`,
+      `Register only if the job's modify index is N, as printed by "steppe job plan". 0 requires that the job does not exist.`,
     ),
     output: flag.switch("Print the job as JSON without registering it."),
     "preserve-counts": flag.switch("Keep the current counts of the job's task groups."),

@@ -51,7 +51,7 @@ export const history = apiCommand({
 
 export const inspect = apiCommand({
   usage: "job inspect [options] JOB",
-  description: `Prints a job as JSON, in the format that "job run -json" reads. With -json or -t and no JOB, lists all
+  description: `Prints a job as JSON, in the format that "steppe job run -json" reads. With -json or -t and no JOB, lists all
   jobs.`,
   flags: {
     version: flag.number("N", "Version to print. Default: the latest version."),
@@ -128,7 +128,7 @@ export const promote = queueableCommand({
 
 export const tag = queueableCommand({
   usage: "job tag apply -name NAME [options] JOB",
-  description: `Tags a version of a job. A tagged version is never garbage collected, and "job revert" accepts its
+  description: `Tags a version of a job. A tagged version is never garbage collected, and you can revert to it by its
   tag.`,
   flags: {
     name: flag.text("NAME", "Name of the tag. Required."),

@@ -32,8 +32,8 @@ export const getScheduler = apiCommand({
 
 export const setScheduler = apiCommand({
   usage: "operator scheduler set-config [options]",
-  description: `Updates a region's scheduler configuration. Settings that are not specified keep their values. To
-  disable a setting, add =false to its flag.`,
+  description: `Updates a region's scheduler configuration. Settings that are not specified keep their values. Disable
+  a setting with false, as in -pause-eval-broker=false.`,
   flags: {
     "check-index": flag.number("N", "Update only if the configuration's modify index is N."),
     "scheduler-algorithm": flag.text("binpack|spread", "Algorithm that ranks nodes for placement."),
