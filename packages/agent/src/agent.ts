@@ -24,6 +24,7 @@ import {
   createServerClient,
   type GrpcListener,
   type Implementations,
+  LISTEN_BACKLOG,
   listenForGrpc,
   serveGrpc,
   type TlsIdentity,
@@ -229,12 +230,12 @@ interface Starting {
 /** Resolves with the address of the HTTP API. What was started before a failure is in `running`. */
 async function startParts({ running, app, taskApi, onFatal }: Starting): Promise<string> {
   const { config } = running;
-  await app.listen({ host: config.addresses.http, port: config.ports.http });
+  await app.listen({ host: config.addresses.http, port: config.ports.http, backlog: LISTEN_BACKLOG });
   running.httpPort = (app.server.address() as AddressInfo).port;
   for (const host of config.moreHttpAddresses) {
     const listener = createServer({ noDelay: true }, (socket) => app.server.emit("connection", socket));
     running.moreListeners.push(listener);
-    await once(listener.listen(running.httpPort, host), "listening");
+    await once(listener.listen(running.httpPort, host, LISTEN_BACKLOG), "listening");
   }
   running.logger.info({ host: config.addresses.http, port: running.httpPort, tls: config.tls?.http }, "HTTP listens");
   const port = config.advertise.http.port || running.httpPort;

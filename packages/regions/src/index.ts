@@ -19,7 +19,7 @@ export {
   type Implementations,
   serveGrpc,
 } from "./forward-server.ts";
-export { type GrpcListener, listenForGrpc } from "./listener.ts";
+export { type GrpcListener, LISTEN_BACKLOG, listenForGrpc } from "./listener.ts";
 export {
   createMemberGossip,
   // The name it was released under.

@@ -8,6 +8,12 @@ import type { Logger } from "@steppe/model";
 import { type CertificateName, certificateNames } from "./certificate-names.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
+/**
+ * Thousands of clients or nodes may connect at once, as after a restart. Beyond Node's default of 511 the kernel drops
+ * their handshakes, and they wait seconds or are reset. It lowers this to its own limit (`net.core.somaxconn`).
+ */
+export const LISTEN_BACKLOG = 65_535;
+
 export interface GrpcListener {
   readonly port: number;
   /** Gives connections to `take` from now on. Before that, and after `undefined`, callers are sent away at once. */
@@ -86,7 +92,7 @@ function createSecureServer(
 function listening(server: Server, host: string, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);
-    server.listen({ host, port }, () => {
+    server.listen({ host, port, backlog: LISTEN_BACKLOG }, () => {
       server.off("error", reject);
       resolve();
     });
