@@ -114,5 +114,5 @@ export { metaProblems } from "./validate/environment.ts";
 export { idProblems, limitProblems, validateJob, validating } from "./validate/job.ts";
 export { DEFAULT_LIMITS, type ValidationLimits } from "./validate/limits.ts";
 export { jobWarnings } from "./validate/warnings.ts";
-export { type Constraints, parseConstraints, satisfies, type VersionKind } from "./version.ts";
+export { type Constraints, isAtLeast, parseConstraints, satisfies, type VersionKind } from "./version.ts";
 export { pause, timer, within } from "./waiting.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { compileRegexp } from "./regexp.ts";
-import { parseConstraints, satisfies, type VersionKind } from "./version.ts";
+import { isAtLeast, parseConstraints, satisfies, type VersionKind } from "./version.ts";
 
 function holds(kind: VersionKind, constraint: string, version: string): boolean {
   const parsed = parseConstraints(constraint, kind);
@@ -135,4 +135,15 @@ describe("regexp", () => {
     expect(compileRegexp("[")).toEqual({ error: "error parsing regexp: missing closing ]: `[`" });
     expect(compileRegexp("(?=a)")).toHaveProperty("error");
   });
+});
+
+it.each([
+  ["2.10.23", "2.10.23", true],
+  ["2.10.9", "2.10.23", false],
+  ["2.9.10", "2.10", false],
+  ["3.0.0", "2.12", true],
+  ["2.12.0-RC.1", "2.12", true],
+  ["", "2.12", false],
+])("version %j is at least %s: %s", (version, least, expected) => {
+  expect(isAtLeast(version, least)).toBe(expected);
 });

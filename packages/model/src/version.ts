@@ -60,6 +60,12 @@ export function satisfies(constraints: Constraints, versionText: string): boolea
   );
 }
 
+/** Whether the version of a program is `least` or later. False when either text is no version. */
+export function isAtLeast(versionText: string, least: string): boolean {
+  const [version, bound] = [parseVersion(versionText, "version"), parseVersion(least, "version")];
+  return version !== undefined && bound !== undefined && compareNumbers(version.numbers, bound.numbers) >= 0;
+}
+
 function parseVersion(text: string, kind: VersionKind): Version | undefined {
   const match = VERSION[kind].exec(text);
   if (match === null) return undefined;

@@ -1,6 +1,6 @@
 import { type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
-import type { Clock, Logger } from "@steppe/model";
+import { type Clock, isAtLeast, type Logger } from "@steppe/model";
 import { type LogIdentity, markOf, type RecordMark } from "../identity.ts";
 import {
   AppendError,
@@ -222,7 +222,8 @@ class JetStreamLog implements RegionLog {
     const askedMs = clock.monotonicMs();
     const state = await this.#watch.state(this.#timeoutMs, signal);
     if (!leader.knowsEnd(state)) return undefined;
-    if (refusesCheaply(connection.info?.version ?? "")) leader.believe(state, askedMs);
+    // Older servers cannot be asked by `lastSequence`.
+    if (isAtLeast(connection.info?.version ?? "", "2.12")) leader.believe(state, askedMs);
     return state.lastSeq;
   }
 
@@ -313,12 +314,6 @@ class JetStreamLog implements RegionLog {
     this.#saw(index);
     return index;
   }
-}
-
-/** See `lastSequence`. */
-function refusesCheaply(version: string): boolean {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  return major > 2 || (major === 2 && minor >= 12);
 }
 
 function appendError(error: unknown): AppendError {

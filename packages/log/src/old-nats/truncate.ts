@@ -6,6 +6,7 @@
  * pull request 4357). So records are deleted one by one there, about 6,000 a second: a replay does what was done the
  * first time.
  */
+import { isAtLeast } from "@steppe/model";
 import { ERR, JetStreamRefusal, parse } from "../jetstream/jetstream-api.ts";
 import type { NatsRequests } from "../jetstream/nats-requests.ts";
 
@@ -20,8 +21,7 @@ export interface DeleteContext {
 
 /** Whether a stream with that many replicas may be purged on a server of this version. */
 export function mayPurge(replicas: number, serverVersion: string): boolean {
-  const [major = 0, minor = 0] = serverVersion.split(".").map(Number);
-  return replicas === 1 || major > 2 || (major === 2 && minor >= 10);
+  return replicas === 1 || isAtLeast(serverVersion, "2.10");
 }
 
 /** Deletes the records of sequences `from` to `to`, both included, the oldest first. */
