@@ -23,7 +23,7 @@ const inEffect = () => stage.cluster.faults.map(({ operation }) => formatOperati
 const notice = () => page.getByText("Faults can still be undone here.");
 
 test("the form offers what this cluster can do, each with its parameters", async () => {
-  await page.getByText("No fault is in effect.").waitFor();
+  await page.getByText("No active faults.").waitFor();
   const offered = await field("Operation").locator("option").allTextContents();
   expect(offered).toEqual(stage.cluster.operations);
   expect(offered).not.toContain("fill-disk");
@@ -48,7 +48,7 @@ test("wipe asks first, asks again for another target, and shows the cluster's re
   page.on("request", (it) => it.method() === "POST" && posted.push(it.postDataJSON()));
   await field("Operation").selectOption("wipe");
   await click("Apply");
-  await form().getByText("Really wipe us?").waitFor();
+  await form().getByText('Run "wipe us"?').waitFor();
   await field("target").selectOption("eu");
   await click("Apply");
   await page.getByRole("button", { name: "No", exact: true }).focus();
@@ -69,7 +69,7 @@ test("one fault is undone alone, although it breaks the page's own API", async (
   await field("target").selectOption("us");
   await field("path").fill("/v1/");
   await click("Apply");
-  await notice().getByRole("link", { name: "Open it on eu/server-1" }).waitFor();
+  await notice().getByRole("link", { name: "Open the UI on eu/server-1" }).waitFor();
   await click("Undo api-reset us -path /v1/");
   await notice().waitFor({ state: "detached" });
   expect(inEffect()).toEqual(["slow us eu -latency 1ms"]);
@@ -85,13 +85,13 @@ test.for([
     await stage.cluster.apply(`${kind} us`);
     const part = page.getByRole("listitem").filter({ hasText: `us/server-1 ${state}` });
     await part.getByRole("button", { name: `${remedy} us/server-1` }).waitFor();
-    await page.getByRole("region", { name: "Region us" }).getByText("cannot be reached").waitFor();
+    await page.getByRole("region", { name: "Region us" }).getByText("unreachable", { exact: true }).waitFor();
     await page.getByRole("link", { name: "Jobs", exact: true }).click();
     await page.getByRole("link", { name: "Regions", exact: true }).click();
     await click(`Undo ${kind} us`);
     await notice().waitFor({ state: "detached" });
     await page.getByText("Waiting for the report").waitFor({ state: "detached" });
-    await page.getByRole("region", { name: "Region us" }).getByText("in reach").waitFor();
+    await page.getByRole("region", { name: "Region us" }).getByText("reachable", { exact: true }).waitFor();
     expect(inEffect()).not.toContain(`${kind} us`);
   },
 );

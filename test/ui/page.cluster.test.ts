@@ -22,7 +22,7 @@ test("the demo by clicking: a job from us into eu, a server killed, and another 
   const page = await stage.open("us");
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await run(page, "hello");
-  await card(page, "Groups").getByText("3/3").waitFor();
+  await card(page, "Task groups").getByText("3/3").waitFor();
   expect((await stage.cluster.region("us").request("GET", "/v1/job/hello")).status).toBe(404);
 
   await page.getByRole("link", { name: "Regions" }).click();
@@ -32,12 +32,12 @@ test("the demo by clicking: a job from us into eu, a server killed, and another 
   await card(page, "Faults").getByText(`Killed ${killed}.`).waitFor({ timeout: 60_000 });
   await card(page, "Faults").getByText("All 3 running allocations ran on.").waitFor();
   await until("the other server leads", async () => ![undefined, killed].includes(await eu.leader()));
-  const leader = card(page, "Region eu").getByRole("listitem").filter({ hasText: "leads" });
+  const leader = card(page, "Region eu").getByRole("listitem").filter({ hasText: "leader" });
   await leader.filter({ hasNotText: killed?.replace("/", "-") ?? "" }).waitFor();
 
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await run(page, "hello-again");
-  await card(page, "Groups").getByText("3/3").waitFor();
+  await card(page, "Task groups").getByText("3/3").waitFor();
   await page.close();
 });
 
@@ -50,8 +50,8 @@ async function run(page: Page, id: `hello${string}`): Promise<void> {
   for (const _ of 'job "hello') await page.keyboard.press("ArrowRight");
   await page.keyboard.type(id.slice("hello".length));
   await page.getByRole("button", { name: "Plan", exact: true }).click();
-  await page.getByText("All allocations find a place.").waitFor();
-  await page.getByRole("button", { name: "Run it in eu" }).click();
+  await page.getByText("All allocations can be placed.").waitFor();
+  await page.getByRole("button", { name: "Run in eu" }).click();
   await page.getByRole("heading", { name: id, exact: true }).waitFor();
 }
 
@@ -85,21 +85,21 @@ async function copiedFromEu(job: string): Promise<void> {
 test("a region that is cut off, is shown as it was, and comes back when the links are healed", async () => {
   const page = await stage.open("us");
   const eu = card(page, "Region eu");
-  await eu.getByText("in reach").waitFor();
+  await eu.getByText("reachable", { exact: true }).waitFor();
   await copiedFromEu("hello-again");
-  await eu.getByRole("button", { name: "Cut off" }).click();
-  await eu.getByText("cannot be reached").waitFor();
-  await eu.getByText(/Shown as it was/).waitFor();
+  await eu.getByRole("button", { name: "Partition" }).click();
+  await eu.getByText("unreachable", { exact: true }).waitFor();
+  await eu.getByText(/Last known state, from/).waitFor();
   // Jobs, allocations, nodes.
   expect(await eu.getByRole("definition").allTextContents()).toEqual(["2", "6", "1"]);
-  await page.getByRole("img", { name: /eu and us: cut/ }).waitFor();
+  await page.getByRole("img", { name: /eu and us: unreachable/ }).waitFor();
   await card(page, "Faults").getByText("All 6 running allocations ran on.").waitFor({ timeout: 60_000 });
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
-  await page.getByText(/eu cannot be reached, and is shown from a copy of \d/).waitFor();
+  await page.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
   await page.getByRole("row", { name: /^hello eu unknown 0\s?\/3/ }).waitFor();
   await page.getByRole("link", { name: "Regions" }).click();
   await page.getByRole("button", { name: "Heal all links" }).click();
-  await eu.getByText("in reach").waitFor({ timeout: 60_000 });
+  await eu.getByText("reachable", { exact: true }).waitFor({ timeout: 60_000 });
   await page.close();
 });
 
@@ -140,17 +140,17 @@ test("a job is degraded, taken over and failed back, and a page opened after the
     .getByRole("link")
     .click();
   await card(late, "Allocations").getByRole("cell", { name: "unknown" }).waitFor();
-  await late.getByText(/eu cannot be reached, and is shown from a copy of \d/).waitFor();
+  await late.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
   await late.getByRole("link", { name: "Regions" }).click();
   await card(late, "Region eu")
-    .getByText(/Shown as it was \d/)
+    .getByText(/Last known state, from \d/)
     .waitFor();
   await confirm(late, "Fail eu");
-  await card(late, "Region eu").getByText("An operator declared it lost").waitFor();
+  await card(late, "Region eu").getByText("An operator marked it as failed").waitFor();
   await late.close();
 
   await regionRow(page, /^us covering 1 1 0 1/);
-  await page.getByText("us: took over 1 for eu (failed").waitFor();
+  await page.getByText("us: took over 1 allocation for eu (failed").waitFor();
   await health(page, "healthy");
   await stage.cluster.apply("heal");
   await regionRow(page, /^us standby 0 0 0 0/);
@@ -166,7 +166,7 @@ test("a region is drained and undrained, and its job stays healthy", { tags: ["s
   await card(regions, "Region eu").getByText("drained").waitFor();
   await health(page, "eu drained");
   await health(page, "healthy");
-  await card(page, "Groups").getByText("0/0").waitFor();
+  await card(page, "Task groups").getByText("0/0").waitFor();
   await confirm(regions, "Undrain eu");
   await regionRow(page, /^us standby 0 0 0 0/);
   await Promise.all([page.close(), regions.close()]);
@@ -188,13 +188,27 @@ test("Restart all, restarts one allocation at a time", async () => {
   await page.close();
 });
 
+test("deleting a variable that has changed is refused, without showing its values", async () => {
+  const write = (password: string) =>
+    call("PUT", `${stage.cluster.region("us").http}/v1/var/app/db`, { Path: "app/db", Items: { password } });
+  await write("first");
+  const page = await stage.open("us", "#/variables/app/db?region=us");
+  await page.getByLabel("Value 1").waitFor();
+  await write("second");
+  await confirm(page, "Delete");
+  expect(await page.getByRole("alert").textContent()).toBe(
+    "Variable app/db has changed since you opened it. Reload the page and try again.",
+  );
+  await page.close();
+});
+
 async function pagesAndSearches(jobs: number): Promise<void> {
   await stage.cluster.region("eu").request("PUT", "/v1/jobs", { Job: mockTaskJob("needle", { count: 0 }) });
   const { regions } = stage.cluster;
   const each = Math.ceil(jobs / regions.length);
   await Promise.all(regions.map((region) => registerBatchJobs(region, each)));
   const page = await stage.open("us", "#/regions");
-  await card(page, "Region eu").getByText("in reach").waitFor();
+  await card(page, "Region eu").getByText("reachable", { exact: true }).waitFor();
   await showJobs(page);
   expect(await page.getByRole("row").count()).toBe(26);
   await page.getByRole("searchbox").fill("needle");

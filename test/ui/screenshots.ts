@@ -1,161 +1,157 @@
 // Pictures of each page, or of those named: `npm run screenshots -- jobs job`. They are for looking at, not for the tree.
 import { mkdir } from "node:fs/promises";
-import { join } from "node:path";
-import { demoJob, type Region, until } from "@steppe/cluster";
+import { until } from "@steppe/cluster";
 import type { Page } from "playwright-core";
-import { startStage } from "./browser.ts";
+import { type Stage, startStage } from "./browser.ts";
+import { fill, registerShop, startCanary } from "./screenshots/fill.ts";
+import { click, DIRECTORY, shoot } from "./screenshots/shoot.ts";
 
-const only = process.argv.slice(2);
-const FOLDER = join(import.meta.dirname, "../../.cache/screenshots");
+const REGIONS = ["us", "eu", "ap"];
 
-/** A web server that answers, writes what it was asked, and keeps a variable. */
-const WEB = `job "web" {
-  group "web" {
-    count = 3
-    network {
-      port "http" {}
-    }
-    service {
-      name     = "web"
-      port     = "http"
-      provider = "nomad"
-      tags     = ["public"]
-      check {
-        type     = "tcp"
-        interval = "5s"
-        timeout  = "2s"
-      }
-    }
-    task "serve" {
-      driver = "raw_exec"
-      config {
-        command = "${process.execPath}"
-        args    = ["-e", <<SCRIPT
-          require("http").createServer((_, reply) => reply.end("hello")).listen(process.env.NOMAD_PORT_http, process.env.NOMAD_IP_http);
-          setInterval(() => console.log("\\x1b[32mGET\\x1b[0m /health 200 in " + (1 + Math.random() * 9).toFixed(1) + " ms"), 1000);
-        SCRIPT
-        ]
-      }
-      resources {
-        cpu    = 100
-        memory = 64
-      }
-    }
-  }
+interface Allocation {
+  readonly ID: string;
+  readonly NodeID: string;
+  readonly ClientStatus: string;
 }
-`;
 
-const regions = ["us", "eu", "ap"];
-await using stage = await startStage({ regions, servers: 2, clients: 2 });
-await mkdir(FOLDER, { recursive: true });
-const { cluster } = stage;
-for (const region of cluster.regions) await fill(region);
-const [shop] = demoJob("shop").TaskGroups;
-await cluster.region("us").request("PUT", "/v1/jobs", {
-  Job: {
-    ...demoJob("shop"),
-    TaskGroups: [{ ...shop, Count: 0 }],
-    Meta: { steppe_failover_after: "2s" },
-    Multiregion: { Regions: regions.map((Name) => ({ Name, Count: 2 })) },
-  },
-});
-const eu = cluster.region("eu");
-const [allocation] = await until("web runs in eu", async () => {
-  const { body } = await eu.request<{ ID: string; NodeID: string; ClientStatus: string }[]>(
-    "GET",
-    "/v1/job/web/allocations",
-  );
-  const running = body.filter(({ ClientStatus }) => ClientStatus === "running");
-  return running.length === 3 && running;
-});
-const { ID = "", NodeID = "" } = allocation ?? {};
+await mkdir(DIRECTORY, { recursive: true });
+await threeRegions();
+await accessControl();
+process.stdout.write(`${DIRECTORY}\n`);
 
-const page = await stage.open("us");
-await shoot(page, "regions", "#/regions", "in reach");
-await shoot(page, "jobs", "#/jobs", "healthy");
-await page.getByRole("button", { name: "Find" }).click();
-await page.getByRole("dialog").getByRole("searchbox").fill("web");
-await shoot(page, "find", undefined, "jobs in");
-// The first one empties the field.
-for (const _ of [1, 2]) await page.keyboard.press("Escape");
-await shoot(page, "job-launched", "#/jobs/report@default?region=eu", "Launch now");
-await shoot(page, "job", "#/jobs/web@default?region=eu", "Allocations");
-await shoot(page, "job-versions", "#/jobs/web@default/versions?region=eu", "Version 1");
-await shoot(page, "job-definition", "#/jobs/web@default/definition?region=eu", "Variables");
-await shoot(page, "job-logs", "#/jobs/web@default/logs?region=eu", "/health");
-await shoot(page, "run", "#/jobs/run?region=eu", "Plan");
-await page.getByRole("button", { name: "Plan", exact: true }).click();
-await shoot(page, "run-planned", undefined, "What would happen");
-await shoot(page, "allocation", `#/allocations/${ID}?region=eu`, "Started", 7000);
-await shoot(page, "logs", `#/allocations/${ID}/serve/logs?region=eu`, "/health");
-await shoot(page, "files", `#/allocations/${ID}/fs?region=eu`, "alloc/");
-await shoot(page, "clients", "#/clients", "eu-client-1");
-await shoot(page, "client", `#/clients/${NodeID}?region=eu`, "Attributes", 5000);
-await shoot(page, "topology", "#/topology?region=eu", "reserved");
-await shoot(page, "evaluations", "#/evaluations", "wait for a place");
-await shoot(page, "services", "#/services", "public");
-await shoot(page, "variables", "#/variables", "nomad/jobs/web");
-await shoot(page, "variable", "#/variables/nomad/jobs/web?region=eu", "Save");
-const terminal = await stage.open("us", `terminal.html#region=eu&allocation=${ID}&task=serve`);
-await terminal.getByRole("textbox").waitFor();
-await terminal.waitForTimeout(1000);
-await terminal.keyboard.type("ls -l; echo $NOMAD_REGION\n");
-await shoot(terminal, "terminal", undefined, "", 1000);
-
-await shoot(page, "regions-before", "#/regions", "in reach");
-await page.getByRole("region", { name: "Region ap" }).getByRole("button", { name: "Cut off" }).click();
-await page.getByText("running allocations ran on").waitFor({ timeout: 60_000 });
-await shoot(page, "regions-cut", undefined, "cannot be reached", 1500);
-// For the README.
-await page.setViewportSize({ width: 1160, height: 800 });
-await shoot(page, "readme", undefined, "cannot be reached");
-await shoot(page, "job-failover", "#/jobs/shop@default?region=us", "took over");
-for (const name of ["jobs", "clients", "topology", "evaluations", "services", "variables"]) {
-  await shoot(page, `${name}-cut`, `#/${name}?region=ap`, "shown from a copy");
-}
-for (const [name, options] of [
-  ["dark", { colorScheme: "dark" }],
-  ["phone", { viewport: { width: 390, height: 844 } }],
-] as const) {
-  const other = await stage.open("us", "#/regions", options);
-  await shoot(other, `regions-${name}`, undefined, "cannot be reached", 2000);
-  await shoot(other, `job-${name}`, "#/jobs/web@default?region=eu", "Allocations");
-}
-process.stdout.write(`${FOLDER}\n`);
-for (const complaint of stage.complaints) process.stderr.write(`${complaint}\n`);
-
-async function fill(region: Region): Promise<void> {
-  for (const count of [2, 3]) {
-    const { body: Job } = await region.request<object>("PUT", "/v1/jobs/parse", {
-      JobHCL: WEB.replace("count = 3", `count = ${count}`),
-    });
-    await region.request("PUT", "/v1/jobs", { Job, Submission: { Source: WEB, Format: "hcl2" } });
-  }
-  for (const id of ["hello", "mailer", "reports"]) {
-    await region.request("PUT", `/v1/job/${id}`, { Job: demoJob(id) });
-  }
-  const [group] = demoJob("report").TaskGroups;
-  const report = { ID: "report", Type: "batch", Datacenters: ["dc1"], TaskGroups: [{ ...group, Count: 1 }] };
-  const ParameterizedJob = { MetaRequired: ["month"], MetaOptional: ["format"] };
-  await region.request("PUT", "/v1/job/report", { Job: { ...report, ParameterizedJob } });
-  await region.request("PUT", "/v1/job/report/dispatch", { Meta: { month: "May" } });
-  const large = demoJob("large");
-  for (const { Tasks } of large.TaskGroups) for (const { Resources } of Tasks) Resources.MemoryMB = 4_000_000;
-  await region.request("PUT", "/v1/job/large", { Job: large });
-  await region.request("PUT", "/v1/var/nomad/jobs/web", {
-    Path: "nomad/jobs/web",
-    Items: { user: "web", password: "x" },
+async function threeRegions(): Promise<void> {
+  await using stage = await startStage({ regions: REGIONS, servers: 2, clients: 2 });
+  const { cluster } = stage;
+  for (const region of cluster.regions) await fill(region);
+  await registerShop(cluster.region("us"), REGIONS);
+  const eu = cluster.region("eu");
+  const allocation = await until("web runs in eu", async () => {
+    const { body } = await eu.request<Allocation[]>("GET", "/v1/job/web/allocations");
+    const running = body.filter(({ ClientStatus }) => ClientStatus === "running");
+    return running.length === 3 && running[0];
   });
+  await startCanary(eu);
+  const page = await stage.open("us");
+  page.setDefaultTimeout(90_000);
+  await shoot(page, "regions", "#/regions", "ready nodes");
+  await jobs(page);
+  await allocations(stage, page, allocation.ID);
+  await lists(page, allocation.NodeID);
+  await partition(stage, page);
+  await otherFaults(stage, page);
+  for (const complaint of stage.complaints) process.stderr.write(`${complaint}\n`);
 }
 
-/** Once that text is there, and what is drawn has settled. */
-async function shoot(on: Page, name: string, hash: string | undefined, text: string, settleMs = 700): Promise<void> {
-  if (hash !== undefined) await on.goto(`${new URL(on.url()).origin}/ui/${hash}`);
-  if (only.length > 0 && !only.includes(name)) return;
-  if (text !== "") {
-    const found = on.getByText(text).first().waitFor({ timeout: 15_000 });
-    await found.catch(() => process.stderr.write(`${name}: no ${JSON.stringify(text)}\n`));
+async function jobs(page: Page): Promise<void> {
+  await shoot(page, "jobs", "#/jobs", "healthy");
+  await click(page, "Search");
+  await page.getByRole("dialog").getByRole("searchbox").fill("web");
+  await shoot(page, "search", undefined, "job in");
+  await page.getByRole("dialog").getByRole("searchbox").fill("zebra");
+  await shoot(page, "search-empty", undefined, "No results");
+  // The first one empties the field.
+  for (const _ of [1, 2]) await page.keyboard.press("Escape");
+  await shoot(page, "job-parameterized", "#/jobs/report@default?region=eu", "Dispatch");
+  await shoot(page, "job-periodic", "#/jobs/nightly@default?region=eu", "Launch now");
+  await shoot(page, "job-blocked", "#/jobs/large@default?region=eu", "could not be placed");
+  await shoot(page, "job-canary", "#/jobs/hello@default?region=eu", "Promote canaries");
+  await shoot(page, "job-not-found", "#/jobs/zebra@default?region=eu", "not found");
+  await shoot(page, "job-stopped", "#/jobs/mailer@default?region=eu", "Purge");
+  await click(page, "Purge");
+  await shoot(page, "job-purge", undefined, "cannot be undone");
+  await shoot(page, "job", "#/jobs/web@default?region=eu", "Allocations");
+  await shoot(page, "job-versions", "#/jobs/web@default/versions?region=eu", "Version 1");
+  await shoot(page, "job-definition", "#/jobs/web@default/definition?region=eu", "count");
+  await shoot(page, "job-logs", "#/jobs/web@default/logs?region=eu", "/health");
+  await shoot(page, "run", "#/jobs/run?region=eu", "Plan");
+  await click(page, "Plan");
+  await shoot(page, "run-planned", undefined, "Plan for");
+  await page.locator(".cm-content").click();
+  await page.keyboard.type("?");
+  await page.locator("summary").click();
+  await click(page, "Plan");
+  await shoot(page, "run-invalid", undefined, "", 1500);
+}
+
+async function allocations(stage: Stage, page: Page, id: string): Promise<void> {
+  await shoot(page, "allocation", `#/allocations/${id}?region=eu`, "Started", 7000);
+  await shoot(page, "logs", `#/allocations/${id}/serve/logs?region=eu`, "/health");
+  await shoot(page, "files", `#/allocations/${id}/fs?region=eu`, "alloc/");
+  await shoot(page, "file", `#/allocations/${id}/fs/alloc/logs/serve.stdout.0?region=eu`, "/health");
+  const terminal = await stage.open("us", `terminal.html#region=eu&allocation=${id}&task=serve`);
+  await terminal.locator(".xterm-rows").getByText(/[#$]/).waitFor();
+  await terminal.keyboard.type("ls -l; echo $NOMAD_REGION; exit\n");
+  await shoot(terminal, "terminal", undefined, "exited with code");
+  await terminal.close();
+}
+
+async function lists(page: Page, node: string): Promise<void> {
+  await shoot(page, "nodes", "#/clients", "eu-client-1");
+  await shoot(page, "node", `#/clients/${node}?region=eu`, "Attributes", 5000);
+  await click(page, "Drain");
+  await shoot(page, "node-drain", undefined, "migrate its allocations");
+  await page.locator("summary").click();
+  await shoot(page, "node-attributes", undefined, "cpu.arch");
+  await shoot(page, "topology", "#/topology?region=eu", "memory allocated");
+  await shoot(page, "evaluations", "#/evaluations?search=large", "could not be placed");
+  await shoot(page, "services", "#/services", "public");
+  await shoot(page, "service", "#/services/web", "public");
+  await shoot(page, "variables", "#/variables", "nomad/jobs/web");
+  await shoot(page, "variable", "#/variables/nomad/jobs/web?region=eu", "Save");
+  await shoot(page, "variable-new", "#/variables?new=yes&region=eu", "Path, such as");
+  await shoot(page, "not-found", "#/zebra", "Page not found");
+}
+
+async function partition(stage: Stage, page: Page): Promise<void> {
+  await shoot(page, "regions-before", "#/regions", "ready nodes");
+  await page.getByRole("region", { name: "Region ap" }).getByRole("button", { name: "Partition" }).click();
+  await page.locator(".timeline > li").waitFor();
+  await shoot(page, "regions-cut", undefined, "Last known state", 1500);
+  // For the README.
+  await page.setViewportSize({ width: 1160, height: 800 });
+  await shoot(page, "readme", undefined, "Last known state");
+  await shoot(page, "job-failover", "#/jobs/shop@default?region=us", "took over");
+  await shoot(page, "job-cut", "#/jobs/web@default?region=ap", "from its read replica");
+  for (const name of ["jobs", "clients", "topology", "evaluations", "services", "variables"]) {
+    await shoot(page, `${name}-cut`, `#/${name}?region=ap`, "from its read replica");
   }
-  await on.waitForTimeout(settleMs);
-  await on.screenshot({ path: join(FOLDER, `${name}.png`), fullPage: true });
+  for (const [name, options] of [
+    ["dark", { colorScheme: "dark" }],
+    ["phone", { viewport: { width: 390, height: 844 } }],
+  ] as const) {
+    const other = await stage.open("us", "#/regions", options);
+    await shoot(other, `regions-${name}`, undefined, "Last known state", 2000);
+    await shoot(other, `job-${name}`, "#/jobs/web@default?region=eu", "Allocations");
+    await other.close();
+  }
+}
+
+async function otherFaults({ cluster }: Stage, page: Page): Promise<void> {
+  const operation = page.getByLabel("Operation", { exact: true });
+  await page.getByRole("link", { name: "Regions", exact: true }).click();
+  await cluster.apply("slow us eu -latency 80ms");
+  await click(page, "Fail ap");
+  await click(page, "Drain eu");
+  await operation.selectOption("wipe");
+  await click(page, "Apply");
+  await shoot(page, "regions-confirmations", undefined, "cannot be undone", 2500);
+  await page.getByRole("region", { name: "Region eu" }).getByRole("button", { name: "Yes" }).click();
+  await page.getByRole("region", { name: "Region ap" }).getByRole("button", { name: "Yes" }).click();
+  await operation.selectOption("slow");
+  await shoot(page, "regions-drained", undefined, "Undrain eu", 2500);
+  await cluster.apply("crash us");
+  await shoot(page, "regions-agent-down", undefined, "Open the UI on", 3000);
+}
+
+async function accessControl(): Promise<void> {
+  const config = () => ({ acl: { enabled: true }, ui: { label: { text: "staging" } } });
+  await using stage = await startStage({ regions: ["us"], natsNodes: 0, clients: 0, config });
+  const { body } = await stage.cluster.region("us").request<{ SecretID: string }>("PUT", "/v1/acl/bootstrap");
+  const page = await stage.open("us", "#/clients");
+  await shoot(page, "token", undefined, "ACL token required");
+  await page.getByLabel("Secret ID").fill(body.SecretID);
+  await click(page, "Use token");
+  for (const name of ["regions", "jobs", "clients", "topology", "evaluations", "services", "variables"]) {
+    await shoot(page, `${name}-empty`, `#/${name}`, "", 1500);
+  }
 }

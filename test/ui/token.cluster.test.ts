@@ -15,13 +15,13 @@ afterAll(() => stage[Symbol.asyncDispose]());
 test("a call that needs a right, asks for a token; the right one opens the page", async () => {
   const page = await stage.open("us", "#/clients");
   await page.getByText("with locks").waitFor();
-  const dialog = page.getByRole("dialog", { name: "A token is needed" });
+  const dialog = page.getByRole("dialog", { name: "ACL token required" });
   await dialog.getByLabel("Secret ID").fill(SECRET);
-  await dialog.getByRole("button", { name: "Use it" }).click();
+  await dialog.getByRole("button", { name: "Use token" }).click();
   await dialog.waitFor({ state: "hidden" });
-  await page.getByText("None.").waitFor();
+  await page.getByText("No nodes found.").waitFor();
   expect(await page.evaluate(() => sessionStorage.getItem("steppe-token"))).toBe(SECRET);
   await page.reload();
-  await page.getByText("None.").waitFor();
+  await page.getByText("No nodes found.").waitFor();
   expect(await dialog.isVisible()).toBe(false);
 });

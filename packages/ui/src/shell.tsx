@@ -40,7 +40,7 @@ const PAGES: readonly Page[] = [
   { path: "regions", name: "Regions", show: Regions },
   { path: "jobs", name: "Jobs", show: JobPages },
   { path: "allocations", show: Allocation },
-  { path: "clients", name: "Clients", show: ClientPages },
+  { path: "clients", name: "Nodes", show: ClientPages },
   { path: "topology", name: "Topology", show: Topology },
   {
     path: "evaluations",
@@ -57,7 +57,7 @@ export function Shell() {
   const main = useRef<HTMLElement>(null);
   const where = address.value.path.join("/");
   useEffect(() => {
-    document.title = `${address.value.path.slice(0, 2).join(" ") || "Regions"} – Steppe`;
+    document.title = [address.value.path[1], page?.name, "Steppe"].filter(Boolean).join(" – ");
     // Who reads by ear or keyboard goes on with what is new.
     if (where !== "") main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
@@ -67,14 +67,14 @@ export function Shell() {
     <>
       <header>
         <button type="button" class="skip" onClick={() => main.current?.focus()}>
-          To the content
+          Skip to content
         </button>
         <a class="brand" href={to(["regions"])}>
           <img src="./icon.svg" alt="" width="24" height="24" />
           Steppe
         </a>
         {about.value.Label !== null && <span class="label">{about.value.Label}</span>}
-        <nav aria-label="Pages">
+        <nav aria-label="Main">
           {PAGES.filter(({ name }) => name !== undefined).map(({ path, name }) => (
             <a key={path} href={to([path])} aria-current={path === first ? "page" : undefined}>
               {name}
@@ -84,7 +84,7 @@ export function Shell() {
         <Finder />
         {isLive.value !== undefined && (
           <span class={`live ${isLive.value ? "good" : "off"}`} role="status">
-            {isLive.value ? "live" : "not live"}
+            {isLive.value ? "live" : "reconnecting"}
           </span>
         )}
       </header>
@@ -99,7 +99,7 @@ export function Shell() {
 function NotFound() {
   return (
     <p class="problem">
-      There is no such page. <a href={to(["regions"])}>All regions</a>
+      Page not found. <a href={to(["regions"])}>Go to Regions</a>
     </p>
   );
 }

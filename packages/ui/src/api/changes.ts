@@ -87,7 +87,7 @@ async function read(topics: readonly string[], signal: AbortSignal): Promise<voi
       for await (const line of readLines(response)) take(JSON.parse(line) as Line);
     } catch (error) {
       if (signal.aborted) return;
-      console.warn("changes are not heard of", error);
+      console.warn("the event stream failed; reconnecting", error);
     }
     if (signal.aborted) return;
     isLive.value = false;

@@ -51,7 +51,7 @@ export async function perform(operation: Operation): Promise<void> {
 
 export async function killLeader(region: string): Promise<void> {
   const target = (await ask<ClusterStatus>("cluster")).regions.find(({ name }) => name === region)?.leader;
-  if (target === undefined) throw new Error(`${region} has no leader now.`);
+  if (target === undefined) throw new Error(`Region ${region} has no leader. Try again when one has been elected.`);
   await perform({ kind: "kill", target });
 }
 
@@ -61,7 +61,7 @@ async function refresh(): Promise<void> {
 
 async function ask<T>(path: string, options?: RequestInit): Promise<T> {
   const response = await fetch(`${about.value.Controls}/v1/${path}`, options).catch(() => {
-    throw new Error("The cluster's controls do not answer. Try `steppe cluster status`.");
+    throw new Error("The cluster's control API is unreachable. Check it with `steppe cluster status`.");
   });
   if (!response.ok) throw new Error(((await response.json()) as { error: string }).error);
   return (await response.json()) as T;

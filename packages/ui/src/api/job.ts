@@ -37,13 +37,15 @@ export async function restartAllocation({ region, namespace }: JobName, id: stri
   while (isRestarting(now.body)) {
     now = await read(now.index);
     if (["failed", "lost", "unknown"].includes(now.body.ClientStatus)) {
-      throw new Error(`Allocation ${id} is ${now.body.ClientStatus} after its restart, so no more are restarted.`);
+      throw new Error(
+        `Allocation ${id} is ${now.body.ClientStatus} after its restart. The remaining allocations were not restarted.`,
+      );
     }
   }
 }
 
 export function scale(name: JobName, group: string, count: number): Promise<unknown> {
-  const body = { Count: count, Target: { Group: group }, Message: "scaled on the web page" };
+  const body = { Count: count, Target: { Group: group }, Message: "scaled from the web UI" };
   return api.call("PUT /v1/job/{id}/scale", { ...name, body });
 }
 

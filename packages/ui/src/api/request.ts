@@ -27,7 +27,7 @@ export function useToken(secret: string): void {
 const send: Transport = (request) =>
   fetchTransport({ ...request, headers: { ...request.headers, ...tokenHeader(token.value) } }).catch(
     (error: unknown) => {
-      throw request.signal?.aborted ? error : new ApiError(0, "This agent does not answer.");
+      throw request.signal?.aborted ? error : new ApiError(0, `The agent at ${location.host} is unreachable.`);
     },
   );
 

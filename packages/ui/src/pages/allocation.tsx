@@ -4,6 +4,7 @@ import { eventTopic } from "../api/changes.ts";
 import { isDark, readBody, statusIn } from "../api/read.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { counted } from "../counted.ts";
 import { Action } from "../parts/action.tsx";
 import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
@@ -33,10 +34,10 @@ export function Allocation() {
   );
   const value = loaded.value && { ...loaded.value, ClientStatus: statusIn(region, loaded.value.ClientStatus) };
   const tasks = Object.keys(value?.TaskStates ?? {});
-  const tab = second === "fs" ? "files" : third === "logs" ? `logs of ${second}` : "overview";
+  const tab = second === "fs" ? "files" : third === "logs" ? `logs: ${second}` : "overview";
   const tabs = [
     { name: "overview", href: to(["allocations", id], { region }) },
-    ...tasks.map((task) => ({ name: `logs of ${task}`, href: to(["allocations", id, task, "logs"], { region }) })),
+    ...tasks.map((task) => ({ name: `logs: ${task}`, href: to(["allocations", id, task, "logs"], { region }) })),
     { name: "files", href: to(["allocations", id, "fs"], { region }) },
   ];
   return (
@@ -48,7 +49,7 @@ export function Allocation() {
       </div>
       <Problem of={loaded} what="the allocation" />
       <Copied region={region} />
-      <Tabs label="Parts of the allocation" tabs={tabs.map((it) => ({ ...it, isHere: it.name === tab }))} />
+      <Tabs label="Allocation sections" tabs={tabs.map((it) => ({ ...it, isHere: it.name === tab }))} />
       {value && tab === "overview" && <Overview region={region} allocation={value} />}
       {value && third === "logs" && <TaskLogs key={second} region={region} allocation={id} task={second} />}
       {value && second === "fs" && <Files region={region} allocation={id} path={path.slice(3)} />}
@@ -69,12 +70,15 @@ function Buttons({ region, allocation: { ID, ClientStatus }, reload }: PartProps
   };
   return (
     <span class="buttons">
-      <Action confirm="Restart its tasks?" run={act("PUT /v1/client/allocation/{id}/restart", { AllTasks: true })}>
+      <Action
+        confirm="Restart all tasks of this allocation?"
+        run={act("PUT /v1/client/allocation/{id}/restart", { AllTasks: true })}
+      >
         Restart
       </Action>
       <Action
         tone="danger"
-        confirm="Stop it? Another one takes its place."
+        confirm="Stop this allocation? The scheduler will replace it."
         run={act("PUT /v1/allocation/{id}/stop", {})}
       >
         Stop
@@ -88,20 +92,20 @@ function Overview({ region, allocation }: PartProps) {
   const link = (id: string) => id && <a href={to(["allocations", id], { region })}>{id.slice(0, 8)}</a>;
   return (
     <>
-      <section class="card" aria-label="About the allocation">
+      <section class="card" aria-label="Allocation details">
         <Facts
           of={{
             ID: <code>{ID}</code>,
             Job: <a href={toJob({ region, namespace: Namespace, id: JobID })}>{JobID}</a>,
             Version: Job?.Version,
-            Group: TaskGroup,
+            "Task group": TaskGroup,
             Region: region,
             Node: <a href={to(["clients", NodeID], { region })}>{NodeName}</a>,
-            Made: <Ago ns={allocation.CreateTime} />,
-            Why: allocation.DesiredDescription || (isDark(region) ? "" : allocation.ClientDescription),
-            "In place of": link(allocation.PreviousAllocation),
+            Created: <Ago ns={allocation.CreateTime} />,
+            Description: allocation.DesiredDescription || (isDark(region) ? "" : allocation.ClientDescription),
+            Replaces: link(allocation.PreviousAllocation),
             "Replaced by": link(allocation.NextAllocation),
-            "Evicted for": link(allocation.PreemptedByAllocation),
+            "Preempted by": link(allocation.PreemptedByAllocation),
           }}
         />
       </section>
@@ -125,7 +129,7 @@ function Task({ region, allocation: { ID, TaskStates }, task }: PartProps & { re
       <div class="title">
         <h2>{task}</h2>
         <Badge status={Failed ? "failed" : State} />
-        {Restarts > 0 && <span class="faint">restarted {Restarts} times</span>}
+        {Restarts > 0 && <span class="faint">{counted(Restarts, "restart")}</span>}
         <span class="buttons">
           <a class="button" href={to(["allocations", ID, task, "logs"], { region })}>
             Logs
@@ -142,7 +146,7 @@ function Task({ region, allocation: { ID, TaskStates }, task }: PartProps & { re
           )}
         </span>
       </div>
-      <Table heads={["When", "What", ""]}>
+      <Table heads={["Time", "Type", "Description"]}>
         {(Events ?? []).toReversed().map((event) => (
           <tr key={`${event.Time} ${event.Type}`}>
             <td class="nowrap">

@@ -38,7 +38,7 @@ export function Client() {
         {node && <NodeState node={{ ...node, Drain: node.DrainStrategy !== null }} />}
         {node && !isDark(region) && <Buttons region={region} node={node} reload={loaded.reload} />}
       </div>
-      <Problem of={loaded} what="the client" />
+      <Problem of={loaded} what="the node" />
       <Copied region={region} />
       {node && <About region={region} node={node} />}
       {node?.Status === "ready" && <Plots of="node" id={id} region={region} />}
@@ -55,22 +55,22 @@ function About({ region, node }: { readonly region: string; readonly node: Node 
   const { NodeResources } = node;
   const attributes = new Map(Object.entries(node.Attributes));
   return (
-    <section class="card" aria-label="About the client">
+    <section class="card" aria-label="Node details">
       <Facts
         of={{
           ID: <code>{node.ID}</code>,
           Region: region,
           Datacenter: node.Datacenter,
-          Pool: node.NodePool,
+          "Node pool": node.NodePool,
           Class: node.NodeClass,
           Address: <code>{node.HTTPAddr}</code>,
           CPU: `${NodeResources?.Cpu?.CpuShares ?? "?"} MHz`,
           Memory: bytesText((NodeResources?.Memory?.MemoryMB ?? 0) * 1024 * 1024),
           Drivers: healthyDrivers(node.Drivers),
-          System: [attributes.get("os.name"), attributes.get("os.version"), attributes.get("cpu.arch")]
+          OS: [attributes.get("os.name"), attributes.get("os.version"), attributes.get("cpu.arch")]
             .filter(Boolean)
             .join(" "),
-          "Changed its state": <Ago ms={node.StatusUpdatedAt * 1000} />,
+          "Status updated": <Ago ms={node.StatusUpdatedAt * 1000} />,
         }}
       />
       <details>
@@ -109,7 +109,7 @@ function Buttons({ region, node, reload }: { region: string; node: Node; reload:
   if (DrainStrategy !== null) {
     return (
       <span class="buttons">
-        <Action run={write("drain", { DrainSpec: null, MarkEligible: true })}>End the drain</Action>
+        <Action run={write("drain", { DrainSpec: null, MarkEligible: true })}>Cancel drain</Action>
       </span>
     );
   }
@@ -119,17 +119,17 @@ function Buttons({ region, node, reload }: { region: string; node: Node; reload:
   return (
     <span class="buttons">
       <Action run={write("eligibility", { Eligibility: isEligible ? "ineligible" : "eligible" })}>
-        {isEligible ? "Take nothing new" : "Take new work"}
+        {isEligible ? "Mark ineligible" : "Mark eligible"}
       </Action>
       <span class="group">
         <select
-          aria-label="Deadline of the drain"
+          aria-label="Drain deadline"
           value={deadline}
           onChange={({ currentTarget }) => (chosen.value = { ...chosen.value, deadline: currentTarget.value })}
         >
           {DEADLINES.map((it) => (
             <option key={it} value={it}>
-              within {it}
+              {it} deadline
             </option>
           ))}
         </select>
@@ -139,9 +139,13 @@ function Buttons({ region, node, reload }: { region: string; node: Node; reload:
             checked={ignoreSystem}
             onChange={({ currentTarget }) => (chosen.value = { ...chosen.value, ignoreSystem: currentTarget.checked })}
           />
-          leave system jobs
+          Ignore system jobs
         </label>
-        <Action tone="danger" confirm={`Move all away from ${node.Name}?`} run={write("drain", { DrainSpec })}>
+        <Action
+          tone="danger"
+          confirm={`Drain ${node.Name} and migrate its allocations?`}
+          run={write("drain", { DrainSpec })}
+        >
           Drain
         </Action>
       </span>
@@ -153,7 +157,7 @@ function Events({ node: { Events: events } }: { readonly node: Node }) {
   return (
     <section class="card" aria-labelledby="events">
       <h2 id="events">Events</h2>
-      <Table heads={["When", "Of", "What"]}>
+      <Table heads={["Time", "Subsystem", "Message"]}>
         {(events ?? []).toReversed().map(({ Message, Subsystem, Timestamp }) => (
           <tr key={`${Timestamp} ${Message}`}>
             <td>

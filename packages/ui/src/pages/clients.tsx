@@ -30,9 +30,9 @@ export function Clients() {
   const { body = [], nextToken = "", missing } = loaded.value ?? {};
   return (
     <>
-      <h1>Clients</h1>
+      <h1>Nodes</h1>
       <search class="filters">
-        <Search label="Clients whose name contains" value={search} onChange={(it) => choose({ search: it })} />
+        <Search label="Search nodes by name" value={search} onChange={(it) => choose({ search: it })} />
         <RegionChoice names={useRegionNames()} value={region} />
         <Choice
           label="Status"
@@ -42,13 +42,13 @@ export function Clients() {
           name="status"
         />
       </search>
-      <section class="card" aria-label="Clients">
-        <Problem of={loaded} what="the clients" />
+      <section class="card" aria-label="Nodes">
+        <Problem of={loaded} what="the nodes" />
         <Missing regions={missing} />
         <Copied region={region || EVERYWHERE} />
-        {loaded.value && body.length === 0 && <p class="faint">None.</p>}
+        {loaded.value && body.length === 0 && <p class="faint">No nodes found.</p>}
         {body.length > 0 && (
-          <Table heads={["Client", "Region", "State", "Datacenter", "Pool", "Class", "Drivers"]}>
+          <Table heads={["Node", "Region", "Status", "Datacenter", "Node pool", "Class", "Drivers"]}>
             {body.map((node) => (
               <tr key={node.ID}>
                 <td>
@@ -67,7 +67,7 @@ export function Clients() {
             ))}
           </Table>
         )}
-        <PageButtons pages={pages} nextToken={nextToken} what="the clients" />
+        <PageButtons pages={pages} nextToken={nextToken} what="the nodes" />
       </section>
     </>
   );
@@ -79,7 +79,7 @@ export function NodeState({ node: { Status, Drain, SchedulingEligibility } }: { 
   return (
     <>
       <Badge status={Status} /> {Drain && <Badge status="draining" />}{" "}
-      {!Drain && SchedulingEligibility !== "eligible" && <Badge status="ineligible">takes nothing new</Badge>}
+      {!Drain && SchedulingEligibility !== "eligible" && <Badge status="ineligible" />}
     </>
   );
 }

@@ -47,22 +47,18 @@ export function Evaluations() {
     <>
       <h1>Evaluations</h1>
       <search class="filters">
-        <Search
-          label="Evaluations of jobs whose ID contains"
-          value={search}
-          onChange={(it) => choose({ search: it })}
-        />
+        <Search label="Search evaluations by job ID" value={search} onChange={(it) => choose({ search: it })} />
         <RegionChoice names={useRegionNames()} value={region} />
         <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
-        <Choice label="Cause" all="any cause" options={TRIGGERS} value={trigger} name="trigger" />
+        <Choice label="Triggered by" all="any trigger" options={TRIGGERS} value={trigger} name="trigger" />
       </search>
       <section class="card" aria-label="Evaluations">
         <Problem of={loaded} what="the evaluations" />
         <Missing regions={missing} />
         <Copied region={region || EVERYWHERE} />
-        {loaded.value && body.length === 0 && <p class="faint">None.</p>}
+        {loaded.value && body.length === 0 && <p class="faint">No evaluations found.</p>}
         {body.length > 0 && (
-          <Table heads={["Evaluation", "Job", "Region", "Status", "Cause", "When", "What came of it"]}>
+          <Table heads={["Evaluation", "Job", "Region", "Status", "Triggered by", "Modified", "Description"]}>
             {body.map((it) => (
               <tr key={it.ID}>
                 <td>

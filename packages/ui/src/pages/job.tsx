@@ -13,6 +13,7 @@ import { dispatch, restartAllocation, startAgain, stop } from "../api/job.ts";
 import { isDark, readBody } from "../api/read.ts";
 import { api, quietApi } from "../api/request.ts";
 import { type Loaded, useLoaded } from "../api/use-loaded.ts";
+import { counted } from "../counted.ts";
 import { filterOf } from "../filter.ts";
 import { Action } from "../parts/action.tsx";
 import { Copied } from "../parts/copied.tsx";
@@ -69,7 +70,7 @@ export function Job() {
       <Problem of={loaded} what="the job" />
       <Copied region={region} />
       <Tabs
-        label="Parts of the job"
+        label="Job sections"
         tabs={["overview", ...TABS].map((it) => ({
           name: it,
           href: toJob(name, it === "overview" ? undefined : it),
@@ -110,7 +111,7 @@ async function load(name: JobName, signal: AbortSignal): Promise<LoadedJob> {
     readBody("GET /v1/job/{id}/deployment", options),
     readBody("GET /v1/evaluations", { region, signal, query: { namespace, filter, per_page: 1 } }),
   ]);
-  if (status === undefined) throw new Error("The job is gone.");
+  if (status === undefined) throw new Error(`Job ${id} was not found in region ${region}.`);
   return { job, status, deployment, blocked };
 }
 
@@ -138,7 +139,7 @@ function Overview({ name, value, reload }: Omit<PartProps, "tab">) {
   const { job, status, deployment, blocked } = value;
   return (
     <>
-      <section class="card" aria-label="About the job">
+      <section class="card" aria-label="Job details">
         <Facts
           of={{
             Region: name.region,
@@ -149,7 +150,7 @@ function Overview({ name, value, reload }: Omit<PartProps, "tab">) {
             Datacenters: job.Datacenters?.join(", "),
             "Node pool": job.NodePool,
             Submitted: <Ago ns={job.SubmitTime} />,
-            "Launched by": job.ParentID && <a href={toJob({ ...name, id: job.ParentID })}>{job.ParentID}</a>,
+            "Parent job": job.ParentID && <a href={toJob({ ...name, id: job.ParentID })}>{job.ParentID}</a>,
           }}
         />
         {blocked && <Waiting failures={blocked.FailedTGAllocs} />}
@@ -181,10 +182,11 @@ function Launch({ name, job: { ParameterizedJob }, reload }: { name: JobName; jo
     reload();
   };
   return (
-    <section class="card" aria-label="Launch">
+    <section class="card" aria-labelledby="launch">
+      <h2 id="launch">{ParameterizedJob ? "Parameterized job" : "Periodic job"}</h2>
       {[...(MetaRequired ?? []), ...(MetaOptional ?? [])].map((key) => (
         <label key={key}>
-          {key} {MetaRequired?.includes(key) && <span class="faint">needed</span>}
+          {key} {MetaRequired?.includes(key) && <span class="faint">(required)</span>}
           <input
             spellcheck={false}
             onInput={({ currentTarget }) => {
@@ -206,9 +208,11 @@ function Launch({ name, job: { ParameterizedJob }, reload }: { name: JobName; jo
           />
         </label>
       )}
-      <Action tone="main" run={launch}>
-        Launch now
-      </Action>
+      <p class="buttons">
+        <Action tone="main" run={launch}>
+          {ParameterizedJob ? "Dispatch" : "Launch now"}
+        </Action>
+      </p>
     </section>
   );
 }
@@ -229,9 +233,13 @@ function Buttons({ name, value: { job, status }, reload }: Omit<PartProps, "tab"
       {job.Stop ? (
         <>
           <Action tone="main" run={act(() => startAgain(name, job))}>
-            Start again
+            Start
           </Action>
-          <Action tone="danger" confirm={`Forget ${job.ID} and its versions?`} run={act(() => stop(name, true))}>
+          <Action
+            tone="danger"
+            confirm={`Purge ${job.ID} and all its versions? This cannot be undone.`}
+            run={act(() => stop(name, true))}
+          >
             Purge
           </Action>
         </>
@@ -239,7 +247,7 @@ function Buttons({ name, value: { job, status }, reload }: Omit<PartProps, "tab"
         <>
           <Action
             run={act(restart)}
-            confirm={`Restart all ${running.length} allocations?`}
+            confirm={`Restart ${counted(running.length, "allocation")}, one at a time?`}
             disabled={running.length === 0}
           >
             Restart all

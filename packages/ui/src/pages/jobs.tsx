@@ -3,6 +3,7 @@ import { address, choose, to, toJob } from "../address.ts";
 import { read, statusIn } from "../api/read.ts";
 import { EVERYWHERE, quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { counted } from "../counted.ts";
 import { filterOf } from "../filter.ts";
 import { AllocationBar, countBy } from "../parts/allocation-bar.tsx";
 import { Choice } from "../parts/choice.tsx";
@@ -36,7 +37,7 @@ export function Jobs() {
         </a>
       </div>
       <search class="filters">
-        <Search label="Jobs whose ID contains" value={search} onChange={(it) => choose({ search: it })} />
+        <Search label="Search jobs by ID" value={search} onChange={(it) => choose({ search: it })} />
         <RegionChoice names={names} value={chosen} />
         <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
         <Choice label="Type" all="any type" options={TYPES} value={type} name="type" />
@@ -72,14 +73,15 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
   const { body = [], nextToken = "", missing, multiregion } = jobs.value ?? {};
   return (
     <section class="card" aria-label="Jobs">
+      {withChildren && <h2>Child jobs</h2>}
       <Problem of={jobs} what="the jobs" />
       <Missing regions={missing} />
       {!withChildren && <Copied region={region} />}
       {jobs.value !== undefined && body.length === 0 && (
-        <p class="faint">{filter === "" ? "No jobs yet." : "No such jobs."}</p>
+        <p class="faint">{filter === "" ? "No jobs yet." : "No jobs found."}</p>
       )}
       {body.length > 0 && (
-        <Table heads={["Job", "Region", "State", "Allocations", "Type", ">Version", "Submitted"]}>
+        <Table heads={["Job", "Region", "Status", "Allocations", "Type", ">Version", "Submitted"]}>
           {body.map((job) => (
             <JobRow
               key={`${job.Region} ${job.Namespace} ${job.ID}`}
@@ -90,7 +92,7 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
           ))}
         </Table>
       )}
-      <PageButtons pages={pages} nextToken={nextToken} what="the list" />
+      <PageButtons pages={pages} nextToken={nextToken} what="the jobs" />
     </section>
   );
 }
@@ -120,7 +122,7 @@ function JobRow({ region, job, overall }: JobRowProps) {
             wanted={GroupCountSum}
           />
         ) : (
-          <span class="faint">{ChildStatuses.length} launched</span>
+          <span class="faint">{counted(ChildStatuses.length, "child job")}</span>
         )}
       </td>
       <td>{Type}</td>

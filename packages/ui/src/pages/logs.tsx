@@ -65,10 +65,10 @@ export function JobLogs({ name }: { readonly name: JobName }) {
   return (
     <>
       <Problem of={loaded} what="the allocations" />
-      {loaded.value && all.length === 0 && <p class="faint">Nothing of it runs.</p>}
+      {loaded.value && all.length === 0 && <p class="faint">This job has no running allocations.</p>}
       {all.length > 1 && (
         <fieldset class="buttons">
-          <legend>Output of</legend>
+          <legend>Show logs of</legend>
           {all.map((source) => {
             const isShown = shown.includes(source);
             return (
@@ -134,9 +134,9 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
     isFollowing.value = it.scrollHeight - it.scrollTop - it.clientHeight < 40;
   };
   return (
-    <section class="card logs" aria-label="Output">
+    <section class="card logs" aria-label="Logs">
       <div class="filters">
-        <Search label="Lines with" value="" onChange={(it) => (search.value = it)} />
+        <Search label="Filter lines" value="" onChange={(it) => (search.value = it)} />
         <select
           aria-label="Stream"
           value={type}
@@ -157,9 +157,7 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
       )}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: who has no mouse scrolls it by keys */}
       <pre ref={box} role="log" aria-live="off" tabIndex={0} onScroll={onScroll}>
-        {shown.length === 0 && (
-          <span class="faint">{wanted === "" ? "Nothing was written yet." : "No such line."}</span>
-        )}
+        {shown.length === 0 && <span class="faint">{wanted === "" ? "No output yet." : "No matching lines."}</span>}
         {shown.map(({ key, source, text }) => (
           <div key={key}>
             {sources.length > 1 && (

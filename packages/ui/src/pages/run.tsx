@@ -111,7 +111,7 @@ function JobFile({ region, source, variables }: JobFileProps) {
         <details open={variables !== ""}>
           <summary>Variables</summary>
           <label>
-            As in a variables file: one assignment a line
+            HCL variables, one assignment per line
             <textarea
               class="mono"
               rows={4}
@@ -129,7 +129,7 @@ function JobFile({ region, source, variables }: JobFileProps) {
           </Action>
           {planned.value && (
             <Action tone="main" run={() => run(region, planned.value as Planned)}>
-              Run it in {region}
+              Run in {region}
             </Action>
           )}
         </p>
@@ -148,12 +148,12 @@ function Plan({ planned: { job, plan } }: { readonly planned: Planned }) {
   const { Diff: diff, FailedTGAllocs, Warnings } = plan;
   return (
     <section class="card" aria-labelledby="plan" role="status">
-      <h2 id="plan">What would happen to {job.ID}</h2>
+      <h2 id="plan">Plan for {job.ID}</h2>
       {Warnings !== "" && <pre class="warn">{Warnings}</pre>}
       {FailedTGAllocs && Object.keys(FailedTGAllocs).length > 0 ? (
         <Waiting failures={FailedTGAllocs} />
       ) : (
-        <p class="good">All allocations find a place.</p>
+        <p class="good">All allocations can be placed.</p>
       )}
       {diff && <Diff diff={diff} />}
     </section>

@@ -35,7 +35,7 @@ function List() {
         <Problem of={loaded} what="the services" />
         <Missing regions={missing} />
         <Copied />
-        {loaded.value && rows.length === 0 && <p class="faint">No job offers one.</p>}
+        {loaded.value && rows.length === 0 && <p class="faint">No services are registered.</p>}
         {rows.length > 0 && (
           <Table heads={["Service", "Namespace", "Regions", "Tags"]}>
             {[...named].map(([key, places]) => {
@@ -68,31 +68,34 @@ function Places({ name, namespace }: { readonly name: string; readonly namespace
   return (
     <>
       <h1>{name}</h1>
-      <section class="card" aria-label="Places">
+      <section class="card" aria-label="Instances">
         <Problem of={loaded} what="the service" />
         <Missing regions={missing} />
         <Copied />
-        <Table heads={["Address", "Region", "Job", "Allocation", "Tags"]}>
-          {body.map(({ ID, Region = "", Address, Port, JobID, AllocID, Tags }) => (
-            <tr key={`${Region} ${ID}`}>
-              <td>
-                <code>
-                  {Address}:{Port}
-                </code>
-              </td>
-              <td>{regionText(Region)}</td>
-              <td>
-                <a href={toJob({ region: Region, namespace, id: JobID })}>{JobID}</a>
-              </td>
-              <td>
-                <a href={to(["allocations", AllocID], { region: Region })}>
-                  <code>{AllocID.slice(0, 8)}</code>
-                </a>
-              </td>
-              <td>{(Tags ?? []).join(", ")}</td>
-            </tr>
-          ))}
-        </Table>
+        {loaded.value && body.length === 0 && <p class="faint">This service has no instances.</p>}
+        {body.length > 0 && (
+          <Table heads={["Address", "Region", "Job", "Allocation", "Tags"]}>
+            {body.map(({ ID, Region = "", Address, Port, JobID, AllocID, Tags }) => (
+              <tr key={`${Region} ${ID}`}>
+                <td>
+                  <code>
+                    {Address}:{Port}
+                  </code>
+                </td>
+                <td>{regionText(Region)}</td>
+                <td>
+                  <a href={toJob({ region: Region, namespace, id: JobID })}>{JobID}</a>
+                </td>
+                <td>
+                  <a href={to(["allocations", AllocID], { region: Region })}>
+                    <code>{AllocID.slice(0, 8)}</code>
+                  </a>
+                </td>
+                <td>{(Tags ?? []).join(", ")}</td>
+              </tr>
+            ))}
+          </Table>
+        )}
       </section>
     </>
   );

@@ -4,6 +4,7 @@ import { address, to } from "../address.ts";
 import { isDark, readBody, statusIn } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
+import { counted } from "../counted.ts";
 import { toneOf } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -48,8 +49,8 @@ export function Topology() {
             <h2>
               {name}{" "}
               <span class="faint">
-                {own.length} nodes, {all.length} allocations, {bytesText(taken * MIB)} of {bytesText(memory * MIB)}{" "}
-                reserved
+                {counted(own.length, "node")}, {counted(all.length, "allocation")}, {bytesText(taken * MIB)} of{" "}
+                {bytesText(memory * MIB)} memory allocated
               </span>
             </h2>
             <div class="nodes">
@@ -60,7 +61,8 @@ export function Topology() {
           </section>
         );
       })}
-      {nodes.length === NODES_MAX && <p class="faint">The first {NODES_MAX} nodes.</p>}
+      {loaded.value && nodes.length === 0 && <p class="card faint">No nodes found.</p>}
+      {nodes.length === NODES_MAX && <p class="faint">Showing the first {NODES_MAX} nodes.</p>}
     </>
   );
 }
@@ -123,7 +125,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
         <div
           key={name}
           class="reserved"
-          title={`${name}: ${Math.round((sum(placed.map(of)) * 100) / (total || 1))}% reserved`}
+          title={`${name}: ${Math.round((sum(placed.map(of)) * 100) / (total || 1))}% allocated`}
         >
           <span class="faint">{name}</span>
           <svg viewBox="0 0 100 14" preserveAspectRatio="none" role="img" aria-label={`${name} of ${node.Name}`}>

@@ -45,16 +45,16 @@ function List({ region }: { readonly region: string }) {
         </a>
       </div>
       <search class="filters">
-        <Search label="Paths that begin with" value={prefix} onChange={(it) => choose({ prefix: it })} />
+        <Search label="Search by path prefix" value={prefix} onChange={(it) => choose({ prefix: it })} />
         <RegionChoice names={useRegionNames()} value={region} />
       </search>
       <section class="card" aria-label="Variables">
         <Problem of={loaded} what="the variables" />
         <Missing regions={missing} />
         <Copied region={region || EVERYWHERE} />
-        {loaded.value && body.length === 0 && <p class="faint">None.</p>}
+        {loaded.value && body.length === 0 && <p class="faint">No variables found.</p>}
         {body.length > 0 && (
-          <Table heads={["Path", "Region", "Namespace", "Changed"]}>
+          <Table heads={["Path", "Region", "Namespace", "Modified"]}>
             {body.map(({ Path, Region = region, Namespace, ModifyTime }) => (
               <tr key={`${Region} ${Namespace} ${Path}`}>
                 <td>
@@ -101,6 +101,13 @@ function One({ region, namespace, path }: Place) {
   );
 }
 
+/** `index`: what the check-and-set expected, which is 0 for a new variable. */
+function conflictText(path: string, index: number): string {
+  return index === 0
+    ? `Variable ${path} already exists. Choose another path, or open it from the list.`
+    : `Variable ${path} has changed since you opened it. Reload the page and try again.`;
+}
+
 /** Values are covered until somebody looks at them. */
 function Form({
   region,
@@ -116,19 +123,18 @@ function Form({
     items.value = items.value.with(n, change);
   };
   const target = { region, query: { namespace, cas: index } };
+  // The body of a 409 is the stored variable with its values, which must not be shown as the reason.
+  const explainConflict = (error: unknown) => {
+    throw error instanceof ApiError && error.status === 409 ? new Error(conflictText(name.value, index)) : error;
+  };
   const save = async () => {
     const Items = Object.fromEntries(items.value.filter(([key]) => key !== ""));
-    try {
-      const body = { Path: name.value, Namespace: namespace, Items };
-      await api.call("PUT /v1/var/{id}", { ...target, id: name.value, body });
-    } catch (error) {
-      if (error instanceof ApiError && error.status === 409) throw new Error("Somebody else has changed it since.");
-      throw error;
-    }
+    const body = { Path: name.value, Namespace: namespace, Items };
+    await api.call("PUT /v1/var/{id}", { ...target, id: name.value, body }).catch(explainConflict);
     go(["variables"], { region });
   };
   const remove = async () => {
-    await api.call("DELETE /v1/var/{id}", { ...target, id: name.value });
+    await api.call("DELETE /v1/var/{id}", { ...target, id: name.value }).catch(explainConflict);
     go(["variables"], { region });
   };
   return (
@@ -168,10 +174,10 @@ function Form({
           Save in {region}
         </Action>
         <button type="button" onClick={() => (items.value = [...items.value, ["", ""]])}>
-          One more item
+          Add item
         </button>
         <button type="button" aria-pressed={isOpen.value} onClick={() => (isOpen.value = !isOpen.value)}>
-          {isOpen.value ? "Cover the values" : "Show the values"}
+          {isOpen.value ? "Hide values" : "Show values"}
         </button>
         {path !== "" && (
           <Action tone="danger" confirm={`Delete ${path}?`} run={remove}>

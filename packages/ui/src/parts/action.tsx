@@ -38,12 +38,14 @@ export function Action({ children, run, confirm, tone = "plain", disabled = fals
     return (
       <fieldset>
         <legend>{confirm}</legend>
-        <button type="button" class="danger" onClick={act} ref={focusOnce}>
-          Yes
-        </button>{" "}
-        <button type="button" onClick={() => set("idle")}>
-          No
-        </button>
+        <span class="answers">
+          <button type="button" class="danger" onClick={act} ref={focusOnce}>
+            Yes
+          </button>
+          <button type="button" onClick={() => set("idle")}>
+            No
+          </button>
+        </span>
       </fieldset>
     );
   }

@@ -2,6 +2,7 @@ import type { AllocListStub } from "@steppe/api-client";
 import { to } from "../address.ts";
 import { read, statusIn } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { counted } from "../counted.ts";
 import { Badge } from "./badge.tsx";
 import { PageButtons, usePages } from "./pages.tsx";
 import { Problem } from "./problem.tsx";
@@ -28,11 +29,11 @@ export function AllocationList({ region, namespace, filter, topic, withJob = fal
     topics: [topic],
   });
   const { body = [], nextToken = "" } = list.value ?? {};
-  const heads = ["Allocation", withJob ? "Job" : "Group", "State", "Tasks", "Node", ">Version", "Changed", ""];
+  const heads = ["Allocation", withJob ? "Job" : "Task group", "Status", "Tasks", "Node", ">Version", "Modified", ""];
   return (
     <>
       <Problem of={list} what="the allocations" />
-      {list.value && body.length === 0 && <p class="faint">None.</p>}
+      {list.value && body.length === 0 && <p class="faint">No allocations found.</p>}
       {body.length > 0 && (
         <Table heads={heads}>
           {body.map((allocation) => (
@@ -71,7 +72,7 @@ function Row({ region, allocation, withJob }: RowProps) {
         {tasks.map(([task, { Restarts, Failed }]) => (
           <div key={task}>
             {task}
-            {Restarts > 0 && <span class={Failed ? "bad" : "warn"}> {Restarts} restarts</span>}
+            {Restarts > 0 && <span class={Failed ? "bad" : "warn"}> {counted(Restarts, "restart")}</span>}
           </div>
         ))}
       </td>

@@ -11,7 +11,7 @@ export function Copied({ region = EVERYWHERE }: { readonly region?: string }) {
           copyMs !== undefined &&
           [EVERYWHERE, name].includes(region) && (
             <p key={name} class="notice">
-              {name} cannot be reached, and is shown from a copy of <Ago ms={copyMs} />. What runs there now is unknown.
+              Region {name} is unreachable. Showing data from its read replica, last updated <Ago ms={copyMs} />.
             </p>
           ),
       )}

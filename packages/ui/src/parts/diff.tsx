@@ -17,7 +17,7 @@ interface Part {
 }
 
 export function Diff({ diff }: { readonly diff: JobDiff }) {
-  if (diff.Type === "None") return <p class="faint">Nothing changes.</p>;
+  if (diff.Type === "None") return <p class="faint">No changes.</p>;
   return (
     <div class="diff mono">
       <Changes {...diff} />

@@ -19,6 +19,14 @@ interface Match {
 }
 
 const SHOWN = 20;
+/** By the API's search context. */
+const KINDS: ReadonlyMap<string, string> = new Map([
+  ["nodes", "node"],
+  ["allocs", "allocation"],
+  ["jobs", "job"],
+  ["groups", "task group"],
+  ["tasks", "task"],
+]);
 
 export function Finder() {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -44,12 +52,12 @@ export function Finder() {
   return (
     <>
       <button type="button" onClick={show} title="Ctrl+K">
-        Find
+        Search
       </button>
-      <dialog ref={dialog} class="finder" aria-label="Find anything" onClose={end}>
+      <dialog ref={dialog} class="finder" aria-label="Search all regions" onClose={end}>
         {isOpen.value && (
           <Search
-            label="Jobs, tasks, allocations, clients"
+            label="Search jobs, tasks, allocations and nodes"
             value=""
             hasFocus
             onChange={(it) => {
@@ -70,9 +78,9 @@ function Matches({ text, onChosen }: { readonly text: string; readonly onChosen:
   });
   return (
     <>
-      <Problem of={loaded} what="what matches" />
+      <Problem of={loaded} what="the results" />
       <Copied />
-      {loaded.value?.length === 0 && <p class="faint">Nothing is called so.</p>}
+      {loaded.value?.length === 0 && <p class="faint">No results</p>}
       <ul>
         {(loaded.value ?? []).slice(0, SHOWN).map(({ kind, name, region, href }) => (
           <li key={`${kind} ${region} ${href}`}>
@@ -95,7 +103,7 @@ function matchesOf({ Matches, Regions }: FuzzyMatches): Match[] {
     matches.flatMap(({ ID, Scope }, n) => {
       const region = regions.get(context)?.[n] ?? "";
       const href = hrefOf(context, ID, Scope ?? [], region);
-      return href === undefined ? [] : [{ kind: context, name: ID, region, href }];
+      return href === undefined ? [] : [{ kind: KINDS.get(context) ?? context, name: ID, region, href }];
     }),
   );
 }

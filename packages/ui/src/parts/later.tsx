@@ -17,7 +17,7 @@ export function later<P extends object>(load: () => Promise<ComponentType<P>>): 
         () => (state.value = "failed"),
       );
     }, []);
-    if (state.value === "failed") return <p class="problem">This part could not be loaded. Load the page again.</p>;
+    if (state.value === "failed") return <p class="problem">This section failed to load. Reload the page.</p>;
     const Show = loaded;
     return Show === undefined ? <p class="loading">Loading …</p> : <Show {...props} />;
   };

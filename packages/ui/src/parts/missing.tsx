@@ -3,8 +3,8 @@ export function Missing({ regions = [] }: { readonly regions: readonly string[] 
   if (regions.length === 0) return null;
   return (
     <p class="problem" role="status">
-      {regions.join(" and ")} cannot be reached, and {regions.length === 1 ? "is" : "are"} missing here. What runs there
-      goes on.
+      This list is incomplete: no data from {regions.length === 1 ? "region" : "regions"} {regions.join(", ")}.
+      Allocations there may still be running.
     </p>
   );
 }

@@ -25,7 +25,7 @@ export function PageButtons({ pages, nextToken, what }: { pages: Pages; nextToke
   return (
     <nav class="pages" aria-label={`Pages of ${what}`}>
       <button type="button" disabled={pages.number === 1} onClick={pages.back}>
-        Back
+        Previous
       </button>
       <span>Page {pages.number}</span>
       <button type="button" disabled={nextToken === ""} onClick={() => pages.next(nextToken)}>

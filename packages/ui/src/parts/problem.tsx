@@ -7,8 +7,7 @@ export function Problem({ of: { value, error }, what }: { readonly of: Loaded<un
     const isOld = value !== undefined;
     return (
       <p class="problem" role="alert">
-        {reasonOf(error)}
-        {isOld && ` What is shown of ${what} may be old.`}
+        Could not {isOld ? "refresh" : "load"} {what}: {reasonOf(error)}
       </p>
     );
   }
@@ -21,7 +20,7 @@ export function Problem({ of: { value, error }, what }: { readonly of: Loaded<un
 
 export function reasonOf(error: Error): string {
   if (!(error instanceof ApiError)) return error.message;
-  if (error.status === 403) return `${error.message}: a token with that right is needed.`;
-  if (error.message === "No path to region") return "The region cannot be reached from here.";
+  if (error.status === 403) return `${error.message}: this requires an ACL token that permits it.`;
+  if (error.message === "No path to region") return "The region is unreachable from this server.";
   return error.message;
 }

@@ -31,7 +31,7 @@ export function Search({ label, value, onChange, hasFocus = false }: SearchProps
       ref={field}
       type="search"
       aria-label={label}
-      placeholder={`${label} …  ( / )`}
+      placeholder={hasFocus ? label : `${label} (press /)`}
       defaultValue={value}
       onInput={({ currentTarget }) => {
         clearTimeout(timer.current);

@@ -17,22 +17,22 @@ export function TokenDialog() {
   return (
     <dialog ref={dialog} onClose={() => (refused.value = undefined)} aria-labelledby="token-title">
       <form onSubmit={submit}>
-        <h2 id="token-title">A token is needed</h2>
+        <h2 id="token-title">ACL token required</h2>
         <p>
           {why}
-          {token.value !== "" && ": the token in use has not this right."}
+          {token.value !== "" && ": the current token does not permit this request."}
         </p>
         <label>
           Secret ID
           <input name="secret" type="password" autocomplete="off" spellcheck={false} required />
         </label>
-        <p class="faint">It is kept in this tab, and gone when the tab is closed.</p>
+        <p class="faint">The token is stored in this browser tab until you close it.</p>
         <p class="buttons">
           <button type="submit" class="main">
-            Use it
+            Use token
           </button>
           <button type="button" onClick={() => dialog.current?.close()}>
-            Not now
+            Cancel
           </button>
         </p>
       </form>

@@ -1,4 +1,5 @@
 import type { AllocMetric } from "@steppe/api-client";
+import { counted } from "../counted.ts";
 import { placementWords } from "../placement.ts";
 
 /** Why groups find no place. */
@@ -9,10 +10,8 @@ export function Waiting({ failures }: { readonly failures: Readonly<Record<strin
     <ul class="waiting">
       {groups.map(([group, failure]) => (
         <li key={group}>
-          <strong>
-            {failure.CoalescedFailures + 1} of group {group}
-          </strong>{" "}
-          wait for a place:
+          <strong>{counted(failure.CoalescedFailures + 1, "allocation")}</strong> of task group <strong>{group}</strong>{" "}
+          could not be placed:
           <ul>
             {placementWords(failure).map((words) => (
               <li key={words}>{words}</li>

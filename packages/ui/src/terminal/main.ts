@@ -48,11 +48,11 @@ socket.onopen = () => {
 socket.onmessage = ({ data }) => {
   const { stdout, stderr, exited, result } = JSON.parse(String(data)) as Message;
   for (const output of [stdout, stderr]) if (output?.data) terminal.write(fromBase64(output.data));
-  if (exited) terminal.write(`\r\n[ended with ${result?.exit_code ?? 0}]\r\n`);
+  if (exited) terminal.write(`\r\n[exited with code ${result?.exit_code ?? 0}]\r\n`);
 };
 socket.onclose = ({ code, reason }) => {
   terminal.options.disableStdin = true;
-  if (code !== 1000) terminal.write(`\r\n[${reason || "the connection was lost"}]\r\n`);
+  if (code !== 1000) terminal.write(`\r\n[${reason || "connection lost"}]\r\n`);
 };
 terminal.onData((text) => send({ stdin: { data: toBase64(text) } }));
 terminal.onResize(sendSize);

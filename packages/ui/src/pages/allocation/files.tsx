@@ -43,8 +43,8 @@ export function Files({ region, allocation, path }: FilesProps) {
   return (
     <section class="card" aria-label="Files">
       <div class="title">
-        <nav aria-label="Folder" class="mono">
-          <a href={link([])}>disk</a>
+        <nav aria-label="Path" class="mono">
+          <a href={link([])}>allocation directory</a>
           {path.map((part, n) => (
             <span key={path.slice(0, n + 1).join("/")}>
               {" / "}
@@ -56,7 +56,7 @@ export function Files({ region, allocation, path }: FilesProps) {
       </div>
       <Problem of={loaded} what="the files" />
       {files && (
-        <Table heads={["Name", ">Size", "Mode", "Changed"]}>
+        <Table heads={["Name", ">Size", "Mode", "Modified"]}>
           {files
             .toSorted((a, b) => Number(b.IsDir) - Number(a.IsDir) || (a.Name < b.Name ? -1 : 1))
             .map(({ Name, IsDir, Size, FileMode, ModTime }) => (
@@ -80,7 +80,11 @@ export function Files({ region, allocation, path }: FilesProps) {
       )}
       {text !== undefined && (
         <>
-          {offset > 0 && stat && <p class="faint">The end of it, of {bytesText(stat.Size)}.</p>}
+          {offset > 0 && stat && (
+            <p class="faint">
+              Showing the last {bytesText(SHOWN_BYTES)} of {bytesText(stat.Size)}.
+            </p>
+          )}
           <pre>{text}</pre>
         </>
       )}

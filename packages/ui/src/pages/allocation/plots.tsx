@@ -36,8 +36,8 @@ export function Plots({ of, id, region }: { of: "node" | "allocation"; id: strin
   const seconds = value.map(({ second }) => second);
   return (
     <section class="card" aria-labelledby="use">
-      <h2 id="use">Use</h2>
-      {value.length === 0 && <Problem of={loaded} what="its use" />}
+      <h2 id="use">Resource usage</h2>
+      {value.length === 0 && <Problem of={loaded} what="resource usage" />}
       <div class="beside">
         <Plot name="CPU" unit="%" seconds={seconds} values={value.map(({ cpu }) => cpu)} colour="--busy" />
         <Plot name="Memory" unit="MiB" seconds={seconds} values={value.map(({ mib }) => mib)} colour="--main" />

@@ -12,7 +12,7 @@ export function Ports({ allocation }: { readonly allocation: Allocation }) {
   return (
     <section class="card" aria-labelledby="ports">
       <h2 id="ports">Ports</h2>
-      <Table heads={["Name", "Address", "In the task"]}>
+      <Table heads={["Label", "Host address", "Mapped port"]}>
         {ports.map(({ Label, HostIP, Value, To }) => (
           <tr key={Label}>
             <td>{Label}</td>

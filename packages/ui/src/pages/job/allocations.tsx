@@ -16,8 +16,10 @@ export function JobAllocations({ name, groups }: { readonly name: JobName; reado
       <div class="title">
         <h2 id="allocations">Allocations</h2>
         <span class="filters">
-          <Choice label="State" all="any state" options={STATUSES} value={status} name="status" />
-          {groups.length > 1 && <Choice label="Group" all="all groups" options={groups} value={group} name="group" />}
+          <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
+          {groups.length > 1 && (
+            <Choice label="Task group" all="all task groups" options={groups} value={group} name="group" />
+          )}
         </span>
       </div>
       <AllocationList

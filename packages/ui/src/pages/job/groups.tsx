@@ -25,8 +25,8 @@ export function Groups({ name, job, status, reload }: GroupsProps) {
   const canScale = !job.Stop && !isDark(name.region) && (job.Type === "service" || job.Type === "batch");
   return (
     <section class="card" aria-labelledby="groups">
-      <h2 id="groups">Groups</h2>
-      <Table heads={["Group", "Tasks", "Allocations", ">Count"]}>
+      <h2 id="groups">Task groups</h2>
+      <Table heads={["Task group", "Tasks", "Allocations", ">Count"]}>
         {(job.TaskGroups ?? []).map(({ Name, Tasks, Count }) => {
           const count = Count ?? 1;
           const set = (wanted: number) => async () => {
@@ -52,13 +52,13 @@ export function Groups({ name, job, status, reload }: GroupsProps) {
               </td>
               <td class="right">
                 {canScale && (
-                  <Action disabled={count === 0} label={`One ${Name} less`} run={set(count - 1)}>
+                  <Action disabled={count === 0} label={`Scale ${Name} down by one`} run={set(count - 1)}>
                     −
                   </Action>
                 )}{" "}
                 <strong class="count">{count}</strong>{" "}
                 {canScale && (
-                  <Action label={`One ${Name} more`} run={set(count + 1)}>
+                  <Action label={`Scale ${Name} up by one`} run={set(count + 1)}>
                     +
                   </Action>
                 )}

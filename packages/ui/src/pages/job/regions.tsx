@@ -1,11 +1,12 @@
 import type { JobRegion, JobRegions } from "@steppe/api-client";
 import { type JobName, toJob } from "../../address.ts";
+import { counted } from "../../counted.ts";
 import { roleOf } from "../../job-health.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago, durationText } from "../../parts/times.tsx";
 
-const HEADS = ["Region", "State", ">Running", ">Wanted", ">Own", ">Taken over", ">Version", "Rollout"];
+const HEADS = ["Region", "Status", ">Running", ">Wanted", ">Own", ">Taken over", ">Version", "Deployment"];
 
 /** A multiregion job in each of its regions. */
 export function RegionsOfJob({ name, job }: { readonly name: JobName; readonly job: JobRegions }) {
@@ -17,7 +18,7 @@ export function RegionsOfJob({ name, job }: { readonly name: JobName; readonly j
         <span>
           {Running} of {Total} running{Healthy < Running && `, ${Running - Healthy} not healthy`}
         </span>
-        <span class="faint">failover is {Failover ? "on" : "off"}</span>
+        <span class="faint">Failover {Failover ? "enabled" : "disabled"}</span>
       </div>
       <Table heads={HEADS}>
         {Regions?.map((region) => (
@@ -59,7 +60,7 @@ function Notes({ region }: { readonly region: JobRegion }) {
     <>
       {TakenOver > 0 && (
         <li>
-          {subject} took over {TakenOver}
+          {subject} took over {counted(TakenOver, "allocation")}
           {Covers?.map((it, n) => (
             <span key={it.Region}>
               {n > 0 && " and"} for {it.Region} ({it.Reason}, <Ago ns={it.Since} />)
@@ -86,10 +87,10 @@ function Notes({ region }: { readonly region: JobRegion }) {
 function* warningsOf(region: JobRegion): Generator<string> {
   const { Contact, CopyAge, Job } = region;
   if (typeof CopyAge === "number") {
-    const then = Contact === "reachable" ? "" : `, when ${region.LastRunning} ran there`;
-    yield `shown from a copy of ${durationText(CopyAge / 1e6)} ago${then}`;
+    const then = Contact === "reachable" ? "" : `, with ${region.LastRunning} running at that time`;
+    yield `data from its read replica, last updated ${durationText(CopyAge / 1e6)} ago${then}`;
   } else if (Contact !== "reachable") yield region.ContactDescription;
-  if (region.Blocked) yield "cannot place all that is wanted";
+  if (region.Blocked) yield "some allocations could not be placed";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];
 }

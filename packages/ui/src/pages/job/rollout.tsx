@@ -30,28 +30,28 @@ export function Rollout({ name, deployment, reload }: RolloutProps) {
   return (
     <section class="card" aria-labelledby="rollout">
       <div class="title">
-        <h2 id="rollout">Rollout of version {JobVersion}</h2>
+        <h2 id="rollout">Deployment of version {JobVersion}</h2>
         <Badge status={statusIn(name.region, Status)} />
         {isActive && (
           <span class="buttons">
             {waits && (
               <Action tone="main" run={write("promote", { All: true })}>
-                Promote
+                Promote canaries
               </Action>
             )}
             <Action run={write("pause", { Pause: Status !== "paused" })}>
-              {Status === "paused" ? "Go on" : "Pause"}
+              {Status === "paused" ? "Resume" : "Pause"}
             </Action>
-            <Action tone="danger" confirm="Fail this rollout?" run={write("fail")}>
+            <Action tone="danger" confirm="Mark this deployment as failed?" run={write("fail")}>
               Fail
             </Action>
           </span>
         )}
       </div>
       <p class="faint">
-        {StatusDescription}. Begun <Ago ns={CreateTime} />.
+        {StatusDescription}. Started <Ago ns={CreateTime} />.
       </p>
-      <Table heads={["Group", ">Wanted", ">Placed", ">Healthy", ">Unhealthy", ">Canaries", "Promoted"]}>
+      <Table heads={["Task group", ">Desired", ">Placed", ">Healthy", ">Unhealthy", ">Canaries", "Promoted"]}>
         {groups.map(([group, state]) => (
           <tr key={group}>
             <td>{group}</td>
@@ -62,7 +62,7 @@ export function Rollout({ name, deployment, reload }: RolloutProps) {
             <td class="right">
               {(state.PlacedCanaries ?? []).length} of {state.DesiredCanaries}
             </td>
-            <td>{state.DesiredCanaries === 0 ? "–" : state.Promoted ? "yes" : "not yet"}</td>
+            <td>{state.DesiredCanaries === 0 ? "–" : state.Promoted ? "yes" : "no"}</td>
           </tr>
         ))}
       </Table>

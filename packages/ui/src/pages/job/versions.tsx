@@ -35,17 +35,17 @@ export function Versions({ name, current }: { readonly name: JobName; readonly c
               </span>
               {job.Version !== current && (
                 <Action
-                  confirm={`Run version ${job.Version} again?`}
+                  confirm={`Revert ${id} to version ${job.Version}?`}
                   run={async () => {
                     await revert(name, job.Version);
                     loaded.reload();
                   }}
                 >
-                  Revert to it
+                  Revert to this version
                 </Action>
               )}
             </div>
-            {diff ? <Diff diff={diff} /> : <p class="faint">The oldest version that is kept.</p>}
+            {diff ? <Diff diff={diff} /> : <p class="faint">This is the oldest stored version.</p>}
           </section>
         );
       })}

@@ -6,10 +6,10 @@ import { durationText } from "../../parts/times.tsx";
 
 const MEANINGS: ReadonlyMap<string, string> = new Map([
   ["draining", "Jobs with failover are moving to other regions."],
-  ["drained", "No job with failover runs here."],
-  ["missing", "No majority has lost it, so its work stays."],
-  ["lost", "Other regions take over its jobs with failover."],
-  ["failed", "An operator declared it lost, until it answers again."],
+  ["drained", "All jobs with failover have moved to other regions."],
+  ["missing", "Its jobs do not fail over unless a majority of regions cannot reach it."],
+  ["lost", "A majority of regions cannot reach it, so its jobs with failover move elsewhere."],
+  ["failed", "An operator marked it as failed. This ends when it is reachable again."],
 ]);
 
 interface FailoverProps {
@@ -20,7 +20,7 @@ interface FailoverProps {
 /** A region's failover status, and the operator's command that applies to it. */
 export function Failover({ status, reload }: FailoverProps) {
   const { Name, Status, Problem, Votes } = status;
-  const votes = Votes?.map(({ Region, For }) => `${Region} for ${durationText(For / 1e6)}`).join(", ");
+  const votes = Votes?.map(({ Region, For }) => `${Region} (${durationText(For / 1e6)})`).join(", ");
   const command = commandFor(status);
   return (
     <>
@@ -30,7 +30,7 @@ export function Failover({ status, reload }: FailoverProps) {
         </p>
       )}
       {votes && <p class="faint">Unreachable from {votes}.</p>}
-      {Problem && <p class="warn">Takes no part in failover: {Problem}</p>}
+      {Problem && <p class="warn">Cannot take part in failover: {Problem}</p>}
       {command && (
         // The key withdraws an open question when another command takes its place.
         <Action
@@ -54,7 +54,7 @@ interface Command {
 function commandFor({ Name, Status, Reachable }: RegionStatus): Command | undefined {
   if (Status === "failed") return undefined;
   if (!Reachable) {
-    const question = `Declare ${Name} lost? If it is only cut off, its instances will run twice.`;
+    const question = `Mark ${Name} as failed? If it is only partitioned, its allocations will run twice.`;
     return { verb: "fail", label: "Fail", question };
   }
   return Status === "draining" || Status === "drained"

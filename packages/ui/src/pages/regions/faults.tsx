@@ -13,7 +13,7 @@ export function Faults() {
     <section class="card" aria-labelledby="faults">
       <h2 id="faults">Faults</h2>
       <OperationForm status={status} />
-      <h3 id="in-effect">In effect</h3>
+      <h3 id="in-effect">Active faults</h3>
       <InEffect faults={status.faults} />
       {underWay.value.length > 0 && (
         <p class="loading" role="status">
@@ -31,7 +31,7 @@ export function Faults() {
 }
 
 function InEffect({ faults }: Pick<ClusterStatus, "faults">) {
-  if (faults.length === 0) return <p class="faint">No fault is in effect.</p>;
+  if (faults.length === 0) return <p class="faint">No active faults.</p>;
   return (
     <>
       <ul class="in-effect" aria-labelledby="in-effect">

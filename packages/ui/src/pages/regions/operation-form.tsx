@@ -58,7 +58,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
       <Action
         key={line}
         tone={isDestructive ? "danger" : "main"}
-        {...(isDestructive && { confirm: `Really ${line}? This destroys data and cannot be undone.` })}
+        {...(isDestructive && { confirm: `Run "${line}"? This destroys data and cannot be undone.` })}
         run={() => perform(parseOperation(words))}
       >
         Apply

@@ -3,6 +3,7 @@ import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
+import { counted } from "../../counted.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
@@ -10,7 +11,7 @@ import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
 import { RegionControls } from "./region-controls.tsx";
 
-/** A frozen server keeps its connections open, and would be "in reach" for ever. */
+/** A frozen server keeps its connections open, and would be "reachable" for ever. */
 const ANSWER_TIMEOUT_MS = 10_000;
 
 interface RegionCardProps {
@@ -32,16 +33,16 @@ export function RegionCard({ name, members, status, reload }: RegionCardProps) {
         <h2>
           <a href={to(["jobs"], { region: name })}>{name}</a>
         </h2>
-        {name === about.value.Region && <span class="faint">serves this page</span>}
-        {isDark ? <Badge status="dark">cannot be reached</Badge> : seen && <Badge status="healthy">in reach</Badge>}
+        {name === about.value.Region && <span class="faint">serves this UI</span>}
+        {isDark ? <Badge status="dark">unreachable</Badge> : seen && <Badge status="healthy">reachable</Badge>}
       </header>
       {isDark && (
         <p class="old" role="status">
           {seen === undefined ? (
-            "Nothing is known of it yet."
+            "No data has been received from this region."
           ) : (
             <>
-              Shown as it was <Ago ms={seen.atMs} />.
+              Last known state, from <Ago ms={seen.atMs} />.
             </>
           )}
         </p>
@@ -89,22 +90,19 @@ function Numbers({ name, seen: { summary, log }, isDark }: NumbersProps) {
   return (
     <>
       <dl class="numbers">
-        <Count
-          value={jobs.get("running") ?? 0}
-          what={isDark ? "jobs ran" : "jobs run"}
-          href={to(["jobs"], { region: name })}
-        />
+        <Count value={jobs.get("running") ?? 0} what="running jobs" href={to(["jobs"], { region: name })} />
         <Count value={allocations.get("running") ?? 0} what="allocations" href={to(["jobs"], { region: name })} />
-        <Count value={nodes.get("ready") ?? 0} what="nodes" href={to(["clients"], { region: name })} />
+        <Count value={nodes.get("ready") ?? 0} what="ready nodes" href={to(["clients"], { region: name })} />
       </dl>
       <p class="also">
-        {waiting > 0 && <Badge status="pending">{waiting} waiting</Badge>}{" "}
+        {waiting > 0 && <Badge status="pending">{waiting} queued or starting</Badge>}{" "}
         {broken > 0 && <Badge status="failed">{broken} failed or lost</Badge>}{" "}
-        {down > 0 && <Badge status="down">{down} nodes away</Badge>}
+        {down > 0 && <Badge status="down">{counted(down, "node")} not ready</Badge>}
       </p>
       <p class="faint" hidden={isDark}>
-        Log at {Index.toLocaleString("en")}
-        {replicas.length > 0 && `, ${replicas.filter(({ Offline }) => !Offline).length} of ${replicas.length} copies`}
+        Log index {Index.toLocaleString("en")}
+        {replicas.length > 0 &&
+          `, ${replicas.filter(({ Offline }) => !Offline).length} of ${replicas.length} log replicas online`}
       </p>
     </>
   );
@@ -135,7 +133,7 @@ function Servers({ members, leader }: { readonly members: readonly Member[]; rea
             <span class={`dot ${Status === "alive" ? "good" : "bad"}`} />
             {Name}
             {Status !== "alive" && <span class="faint">{Status}</span>}
-            {isSame(Name, leader) && <Badge status="leads" />}
+            {isSame(Name, leader) && <Badge status="leader" />}
           </li>
         ))}
     </ul>

@@ -13,15 +13,15 @@ export function RegionControls({ name }: { readonly name: string }) {
   return (
     <>
       {broken.length > 0 && (
-        <ul class="in-effect" aria-label={`Parts of ${name} that do not run`}>
+        <ul class="in-effect" aria-label={`Parts of ${name} that are not running`}>
           {broken.map((part) => (
             <BrokenPart key={part.id} part={part} />
           ))}
         </ul>
       )}
-      <fieldset class="buttons" aria-label={`Break ${name}`}>
+      <fieldset class="buttons" aria-label={`Inject a fault into ${name}`}>
         {cut === undefined ? (
-          <Action run={() => perform({ kind: "cut", target: name })}>Cut off</Action>
+          <Action run={() => perform({ kind: "cut", target: name })}>Partition</Action>
         ) : (
           <Action run={() => perform({ kind: "undo", id: cut.id })}>Heal</Action>
         )}
@@ -67,11 +67,11 @@ export function OtherServers() {
   const others = regions.flatMap(({ parts }) => parts.find(isUsable) ?? []);
   return (
     <p class="card buttons" role="status">
-      This page sees all regions through {own.id},{" "}
+      This UI reads all regions through {own.id},{" "}
       {own.state === "running" ? "whose API has a fault" : `which is ${own.state}`}. Faults can still be undone here.
       {others.map(({ id, http }) => (
         <a key={id} href={`${http}/ui/`}>
-          Open it on {id}
+          Open the UI on {id}
         </a>
       ))}
     </p>

@@ -24,7 +24,7 @@ export function RegionMap({ names }: { readonly names: readonly string[] }) {
   const words = links.map(({ from, to, state }) => `${from.name} and ${to.name}: ${WORDS[state]}`);
   return (
     <section class="card" aria-labelledby="links">
-      <h2 id="links">Links</h2>
+      <h2 id="links">Links between regions</h2>
       <svg class="map" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label={words.join("; ")}>
         {links.map(({ from, to, state }) => (
           <g key={`${from.name} ${to.name}`} class={state}>
@@ -47,7 +47,7 @@ export function RegionMap({ names }: { readonly names: readonly string[] }) {
   );
 }
 
-const WORDS: Readonly<Record<Link, string>> = { up: "in reach", down: "cut", unknown: "not known" };
+const WORDS: Readonly<Record<Link, string>> = { up: "connected", down: "unreachable", unknown: "unknown" };
 
 /** One that does not answer says nothing; the other one's word counts alone. */
 function linkOf(one: string, other: string): Link {
@@ -67,5 +67,5 @@ function slownessOf(one: string, other: string): string {
   const rule = cluster.value?.links.find(
     ({ from, to, cut }) => !cut && ((from === one && to === other) || (from === other && to === one)),
   );
-  return rule === undefined ? "" : `${rule.latencyMs} ms${rule.loss > 0 ? `, ${rule.loss * 100}% lost` : ""}`;
+  return rule === undefined ? "" : `${rule.latencyMs} ms${rule.loss > 0 ? `, ${rule.loss * 100}% loss` : ""}`;
 }
