@@ -39,7 +39,7 @@ test("a bad value is refused, with the reason", async () => {
   await field("Operation").selectOption("slow");
   await field("latency").fill("<b>soon</b>");
   await click("Apply");
-  expect(await form().getByRole("alert").textContent()).toMatch(/-latency needs a time .*"<b>soon<\/b>"/);
+  expect(await form().getByRole("alert").textContent()).toMatch(/-latency must be a duration .*"<b>soon<\/b>"/);
   expect(inEffect()).toEqual([]);
 });
 

@@ -30,7 +30,7 @@ test("the demo by clicking: a job from us into eu, a server killed, and another 
   const killed = await eu.leader();
   await card(page, "Region eu").getByRole("button", { name: "Kill leader" }).click();
   await card(page, "Faults").getByText(`Killed ${killed}.`).waitFor({ timeout: 60_000 });
-  await card(page, "Faults").getByText("All 3 running allocations ran on.").waitFor();
+  await card(page, "Faults").getByText("All 3 allocations kept running.").waitFor();
   await until("the other server leads", async () => ![undefined, killed].includes(await eu.leader()));
   const leader = card(page, "Region eu").getByRole("listitem").filter({ hasText: "leader" });
   await leader.filter({ hasNotText: killed?.replace("/", "-") ?? "" }).waitFor();
@@ -93,7 +93,7 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   // Jobs, allocations, nodes.
   expect(await eu.getByRole("definition").allTextContents()).toEqual(["2", "6", "1"]);
   await page.getByRole("img", { name: /eu and us: unreachable/ }).waitFor();
-  await card(page, "Faults").getByText("All 6 running allocations ran on.").waitFor({ timeout: 60_000 });
+  await card(page, "Faults").getByText("All 6 allocations kept running.").waitFor({ timeout: 60_000 });
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await page.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
   await page.getByRole("row", { name: /^hello eu unknown 0\s?\/3/ }).waitFor();
