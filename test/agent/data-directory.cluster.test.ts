@@ -36,7 +36,7 @@ test(
     await expectPrivate([file, ...(await secrets())]);
 
     await rename(at("server/log.db-wal"), at("wal"));
-    await expect(start()).rejects.toThrow("log.db-wal with its newest records is missing or empty");
+    await expect(start()).rejects.toThrow("log.db-wal, which holds its newest entries, is missing or empty");
     await rename(at("wal"), at("server/log.db-wal"));
 
     for (const path of ["", "server", "server/snapshots", "server/keyring"]) await chmod(at(path), 0o755);

@@ -31,7 +31,7 @@ test("a data folder on the embedded log, then an operator's snapshot of it", asy
   const body = gunzipSync(readFileSync(join(FIXTURES, "operator-snapshot.gz")));
   const restored = await fetch(`${http}/v1/operator/snapshot`, { method: "PUT", body, headers: AS_MANAGEMENT });
   expect(restored.status).toBe(200);
-  await server.line(({ msg }) => msg === "the server serves again", WAIT_MS);
+  await server.line(({ msg }) => msg === "server restarted", WAIT_MS);
   await readBack(http, WRITTEN.snapshot);
   expect((await call("GET", `${http}/v1/var/after`, undefined, { headers: AS_MANAGEMENT })).status).toBe(404);
 });

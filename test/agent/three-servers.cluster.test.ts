@@ -97,7 +97,7 @@ test("one server on its embedded log grows to three without losing a write", asy
 
   first.configure("global", 3, three);
   await first.start();
-  await logged(first, "serves alone until 2 servers without data have joined");
+  await logged(first, "runs alone until 2 servers with empty data directories have joined");
   const written = ["alone"];
   let isGrown = false;
   const writing = (async () => {
@@ -186,7 +186,7 @@ test("two of three machines are lost with their disks, and the survivor's state 
   for (const { dataDir } of lost) rmSync(dataDir, { recursive: true });
   // The two empty nodes may outvote the survivor's.
   const rebuild = () => runSteppe(["operator", "log", "rebuild", "-data-dir", survivor.dataDir]);
-  logged(survivor, "To rebuild from what").then(rebuild, () => undefined);
+  logged(survivor, "To rebuild the log from the journal of").then(rebuild, () => undefined);
   await startAll(lost);
   for (const machine of three) await expectVariables(machine, ["before"]);
   await put(survivor, "after");

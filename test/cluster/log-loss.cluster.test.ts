@@ -78,7 +78,7 @@ test("the stream is empty while a server is down, the others serve nothing until
 
   await eventually("it says why it does not serve", SETTLED_MS, async () => {
     const log = await readFile(a.logFile, "utf8");
-    expect(log).toMatch(/not serving: the region's log is gone.*2 of 3 servers .*steppe operator log rebuild/);
+    expect(log).toMatch(/not serving: the region's log is missing.*2 of 3 servers .*steppe operator log rebuild/);
   });
   for (const server of [a, b]) {
     expect((await call("GET", `${server.http}/v1/jobs`)).status).toBe(503);

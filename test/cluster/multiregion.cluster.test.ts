@@ -101,7 +101,7 @@ describe("a job in three regions", () => {
     await cluster.kill(NAMES[2]);
     const { status, body } = await call("PUT", `${http(0)}/v1/job/late`, job("late", "a"));
     expect(status).toBe(200);
-    expect(body.Warnings).toContain('region "asia" did not take the job yet');
+    expect(body.Warnings).toContain('region "asia" did not accept the job yet');
     for (const n of [0, 1]) await watchUntil(`${http(n)}/v1/job/late/deployment`, latest("successful", 0), 60_000);
     await cluster.restart(NAMES[2]);
     await know(3);

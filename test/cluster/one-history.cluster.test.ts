@@ -39,7 +39,10 @@ test("bootstrap_expect without a nats-server to run: a new server refuses each t
   await (await start("lone", { bootstrap_expect: 1 })).process.stop();
   const process = await startSteppe(["agent", "-config", await configure("lone", { bootstrap_expect: 3 })], without);
   onTestFinished(() => process.kill());
-  for (const text of ["agent started", "this server stays alone on its embedded log"]) {
+  for (const text of [
+    "agent started",
+    "cannot move to a replicated log; this server continues alone on its embedded log",
+  ]) {
     await process.line(({ msg }) => msg === text, 60_000);
   }
 }, 120_000);
@@ -66,13 +69,13 @@ test("two NATS servers and an embedded log: no members in common, and another re
   ]);
   for (const { process } of [a, us]) {
     for (const name of ["b.eu", "c.eu"])
-      await process.line(({ msg }) => msg.startsWith(`server ${name} names`), 30_000);
+      await process.line(({ msg }) => msg.startsWith(`server ${name} is configured for region`), 30_000);
   }
   for (const { get, rpc } of [a, b, c]) expect(await get("/v1/status/peers")).toEqual([rpc]);
   expect(await us.get("/v1/status/peers?region=eu")).toEqual([a.rpc]);
   expect((await us.get("/v1/agent/members")).Members.map(({ Name }: Json) => Name)).toEqual(["s.us", "a.eu"]);
   const { body } = await call("PUT", `${c.http}/v1/agent/join?address=${a.rpc}`);
-  expect(body).toEqual({ num_joined: 0, error: expect.stringContaining("follows another log") });
+  expect(body).toEqual({ num_joined: 0, error: expect.stringContaining("follows a different log") });
 
   await a.process.stop();
   await eventually("eu is missing", 20_000, async () => expect(await us.get("/v1/regions")).toEqual(["us"]));

@@ -118,7 +118,7 @@ test("snapshot saved and restored through a server of another region (2 regions)
   expect(about).toContain("saved region eu at index");
   const last = await register(far, "dropped");
   const refused = steppe("operator", "snapshot", "restore", "-address", near.http, file);
-  await expect(refused).rejects.toThrow("the snapshot is of region eu, this one is us");
+  await expect(refused).rejects.toThrow("the snapshot belongs to region eu, not us");
   expect(await steppe("operator", "snapshot", "restore", "-address", near.http, "-region", "eu", file)).toContain(
     "the region goes on at index",
   );

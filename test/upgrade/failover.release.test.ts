@@ -49,7 +49,7 @@ test("failover waits for a cb24cca region, says so, and works after its upgrade"
   for (const path of ["job/new/plan", "jobs"]) {
     const { Warnings } = await api(us, path, failoverJob("new"));
     expect(Warnings).toContain('region "ap" cannot take part in failover: it runs an older version');
-    expect(Warnings).toContain('region "eu" cannot take part in failover: its log version is raised only once ap');
+    expect(Warnings).toContain('region "eu" cannot take part in failover: its log version cannot be raised until ap');
   }
   await api(site.http("ap"), "jobs", failoverJob("old"));
   await untilRunning(site, { us: 2, eu: 2, ap: 2 });

@@ -71,7 +71,7 @@ describe.each(RELEASES)("from %s", (release) => {
 
     // The old version starts from a snapshot of the new one.
     await site.stop("b");
-    await logged("the log version stays", newA);
+    await logged("before raising the log version", newA);
     await saveSnapshot(a);
     rmSync(join(site.folder, "b"), { recursive: true });
     await site.start("b", old, config);

@@ -72,7 +72,7 @@ function controlsOf(server: Server | undefined, clock: Clock): ServerControls | 
         );
       }
       const unknown = types.find((type) => !(DEFAULTS.server.enabledSchedulers as readonly string[]).includes(type));
-      if (unknown !== undefined) throw new SteppeError("invalid", `Invalid request: no scheduler of type ${unknown}`);
+      if (unknown !== undefined) throw new SteppeError("invalid", `Invalid request: unknown scheduler type ${unknown}`);
       await workers.configure({ count, types });
     },
   };

@@ -18,7 +18,7 @@ const REPLICAS_WAIT_MS = 500;
 export function serverHealth(server: Server | undefined, clock: Clock): { ok: boolean; message: string } {
   if (server === undefined) return { ok: false, message: "starting" };
   const { log, view } = server.opened.replica;
-  if (log.silenceMs() > SILENCE_MAX_MS) return { ok: false, message: "no word from the log" };
+  if (log.silenceMs() > SILENCE_MAX_MS) return { ok: false, message: "the region's log is unreachable" };
   if (view.lease === undefined || view.lease.Expires < clock.wallNs())
     return { ok: false, message: "No cluster leader" };
   // Single unreadable variables are no reason for a load balancer to drop every server of the region.

@@ -22,7 +22,7 @@ process.on("disconnect", () => process.exit(0));
 process.on("message", (message: ToCopies<AgentConfig>) => {
   if (message.kind === "begin") void begin(message.config);
   else if (message.kind === "read") void read(message.id, message.read);
-  else if (message.kind === "cancel") reads.get(message.id)?.abort(new Error("nobody waits for it"));
+  else if (message.kind === "cancel") reads.get(message.id)?.abort(new Error("the read was cancelled"));
   else if (message.kind === "reload") void reload();
   else regions = message.regions;
 });
@@ -69,9 +69,11 @@ async function read(id: number, asked: CopyRead): Promise<void> {
     send(bytes === undefined ? { kind: "none", id } : { kind: "answer", id, bytes });
   } catch (error) {
     const { code, message } =
-      error instanceof SteppeError ? error : { code: "internal", message: "internal error in the copies' process" };
+      error instanceof SteppeError
+        ? error
+        : { code: "internal", message: "internal error in the read-replica process" };
     if (!(error instanceof SteppeError) && !controller.signal.aborted)
-      logger.error({ err: error }, "a read of a copy failed");
+      logger.error({ err: error }, "a read from a read replica failed");
     send({ kind: "refusal", id, code, message });
   } finally {
     reads.delete(id);

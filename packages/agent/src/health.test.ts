@@ -22,6 +22,6 @@ test("health names a server that gives the same region but follows another log",
 
   const { Members } = (await get(`${b}/members`)) as { Members: [Pick<Member, "Tags">] };
   await fetch(`${a}/join?address=127.0.0.1:${Members[0].Tags.port}`, { method: "PUT" });
-  await expectHealth(a, expect.stringMatching(/^server b\.global .* follows another log/));
-  await expectHealth(b, expect.stringMatching(/^server a\.global .* follows another log/));
+  await expectHealth(a, expect.stringMatching(/^server b\.global .* follows a different log/));
+  await expectHealth(b, expect.stringMatching(/^server a\.global .* follows a different log/));
 });

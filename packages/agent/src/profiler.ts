@@ -10,7 +10,7 @@ export async function takeProfile(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<string> {
-  if (busy) throw new SteppeError("refused", "another profile is being taken");
+  if (busy) throw new SteppeError("refused", "another profile is in progress; try again when it has finished");
   busy = true;
   // Few processes are ever profiled.
   const inspector = await import("node:inspector/promises");

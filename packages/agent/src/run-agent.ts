@@ -49,7 +49,7 @@ export async function runAgent(
   flushCompileCache();
   void caughtUp(agent).finally(letHeapGrow);
   const end = await Promise.race([signalled, fatal.promise]);
-  if (typeof end !== "string") logger.error({ err: end }, "this agent cannot go on");
+  if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the agent");
   await agent.close();
   logger.info("agent stopped");
   return typeof end === "string" ? 0 : 1;

@@ -11,10 +11,7 @@ import { onHangup, untilSignalled } from "./signals.ts";
 /** Runs a scheduling worker until SIGINT, SIGTERM or until it cannot go on. Resolves with the exit code. */
 export async function runWorker({ config, warnings }: LoadedConfig): Promise<number> {
   if (config.nats === undefined) {
-    throw new SteppeError(
-      "invalid",
-      "a worker process reaches its region through NATS: set nats { servers = [...] } or -nats",
-    );
+    throw new SteppeError("invalid", "a worker process requires NATS: set nats { servers = [...] } or -nats");
   }
   letHeapGrow();
   const logger = await createLogger(config.logLevel, config.logJson);
@@ -28,11 +25,11 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
     // A worker keeps nothing, so that beginning again is all it takes. Its state differs from a server's when NATS came
     // back with an older log and was written to before the servers noticed: until they have rebuilt it.
     if (end instanceof LogGapError || end instanceof DigestMismatchError) {
-      logger.warn({ err: end }, "starting again on the log that the region follows");
+      logger.warn({ err: end }, "restarting the worker on the region's current log");
       await clock.after(RESTART_MS);
       continue;
     }
-    if (typeof end !== "string") logger.error({ err: end }, "this worker cannot go on");
+    if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the worker");
     logger.info("worker stopped");
     return typeof end === "string" ? 0 : 1;
   }

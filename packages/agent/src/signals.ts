@@ -14,7 +14,7 @@ export function untilSignalled(logger: Logger): Promise<NodeJS.Signals> {
     let seen = false;
     const take = (signal: NodeJS.Signals) => {
       if (seen) {
-        logger.warn({ signal }, "second signal: ending at once");
+        logger.warn({ signal }, "second signal received; exiting immediately");
         process.exit(130);
       }
       seen = true;

@@ -94,7 +94,7 @@ describe("agent with TLS", () => {
     await writeFiles("server.us.steppe", next);
     await agent.reload();
     expect(logger.lines.filter(({ level }) => level === "error").map(({ message }) => message)).toEqual([
-      "the new certificates cannot be used; the old ones stay",
+      "cannot load the new TLS certificates; keeping the previous ones",
     ]);
     expect(await ask(agent, { ca: authority.cert })).toBe(200);
 

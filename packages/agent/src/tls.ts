@@ -25,9 +25,9 @@ export async function reloadTls(config: AgentConfig, identity: TlsIdentity, logg
     checkNames(config, config.tls, material);
     identity.replace(material);
     const { validTo } = new X509Certificate(material.cert);
-    logger.info({ cert: config.tls.certFile, validTo }, "certificates read again");
+    logger.info({ cert: config.tls.certFile, validTo }, "TLS certificates reloaded");
   } catch (err) {
-    logger.error({ err }, "the new certificates cannot be used; the old ones stay");
+    logger.error({ err }, "cannot load the new TLS certificates; keeping the previous ones");
   }
 }
 

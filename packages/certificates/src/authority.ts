@@ -78,7 +78,7 @@ export async function openAuthority(certPem: string, keyPem: string): Promise<Au
   );
   const publicKey = await cert.publicKey.export(crypto);
   if (!(await probe.verify({ publicKey, signatureOnly: true }, crypto))) {
-    throw new Error("the authority's key is not that of its certificate");
+    throw new Error("the CA key does not match the CA certificate");
   }
   return made;
 }

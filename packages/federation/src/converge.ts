@@ -35,7 +35,10 @@ export async function runConvergence(Term: number, needs: Needs, signal: AbortSi
     // Only the second time: it may be on its way from the region that took it, in order with that one's queued writes.
     const Jobs = lacked.filter((it) => last?.lacked.has(it)).map((it) => jobKey(it.Namespace, it.JobID));
     if (Jobs.length === 0) return;
-    logger.info({ region: Region, jobs: Jobs.length }, "a region lacks multiregion jobs or stops; delivering them");
+    logger.info(
+      { region: Region, jobs: Jobs.length },
+      "a region is missing multiregion job registrations or stops; replicating them",
+    );
     await needs.propose({ $case: "OweAgain", value: { Term, Region, Jobs } }, { signal });
   };
 

@@ -47,16 +47,18 @@ export function createJobRollouts(
   async function handOutAll(given: OwedCopies, Rollout: number, call: Call): Promise<string[]> {
     const owed = { ...given, Rollout };
     const timeoutMs = Math.min(call.timeoutMs, HAND_OUT_MS);
-    const [verb, later] = owed.Job === undefined ? ["stop", "it does"] : ["take", "it gets it"];
+    const [verb, later] = owed.Job === undefined ? ["stop", "the stop"] : ["accept", "the job"];
     const give = async (name: string): Promise<string | undefined> => {
-      const notYet = `region "${name}" did not ${verb} the job yet; ${later}`;
+      const notYet = `region "${name}" did not ${verb} the job yet; ${later} will be delivered`;
       if (isBehindQueuedWrite(view, owed, name)) return `${notYet} after the writes that are queued for it`;
       try {
         return void (await handOut(owed, name, route, timeoutMs));
       } catch (error) {
-        const when = isKnown(name) ? "as soon as it can be reached" : "if it joins: no region of this name is known";
+        const when = isKnown(name)
+          ? "when the region is reachable"
+          : "if the region joins: no region of this name is known";
         if (!isRefusal(error)) return `${notYet} ${when}`;
-        return `region "${name}" refused to ${verb} the job, and is asked again until it does: ${error.message}`;
+        return `region "${name}" refused to ${verb} the job (delivery will be retried): ${error.message}`;
       }
     };
     const warnings = await Promise.all(owed.Regions.map(give));
@@ -75,7 +77,7 @@ export function createJobRollouts(
       const copy = copyFor(job, region);
       if (copy !== undefined) return copy;
       const names = regionsOf(job).join(", ");
-      throw new SteppeError("refused", `job names its regions (${names}), and ${region} is none of them`);
+      throw new SteppeError("refused", `region ${region} is not in the job's multiregion block (${names})`);
     },
 
     async register(write, call, Register, named) {

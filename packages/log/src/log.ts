@@ -144,7 +144,7 @@ export class AppendError extends Error {
 
 export class PayloadTooLargeError extends Error {
   constructor(bytes: number, max: number) {
-    super(`log record of ${bytes} bytes is larger than the limit of ${max} bytes`);
+    super(`log entry of ${bytes} bytes is larger than the limit of ${max} bytes`);
     this.name = "PayloadTooLargeError";
   }
 }

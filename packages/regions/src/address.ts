@@ -1,7 +1,7 @@
 /** Host and port of `host:port` or `[v6]:port`. */
 export function splitAddress(address: string): { host: string; port: number } {
   const match = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(address);
-  if (match === null) throw new Error(`not an address of the form host:port: ${address}`);
+  if (match === null) throw new Error(`invalid address ${address}: expected host:port`);
   return { host: match[1] ?? match[2] ?? "", port: Number(match[3]) };
 }
 

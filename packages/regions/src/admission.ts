@@ -36,7 +36,7 @@ export function refusal(
   if (rule.allows(names, region)) return undefined;
   return new SteppeError(
     "permission-denied",
-    `this call needs ${rule.wanted(region)}; the caller's has ${describeNames(names)}`,
+    `this call needs ${rule.wanted(region)}; the caller's certificate has ${describeNames(names)}`,
   );
 }
 

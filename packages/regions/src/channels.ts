@@ -35,7 +35,7 @@ export function createChannels(options: {
     }
   }
   watch().catch((error) => {
-    if (!closing.signal.aborted) logger.error({ err: error }, "the watch over connections to other servers stopped");
+    if (!closing.signal.aborted) logger.error({ err: error }, "stopped monitoring connections to other servers");
   });
 
   return {

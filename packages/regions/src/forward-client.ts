@@ -203,7 +203,7 @@ class Forwarder {
     const { logger } = this.#options;
     logger.warn(
       { err: failure, server: server.name, region: this.#region },
-      "server of another region does not answer",
+      "a server in another region is not responding",
     );
   }
 }
@@ -232,7 +232,7 @@ function noLeader(cause: unknown): SteppeError {
 
 function outcomeUnknown(region: string, cause: unknown): SteppeError {
   const text =
-    `No answer came from region "${region}": the write may or may not have taken effect. ` +
+    `No response from region "${region}": the write may or may not have taken effect. ` +
     "Sending it again with the same Idempotency-Key is safe.";
   return new SteppeError("outcome-unknown", text, { cause });
 }

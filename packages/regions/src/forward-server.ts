@@ -218,7 +218,7 @@ function unaryHandler(served: ServedMethod, serving: Serving) {
       names: serving.callerOf(call.getPeer()),
       timeoutMs: (heldMs: number) => timeLeft(call, heldMs, serving.clock),
       began: (controller: AbortController) =>
-        void call.on("cancelled", () => controller.abort(new Error("the caller has gone"))),
+        void call.on("cancelled", () => controller.abort(new Error("the caller disconnected"))),
     };
     const answer = await answerCall(served, received, serving);
     if (answer instanceof Uint8Array) callback(null, answer);
@@ -230,7 +230,7 @@ function streamHandler(method: AnyStream, grpc: AnyGrpcMethod, { logger, calls, 
   return async (call: ServerWritableStream<object, Uint8Array>): Promise<void> => {
     const controller = calls.add(true);
     const { signal } = controller;
-    call.on("cancelled", () => controller.abort(new Error("the caller has gone")));
+    call.on("cancelled", () => controller.abort(new Error("the caller disconnected")));
     try {
       admit(callerOf(call.getPeer()));
       for await (const message of method(call.request, { signal, timeoutMs: Number.POSITIVE_INFINITY })) {

@@ -25,7 +25,7 @@ export interface WireStatus {
 }
 
 /** For a call that ends because its server is closing or its client has gone. */
-export const CLOSING: WireStatus = { status: UNAVAILABLE, message: "the server is closing" };
+export const CLOSING: WireStatus = { status: UNAVAILABLE, message: "the server is shutting down" };
 
 /** What the peer gets to see of `error`; anything but a `SteppeError` goes to the logger only. */
 export function encodeError(error: unknown, method: string, logger: Logger): WireStatus {

@@ -108,7 +108,7 @@ describe("exchange", () => {
     const us = await peer("us", REFUSING_PORT, logger);
     await rounds([us], 4);
 
-    expect(logger.lines.map((it) => it.message)).toEqual(["no answer to the member exchange"]);
+    expect(logger.lines.map((it) => it.message)).toEqual(["no response to the membership exchange"]);
   });
 
   it("join address that is the own one, is asked once only", async () => {
@@ -121,7 +121,7 @@ describe("exchange", () => {
     channels.close();
     await again.round();
 
-    expect(logger.lines.map((it) => it.message)).toEqual(["exchanging members"]);
+    expect(logger.lines.map((it) => it.message)).toEqual(["membership exchange established"]);
   });
 
   it("address with Nomad's gossip port, is joined at the port of gRPC, by configuration and by request", async () => {
@@ -145,7 +145,7 @@ describe("exchange", () => {
     const ap = joined("ap", []);
     expect(await ap.exchange.join(["us:4648", "none:4648"])).toEqual({
       joined: 1,
-      error: "Failed to join none:4648: no answer to the member exchange",
+      error: "Failed to join none:4648: no response to the membership exchange",
     });
     expect(ap.regions()).toEqual(expect.arrayContaining(["ap", "us"]));
   });

@@ -128,7 +128,7 @@ class Rounds {
     this.#join = [...new Set([...this.#join, ...wanted])];
     const answered = await Promise.all(wanted.map((address) => this.#exchangeAt(address, timeoutMs)));
     const failures = wanted.flatMap((address, i) => {
-      if (!answered[i]) return `Failed to join ${address}: no answer to the member exchange`;
+      if (!answered[i]) return `Failed to join ${address}: no response to the membership exchange`;
       const answerer = this.#joined.get(address);
       if (answerer === undefined || !isRival(answerer, this.#options.directory.self())) return [];
       return `Failed to join ${address}: ${describeRival(answerer)}`;
@@ -229,11 +229,11 @@ class Rounds {
     if (this.#answers.get(address) === answers) return;
     this.#answers.set(address, answers);
     const { logger } = this.#options;
-    if (answers) logger.info({ address }, "exchanging members");
+    if (answers) logger.info({ address }, "membership exchange established");
     else if (error instanceof TransportFailure)
-      logger.warn({ address, err: error }, "no answer to the member exchange");
-    else if (error instanceof SteppeError) logger.warn({ address, err: error }, "the member exchange was refused");
-    else logger.error({ address, err: error }, "the member exchange failed");
+      logger.warn({ address, err: error }, "no response to the membership exchange");
+    else if (error instanceof SteppeError) logger.warn({ address, err: error }, "the membership exchange was refused");
+    else logger.error({ address, err: error }, "the membership exchange failed");
   }
 }
 

@@ -83,8 +83,8 @@ export function ofOneLog<Server extends Observed>(
 
 export function describeRival({ Name, Region }: Member): string {
   return (
-    `server ${Name} names region "${Region}" but follows another log, so it does not count as part of it; ` +
-    "connect all servers of a region to one NATS cluster (the nats block), or give that server a region of its own"
+    `server ${Name} is configured for region "${Region}" but follows a different log, so it is not a member of that region; ` +
+    "connect all servers of a region to one NATS cluster (the nats block), or give that server a different region name"
   );
 }
 

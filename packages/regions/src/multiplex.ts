@@ -52,7 +52,7 @@ class Carrier {
   }
 
   take(request: CallRequest): void {
-    if (request.Method === "") this.#open.get(request.ID)?.abort(new Error("the caller has gone"));
+    if (request.Method === "") this.#open.get(request.ID)?.abort(new Error("the caller disconnected"));
     else void this.#serve(request);
   }
 
@@ -64,13 +64,13 @@ class Carrier {
 
   dropAll(): void {
     this.#forget();
-    for (const controller of this.#open.values()) controller.abort(new Error("the caller has gone"));
+    for (const controller of this.#open.values()) controller.abort(new Error("the caller disconnected"));
   }
 
   async #serve({ ID, Method, TimeoutMs, Message, TakesPieces }: CallRequest): Promise<void> {
     const served = this.#options.methods.get(Method);
     if (served === undefined) {
-      this.#fail(ID, { status: UNIMPLEMENTED, message: `${Method} is no unary method of this server` });
+      this.#fail(ID, { status: UNIMPLEMENTED, message: `${Method} is not a unary method of this server` });
       return;
     }
     const received = {
@@ -89,7 +89,10 @@ class Carrier {
   #answer(ID: number, Message: Uint8Array, inPieces: boolean): void {
     const reply = { ID, Status: 0, Text: "", Code: "", Message, More: false };
     if (Message.length > CALL_BYTES_MAX) {
-      const error = new SteppeError("too-large", `the answer has ${Message.length} bytes`);
+      const error = new SteppeError(
+        "too-large",
+        `the response has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`,
+      );
       this.#fail(ID, encodeError(error, "", this.#options.logger));
     } else if (!inPieces || Message.length <= BATCH_BYTES) this.#send(reply);
     else if (this.#long.push(reply) === 1) void this.#sendLong();

@@ -43,7 +43,7 @@ function streamFirst(
     firstThatStreams(
       addresses(),
       (address) => channels.to(address, region).stream(method, request, signal),
-      (cause) => new SteppeError("no-leader", "No known servers answer", { cause }),
+      (cause) => new SteppeError("no-leader", "No known server is reachable", { cause }),
     );
 }
 
@@ -67,13 +67,13 @@ function callFirst(
         last = error;
       }
     }
-    throw refusal ?? new SteppeError("no-leader", "No known servers answer", { cause: last });
+    throw refusal ?? new SteppeError("no-leader", "No known server is reachable", { cause: last });
   };
 }
 
 function unknownOutcome(cause: TransportFailure): SteppeError {
   const text =
-    "No answer came from the server: the write may or may not have taken effect. " +
+    "No response from the server: the write may or may not have taken effect. " +
     "Sending it again with the same Idempotency-Key is safe.";
   return new SteppeError("outcome-unknown", text, { cause });
 }

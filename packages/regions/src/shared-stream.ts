@@ -83,7 +83,7 @@ export class SharedStream {
   /** The encoded answer. Rejects with the server's `SteppeError`, a `TransportFailure`, or the signal's reason. */
   unary(path: string, Message: Uint8Array, { signal, timeoutMs }: UnaryOptions, nowMs: number): Promise<Uint8Array> {
     if (Message.length > CALL_BYTES_MAX) {
-      const text = `the request has ${Message.length} bytes, at most ${CALL_BYTES_MAX} are taken`;
+      const text = `the request has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`;
       return Promise.reject(new SteppeError("too-large", text));
     }
     return new Promise((resolve, reject) => {
@@ -112,7 +112,10 @@ export class SharedStream {
   expire(nowMs: number): void {
     for (const [ID, { deadlineMs }] of this.#open) {
       if (nowMs < deadlineMs) continue;
-      this.#giveUp(ID, (reached) => new TransportFailure("deadline", "no answer in time", { reached, silent: false }));
+      this.#giveUp(
+        ID,
+        (reached) => new TransportFailure("deadline", "timed out waiting for a response", { reached, silent: false }),
+      );
     }
   }
 

@@ -26,7 +26,10 @@ export async function* firstThatStreams<Server>(
       return;
     } catch (error) {
       if (!(error instanceof TransportFailure) && !isCutOff(error)) throw error;
-      if (began) throw new SteppeError("no-leader", "the server that gave this stream is gone", { cause: error });
+      if (began)
+        throw new SteppeError("no-leader", "lost the connection to the server that was sending this stream", {
+          cause: error,
+        });
       last = error;
     }
   }

@@ -113,7 +113,7 @@ describe("gRPC server with TLS, caller with a certificate", () => {
     const server = await serveTls(await identity("server.eu.steppe"));
 
     expect(await ask(server, await identity("client.us.steppe"), "nodeAgents")).toMatchObject({
-      message: "this call needs a certificate for client.eu.steppe; the caller's has client.us.steppe",
+      message: "this call needs a certificate for client.eu.steppe; the caller's certificate has client.us.steppe",
     });
   });
 

@@ -29,5 +29,5 @@ export class TransportFailure extends Error {
 
 /** No connection to the server at `address` could be made. */
 export function refused(address: string, cause: unknown): TransportFailure {
-  return new TransportFailure("refused", `no connection to ${address}`, { reached: false, silent: true, cause });
+  return new TransportFailure("refused", `cannot connect to ${address}`, { reached: false, silent: true, cause });
 }

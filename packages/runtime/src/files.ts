@@ -8,7 +8,7 @@ const CODES: Readonly<Record<string, readonly [code: FileErrorCode, text: string
   ENOENT: ["absent", "there is no such file"],
   ENOSPC: ["full", "the disk is full: free some space"],
   EDQUOT: ["full", "the disk quota is used up: free some space or raise it"],
-  EFBIG: ["full", "the file would be larger than this process may write"],
+  EFBIG: ["full", "the file would exceed this process's file size limit"],
   EROFS: ["read-only", "the file system is read-only: mount it for writing"],
   EACCES: ["denied", "permission denied: give this process's user access"],
   EPERM: ["denied", "permission denied: give this process's user access"],
@@ -24,7 +24,7 @@ const SYNCED_BY_WRITES = process.platform === "linux" ? constants.O_DSYNC : 0;
 export function createFiles(): Files {
   return {
     makeFolder: (path) =>
-      attempt("make folder", path, async () => {
+      attempt("create directory", path, async () => {
         // Only the folder itself is private: tasks of other users have to pass through the data directory above it.
         const above = await mkdir(dirname(path), { recursive: true });
         const made = await mkdir(path, { recursive: true, mode: 0o700 });
@@ -40,7 +40,7 @@ export function createFiles(): Files {
         (error: unknown) => (isAbsent(error) ? [] : Promise.reject(error)),
       ),
     size: (path) =>
-      attempt("look at", path, () => stat(path)).then(
+      attempt("stat", path, () => stat(path)).then(
         ({ size }) => size,
         (error: unknown) => (isAbsent(error) ? undefined : Promise.reject(error)),
       ),
@@ -52,13 +52,13 @@ export function createFiles(): Files {
         return new NodeFile(path, handle, (await handle.stat()).size, SYNCED_BY_WRITES !== 0);
       }),
     cut: (path, size) =>
-      attempt("cut", path, async () => {
+      attempt("truncate", path, async () => {
         await truncate(path, size);
         await withHandle(path, "r+", (handle) => handle.sync());
       }),
     rename: (from, to) => attempt("rename", to, () => rename(from, to)),
     remove: (path) => attempt("remove", path, () => rm(path, { force: true })),
-    syncFolder: (folder) => attempt("sync folder", folder, () => syncFolder(folder)),
+    syncFolder: (folder) => attempt("sync directory", folder, () => syncFolder(folder)),
   };
 }
 

@@ -32,7 +32,11 @@ export async function finishUpgrade(needs: UpgradeNeeds, term: number, signal: A
     const waitsFor = notUpgraded(needs);
     if (waitsFor !== undefined) {
       const worker = opened.oldWorkers.running;
-      if (waitsFor !== logged) logger.info({ waitsFor, worker }, "the log version stays until all are upgraded");
+      if (waitsFor !== logged)
+        logger.info(
+          { waitsFor, worker },
+          "waiting for all servers and workers to be upgraded before raising the log version",
+        );
       logged = waitsFor;
     } else if (isNewAndAlone || (opened.oldWorkers.allHeard && !membership.known().mayBeMore)) {
       try {
@@ -49,7 +53,7 @@ export async function finishUpgrade(needs: UpgradeNeeds, term: number, signal: A
 function notUpgraded({ membership, opened }: UpgradeNeeds): string | undefined {
   const servers = membership.all().filter((it) => holdsBack(it, membership.self.Region));
   if (servers.length > 0) return servers.map(({ Name }) => Name).join(", ");
-  if (membership.logVersion() < LOG_VERSION) return "a server that is not heard on this region's NATS";
+  if (membership.logVersion() < LOG_VERSION) return "a server that has not been seen on this region's NATS";
   return opened.oldWorkers.running === undefined ? undefined : "workers";
 }
 

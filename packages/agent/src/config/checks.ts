@@ -65,12 +65,14 @@ export class Checks {
     } catch (error) {
       return this.refuse(path, `is an address template that cannot be rendered: ${(error as Error).message}`);
     }
-    return text === "" ? this.refuse(path, `gives no address on this machine: ${value}`) : text;
+    return text === "" ? this.refuse(path, `matches no address on this machine: ${value}`) : text;
   }
 
   /** A host to listen on: an address without a port. */
   host(path: string, value: string): string {
     const { host, port } = this.endpoint(path, value, -1);
-    return port === -1 ? host : this.refuse(path, `must not have a port; ports go into the ports block`);
+    return port === -1
+      ? host
+      : this.refuse(path, `must not include a port, but is "${value}"; set ports in the ports block`);
   }
 }

@@ -149,7 +149,8 @@ function hostNetworks(
     Object.entries(networks).map(([name, { cidr = "", interface: device = "", reserved_ports: reservedPorts }]) => {
       const option = `client.host_network.${name}`;
       const cidrs = cidr.split(",").flatMap((it) => (it.trim() === "" ? [] : [it.trim()]));
-      for (const it of cidrs) if (!isNetwork(it)) checks.refuse(`${option}.cidr`, `must be networks, not "${it}"`);
+      for (const it of cidrs)
+        if (!isNetwork(it)) checks.refuse(`${option}.cidr`, `must be CIDR blocks such as "10.0.0.0/8", not "${it}"`);
       const reserved = ports(reservedPorts, checks, `${option}.reserved_ports`).join(",");
       return [name, { cidrs, interface: device, reservedPorts: reserved }];
     }),

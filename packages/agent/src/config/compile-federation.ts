@@ -15,6 +15,6 @@ export function compileFederation({ federation = {} }: FileOptions, checks: Chec
     memoryBytes:
       bytes !== undefined && bytes >= MEMORY_MIN
         ? bytes
-        : checks.refuse("federation.memory", `must be a size of at least 64MiB, such as "2GiB"`),
+        : checks.refuse("federation.memory", `must be a size of at least 64MiB, such as "2GiB", not "${memory}"`),
   };
 }

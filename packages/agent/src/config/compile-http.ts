@@ -41,7 +41,10 @@ function responseHeaders(options: FileOptions, checks: Checks): Readonly<Record<
   const headers = options.http_api_response_headers ?? {};
   for (const [name, value] of Object.entries(headers)) {
     if (HEADER_NAME.test(name) && HEADER_VALUE.test(value)) continue;
-    checks.refuse(`http_api_response_headers.${name}`, `is no HTTP header: ${JSON.stringify(`${name}: ${value}`)}`);
+    checks.refuse(
+      `http_api_response_headers.${name}`,
+      `is not a valid HTTP header: ${JSON.stringify(`${name}: ${value}`)}`,
+    );
   }
   return headers;
 }
@@ -56,7 +59,10 @@ function cors(options: FileOptions["cors"], checks: Checks): CorsConfig | undefi
   }
   const allowCredentials = options.allow_credentials ?? false;
   if (allowCredentials && allowedOrigins.includes("*")) {
-    checks.refuse("cors.allow_credentials", 'needs the origins by name: browsers refuse it together with "*"');
+    checks.refuse(
+      "cors.allow_credentials",
+      'cannot be combined with the origin "*", which browsers reject; list the origins in cors.allowed_origins',
+    );
   }
   return {
     allowedOrigins,

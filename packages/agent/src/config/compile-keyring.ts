@@ -15,7 +15,7 @@ export function compileKeyring({ keyring = {}, server = {} }: FileOptions, check
     if (key.length !== KEY_BYTES) {
       checks.refuse(
         `keyring.${label}.key`,
-        `must be ${KEY_BYTES} bytes in base64, as \`openssl rand -base64 32\` writes them`,
+        `must be ${KEY_BYTES} bytes in base64; generate a key with \`openssl rand -base64 32\``,
       );
     }
     return [{ key, active }];
@@ -34,7 +34,10 @@ export function warnOfKeyServices({ keyring = {} }: FileOptions): string[] {
   return Object.keys(keyring)
     .map(providerOf)
     .filter((name) => name !== "aead")
-    .map((name) => `keyring "${name}" has no effect: the keyring is encrypted by a key of the servers' own`);
+    .map(
+      (name) =>
+        `keyring "${name}" is not supported and is ignored: the servers use a keyring "aead" block, or generate a wrapping key`,
+    );
 }
 
 /** `aead` of `aead.old`. */

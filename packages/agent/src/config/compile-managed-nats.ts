@@ -49,7 +49,7 @@ export function warnOfGossipOptions({ ports, addresses, advertise, server }: Fil
     "advertise.serf": advertise?.serf,
     "server.encrypt": server?.encrypt,
   };
-  const why = "it applies to a server with bootstrap_expect above 1 and no nats block";
+  const why = "it applies only to a server with bootstrap_expect above 1 and no nats block";
   return Object.entries(given).flatMap(([path, value]) =>
     value === undefined ? [] : `option ${path} is ignored: ${why}`,
   );

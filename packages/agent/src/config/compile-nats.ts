@@ -29,11 +29,13 @@ function checkUrl(server: string, checks: Checks): void {
 function auth(options: NatsOptions, checks: Checks): NatsAuth {
   const { user, password, token, credentials_file: file } = options;
   const ways = [user ?? password, token, file].filter((way) => way !== undefined);
-  if (ways.length > 1) checks.refuse("nats", "takes one of user and password, token, or credentials_file");
+  if (ways.length > 1)
+    checks.refuse("nats", "accepts only one kind of credential: user and password, token, or credentials_file");
   if (token !== undefined) return { kind: "token", token };
   if (file !== undefined) return { kind: "credentials", file: checks.absolute("nats.credentials_file", file) };
   if (user === undefined && password === undefined) return { kind: "none" };
-  if (user === undefined || password === undefined) return checks.refuse("nats", "user and password come together");
+  if (user === undefined || password === undefined)
+    return checks.refuse("nats", "needs both user and password, or neither");
   return { kind: "password", user, password };
 }
 
@@ -45,6 +47,6 @@ function tls({ tls: options }: NatsOptions, checks: Checks): NatsTlsConfig | und
   };
   const [caFile, certFile, keyFile] = [file("ca_file"), file("cert_file"), file("key_file")];
   if ((certFile === undefined) !== (keyFile === undefined))
-    checks.refuse("nats.tls", "cert_file and key_file come together");
+    checks.refuse("nats.tls", "needs both cert_file and key_file, or neither");
   return { caFile, certFile, keyFile };
 }

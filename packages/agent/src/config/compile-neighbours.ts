@@ -48,7 +48,7 @@ function address(path: string, text: string, scheme: string, checks: Checks): st
   const full = rendered.includes("://") ? rendered : `${scheme}://${rendered}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
   if (url !== undefined && /^https?:$/.test(url.protocol)) return full;
-  return checks.refuse(path, `must be host:port or a URL of HTTP, not "${text}"`);
+  return checks.refuse(path, `must be host:port or an http:// or https:// URL, not "${text}"`);
 }
 
 type Files = { readonly ca_file?: string; readonly cert_file?: string; readonly key_file?: string };

@@ -66,7 +66,8 @@ export function compileServer(options: ServerOptions, enabled: boolean, checks: 
 function sourceBytes(size: string | undefined, checks: Checks): number {
   const most = DEFAULTS.server.jobMaxSourceBytes;
   if (size === undefined) return most;
-  const bytes = parseByteSize(size) ?? checks.refuse("server.job_max_source_size", `must be a size such as "500kB"`);
+  const bytes =
+    parseByteSize(size) ?? checks.refuse("server.job_max_source_size", `must be a size such as "500kB", not "${size}"`);
   return Math.min(bytes, most);
 }
 

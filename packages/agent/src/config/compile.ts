@@ -135,14 +135,14 @@ function checkTogether({ dev, dataDir, server, client, worker, nats }: AgentConf
   if (worker.enabled && server.enabled) {
     checks.refuse(
       "worker.enabled",
-      "is for processes that only schedule; for workers inside a server set server.num_schedulers",
+      "cannot be combined with server.enabled; to run workers inside a server, set server.num_schedulers",
     );
   }
   if (worker.enabled && nats === undefined) {
-    checks.refuse("worker.enabled", "needs a nats block: the embedded log is open to one process only");
+    checks.refuse("worker.enabled", "needs a nats block: only one process can open the embedded log");
   }
   if (client.enabled && !server.enabled && client.servers.length === 0) {
-    checks.refuse("client.servers", "must name a server where this process is none itself");
+    checks.refuse("client.servers", "must list at least one server, unless this agent is also a server");
   }
   if (!dev && dataDir === "" && (server.enabled || client.enabled)) {
     checks.refuse("data_dir", "must be set (in a file or by -data-dir)");
@@ -182,7 +182,7 @@ function compileTls(options: TlsFileOptions | undefined, checks: Checks): TlsCon
   if (options === undefined || (!http && !rpc)) return undefined;
   const file = (name: "ca_file" | "cert_file" | "key_file") => {
     const path = options[name];
-    if (path === undefined) return checks.refuse("tls", `needs ${name} where http or rpc is true`);
+    if (path === undefined) return checks.refuse("tls", `needs ${name} when http or rpc is true`);
     return checks.absolute(`tls.${name}`, path);
   };
   return {

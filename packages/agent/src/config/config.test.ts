@@ -318,9 +318,9 @@ ports { serf = 1 }`,
       "unknown option telemetry.statsd_adress is ignored (a.hcl:5)",
       "option audit is not supported by this version and is ignored (a.hcl:9)",
       "unknown option serverr is ignored (a.hcl:10)",
-      "option server.raft_multiplier is not needed and is ignored: the log is kept by NATS, there is no Raft in the servers (a.hcl:11)",
-      "option ports.serf is ignored: it applies to a server with bootstrap_expect above 1 and no nats block",
-      "join address old:4648 names Nomad's gossip port; servers here are joined at their rpc port (4647)",
+      "option server.raft_multiplier is not needed and is ignored: Steppe servers do not run Raft; NATS replicates the log (a.hcl:11)",
+      "option ports.serf is ignored: it applies only to a server with bootstrap_expect above 1 and no nats block",
+      "join address old:4648 uses Nomad's gossip port; use the server's RPC port (4647) instead",
     ]);
   });
 
@@ -378,8 +378,8 @@ enable_debug = true`);
   test.each([
     ["cors {}", "needs allowed_origins"],
     ['cors { allowed_origins = ["ui.example"] }', "must be scheme://host or scheme://host:port"],
-    ['cors {\n allowed_origins = ["*"]\n allow_credentials = true\n}', "needs the origins by name"],
-    ['http_api_response_headers { "a b" = "c" }', "is no HTTP header"],
+    ['cors {\n allowed_origins = ["*"]\n allow_credentials = true\n}', "list the origins in cors.allowed_origins"],
+    ['http_api_response_headers { "a b" = "c" }', "is not a valid HTTP header"],
     ["limits { http_max_conns_per_client = -1 }", "must be at least 0, not -1"],
   ])("%s: is refused", (text, expected) => {
     expect(() => compile(`${MINIMAL}${text}`)).toThrow(expected);
@@ -421,7 +421,7 @@ enable_debug = true`);
   });
 
   test.each([
-    ["tls { rpc = true }", "a.hcl:3:1: tls needs ca_file where http or rpc is true"],
+    ["tls { rpc = true }", "a.hcl:3:1: tls needs ca_file when http or rpc is true"],
     ['tls { http = true, ca_file = "ca.pem" }', 'a.hcl:3:30: tls.ca_file must be an absolute path, not "ca.pem"'],
     ["tls { verify_https_client = true }", "a.hcl:3:29: tls.verify_https_client needs tls.http = true"],
     [
@@ -467,9 +467,12 @@ enable_debug = true`);
     ["nats {}", "a.hcl:3:1: nats needs servers"],
     ['nats { servers = ["http://x"] }', "a.hcl:3:18: nats.servers must be nats://host:port"],
     ['nats { servers = ["n:4222"], replicas = 2 }', "a.hcl:3:41: nats.replicas must be 1, 3 or 5, not 2"],
-    ['nats { servers = ["n:4222"], user = "u" }', "a.hcl:3:1: nats user and password come together"],
-    ['nats { servers = ["n:4222"], token = "t", credentials_file = "/c" }', "a.hcl:3:1: nats takes one of"],
-    ["worker { enabled = true }", "a.hcl:3:20: worker.enabled is for processes that only schedule"],
+    ['nats { servers = ["n:4222"], user = "u" }', "a.hcl:3:1: nats needs both user and password, or neither"],
+    [
+      'nats { servers = ["n:4222"], token = "t", credentials_file = "/c" }',
+      "a.hcl:3:1: nats accepts only one kind of credential",
+    ],
+    ["worker { enabled = true }", "a.hcl:3:20: worker.enabled cannot be combined with server.enabled"],
     ['data_dir_ = "x" }', "a.hcl:3:17: expected an option or a block"],
   ])("%s: refused at its place", (line, message) => {
     expect(errorOf(MINIMAL + line)).toContain(message);
@@ -479,7 +482,7 @@ enable_debug = true`);
     ['data_dir = "/d"', {}, "there is nothing to run"],
     ["server { enabled = true }", {}, "data_dir must be set"],
     ['data_dir = "d"\nserver { enabled = true }', {}, "a.hcl:1:12: data_dir must be an absolute path"],
-    ['data_dir = "/d"\nclient { enabled = true }', {}, "client.servers must name a server"],
+    ['data_dir = "/d"\nclient { enabled = true }', {}, "client.servers must list at least one server"],
     [MINIMAL, { bind: "a b" }, 'flag -bind: bind_addr must be one address, not "a b"'],
     ["", { worker: true }, "flag -worker: worker.enabled needs a nats block"],
   ] as const)("%j with flags %j: refused in words", (text, overrides, message) => {

@@ -32,6 +32,6 @@ export function warnOfGossipPorts(addresses: readonly string[]): string[] {
     .filter((address) => address.endsWith(`:${DEFAULTS.serfPort}`))
     .map(
       (address) =>
-        `join address ${address} names Nomad's gossip port; servers here are joined at their rpc port (${DEFAULTS.rpcPort})`,
+        `join address ${address} uses Nomad's gossip port; use the server's RPC port (${DEFAULTS.rpcPort}) instead`,
     );
 }

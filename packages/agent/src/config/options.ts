@@ -55,9 +55,9 @@ export type Decoded<T extends Table> = {
 const unsupported = (...names: string[]): Readonly<Record<string, typeof UNSUPPORTED>> =>
   Object.fromEntries(names.map((name) => [name, UNSUPPORTED]));
 
-const NO_GOSSIP: NotNeeded = { notNeeded: "servers find each other over NATS and gRPC, not by Serf" };
-const NO_RAFT: NotNeeded = { notNeeded: "the log is kept by NATS, there is no Raft in the servers" };
-const NO_UPDATE_CHECK: NotNeeded = { notNeeded: "no update check is ever made" };
+const NO_GOSSIP: NotNeeded = { notNeeded: "servers discover each other over NATS and gRPC, not Serf" };
+const NO_RAFT: NotNeeded = { notNeeded: "Steppe servers do not run Raft; NATS replicates the log" };
+const NO_UPDATE_CHECK: NotNeeded = { notNeeded: "Steppe never checks for updates" };
 
 const SERVER_JOIN = {
   retry_join: "strings+",
@@ -93,7 +93,7 @@ const SERVER = {
   acl_token_gc_threshold: "duration",
   root_key_rotation_threshold: "duration",
   root_key_gc_threshold: "duration",
-  root_key_gc_interval: { notNeeded: "the leader looks after the keyring every 10 s" },
+  root_key_gc_interval: { notNeeded: "the leader checks for unused root keys every 10 s" },
   oidc_issuer: "string",
   authoritative_region: "string",
   client_introduction: {
@@ -190,7 +190,7 @@ const CLIENT = {
   cni_path: "string",
   cni_config_dir: "string",
   gc_interval: "duration",
-  gc_parallel_destroys: { notNeeded: "files are removed one allocation after the other" },
+  gc_parallel_destroys: { notNeeded: "allocation directories are deleted one at a time" },
   gc_disk_usage_threshold: "number",
   gc_inode_usage_threshold: "number",
   gc_max_allocs: "int",
@@ -201,7 +201,7 @@ const CLIENT = {
   common_plugin_dir: "string",
   artifact: { block: ARTIFACT },
   template: { block: TEMPLATE },
-  no_host_uuid: { notNeeded: "a node's id is always random and kept under state_dir" },
+  no_host_uuid: { notNeeded: "the node ID is always random and is stored in state_dir" },
   ...(unsupported(
     "alloc_mounts_dir",
     "chroot_env",
@@ -333,15 +333,15 @@ const IDLE_TELEMETRY = unsupported(
   "circonus_broker_id",
   "circonus_broker_select_tag",
 );
-const ALWAYS_SERVED: NotNeeded = { notNeeded: "/v1/metrics always has them" };
+const ALWAYS_SERVED: NotNeeded = { notNeeded: "/v1/metrics always provides these metrics" };
 const TELEMETRY = {
   publish_allocation_metrics: "bool",
   publish_node_metrics: ALWAYS_SERVED,
   prometheus_metrics: ALWAYS_SERVED,
-  collection_interval: { notNeeded: "metrics are read when they are asked for" },
+  collection_interval: { notNeeded: "metrics are collected on each request" },
   ...(IDLE_TELEMETRY as object),
 } as const satisfies Table;
-const NO_AGENT_CACHE: NotNeeded = { notNeeded: "servers decide, and know at once what changed" };
+const NO_AGENT_CACHE: NotNeeded = { notNeeded: "ACLs are resolved on the servers and are not cached" };
 const ACL = {
   enabled: "bool",
   replication_token: "string",
@@ -412,7 +412,7 @@ export const OPTIONS = {
   vault: { block: VAULT },
   cors: { block: CORS },
   ui: { block: UI },
-  plugin: { labelled: { config: FREE, args: { notNeeded: "drivers are part of the agent" } } },
+  plugin: { labelled: { config: FREE, args: { notNeeded: "drivers are built into the agent" } } },
   http_api_response_headers: "map",
   http_host_names: "strings",
   enable_debug: "bool",

@@ -49,7 +49,7 @@ export class NatsProcess {
     });
     void this.ended.then((how) => {
       ready.reject(new Error(`nats-server did not start (${how})`));
-      this.#reloaded(`nats-server ended (${how})`);
+      this.#reloaded(`nats-server exited (${how})`);
     });
   }
 

@@ -56,5 +56,5 @@ test("a server that was only heard is remembered over a restart, until the regio
 test.each(["{", '{"format":2,"routes":{}}'])("the file %s is refused with what to do", async (text) => {
   const { path, open } = world();
   writeFileSync(path, text);
-  await expect(open()).rejects.toThrow("Remove it, and this server finds the others by retry_join");
+  await expect(open()).rejects.toThrow("Delete the file; this server will then find the others through retry_join");
 });

@@ -47,7 +47,7 @@ export class Peers {
       if (format !== FORMAT) throw new Error(`it has format ${format}, and this version reads ${FORMAT}`);
       this.#routes = new Map(Object.entries(routes));
     } catch (cause) {
-      const remedy = "Remove it, and this server finds the others by retry_join";
+      const remedy = "Delete the file; this server will then find the others through retry_join";
       throw new Error(`cannot read ${path}: ${(cause as Error).message}. ${remedy}`, { cause });
     }
   }

@@ -38,7 +38,10 @@ export class Replication {
   grow(restart: (why: string) => Promise<void>): void {
     if (this.#stage !== "alone") return;
     this.#growing = this.#grow(restart).catch((err: unknown) => {
-      this.#needs.logger.warn({ err }, "this server stays alone on its embedded log");
+      this.#needs.logger.warn(
+        { err },
+        "cannot move to a replicated log; this server continues alone on its embedded log",
+      );
     });
   }
 
@@ -62,9 +65,12 @@ export class Replication {
     const { config, managed, logger } = this.#needs;
     const { signal } = this.#closing;
     if (config.server.durability !== "journal")
-      throw new Error('moving it to NATS needs server.durability = "journal"');
+      throw new Error('moving the embedded log to NATS requires server.durability = "journal"');
     const others = managed.expected - 1;
-    logger.warn({}, `this server has data, so it serves alone until ${others} servers without data have joined it`);
+    logger.warn(
+      {},
+      `this server has an embedded log, so it runs alone until ${others} servers with empty data directories have joined it`,
+    );
     this.#nats = await startManagedNats({ ...this.#needs, signal });
     await untilNewServersWait(this.#needs, this.#nats.config, signal);
     if (signal.aborted) return;

@@ -136,5 +136,5 @@ function requestCounter(meter: Meter = NO_METER): (request: ApiRequest) => void 
 }
 
 function refuseAll(): never {
-  throw new SteppeError("refused", "this agent does not tell of itself");
+  throw new SteppeError("refused", "agent information is not available on this server");
 }

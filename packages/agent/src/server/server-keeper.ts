@@ -91,13 +91,13 @@ export class ServerKeeper {
   async #again(why: unknown): Promise<void> {
     const { clock, logger } = this.#needs;
     const { signal } = this.#closing;
-    logger.warn({ err: why }, "the server starts again to settle which log it follows");
+    logger.warn({ err: why }, "restarting the server to determine the region's current log");
     const before = this.#server;
     this.#server = undefined;
-    await before?.close().catch((err: unknown) => logger.warn({ err }, "the server did not close cleanly"));
+    await before?.close().catch((err: unknown) => logger.warn({ err }, "the server did not shut down cleanly"));
     const start = async () => {
       await this.start(why instanceof LogGapError ? why : undefined);
-      logger.info({}, "the server serves again");
+      logger.info({}, "server restarted");
     };
     await retry(clock, signal, start, (err) => {
       logger.error({ err }, "the server cannot start; trying again");

@@ -59,7 +59,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     kind: "memory",
     closeTransport: async () => undefined,
   });
-  const onFatal = (err: Error) => logger.error({ err }, "the replica has stopped");
+  const onFatal = (err: Error) => logger.error({ err }, "stopped applying the log");
   const { replica } = await openReplica({ config, openRegion, apply, clock, random, logger, onFatal });
   const writer = createWriter(replica, clock);
   const closing = new AbortController();

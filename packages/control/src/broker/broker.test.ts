@@ -227,7 +227,7 @@ describe("broker", () => {
     await settle();
     await server.leadership.stop();
     expect((await answered).Evaluation).toBeUndefined();
-    await expect(hand.dequeue(1)).rejects.toThrow(/nobody serves/);
+    await expect(hand.dequeue(1)).rejects.toThrow(/no responders on/);
     expect(server.duties.brokerStats()).toBeUndefined();
   });
 });

@@ -30,7 +30,7 @@ export class LocalBus {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
       const server = this.#servers.get(subject)?.find(({ member }) => !member.isCut());
-      if (server === undefined || from.isCut()) return reject(new Error(`nobody serves ${subject}`));
+      if (server === undefined || from.isCut()) return reject(new Error(`no responders on ${subject}`));
       signal?.addEventListener("abort", () => reject(signal.reason), { once: true });
       server.handle(payload.slice()).then((answer) => {
         if (!from.isCut() && !server.member.isCut()) resolve(answer);

@@ -23,8 +23,8 @@ const CALL_TIMEOUT_MS = 5_000;
 const RETRY_MS = 1_000;
 const REMIND_EVERY_MS = 60_000;
 const PAUSED =
-  "ACL replication is paused: the authoritative region lacks writes that this region has, and its changes, " +
-  "revoked tokens included, do not arrive here; see `steppe acl replication status`";
+  "ACL replication is paused: the authoritative region is missing writes that this region has. Its changes, " +
+  "including token revocations, are not applied here; see `steppe acl replication status`";
 
 export async function runAclDuties(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
   const { config, region } = needs;
@@ -68,7 +68,7 @@ async function collectExpired(needs: AclDutyNeeds, signal: AbortSignal): Promise
       Copied: true,
     };
     await propose({ $case: "ChangeAcl", value }, { signal }).catch((error: unknown) => {
-      if (!signal.aborted) logger.warn({ err: error }, "expired tokens are still there; trying again later");
+      if (!signal.aborted) logger.warn({ err: error }, "cannot delete expired tokens; trying again later");
     });
   }
 }
@@ -98,12 +98,16 @@ async function copyShared(needs: AclDutyNeeds, signal: AbortSignal): Promise<voi
         continue;
       }
       const inUse = await replicate(plan, async (kind) => settled(await propose(kind, { signal }), ""));
-      for (const reason of inUse) logger.info({ reason }, "what was deleted stays here while in use");
+      for (const reason of inUse)
+        logger.info({ reason }, "an object deleted in the authoritative region is kept here while it is in use");
       index = plan.index;
       isTold = false;
     } catch (error) {
       if (signal.aborted) return;
-      logger[isTold ? "debug" : "warn"]({ err: error, region }, "access rules could not be copied; trying again");
+      logger[isTold ? "debug" : "warn"](
+        { err: error, region },
+        "replication from the authoritative region failed; trying again",
+      );
       isTold = true;
       await pause(clock, RETRY_MS, signal);
     }

@@ -56,7 +56,7 @@ export class CopiedLog implements ReplicatedLog {
   }
 
   loadSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
-    const late = () => new SteppeError("timeout", "the region's snapshot did not come in time");
+    const late = () => new SteppeError("timeout", "timed out waiting for the region's snapshot");
     return within(this.#parts.clock, SNAPSHOT_MAX_MS, late, (signal) => this.#fetchSnapshot(signal));
   }
 
@@ -67,7 +67,7 @@ export class CopiedLog implements ReplicatedLog {
       [Symbol.asyncIterator]();
     try {
       const { value: head } = await pieces.next();
-      if (head === undefined) throw new SteppeError("no-leader", "the region gave no snapshot");
+      if (head === undefined) throw new SteppeError("no-leader", "the region did not send a snapshot");
       admit(head.Size);
       this.#log = { Epoch: head.Epoch, LogID: head.LogID };
       if (head.Index === 0) return undefined;
@@ -91,7 +91,7 @@ export class CopiedLog implements ReplicatedLog {
       const askedMs = clock.monotonicMs();
       try {
         const answer = await federation.entries(this.#request(index), { signal, timeoutMs: WAIT_MS + ANSWER_MS });
-        if (answer.Gone) throw new LogGapError(`region ${region} no longer has the entries behind ${index}`);
+        if (answer.Gone) throw new LogGapError(`region ${region} no longer has the log entries after index ${index}`);
         if (answer.Packed.length > 0) {
           for await (const records of recordsIn(once(await packing.unpack(answer.Packed)), index + 1)) {
             await deliver(records);
@@ -105,7 +105,7 @@ export class CopiedLog implements ReplicatedLog {
       } catch (err) {
         if (signal.aborted) return;
         if (!(err instanceof SteppeError)) throw err;
-        if (!isTold) logger.info({ err, region, index }, "the copy of this region stands still until it answers");
+        if (!isTold) logger.info({ err, region, index }, "read replica paused until its region responds");
         isTold = true;
         await pause(clock, isPassing(err) ? RETRY_MS : RETRY_LATE_MS, signal);
       }
@@ -135,7 +135,7 @@ export class CopiedLog implements ReplicatedLog {
   }
 
   append(): Promise<number> {
-    return Promise.reject(new AppendError("refused", "a copy takes no writes"));
+    return Promise.reject(new AppendError("refused", "a read replica does not accept writes"));
   }
 
   async truncate(): Promise<void> {}

@@ -96,7 +96,7 @@ class CopiesKeeper implements Copies {
         if (signal.aborted) return;
         pauseMs = clock.monotonicMs() - beganMs > STEADY_MS ? RESTART_MS : Math.min(2 * pauseMs, RESTART_MAX_MS);
         const memory = config.federation.memoryBytes;
-        const text = "the process that keeps copies of other regions ended; it may need more of federation { memory }";
+        const text = "the read-replica process exited; if it ran out of memory, raise federation.memory";
         logger.warn({ end, memory, againInMs: pauseMs }, text);
         await pause(clock, pauseMs, signal);
       } else await pause(clock, LOOK_MS, signal);

@@ -26,7 +26,8 @@ export interface FeedParts {
 export function createFeed({ replica, local, clock, takeSnapshot, packing = DEFLATE }: FeedParts): Feed {
   const { applier, log } = replica;
   const disk = (): LocalDisk => {
-    if (local === undefined) throw new SteppeError("refused", "this server keeps nothing to copy");
+    if (local === undefined)
+      throw new SteppeError("refused", "this server has no snapshots or journal to feed a read replica from");
     return local;
   };
   const firstKept = async ({ store }: LocalDisk) => store?.journal.first ?? (await log.firstIndex());

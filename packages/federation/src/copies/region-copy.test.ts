@@ -34,7 +34,7 @@ async function openWorld() {
   const link = { isCut: false, asked: 0 };
   const pass = () => {
     link.asked += 1;
-    if (link.isCut) throw new SteppeError("no-leader", "No known servers answer");
+    if (link.isCut) throw new SteppeError("no-leader", "No known server is reachable");
   };
   const federation: Feed = {
     async *snapshot(request, held) {

@@ -63,13 +63,13 @@ export class RegionCopy {
         await this.#serving?.replica.close();
         this.#serving = next;
         told = "";
-        logger.info({ region, index: next.replica.view.index }, "keeps a copy of this region");
+        logger.info({ region, index: next.replica.view.index }, "read replica ready");
         const why = await orAborted(next.ended, signal);
-        logger.info({ region, err: why }, "the copy of this region is made again");
+        logger.info({ region, err: why }, "rebuilding the read replica");
       } catch (err) {
         if (signal.aborted) break;
         const text = err instanceof Error ? err.message : String(err);
-        if (text !== told) logger.info({ region, err }, "there is no new copy of this region yet");
+        if (text !== told) logger.info({ region, err }, "cannot build the read replica yet");
         told = text;
         await pause(clock, isPassing(err) ? SOON_MS : LATE_MS, signal);
       }
@@ -121,7 +121,7 @@ export class RegionCopy {
   #admit(bytes: number): void {
     const { follow } = this.#parts.config.federation;
     if (bytes <= SMALL_BYTES || follow !== undefined) return;
-    const text = `its snapshot has ${bytes} bytes; name the region in federation { follow = [...] } to have it copied`;
+    const text = `its snapshot has ${bytes} bytes; add the region to federation.follow to keep a read replica of it`;
     throw new SteppeError("refused", text);
   }
 }

@@ -77,7 +77,7 @@ function* contactChanges(
     if (contact === undefined || (contact.Unreachable === Unreachable && contact.Problem === Problem)) continue;
     // An answer from before an operator's `region fail` does not undo it.
     if (Failed && contact.Since < Since) continue;
-    const change = contact.Unreachable ? "a region is unreachable" : "a region answers";
+    const change = contact.Unreachable ? "a region is unreachable" : "a region is reachable";
     logger.info({ region: Region, problem: contact.Problem || undefined }, change);
     yield { Region, ...contact };
   }

@@ -10,7 +10,7 @@ const ASK_TIMEOUT_MS = 3_000;
 export const PROBLEMS = {
   logVersion: "its log version is not raised yet",
   token: "it refuses this region's replication token",
-  noReport: "it gives no report, and may run an older version",
+  noReport: "it does not report its status and may run an older version",
 } as const;
 
 /** A job in another region, as last reported. */

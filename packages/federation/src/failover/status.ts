@@ -61,7 +61,7 @@ export function failoverWarnings(job: Job, view: StateView, members: readonly Me
     if (older.includes(name)) return "it runs an older version";
     const problem = view.regions.get(name)?.Problem;
     const isHeldBack = view.logVersion < FAILOVER_LOG_VERSION || problem === PROBLEMS.logVersion;
-    if (isHeldBack && older.length > 0) return `its log version is raised only once ${older.join(", ")} is upgraded`;
+    if (isHeldBack && older.length > 0) return `its log version cannot be raised until ${older.join(", ")} is upgraded`;
     return problem === PROBLEMS.token ? problem : undefined;
   };
   const warnings = regionsOf(job).flatMap((name) => {

@@ -35,7 +35,10 @@ export async function gatherParts(
       // An older version lacks the method, but this one can run it on the region's log.
       const copied = await askCopy(region, { ...asked, MaxStale: CURRENT_COPY_AGE }, brief);
       if (copied !== undefined) return copied;
-      throw new SteppeError("no-path-to-region", "it may run an older version, and no current copy of it can be read");
+      throw new SteppeError(
+        "no-path-to-region",
+        "it may run an older version, and no up-to-date read replica of it is available",
+      );
     }
   });
   const found = await askRegions(regions, query, call, (region, asked, held) => {

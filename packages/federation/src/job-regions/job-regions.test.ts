@@ -76,7 +76,7 @@ test("a registration is undelivered until its region has it, whatever the sender
   const us = part({}, { Rollout: 2, Owes: [UndeliveredWrite.create({ To: "eu", Since: 2 })] });
   expect(await viewOf({ us, eu: part({ Own: 1 }), ap: part() })).toMatchObject({
     eu: { Own: 2, Differences: ["has an older registration"], Undelivered: [{ From: "us" }] },
-    ap: { Own: 0, Differences: ["runs the job, which no longer names it"] },
+    ap: { Own: 0, Differences: ["still runs the job, but is no longer in its multiregion block"] },
   });
   expect(await viewOf({ us, eu: part({}, { Rollout: 2 }) })).toMatchObject({ eu: { Undelivered: [] } });
 });

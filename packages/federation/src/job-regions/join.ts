@@ -93,7 +93,7 @@ function differences(part: Part | undefined, isNamed: boolean, newest: Part): st
   if (newest.StoppedGlobally) return part?.Job && part.Job.Status !== "stopped" ? ["has not stopped the job"] : [];
   if (part?.Job === undefined)
     return [part?.Rollout === newest.Rollout ? "has purged or garbage collected the job" : "does not have the job"];
-  if (!isNamed) return ["runs the job, which no longer names it"];
+  if (!isNamed) return ["still runs the job, but is no longer in its multiregion block"];
   return part.Rollout < newest.Rollout ? ["has an older registration"] : part.Differences;
 }
 

@@ -95,7 +95,7 @@ async function awaitTurn(target: WriteTarget, { view, clock, isReachable }: Queu
     if (!isReachable(target.Region)) throw noPathToRegion();
     if (clock.monotonicMs() >= untilMs) {
       const problem = `an earlier write on "${target.Subject}" is still queued for region "${target.Region}"`;
-      throw new SteppeError("refused", `${problem}; try again, or pass queue=DURATION to go behind it`);
+      throw new SteppeError("refused", `${problem}; try again, or pass queue=DURATION to queue this write after it`);
     }
     await clock.after(TURN_POLL_MS, call.signal);
   }

@@ -139,7 +139,7 @@ test("applier: an unknown kind of command, stops and says which", async () => {
   await deliver(record(1, "a"), { index: 2, payload: unknown.finish() }, record(3, "b"));
 
   expect((await fatal).message).toMatch(
-    /command 0 of record 2 \(request r9\) is of a kind that this version does not know/,
+    /command 0 of log entry 2 \(request r9\) is of a kind that this version does not know/,
   );
   await expect(waiter).rejects.toThrow("does not know");
   await expect(applier.waitFor(9)).rejects.toThrow("does not know");
@@ -153,7 +153,7 @@ test("applier: a record that does not decode, stops", async () => {
   const fatal = new Promise<Error>((resolve) => applier.onFatal(resolve));
   applier.start();
   await deliver({ index: 1, payload: new Uint8Array([0x12, 0xff, 0xff]) });
-  expect((await fatal).message).toBe("record 1 of the log does not decode");
+  expect((await fatal).message).toBe("cannot decode log entry 1");
 });
 
 test("applier: the log skips an index, stops", async () => {
@@ -161,7 +161,7 @@ test("applier: the log skips an index, stops", async () => {
   const fatal = new Promise<Error>((resolve) => applier.onFatal(resolve));
   applier.start();
   await deliver(record(1), record(3));
-  expect((await fatal).message).toBe("the log brought record 3 after 1");
+  expect((await fatal).message).toBe("gap in the log: received entry 3 after 1");
 });
 
 test("applier: the machine throws, stops with its error", async () => {

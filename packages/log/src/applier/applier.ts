@@ -232,7 +232,7 @@ class LogApplier<Changes> implements Applier<Changes> {
 
   #apply(record: LogRecord, given: Entry): Applied<Changes> {
     if (record.index !== this.#machine.index + 1) {
-      throw new LogGapError(`the log brought record ${record.index} after ${this.#machine.index}`);
+      throw new LogGapError(`gap in the log: received entry ${record.index} after ${this.#machine.index}`);
     }
     const { entry, outcomes, changes } = this.#machine.apply(record.index, given);
     const applied: Applied<Changes> = { index: record.index, entry, bytes: record.payload.length, outcomes, changes };
@@ -250,7 +250,7 @@ class LogApplier<Changes> implements Applier<Changes> {
   #fail(cause: unknown): void {
     const error = cause instanceof Error ? cause : new Error(String(cause));
     this.#failure = error;
-    this.#logger.error({ err: error, index: this.#machine.index }, "the replica has stopped");
+    this.#logger.error({ err: error, index: this.#machine.index }, "stopped applying the log");
     this.#rejectAll(error);
     for (const listener of this.#fatalListeners.splice(0)) listener(error);
   }
@@ -266,13 +266,13 @@ function decode({ index, payload }: LogRecord): Entry {
   try {
     entry = Entry.decode(payload);
   } catch (error) {
-    throw new Error(`record ${index} of the log does not decode`, { cause: error });
+    throw new Error(`cannot decode log entry ${index}`, { cause: error });
   }
   for (const [i, command] of entry.Commands.entries()) {
     if (command.Kind === undefined) {
       throw new Error(
-        `command ${i} of record ${index} (request ${command.RequestID}) is of a kind that this version does not know: ` +
-          "run the version of the servers that wrote it, or a later one",
+        `command ${i} of log entry ${index} (request ${command.RequestID}) is of a kind that this version does not know: ` +
+          "upgrade to the version of the server that wrote it, or later",
       );
     }
   }

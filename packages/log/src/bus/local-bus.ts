@@ -105,7 +105,7 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
       await Promise.resolve();
       // As in NATS, somebody who only listens counts as a responder.
       if (servers.length === 0 && subscribers.size === 0)
-        throw new BusError("no-responders", `nobody serves ${subject}`);
+        throw new BusError("no-responders", `no responders on ${subject}`);
       signal?.throwIfAborted();
       if (closing.signal.aborted) throw closed();
       return await new Promise<Uint8Array>((resolve, reject) => {

@@ -48,7 +48,7 @@ test("NATS bus: another region on the same servers, hears nothing", async () => 
     createNatsBus(connection, "us", { clock, logger }),
   ];
   us.serve("s", async (payload) => payload, new AbortController().signal);
-  await expect(eu.request("s", new Uint8Array(1), 2000)).rejects.toThrow("nobody serves s");
+  await expect(eu.request("s", new Uint8Array(1), 2000)).rejects.toThrow("no responders on s");
 });
 
 test("NATS bus: a subject that the asking process serves itself, is asked here, and of others once it serves no more", async () => {

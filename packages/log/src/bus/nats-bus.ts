@@ -45,7 +45,7 @@ export function createNatsBus(
     const subscription = connection.subscribe(fullSubject(subject), {
       ...(queue !== undefined && { queue }),
       callback: (error, message) => {
-        if (error) return logger.error({ err: error, subject }, "NATS refused a subscription of the bus");
+        if (error) return logger.error({ err: error, subject }, "NATS rejected a bus subscription");
         try {
           take(message);
         } catch (cause) {
@@ -124,10 +124,10 @@ function busError(error: unknown, subject: string, timeoutMs: number): Error {
     return new BusError("timeout", `no answer on ${subject} within ${timeoutMs} ms`, options);
   }
   if (error instanceof errors.RequestError && error.isNoResponders()) {
-    return new BusError("no-responders", `nobody serves ${subject}`, options);
+    return new BusError("no-responders", `no responders on ${subject}`, options);
   }
   if (error instanceof errors.NoRespondersError)
-    return new BusError("no-responders", `nobody serves ${subject}`, options);
+    return new BusError("no-responders", `no responders on ${subject}`, options);
   // What is left comes from a connection that is closed or draining.
   return new BusError("closed", error instanceof Error ? error.message : String(error), options);
 }

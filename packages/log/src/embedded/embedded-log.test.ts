@@ -138,7 +138,7 @@ describe("embedded log", () => {
     await log.append(payload(1));
     await log.saveSnapshot(1, before);
     const path = await snapshotFile(folder, 2, payload(2));
-    await expect(log.saveSnapshotFile(1, path, ever)).rejects.toThrow(`${path} is of index 2, not 1`);
+    await expect(log.saveSnapshotFile(1, path, ever)).rejects.toThrow(`${path} has index 2, expected 1`);
     await writeFile(path, "STPSnapshot it is not");
     await expect(log.saveSnapshotFile(1, path, ever)).rejects.toThrow("the snapshot has format");
     await expect(log.saveSnapshotFile(1, `${path}-absent`, ever)).rejects.toThrow("no such file");
@@ -261,14 +261,14 @@ describe("embedded log", () => {
     const log = await openEmbeddedLog({ path, logger });
     onTestFinished(() => log.close());
     const tail = log.tail(0, () => undefined, new AbortController().signal);
-    await expect(tail).rejects.toThrow(`the log at ${path} is damaged: record 5 fails its checksum`);
+    await expect(tail).rejects.toThrow(`the log at ${path} is damaged: entry 5 fails its checksum`);
   });
 
   test("a smaller payload limit, is kept", async () => {
     const log = await openEmbeddedLog({ path: join(await temporaryFolder(), "log.db"), logger, payloadMax: 100 });
     onTestFinished(() => log.close());
     await expect(log.append(new Uint8Array(101))).rejects.toThrow(
-      "log record of 101 bytes is larger than the limit of 100 bytes",
+      "log entry of 101 bytes is larger than the limit of 100 bytes",
     );
   });
 });
@@ -307,7 +307,7 @@ describe("embedded log on a disk of 1 MiB", { tags: ["system"] }, () => {
     const path = join(await temporaryFolder(), "log.db");
     const log = await openEmbeddedLog({ path, logger });
     for (let i = 1; i <= 5; i++) await log.append(payload(i));
-    const reader = expect(log.tail(5, () => undefined, ever)).rejects.toThrow("was dropped");
+    const reader = expect(log.tail(5, () => undefined, ever)).rejects.toThrow("was compacted");
     await log.restart(100, payload(7));
     await reader;
     expect(await log.append(payload(6))).toBe(101);

@@ -148,7 +148,7 @@ class SqliteLog implements EmbeddedLog {
     this.#nextSnapshot = (snapshot?.snapshot ?? 0) + 1;
     thread.on("message", (message: FromThread) => this.#receive(message));
     thread.on("error", (error) => this.#threadDied(error instanceof Error ? error : new Error(String(error))));
-    thread.on("exit", (code) => this.#threadDied(new Error(`the log thread ended with code ${code}`)));
+    thread.on("exit", (code) => this.#threadDied(new Error(`the log thread exited with code ${code}`)));
   }
 
   append(payload: Uint8Array, signal?: AbortSignal): Promise<number> {
@@ -156,7 +156,7 @@ class SqliteLog implements EmbeddedLog {
       return Promise.reject(new PayloadTooLargeError(payload.length, this.payloadMax));
     if (this.#ended !== undefined) return Promise.reject(new AppendError("refused", this.#ended.message));
     if (signal?.aborted)
-      return Promise.reject(new AppendError("refused", "given up before it was sent", { cause: signal.reason }));
+      return Promise.reject(new AppendError("refused", "cancelled before it was sent", { cause: signal.reason }));
     const index = new Promise<number>((resolve, reject) => {
       this.#appends.push({ payload, resolve, reject });
     });
@@ -191,7 +191,7 @@ class SqliteLog implements EmbeddedLog {
       if (this.#ended !== undefined) throw this.#ended;
       this.#assertKept(next);
       if (after > this.#last)
-        throw new LogGapError(`the log ends at ${this.#last}, before ${after}: its tail was lost`);
+        throw new LogGapError(`the log ends at ${this.#last}, before ${after}: its newest entries were lost`);
       if (next > this.#last) {
         await this.#grown.wait(signal);
         continue;
@@ -216,7 +216,8 @@ class SqliteLog implements EmbeddedLog {
   }
 
   #assertKept(index: number): void {
-    if (index < this.#first) throw new LogGapError(`record ${index} was dropped; the oldest kept is ${this.#first}`);
+    if (index < this.#first)
+      throw new LogGapError(`log entry ${index} was compacted; the oldest remaining entry is ${this.#first}`);
   }
 
   async *pieces(from: number, to: number): AsyncGenerator<Uint8Array> {
@@ -226,7 +227,7 @@ class SqliteLog implements EmbeddedLog {
       for (let next = from; next <= to; ) {
         this.#assertKept(next);
         const { records, bytes } = await this.#call({ name: "copy", from: next, to, into });
-        if (records === 0) throw new RangeError(`the log ends before record ${next}`);
+        if (records === 0) throw new RangeError(`the log ends before entry ${next}`);
         yield into.subarray(0, bytes);
         next += records;
       }
@@ -279,7 +280,8 @@ class SqliteLog implements EmbeddedLog {
 
   async restart(index: number, data: SnapshotData): Promise<void> {
     const head = await this.#saveChunks(index, data);
-    if (index <= this.#last) throw new RangeError(`cannot go on behind ${index}: the log ends at ${this.#last}`);
+    if (index <= this.#last)
+      throw new RangeError(`cannot restart the log at index ${index}: it already reaches ${this.#last}`);
     // Set first: no tail may go over the gap.
     this.#first = index + 1;
     this.#recent.dropThrough(this.#last);
@@ -428,7 +430,7 @@ async function assertOf(index: number, path: string): Promise<void> {
   const stream = createReadStream(path);
   try {
     const { about } = await readSnapshotFile(stream);
-    if (about.index !== index) throw new Error(`the snapshot at ${path} is of index ${about.index}, not ${index}`);
+    if (about.index !== index) throw new Error(`the snapshot at ${path} has index ${about.index}, expected ${index}`);
   } finally {
     stream.destroy();
   }
@@ -441,5 +443,5 @@ async function* inChunks(data: SnapshotData): AsyncGenerator<Uint8Array> {
 }
 
 function givenUp(reason: unknown): AppendError {
-  return new AppendError("unknown", "given up while it was under way", { cause: reason });
+  return new AppendError("unknown", "cancelled while in progress", { cause: reason });
 }

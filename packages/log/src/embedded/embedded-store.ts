@@ -108,9 +108,9 @@ export class EmbeddedStore {
     let expected = from;
     for (const row of this.#select.iterate(from)) {
       const { idx, crc, payload } = row as { idx: number; crc: number; payload: Uint8Array };
-      if (idx !== expected) throw new Error(`the log at ${this.#path} is damaged: record ${expected} is missing`);
+      if (idx !== expected) throw new Error(`the log at ${this.#path} is damaged: entry ${expected} is missing`);
       if (crc32(payload) !== crc)
-        throw new Error(`the log at ${this.#path} is damaged: record ${idx} fails its checksum`);
+        throw new Error(`the log at ${this.#path} is damaged: entry ${idx} fails its checksum`);
       yield { index: idx, payload };
       expected += 1;
     }
@@ -202,7 +202,7 @@ export class EmbeddedStore {
     };
     const dropped = Number(this.#getMeta("dropped"));
     if (first === null || last === null) return { first: dropped + 1, last: dropped };
-    if (first !== dropped + 1) throw new Error(`the log at ${this.#path} is damaged: record ${dropped + 1} is missing`);
+    if (first !== dropped + 1) throw new Error(`the log at ${this.#path} is damaged: entry ${dropped + 1} is missing`);
     return { first, last };
   }
 
@@ -248,14 +248,14 @@ function prepareSchema(db: DatabaseSync, { path, base, mustExist }: ThreadOption
   if (tables === 0) {
     if (mustExist)
       throw new Error(
-        `the log at ${path} is damaged: it is empty. Put it and ${path}-wal back, or move their folder away to begin again`,
+        `the log at ${path} is damaged: it is empty. Restore it and ${path}-wal, or move their directory away to start with an empty state`,
       );
     db.exec(SCHEMA);
     db.exec(`PRAGMA application_id=${APPLICATION_ID}; PRAGMA user_version=${FORMAT}`);
     db.prepare("INSERT INTO meta (key, value) VALUES ('base', ?), ('dropped', ?)").run(base, base);
     return;
   }
-  if (pragma("application_id") !== APPLICATION_ID) throw new Error(`${path} is not a log of Steppe`);
+  if (pragma("application_id") !== APPLICATION_ID) throw new Error(`${path} is not a Steppe log`);
   const format = Number(pragma("user_version"));
   if (format > FORMAT) throw new Error(`the log at ${path} has format ${format}; this version reads ${FORMAT}`);
   if (format < FORMAT) db.exec(`PRAGMA user_version=${FORMAT}`);

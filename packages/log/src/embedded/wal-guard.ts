@@ -12,8 +12,8 @@ export function refuseLostWal(path: string): void {
   const marker = markerOf(path);
   if (!existsSync(marker) || hasWal(path)) return;
   throw new Error(
-    `the log at ${path} is damaged: it was not closed, and ${path}-wal with its newest records is missing or empty. ` +
-      `Put that file back, or remove ${marker} to go on without it`,
+    `the log at ${path} is damaged: it was not closed cleanly, and ${path}-wal, which holds its newest entries, is missing or empty. ` +
+      `Restore that file, or delete ${marker} to start without those entries`,
   );
 }
 

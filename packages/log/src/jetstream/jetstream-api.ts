@@ -83,7 +83,7 @@ export async function streamState(
   const told = { replicas: config.num_replicas, copies: copiesOf(cluster) };
   const heardMs = majorityHeardMs(told);
   if (heardMs === undefined) {
-    const text = `stream ${stream} has no leader that hears from a majority, as the NATS node at hand knows`;
+    const text = `stream ${stream} has no leader with a quorum, according to the connected NATS node`;
     throw new RequestError("no-answer", text);
   }
   return {

@@ -29,20 +29,20 @@ export class GapJudge {
   /** False: ask again in a moment. */
   seemsWhole(state: Pick<StreamState, "created" | "sealed" | "firstSeq" | "lastSeq">, next: number): boolean {
     const { base, created, stream } = this.#context;
-    if (state.created !== created) throw new LogGapError(`stream ${stream} was deleted and made again`);
-    if (state.sealed) throw new LogGapError("the region follows another log now");
+    if (state.created !== created) throw new LogGapError(`stream ${stream} was deleted and recreated`);
+    if (state.sealed) throw new LogGapError("the region has switched to a different log");
     const [first, last] = [base + state.firstSeq, base + state.lastSeq];
-    if (first > next) throw new LogGapError(`record ${next} was dropped; the oldest kept is ${first}`);
+    if (first > next) throw new LogGapError(`log entry ${next} was compacted; the oldest remaining entry is ${first}`);
     if (last + 1 >= next) {
       this.#doubtSince = undefined;
       return true;
     }
-    this.#doubt(`the log ends at ${last}, before ${next - 1}: its tail was lost`);
+    this.#doubt(`the log ends at ${last}, before ${next - 1}: its newest entries were lost`);
     return false;
   }
 
   vanished(): void {
-    this.#doubt(`stream ${this.#context.stream} is gone`);
+    this.#doubt(`stream ${this.#context.stream} no longer exists`);
   }
 
   /** A session went from the record before `next` straight to `to`, past records the stream should have. */
@@ -50,7 +50,7 @@ export class GapJudge {
     if (to === undefined) return;
     this.#holeSeen = this.#hole === next ? this.#holeSeen + 1 : 1;
     this.#hole = next;
-    if (this.#holeSeen >= 3) throw new LogGapError(`records ${next} to ${to - 1} are missing from the log`);
+    if (this.#holeSeen >= 3) throw new LogGapError(`entries ${next} to ${to - 1} are missing from the log`);
   }
 
   #doubt(what: string): void {

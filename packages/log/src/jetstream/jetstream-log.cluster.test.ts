@@ -274,7 +274,7 @@ describe("JetStream log under faults (1 server)", () => {
     const manager = await jetstreamManager(connection);
     await manager.streams.add({ name: "STEPPE_us", subjects: ["steppe.us.log"], description: "orders" });
     await expect(openJetStreamLog({ connection, region: "us", replicas: 1, logger, clock })).rejects.toThrow(
-      "stream STEPPE_us is not a log of Steppe",
+      "stream STEPPE_us is not a Steppe log",
     );
   });
 

@@ -83,7 +83,7 @@ function warnOfOtherReplicas(state: StreamState, logger: Logger, options: Stream
   if (state.replicas === options.replicas) return;
   logger.warn(
     { stream: options.names.stream, configured: options.replicas, actual: state.replicas },
-    "the stream has another number of replicas than configured; it is left as it is",
+    "the stream's replica count differs from the configuration; leaving it unchanged",
   );
 }
 
@@ -95,9 +95,7 @@ export function identityOf(description: string, stream: string): LogIdentity {
   } catch {
     // Said below: whatever is wrong with the description, the stream is not ours.
   }
-  throw new BadStreamError(
-    `stream ${stream} is not a log of Steppe: its description is ${JSON.stringify(description)}`,
-  );
+  throw new BadStreamError(`stream ${stream} is not a Steppe log: its description is ${JSON.stringify(description)}`);
 }
 
 function isCount(value: unknown): value is number {
@@ -111,7 +109,7 @@ function explain(error: unknown, stream: string): Error {
   const reason = error instanceof Error ? error.message : String(error);
   const hint =
     error instanceof RequestError && error.reason === "no-responders"
-      ? " (is JetStream enabled on the NATS servers, and is there a majority of them?)"
+      ? " (is JetStream enabled on the NATS servers, and is a majority of them running?)"
       : "";
   return new Error(`cannot open stream ${stream}: ${reason}${hint}`, { cause: error });
 }

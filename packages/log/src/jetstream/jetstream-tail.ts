@@ -134,7 +134,7 @@ async function runSession(
 ): Promise<SessionEnd> {
   const session = new Session(context, start);
   const end = () => session.end("stopped");
-  const broke = () => session.end("the connection broke, or another node leads");
+  const broke = () => session.end("the connection was lost or the stream leader changed");
   signal.addEventListener("abort", end, { once: true });
   start.broken.addEventListener("abort", broke, { once: true });
   if (start.broken.aborted) broke();
@@ -263,7 +263,7 @@ class Session {
   /** Why the session must end, if it must: record `mark` is not the one that was delivered before. */
   #compare(record: LogRecord): string | undefined {
     if (markOf(record).crc === this.#mark?.crc) return undefined;
-    this.#otherRecord = new LogGapError(`the log holds another record ${record.index} than the one applied here`);
+    this.#otherRecord = new LogGapError(`log entry ${record.index} differs from the one that this server applied`);
     return "it holds other records";
   }
 

@@ -116,7 +116,7 @@ async function connectionOptions(options: NatsOptions): Promise<ConnectionOption
 async function report(connection: NatsConnection, logger: Logger): Promise<void> {
   for await (const status of connection.status()) {
     if (status.type === "disconnect") logger.warn({ server: status.server }, "lost the connection to NATS");
-    else if (status.type === "reconnect") logger.info({ server: status.server }, "connected to NATS again");
+    else if (status.type === "reconnect") logger.info({ server: status.server }, "reconnected to NATS");
     else if (status.type === "staleConnection") logger.warn({}, "NATS does not answer pings");
     else if (status.type === "error") logger.error({ err: status.error }, "NATS reports an error");
     else if (status.type === "ldm") logger.info({ server: status.server }, "NATS server is about to stop");

@@ -69,7 +69,7 @@ export function createNatsRequests(connection: NatsConnection, link: NatsLink, c
       if (request === undefined) return;
       if (message.data.length === 0 && message.headers?.code === 503) {
         const reason = request.repeated ? "no-answer" : "no-responders";
-        request.reject(new RequestError(reason, "nobody answers for it at the NATS servers"));
+        request.reject(new RequestError(reason, "NATS has no responders for the request"));
       } else {
         request.resolve(message);
       }
@@ -78,21 +78,19 @@ export function createNatsRequests(connection: NatsConnection, link: NatsLink, c
   const abandon = (why: string) => {
     for (const request of [...pending.values()]) request.reject(new RequestError("no-answer", why));
   };
-  const stopListening = link.onDown(() => abandon("the connection to NATS broke"));
+  const stopListening = link.onDown(() => abandon("the connection to NATS was lost"));
 
   return {
     request(subject, payload, timeoutMs, signal, resendMs = Number.POSITIVE_INFINITY, headers = undefined) {
       if (!link.connected) return Promise.reject(new RequestError("not-sent", "not connected to NATS"));
       if (signal?.aborted) {
-        return Promise.reject(new RequestError("not-sent", "given up before it was sent", { cause: signal.reason }));
+        return Promise.reject(new RequestError("not-sent", "cancelled before it was sent", { cause: signal.reason }));
       }
       const token = (count++).toString(36);
       return new Promise((resolve, reject) => {
         let stopTimer = () => {};
         const stop = () =>
-          settle(() =>
-            reject(new RequestError("no-answer", "given up while it was under way", { cause: signal?.reason })),
-          );
+          settle(() => reject(new RequestError("no-answer", "cancelled while in progress", { cause: signal?.reason })));
         const settle = (how: () => void) => {
           if (!pending.delete(token)) return;
           stopTimer();

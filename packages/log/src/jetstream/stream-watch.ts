@@ -107,9 +107,9 @@ export class StreamWatch {
     this.#heardMs = Math.max(this.#heardMs, clock.monotonicMs() - state.majorityHeardMs);
     if (state.sealed || state.created !== created) {
       this.#replaced.abort();
-      throw new LogGapError("the region follows another log now");
+      throw new LogGapError("the region has switched to a different log");
     }
-    if (this.leader.answered(state)) this.#break("the log has another leader");
+    if (this.leader.answered(state)) this.#break("the log's leader changed");
     return state;
   }
 
@@ -165,7 +165,7 @@ export class StreamWatch {
       if (clock.monotonicMs() >= stayUntilMs && replicas > 1 && link.connected) {
         movedMs = clock.monotonicMs();
         leftServer = connection.info?.server_id;
-        logger.warn({ server: connection.getServer() }, "no word from the log's leader; trying another NATS node");
+        logger.warn({ server: connection.getServer() }, "no response from the log's leader; trying another NATS node");
         await connection.reconnect();
       }
       const isSilent = clock.monotonicMs() - this.#heardMs > 2 * WATCH_MS;

@@ -94,8 +94,8 @@ describe("journal", () => {
   test("records that do not follow, are refused", async () => {
     const journal = await open(temporaryFolder());
     await journal.restart(LOG, 5);
-    await expect(journal.append(records(5, 5))).rejects.toThrow("record 5 does not follow 5");
-    await expect(journal.append(records(7, 7))).rejects.toThrow("record 7 does not follow 5");
+    await expect(journal.append(records(5, 5))).rejects.toThrow("entry 5 does not follow 5");
+    await expect(journal.append(records(7, 7))).rejects.toThrow("entry 7 does not follow 5");
   });
 
   test("read at any record, also of a size beyond what is read at a time, begins with that one and goes to the last", async () => {

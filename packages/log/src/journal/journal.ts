@@ -110,7 +110,7 @@ export class Journal {
       const follows =
         segment !== undefined && segment.header.first === expected && this.#isOfThis(segment.header.identity);
       if (!follows) {
-        await this.#setAside(names.slice(n), "does not follow the one before it");
+        await this.#setAside(names.slice(n), "does not continue the previous segment");
         break;
       }
       this.#identity = segment.header.identity;
@@ -122,8 +122,11 @@ export class Journal {
       this.#segments.push({ path, first, last: first + segment.records.length - 1, places });
       this.#durable = segment.size;
       if (segment.size < bytes.length) {
-        logger.warn({ path, bytes: bytes.length - segment.size, last: this.last }, "cut the torn end of the journal");
-        if (n + 1 < names.length) await this.#setAside(names.slice(n + 1), "follows a damaged one");
+        logger.warn(
+          { path, bytes: bytes.length - segment.size, last: this.last },
+          "truncated an incomplete write at the end of the journal",
+        );
+        if (n + 1 < names.length) await this.#setAside(names.slice(n + 1), "follows a damaged segment");
         break;
       }
     }
@@ -153,7 +156,7 @@ export class Journal {
       // A new segment whose header never became durable is nothing to keep.
       if (readSegment(await files.read(path)) === undefined) await files.remove(path);
       else {
-        logger.error({ path }, `a segment of the journal ${why}; it is set aside`);
+        logger.error({ path }, `a journal segment ${why}; moving it aside`);
         await files.rename(path, `${path}.unused`);
       }
     }
@@ -206,7 +209,7 @@ export class Journal {
     const [first] = records;
     const lastRecord = records.at(-1);
     if (first === undefined || lastRecord === undefined) return;
-    if (first.index !== this.last + 1) throw new Error(`journal: record ${first.index} does not follow ${this.last}`);
+    if (first.index !== this.last + 1) throw new Error(`journal: entry ${first.index} does not follow ${this.last}`);
     if (this.#broken) throw new Error("the journal has to be repaired first");
     try {
       if (this.#durable >= (this.#options.segmentBytes ?? SEGMENT_BYTES)) await this.#begin(first.index);
@@ -246,7 +249,7 @@ export class Journal {
       if (records.length > 0) return records;
       // A record may be larger than what was read.
       if (bytes.length < length) {
-        throw new Error(`the journal at ${segment.path} is damaged: record ${from} is missing`);
+        throw new Error(`the journal at ${segment.path} is damaged: entry ${from} is missing`);
       }
     }
   }

@@ -33,7 +33,7 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
         if (!(error instanceof FileError)) throw error;
         logger.error(
           { err: error, index: records[0]?.index },
-          "the journal takes no records: no write is acknowledged",
+          "cannot write to the journal; writes are not acknowledged until it recovers",
         );
         await pause(clock, RETRY_MS, signal);
         if (signal.aborted || !isWanted()) throw error;

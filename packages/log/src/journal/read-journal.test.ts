@@ -55,9 +55,9 @@ describe("reading a journal beside its server", () => {
   });
 
   test.each([
-    ["is not there yet", 41, 41, LOG, "record 41 is missing"],
-    ["was dropped", 1, 40, LOG, "record 1 is missing"],
-    ["is of another log", 30, 40, { epoch: 1, id: "", base: 0 }, "another log"],
+    ["is not there yet", 41, 41, LOG, "entry 41 is missing"],
+    ["was dropped", 1, 40, LOG, "entry 1 is missing"],
+    ["is of another log", 30, 40, { epoch: 1, id: "", base: 0 }, "a different log"],
   ])("a record that %s", async (_, from, to, log, message) => {
     const { read, journal } = await world();
     await journal.dropThrough(20);
@@ -70,7 +70,7 @@ describe("reading a journal beside its server", () => {
     const bytes = readFileSync(newest);
     bytes[bytes.length - 1] = (bytes.at(-1) as number) ^ 1;
     writeFileSync(newest, bytes);
-    await expect(read(30, 40)).rejects.toThrow("record 40 is missing");
+    await expect(read(30, 40)).rejects.toThrow("entry 40 is missing");
   });
 });
 

@@ -37,7 +37,7 @@ export async function* readJournal(
       if (next > to) return;
     }
   }
-  if (next <= to) throw new Error(`the journal in ${folder} is damaged: record ${next} is missing`);
+  if (next <= to) throw new Error(`the journal in ${folder} is damaged: entry ${next} is missing`);
 }
 
 /** Names of a journal's segments, the oldest first. */
@@ -51,7 +51,7 @@ async function* readSegmentFile(files: Files, path: string, log: LogIdentity): A
   const header = begin && readHeader(begin);
   // One that is being begun has no record yet.
   if (begin === undefined || header === undefined) return;
-  if (!sameLog(header.identity, log)) throw new Error(`the journal at ${path} is of another log`);
+  if (!sameLog(header.identity, log)) throw new Error(`the journal at ${path} belongs to a different log`);
   yield* recordsIn(after(begin.subarray(header.size), pieces), header.first);
 }
 

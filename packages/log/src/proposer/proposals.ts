@@ -250,7 +250,7 @@ function deadlineError(proposal: Proposal, obstacle: string | undefined): Steppe
     case "applied":
       return new SteppeError(
         "outcome-unknown",
-        "the write is stored and will take effect, but was not applied here in time",
+        "the write is stored and will take effect, but this server did not apply it in time",
       );
   }
 }

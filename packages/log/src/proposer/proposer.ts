@@ -190,11 +190,15 @@ class LogProposer implements Proposer {
   }
 
   #stop(error: Error): void {
-    this.#closed ??= new SteppeError("no-quorum", "this server's replica has stopped", { cause: error });
+    this.#closed ??= new SteppeError("no-quorum", "this server has stopped applying the log", { cause: error });
     const closed = this.#closed;
-    const unknown = new SteppeError("outcome-unknown", "this server's replica has stopped; the write may take effect", {
-      cause: error,
-    });
+    const unknown = new SteppeError(
+      "outcome-unknown",
+      "this server has stopped applying the log; the write may still take effect",
+      {
+        cause: error,
+      },
+    );
     this.#proposals.failAll((proposal) => (proposal.state === "queued" ? closed : unknown));
   }
 
@@ -353,7 +357,7 @@ class LogProposer implements Proposer {
         this.#proposals.obstacle = obstacleOf(error);
         entry.failed = true;
         maybeStored ||= !(error instanceof AppendError && error.outcome === "refused");
-        this.#warn({ err: error, commands: batch.length, failures, maybeStored }, "the log did not take an entry");
+        this.#warn({ err: error, commands: batch.length, failures, maybeStored }, "cannot append to the log");
       }
       if (!maybeStored) {
         this.#proposals.forgetSent(batch);
@@ -391,7 +395,7 @@ class LogProposer implements Proposer {
       return true;
     } catch (error) {
       this.#proposals.obstacle = obstacleOf(error);
-      this.#warn({ err: error }, "the log takes no writes");
+      this.#warn({ err: error }, "the log is not accepting writes");
       return false;
     }
   }
@@ -441,5 +445,5 @@ function obstacleOf(error: unknown): string | undefined {
 }
 
 function tooLarge(bytes: number, limit: string): SteppeError {
-  return new SteppeError("too-large", `the request takes ${bytes} bytes of the log; ${limit}`);
+  return new SteppeError("too-large", `the request needs ${bytes} bytes in the log; ${limit}`);
 }

@@ -33,18 +33,18 @@ export type Verdict =
 /** `who`: whose position it is, for the text. */
 export function judge(own: Position, log: LogSight | undefined, who = "this server"): Verdict {
   if (own.identity === undefined) return log === undefined ? { kind: "new" } : { kind: "follow" };
-  if (log === undefined) return lost("the region's log is gone");
+  if (log === undefined) return lost("the region's log is missing");
   const { identity } = log;
   if (identity.epoch > own.identity.epoch) {
     return { kind: "adopt", orphans: Math.max(0, own.last - identity.base) };
   }
   if (identity.epoch < own.identity.epoch) {
-    return lost(`the log there is of epoch ${identity.epoch}; ${who} followed one of epoch ${own.identity.epoch}`);
+    return lost(`the log in NATS has epoch ${identity.epoch}, but ${who} followed epoch ${own.identity.epoch}`);
   }
-  if (!sameLog(identity, own.identity)) return lost(`the log there is another one than ${who} followed`);
+  if (!sameLog(identity, own.identity)) return lost(`the log in NATS is not the one that ${who} followed`);
   if (log.last < own.last) return lost(`the log ends at ${log.last}; ${who} applied ${own.last}`);
   if (own.mark !== undefined && log.mark !== undefined && own.mark.crc !== log.mark.crc) {
-    return lost(`the log holds another record ${own.last} than ${who} applied`);
+    return lost(`log entry ${own.last} differs from the one that ${who} applied`);
   }
   return { kind: "follow" };
 }
@@ -96,23 +96,26 @@ export function nextMove(
   if (asked) return { kind: "rebuild" };
   if (own.position.identity === undefined && holders.length === 0) {
     if (all.length < (quorum ?? 1)) {
-      return wait(`${all.length} of ${quorum} servers are there to make the region's log (server.bootstrap_expect)`);
+      return wait(`${all.length} of ${quorum} servers (server.bootstrap_expect) are ready to create the region's log`);
     }
-    return all.every(({ name }) => own.name <= name) ? { kind: "create" } : wait("another server makes the log");
+    return all.every(({ name }) => own.name <= name) ? { kind: "create" } : wait("another server is creating the log");
   }
   if (quorum === undefined) {
     const how = "set server.bootstrap_expect to the number of the region's servers";
-    return wait(`how many servers must agree on a rebuild is not configured: ${how}`, true);
+    return wait(`the quorum for a rebuild is not configured: ${how}`, true);
   }
   if (holders.length < quorum) {
-    return wait(`${holders.length} of ${quorum} servers (server.bootstrap_expect) have brought their journals`, true);
+    return wait(`${holders.length} of ${quorum} servers (server.bootstrap_expect) have reported their journals`, true);
   }
   const absent = known.filter(({ name }) => !all.some((it) => it.name === name));
   const best = mostAdvanced([...holders, ...absent]);
   if (best !== undefined && absent.includes(best)) {
-    return wait(`${best.name} was heard to hold ${best.position.last}, more than those that are there`, true);
+    return wait(
+      `${best.name} is absent, and its journal reaches index ${best.position.last}, further than those of the servers present`,
+      true,
+    );
   }
-  return best?.name === own.name ? { kind: "rebuild" } : wait(`${best?.name} rebuilds the log`);
+  return best?.name === own.name ? { kind: "rebuild" } : wait(`${best?.name} is rebuilding the log`);
 }
 
 function wait(why: string, operator = false): Move {

@@ -143,7 +143,7 @@ describe("fence", () => {
       "holds another record than",
       105,
       (index) => (index > 90 ? 2 : 1),
-      "the log holds another record 100 than b applied",
+      "log entry 100 differs from the one that b applied",
     ],
   ])(
     "the log %s what another server holds, is lost for this one too, whose own copy it goes on from",

@@ -49,7 +49,7 @@ export class Fence {
   readonly #stopListening: () => void;
   /** Breaks so far. */
   #breaks = 0;
-  #why = "this server starts";
+  #why = "this server is starting";
   /** Aborts with the break that ends the stretch in which the log is trusted; undefined while the fence is up. */
   #sound: AbortController | undefined;
   #closed = false;
@@ -80,7 +80,7 @@ export class Fence {
     } while (breaks !== this.#breaks);
     logger.info(
       { why: this.#why, ms: Math.round(clock.monotonicMs() - startedMs) },
-      "the log holds what its servers do",
+      "verified the log against the servers' journals",
     );
     this.#endWatch();
     this.#sound = new AbortController();
@@ -92,7 +92,7 @@ export class Fence {
   async append(send: () => Promise<number>, signal?: AbortSignal): Promise<number> {
     this.#stopWatching ??= this.#watchForStall();
     if (this.isUp && !(await this.#isDownWithin(HOLD_MS, signal))) {
-      throw new AppendError("refused", `the log is compared with what its servers hold: ${this.#why}`);
+      throw new AppendError("refused", `the log is being verified against the servers' journals: ${this.#why}`);
     }
     const index = await send();
     this.#endWatch();

@@ -27,7 +27,7 @@ export function heedReports(needs: HeedNeeds, onLost: (error: LogGapError) => vo
     if (report.name === name) return;
     const why = await contradiction(report, needs);
     if (why === undefined || signal.aborted) return;
-    onLost(new LogGapError(`${report.name} holds record ${report.position.last}, ${why}`, report));
+    onLost(new LogGapError(`${report.name} has entry ${report.position.last}, ${why}`, report));
   };
   bus.subscribe(
     REPORTS,
@@ -44,5 +44,5 @@ async function contradiction({ position }: Report, { log, journal }: HeedNeeds):
     return last > ((await log.span())?.last ?? 0) ? "which the log does not have" : undefined;
   }
   if (mark === undefined || last < journal.first) return undefined;
-  return (await journal.markAt(last))?.crc === mark.crc ? undefined : "and this server another one";
+  return (await journal.markAt(last))?.crc === mark.crc ? undefined : "which differs from this server's";
 }

@@ -35,7 +35,7 @@ export interface OtherServers {
 
 export const NO_OTHERS: OtherServers = {
   known: () => ({ names: [], mayBeMore: true }),
-  held: (name) => Promise.reject(new Error(`no way to reach ${name}`)),
+  held: (name) => Promise.reject(new Error(`cannot reach ${name}`)),
 };
 
 export interface HearNeeds {

@@ -99,7 +99,7 @@ describe("a server from whose copy the log goes on, and that was shown that it l
     await clock.advance(60_000);
     expect([b, c].map(({ settled }) => settled?.verdict.kind)).toEqual([undefined, undefined]);
     expect(c.said.at(-1)).toMatch(
-      /the log ends at 90; a applied 100; a was heard to hold 100, .*steppe operator log rebuild/,
+      /the log ends at 90; a applied 100; a is absent, and its journal reaches index 100, .*steppe operator log rebuild/,
     );
   });
 

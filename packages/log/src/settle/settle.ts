@@ -204,5 +204,5 @@ class Settlement {
 
 function textOf(why: string, move: Extract<Move, { kind: "wait" }>, name: string): string {
   if (!move.operator) return `${why}; ${move.why}`;
-  return `${why}; ${move.why}. To rebuild from what ${name} holds, run "steppe operator log rebuild" on that server`;
+  return `${why}; ${move.why}. To rebuild the log from the journal of ${name}, run "steppe operator log rebuild" on that server`;
 }

@@ -38,7 +38,7 @@ test("snapshot file: in pieces of any size, gives back what went in", async () =
 test("snapshot file: cut at any byte, is refused", async () => {
   const file = await fileOf();
   for (let size = 0; size < file.length; size++) {
-    await expect(read(file.subarray(0, size)), `cut at ${size}`).rejects.toThrow("cut short");
+    await expect(read(file.subarray(0, size)), `cut at ${size}`).rejects.toThrow("is truncated");
   }
 });
 
@@ -49,7 +49,7 @@ test("snapshot file: any byte changed or one more, is refused", async () => {
     rotten[at] = (rotten[at] as number) ^ 0x40;
     await expect(read(rotten), `byte ${at}`).rejects.toThrow("the snapshot");
   }
-  await expect(read(Buffer.concat([file, Buffer.from("x")]))).rejects.toThrow("goes on behind its end");
+  await expect(read(Buffer.concat([file, Buffer.from("x")]))).rejects.toThrow("has unexpected data after its end");
 });
 
 test("snapshot file: of one piece, however large, has chunks that a reader takes", async () => {

@@ -76,7 +76,7 @@ export async function readSnapshotFile(
   const pieces = new Pieces(source);
   const hash = createHash("sha256");
   const head = await pieces.take(HEAD_BYTES);
-  if (head.readUInt32BE(0) !== MAGIC) throw new SnapshotFileError("is no snapshot of Steppe");
+  if (head.readUInt32BE(0) !== MAGIC) throw new SnapshotFileError("is not a Steppe snapshot");
   const format = head.readUInt16BE(4);
   if (format !== SNAPSHOT_FILE_FORMAT) {
     throw new SnapshotFormatError(`has format ${format}; this version reads format ${SNAPSHOT_FILE_FORMAT}`);
@@ -93,13 +93,13 @@ async function* chunks(pieces: Pieces, hash: ReturnType<typeof createHash>): Asy
     const length = head.readUInt32BE(0);
     if (length > CHUNK_MAX) throw new SnapshotFileError("is damaged");
     const chunk = await pieces.take(length);
-    if (crc32(chunk) !== head.readUInt32BE(4)) throw new SnapshotFileError("is damaged: a part fails its checksum");
+    if (crc32(chunk) !== head.readUInt32BE(4)) throw new SnapshotFileError("is damaged: a chunk fails its checksum");
     hash.update(head).update(chunk);
     if (length === 0) break;
     yield chunk;
   }
   const digest = await pieces.take(DIGEST_BYTES);
-  if (!digest.equals(hash.digest())) throw new SnapshotFileError("is damaged: it fails its digest");
+  if (!digest.equals(hash.digest())) throw new SnapshotFileError("is damaged: its SHA-256 digest does not match");
   await pieces.end();
 }
 
@@ -134,7 +134,7 @@ class Pieces {
     let size = this.#held.length;
     while (size < length) {
       const { value, done } = await this.#source.next();
-      if (done === true) throw new SnapshotFileError("is cut short");
+      if (done === true) throw new SnapshotFileError("is truncated");
       pieces.push(Buffer.from(value.buffer, value.byteOffset, value.byteLength));
       size += value.length;
     }
@@ -145,7 +145,7 @@ class Pieces {
 
   async end(): Promise<void> {
     const { done } = this.#held.length > 0 ? { done: false } : await this.#source.next();
-    if (done !== true) throw new SnapshotFileError("goes on behind its end");
+    if (done !== true) throw new SnapshotFileError("has unexpected data after its end");
   }
 }
 

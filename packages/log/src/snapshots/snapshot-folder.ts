@@ -102,7 +102,7 @@ export class SnapshotFolder {
         return about;
       } catch (err) {
         if (err instanceof SnapshotFormatError) throw new Error(`${path}: ${err.message}. Upgrade this server`);
-        this.#logger.error({ err, path }, "a snapshot on disk cannot be read; it is passed over");
+        this.#logger.error({ err, path }, "cannot read a snapshot on disk; skipping it");
       }
     }
     return undefined;

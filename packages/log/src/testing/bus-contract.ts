@@ -165,9 +165,9 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
     test("subjects: wildcards, blanks and empty words are refused", async () => {
       const { here } = await createWorld();
       for (const subject of ["", "a.*", "a.>", "a b", "a..b", ".a", "a."]) {
-        expect(() => here.publish(subject, bytes("x"))).toThrow("not a subject of the bus");
-        expect(() => here.subscribe(subject, () => undefined, ever)).toThrow("not a subject of the bus");
-        await expect(here.request(subject, bytes("x"), 100)).rejects.toThrow("not a subject of the bus");
+        expect(() => here.publish(subject, bytes("x"))).toThrow("invalid bus subject");
+        expect(() => here.subscribe(subject, () => undefined, ever)).toThrow("invalid bus subject");
+        await expect(here.request(subject, bytes("x"), 100)).rejects.toThrow("invalid bus subject");
       }
     });
 

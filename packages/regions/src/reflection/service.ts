@@ -43,14 +43,14 @@ function answerTo({ question }: ReflectionRequest, services: readonly string[], 
     case "symbol":
       return filesOf(files, ({ symbols }) => symbols.includes(question.name), question.name);
     case "other":
-      return { kind: "error", code: UNIMPLEMENTED, message: "there are no extensions here that a client needs" };
+      return { kind: "error", code: UNIMPLEMENTED, message: "extension lookups are not supported" };
   }
 }
 
 /** A file with all that it is built on: a client would ask for those next. */
 function filesOf(files: readonly Descriptor[], isAsked: (file: Descriptor) => boolean, asked: string): Answer {
   const first = files.find(isAsked);
-  if (first === undefined) return { kind: "error", code: NOT_FOUND, message: `${asked} is not known here` };
+  if (first === undefined) return { kind: "error", code: NOT_FOUND, message: `${asked} not found` };
   const found = new Set([first]);
   for (const { dependencies } of found) {
     for (const file of files) if (dependencies.includes(file.name)) found.add(file);

@@ -11,7 +11,7 @@ const WITHOUT_LISTS = ["Dir::State::Lists=/nonexistent", "Dir::State::status=/de
 
 /** Unpacks a package of the distribution into an empty folder. Needs no root. */
 export async function unpackPackage(name: string, folder: string, signal: AbortSignal | undefined): Promise<void> {
-  if (await isOffline()) throw new Error("no name of apt's mirrors resolves");
+  if (await isOffline()) throw new Error("cannot resolve the host name of any apt mirror");
   const impatient = ["-o", "Acquire::Retries=0", "-o", `Acquire::http::Timeout=${TIMEOUT_S}`];
   await run("apt-get", ["-qq", ...impatient, "download", name], { cwd: folder, signal });
   await run("dpkg-deb", ["-x", ...(await readdir(folder)), "."], { cwd: folder });

@@ -126,7 +126,7 @@ test.each([
   ["is used when its mirror resolves", "http://mirror.test/", "", { version: "2.9.10" }],
   ["is used with a local mirror", "file:/srv/debian/", "", { version: "2.9.10" }],
   ["is used behind a proxy", "http://other.test/", "Acquire::http::Proxy", { version: "2.9.10" }],
-  ["is not waited for offline", "http://other.test/", "", { reason: expect.stringContaining("mirrors resolves") }],
+  ["is not waited for offline", "http://other.test/", "", { reason: expect.stringContaining("any apt mirror") }],
 ])("without a release, apt %s", async (_name, mirror, config, expected) => {
   replies.clear();
   vi.stubEnv("http_proxy", "").stubEnv("https_proxy", "");

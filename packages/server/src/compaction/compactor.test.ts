@@ -79,7 +79,7 @@ test("snapshot: the first one and one on top of it, hold what the replica has", 
 test("snapshot: what comes out is another state, nothing is kept of it", async () => {
   const { folder, ledger, make } = world();
   fill(ledger, 0, 2);
-  await expect(make(undefined, 1)).rejects.toThrow("lead to digest");
+  await expect(make(undefined, 1)).rejects.toThrow("gives digest");
   expect(readdirSync(folder)).toEqual([]);
 });
 
@@ -128,7 +128,7 @@ test("snapshot: its process is killed, it fails and says so", { tags: ["system"]
   fill(ledger, 0, 2);
   const { source, begun } = stalled(pieces);
   const made = make(undefined, ledger.state.digest.value, source);
-  const failed = expect(made).rejects.toThrow("process ended with SIGKILL");
+  const failed = expect(made).rejects.toThrow("process exited with SIGKILL");
   await begun;
   for (const pid of processesOf(folder)) process.kill(pid, "SIGKILL");
   await failed;

@@ -21,8 +21,8 @@ export async function replay(
   }
   if (state.index !== index || state.digest.value !== digest) {
     throw new Error(
-      `the last snapshot and the entries behind it lead to digest ${state.digest.value} at index ${state.index}, ` +
-        `this replica has ${digest} at ${index}`,
+      `replaying the log on the last snapshot gives digest ${state.digest.value} at index ${state.index}, ` +
+        `but this server has ${digest} at ${index}`,
     );
   }
   await snapshots.save(aboutOf(state, region, log), encodeSnapshot(state));

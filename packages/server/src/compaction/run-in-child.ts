@@ -89,7 +89,7 @@ function answerOf(child: ChildProcess): Promise<void> {
     });
     child.once("error", reject);
     // Not "exit", which may come before the last message has been read.
-    child.once("close", (code, signal) => reject(new Error(`the snapshot's process ended with ${signal ?? code}`)));
+    child.once("close", (code, signal) => reject(new Error(`the snapshot process exited with ${signal ?? code}`)));
   });
 }
 

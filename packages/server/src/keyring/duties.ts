@@ -43,7 +43,7 @@ export async function keepKeys(needs: KeyringDutyNeeds, signal: AbortSignal): Pr
       }
     } catch (err) {
       if (signal.aborted) return;
-      logger.warn({ err }, "the keyring was not looked after; trying again");
+      logger.warn({ err }, "keyring maintenance failed; trying again");
     }
     const everyMs = view.rootKeys.active === undefined ? FIRST_EVERY_MS : EVERY_MS;
     await pause(clock, everyMs, signal);

@@ -80,16 +80,16 @@ export class Identities {
 
   /** Rejects with `permission-denied` unless this region signed it for such a node, and it holds now. */
   async checkIntroduction(token: string, { name, pool }: Introduction): Promise<void> {
-    if (token === "") throw denied("nothing introduces the node");
+    if (token === "") throw denied("the node has no introduction token");
     const { sub = "", nomad_node_pool: ofPool, nomad_node_name: ofName } = await this.#verified(token);
     const isFor = sub.startsWith(`${INTRODUCTION}:`) && ofPool === pool && (ofName === "" || ofName === name);
-    if (!isFor) throw denied("the introduction is for another node");
+    if (!isFor) throw denied("the introduction token is for a different node or node pool");
   }
 
   async #signed(claims: JWTPayload, subject: readonly string[], audience: readonly string[], ttl: number) {
     const { issuer, keyring, clock, random } = this.#parts;
     const key = await keyring.active();
-    if (key === undefined) throw new SteppeError("no-quorum", "the region has no keys yet");
+    if (key === undefined) throw new SteppeError("no-quorum", "the region's keyring is not initialized yet");
     const seconds = Math.floor(clock.wallNs() / 1e9);
     const token = new SignJWT(claims)
       .setProtectedHeader({ alg: ALGORITHM, kid: key.id, typ: "JWT" })
@@ -115,14 +115,14 @@ export class Identities {
     try {
       return (await jwtVerify(token, keyOf, { algorithms: [ALGORITHM], currentDate })).payload;
     } catch (error) {
-      if (error instanceof errors.JOSEError) throw denied(`the identity does not hold: ${error.message}`);
+      if (error instanceof errors.JOSEError) throw denied(`invalid identity token: ${error.message}`);
       throw error;
     }
   }
 
   #publicKey(id: string): KeyObject {
     const key = this.#parts.view.rootKeys.get(id);
-    if (key === undefined) throw denied("no key of this region signed the identity");
+    if (key === undefined) throw denied("the identity token was not signed by a key of this region");
     return createPublicKey({ key: Buffer.from(key.PublicKey), format: "der", type: "spki" });
   }
 }

@@ -67,7 +67,7 @@ export class Keyring {
   async active(signal?: AbortSignal): Promise<OpenKey | undefined> {
     const { view, peers } = this.#parts;
     const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();
-    await this.#waitFor("the region has no keys yet", isDecided, signal);
+    await this.#waitFor("the region's keyring is not initialized yet", isDecided, signal);
     const { active } = view.rootKeys;
     return active && (await this.open(active.KeyID));
   }
@@ -92,7 +92,10 @@ export class Keyring {
   async replacementFor({ WrappedBy }: RootKey): Promise<WrappingKey> {
     const { wrapping, peers } = this.#parts;
     if ((await wrapping.find(WrappedBy)) !== undefined) {
-      throw new SteppeError("refused", "the keyring needs no reset: its active key is usable. To replace it, rotate");
+      throw new SteppeError(
+        "refused",
+        "the keyring needs no reset: its active key is usable. To replace that key, rotate it",
+      );
     }
     const next = await wrapping.preferred();
     await this.#waitFor("not all live servers have the new wrapping key yet", () => {
@@ -114,7 +117,7 @@ export class Keyring {
   /** Text that comes back from elsewhere, and that nobody there can read or change. Rejects with `refused` without keys. */
   async sealText(text: string, about: string): Promise<string> {
     const key = await this.active();
-    if (key === undefined) throw new SteppeError("refused", "the region has no keys yet");
+    if (key === undefined) throw new SteppeError("refused", "the region's keyring is not initialized yet");
     return `${key.id}.${Buffer.from(seal(key.encryption, Buffer.from(text), about)).toString("base64url")}`;
   }
 
@@ -125,7 +128,7 @@ export class Keyring {
     try {
       return Buffer.from(unseal(encryption, Buffer.from(data, "base64url"), about)).toString();
     } catch (cause) {
-      throw new SteppeError("invalid", `the ${about} state was not made here`, { cause });
+      throw new SteppeError("invalid", `the ${about} state was not issued by this region`, { cause });
     }
   }
 

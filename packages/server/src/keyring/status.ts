@@ -82,7 +82,7 @@ function statusOf(view: StateView, wrapping: WrappingKeys): KeyringStatus {
 
 function describeProblem(isWritable: boolean, unreadable: number, missing: readonly string[]): string {
   if (!isWritable)
-    return `variables cannot be read or written, nor identities signed: ${explainMissing(missing, true)}`;
+    return `variables cannot be read or written, and identities cannot be signed: ${explainMissing(missing, true)}`;
   if (unreadable === 0) return "";
   const why = missing.length > 0 ? explainMissing(missing, false) : `a root key was removed; ${REPLACE}`;
   return `${unreadable} ${unreadable === 1 ? "variable" : "variables"} cannot be read: ${why}`;
@@ -92,9 +92,9 @@ const REPLACE = "overwrite or delete the variables that `steppe operator keyring
 
 /** Cause and remedy. `isActive`: the active root key needs one of them. */
 export function explainMissing(names: readonly string[], isActive: boolean): string {
-  const giveUp = isActive ? "begin a new keyring with `steppe operator keyring reset`" : REPLACE;
+  const giveUp = isActive ? "create a new keyring with `steppe operator keyring reset`" : REPLACE;
   return (
-    `no reachable server has the wrapping key ${names.join(", ")}. Put its file back into <data_dir>/server/keyring, ` +
-    `or name it in a keyring "aead" block. If it is lost, ${giveUp}`
+    `no reachable server has the wrapping key ${names.join(", ")}. Restore its file to <data_dir>/server/keyring, ` +
+    `or configure it in a keyring "aead" block. If it is lost, ${giveUp}`
   );
 }

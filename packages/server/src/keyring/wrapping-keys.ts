@@ -163,7 +163,8 @@ export class WrappingKeys {
   async run(signal: AbortSignal): Promise<void> {
     const { bus, clock, logger } = this.#parts;
     const on = (subject: string, take: (letter: WrappingKeyLetter) => Promise<void>) => {
-      const failed = (err: unknown) => void logger.warn({ err }, "a letter about the keyring was not taken");
+      const failed = (err: unknown) =>
+        void logger.warn({ err }, "cannot process a keyring message from another server");
       bus.subscribe(subject, (bytes) => void take(WrappingKeyLetter.decode(bytes)).catch(failed), signal);
     };
     on(HELD, (letter) => this.#hear(letter));
@@ -213,7 +214,7 @@ export class WrappingKeys {
   async #take({ Name, To, From, Key, Source }: WrappingKeyLetter): Promise<void> {
     if (!this.#wanted.has(Name) || !this.#to.equals(To)) return;
     const key = unseal(sharedKey(this.#own.privateKey.export({ format: "der", type: "pkcs8" }), From), Key, Name);
-    if (nameOf(key) !== Name) throw new Error(`another key than ${Name} was given`);
+    if (nameOf(key) !== Name) throw new Error(`the received key does not match wrapping key ${Name}`);
     await this.#keep({ name: Name, key, source: Source === ON_DISK ? ON_DISK : IN_MEMORY });
   }
 }

@@ -144,7 +144,7 @@ export class Membership implements OtherServers {
   /** By gRPC, which works where the region's NATS does not. */
   async held(other: string, signal: AbortSignal): ReturnType<OtherServers["held"]> {
     const member = this.#others().find((it) => it.Name === other);
-    if (member === undefined) throw new Error(`${other} is not known`);
+    if (member === undefined) throw new Error(`unknown server ${other}`);
     const asking = { name: this.self.Name, region: this.self.Region };
     const address = joinAddress(member.Address, member.GrpcPort);
     return reportOf(await askHeld(address, asking, this.#parts.channels, { signal, timeoutMs: ASK_TIMEOUT_MS }));

@@ -20,9 +20,9 @@ export async function refuseLostLog(files: Files, folder: string): Promise<void>
   if (((await files.size(path)) ?? 0) >= DATABASE_BYTES_MIN || !(await hadLog(files, folder))) return;
   const names = await files.list(folder);
   const ofNats = names.includes("nats") ? "set server.bootstrap_expect again" : "configure its NATS again";
-  const remedy = names.includes("journal") ? ofNats : "put the file back";
+  const remedy = names.includes("journal") ? ofNats : "restore the file";
   throw new Error(
-    `${path} is missing or empty, but this server has run before: ${remedy}, or move ${folder} away to begin again`,
+    `${path} is missing or empty, but this server has run before: ${remedy}, or move ${folder} away to start with an empty state`,
   );
 }
 
@@ -36,12 +36,12 @@ export async function refuseLostStream(logs: readonly FoundLog[], files: Files, 
   if (await hasEmbeddedLog(files, folder)) {
     throw new Error(
       `the region's log is in ${folder}/log.db, not in NATS. To move it: start without the nats block and save a ` +
-        `snapshot; move all but "keyring" out of ${folder}; start with NATS and restore the snapshot`,
+        `snapshot; move everything except "keyring" out of ${folder}; start with NATS and restore the snapshot`,
     );
   }
   throw new Error(
-    `the region's log is not in NATS, and this server, which has run before, has no journal of it: put the data back, ` +
-      `have another server rebuild the log, or move ${folder} away to begin again`,
+    `the region's log is not in NATS, and this server, which has run before, has no journal to rebuild it from: restore the NATS data, ` +
+      `have another server rebuild the log, or move ${folder} away to start with an empty state`,
   );
 }
 
@@ -52,11 +52,11 @@ export async function refuseOtherRegion(region: string, snapshots: SnapshotFolde
   const newest = (await snapshots.indexes()).at(-1);
   const found = newest === undefined ? undefined : await regionOf(snapshots, newest);
   if (found !== undefined && found !== region)
-    throw new Error(`the data directory is of region ${found}, not ${region}`);
+    throw new Error(`the data directory belongs to region ${found}, not ${region}`);
   // A log begins with who leads, and each server is called `name.region`.
   const holder = found === undefined ? firstHolder(first) : undefined;
   if (holder !== undefined && !holder.endsWith(`.${region}`)) {
-    throw new Error(`the data directory is of the region of ${holder}, not of ${region}`);
+    throw new Error(`the data directory belongs to the region of server ${holder}, not to ${region}`);
   }
 }
 
@@ -65,7 +65,9 @@ async function regionOf(snapshots: SnapshotFolder, index: number): Promise<strin
     return (await snapshots.about(index)).region;
   } catch (cause) {
     const problem = `cannot read ${snapshots.pathOf(index)}: ${(cause as Error).message}`;
-    throw new Error(`${problem}. Put the file back, or move it away to start from the log's own snapshot`, { cause });
+    throw new Error(`${problem}. Restore the file, or move it away to start from the snapshot stored with the log`, {
+      cause,
+    });
   }
 }
 

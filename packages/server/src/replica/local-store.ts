@@ -102,7 +102,7 @@ export class LocalStore {
     }
     const orphans = verdict.kind === "adopt" ? verdict.orphans : 0;
     if (orphans > 0) {
-      const text = "the region's log was rebuilt without entries that this server has; its journal is set aside";
+      const text = "the region's log was rebuilt without entries that this server has; moving its journal aside";
       logger.error({ entries: orphans, last, ...log.identity }, text);
     }
     const snapshot = await loadCompleteSnapshot(log, () => this.#isAccepted(), logger);
@@ -113,7 +113,7 @@ export class LocalStore {
     const mayHoldOthers = verdict.kind === "adopt" && !rebuilt;
     await this.journal.restart(log.identity, begins, mayHoldOthers);
     if (snapshot === undefined) await this.#forgetSnapshots();
-    logger.info({ index: begins, ...log.identity }, "begins with the log's own snapshot");
+    logger.info({ index: begins, ...log.identity }, "starting from the snapshot stored with the log");
   }
 
   /**
@@ -231,7 +231,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
   if (!joins) {
     logger.error(
       { first, last, snapshot: about?.index },
-      "the journal does not go on from this server's snapshot; it is set aside",
+      "the journal does not continue from this server's snapshot; moving it aside",
     );
     await journal.discard();
   }

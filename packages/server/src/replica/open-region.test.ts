@@ -48,7 +48,7 @@ describe("RegionOpener, on a log in this process", () => {
     await close(open);
     const elsewhere = { ...config, region: "mars" };
     await expect(new RegionOpener(elsewhere, silentLogger).open({ ...needs, config: elsewhere })).rejects.toThrow(
-      `the data directory is of the region of a.${config.region}, not of mars`,
+      `the data directory belongs to the region of server a.${config.region}, not to mars`,
     );
     await close(await regions.open({ ...needs, config }));
   });

@@ -137,7 +137,7 @@ export async function loadState(
   if (snapshot === undefined) return new State();
   const state = decodeSnapshot(snapshot.data);
   if (state.index !== snapshot.index) {
-    throw new Error(`the snapshot kept for index ${snapshot.index} holds the state at index ${state.index}`);
+    throw new Error(`the snapshot stored for index ${snapshot.index} holds the state at index ${state.index}`);
   }
   logger.info({ index: state.index, bytes: snapshot.data.length }, "loaded snapshot");
   return state;

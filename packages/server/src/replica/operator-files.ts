@@ -51,7 +51,8 @@ export async function readResetIndex(files: Files, dataDir: string): Promise<num
   for (const path of [`${serverFolder(dataDir)}/${RESET}`, `${dataDir}/${RESET}`]) {
     if ((await files.size(path)) === undefined) continue;
     const text = new TextDecoder().decode(await files.read(path)).trim();
-    if (!/^\d{1,15}$/.test(text)) throw new SteppeError("invalid", `the file ${RESET} must hold the reset index alone`);
+    if (!/^\d{1,15}$/.test(text))
+      throw new SteppeError("invalid", `the file ${RESET} must contain only the reset index`);
     return Number(text);
   }
   return 0;

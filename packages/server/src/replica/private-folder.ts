@@ -14,7 +14,10 @@ export async function makePrivateFolder(files: Files, folder: string, logger: Lo
       if ((mode & 0o077) !== 0) await chmod(path, mode & 0o700);
     } catch (err) {
       // As on a volume that belongs to another user. Refusing would stop a server that ran before.
-      logger.warn({ err, path }, "other users may be able to read this server's secrets: make its user the owner");
+      logger.warn(
+        { err, path },
+        "other users may be able to read this server's secrets: make the agent's user the owner of this directory",
+      );
     }
   }
 }

@@ -171,7 +171,7 @@ async function untilKept(
 /** Rejects with `no-quorum` when the work fails or takes longer; the work is given the signal that says so. */
 async function caughtUpWithin(ms: number, clock: Clock, work: (late: AbortSignal) => Promise<void>): Promise<void> {
   try {
-    await within(clock, ms, () => new Error(`the replica did not catch up within ${ms} ms`), work);
+    await within(clock, ms, () => new Error(`this server did not catch up with the log within ${ms} ms`), work);
   } catch (cause) {
     throw cause instanceof SteppeError ? cause : noQuorum(cause);
   }

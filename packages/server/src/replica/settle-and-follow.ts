@@ -53,7 +53,7 @@ export async function settleAndFollow(
   answerOthers({ bus, logger }, held, closing.signal);
   const say = (status: string) => {
     writeLogStatus(files, config.dataDir, { status, time: clock.wallNs() }).catch((err: unknown) => {
-      logger.warn({ err }, "cannot write the log's status for operators");
+      logger.warn({ err }, "cannot write the log status file");
     });
   };
   const quorum = config.server.bootstrapExpect;
@@ -128,8 +128,8 @@ async function replaceLog(logs: RegionLogs, state: State, random: Random): Promi
   for (const log of found) if (!log.sealed) await logs.seal(log.identity);
   const last = Math.max(...(await logs.list()).map((log) => log.last));
   if (last > state.index)
-    throw new SteppeError("refused", "too much was written while the snapshot was restored; try again");
+    throw new SteppeError("refused", "the log grew too much while the snapshot was being restored; try again");
   if (!(await logs.create(identity)))
-    throw new SteppeError("refused", "the log was rebuilt while the snapshot was restored; try again");
+    throw new SteppeError("refused", "the log was rebuilt while the snapshot was being restored; try again");
   return state.index;
 }

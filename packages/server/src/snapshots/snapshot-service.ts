@@ -41,7 +41,7 @@ export function createSnapshotService({
 }: DoorNeeds): SnapshotService {
   return {
     async *save() {
-      if (local === undefined) throw new SteppeError("refused", "this server keeps no snapshots");
+      if (local === undefined) throw new SteppeError("refused", "this server does not store snapshots");
       const index = await snapshots.take();
       const release = local.snapshots.pin(index);
       try {
@@ -52,7 +52,8 @@ export function createSnapshotService({
     },
 
     async restore(file) {
-      if (replace === undefined) throw new SteppeError("refused", "the log of this server cannot be replaced");
+      if (replace === undefined)
+        throw new SteppeError("refused", "cannot restore a snapshot: this server's log cannot be replaced");
       const state = await decode(file, region);
       // No reason to refuse: the rest of the state is of use without the key, which can still be put back afterwards.
       const Warnings = (await keys?.monitor.problemOf(state)) ?? "";
@@ -67,7 +68,7 @@ async function decode(file: AsyncIterable<Uint8Array>, region: string): Promise<
   try {
     const { about, records } = await readSnapshotFile(file);
     if (about.region !== region) {
-      throw new SteppeError("invalid", `the snapshot is of region ${about.region}, this one is ${region}`);
+      throw new SteppeError("invalid", `the snapshot belongs to region ${about.region}, not ${region}`);
     }
     return await decodeSnapshotPieces(records);
   } catch (cause) {

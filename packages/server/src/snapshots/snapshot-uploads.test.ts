@@ -37,13 +37,13 @@ test("snapshot upload, pieces in order, are one file; the end tells the index", 
   expect(await take(UploadID, 3, "de")).toEqual({ UploadID, Index: 0, Warnings: "" });
   expect(await take(UploadID, 5, "", true)).toEqual({ UploadID, Index: 42, Warnings: "no key" });
   expect(files).toEqual(["abcde"]);
-  await expect(take(UploadID, 5, "", true)).rejects.toThrow("is not known");
+  await expect(take(UploadID, 5, "", true)).rejects.toThrow("upload not found");
 });
 
 test("snapshot upload, a piece that comes twice, ends it and restores nothing", async () => {
   const { files, take } = world();
   const { UploadID } = await take("", 0, "abc");
-  await expect(take(UploadID, 0, "abc")).rejects.toThrow("want offset 3 of the snapshot, not 0");
+  await expect(take(UploadID, 0, "abc")).rejects.toThrow("expected snapshot offset 3, not 0");
   expect(files).toEqual([]);
 });
 
@@ -52,6 +52,6 @@ test("snapshot upload, whose sender is gone, is given up after a while", async (
   const { UploadID } = await take("", 0, "abc");
   await expect.poll(() => timers.length).toBeGreaterThan(0);
   timers.at(-1)?.();
-  await expect.poll(() => take(UploadID, 3, "d").catch((error: Error) => error.message)).toMatch(/not known|is gone/);
+  await expect.poll(() => take(UploadID, 3, "d").catch((error: Error) => error.message)).toMatch(/not found|timed out/);
   expect(files).toEqual([]);
 });

@@ -28,9 +28,9 @@ export class SnapshotUploads {
   async take({ UploadID, Offset, Data, End }: SnapshotPiece): Promise<Restored & { UploadID: string }> {
     const [id, upload] = UploadID === "" ? this.#begin() : [UploadID, this.#open.get(UploadID)];
     if (upload === undefined)
-      throw new SteppeError("refused", "this upload of a snapshot is not known, or was given up");
+      throw new SteppeError("refused", "snapshot upload not found or abandoned; start the restore again");
     const isNext = Offset === upload.bytes;
-    if (!isNext) upload.fail(new SteppeError("refused", `want offset ${upload.bytes} of the snapshot, not ${Offset}`));
+    if (!isNext) upload.fail(new SteppeError("refused", `expected snapshot offset ${upload.bytes}, not ${Offset}`));
     else if (End) upload.end();
     else upload.push(Data);
     await (isNext && !End ? Promise.race([upload.taken(), upload.restored]) : upload.restored);
@@ -104,7 +104,7 @@ class Upload {
   async #woken(): Promise<void> {
     const { promise: woken, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
-    const gone = () => this.fail(new SteppeError("refused", "the sender of the snapshot is gone"));
+    const gone = () => this.fail(new SteppeError("refused", "the snapshot upload timed out waiting for more data"));
     const stop = timer(this.#clock, IDLE_MAX_MS, gone);
     await woken;
     stop();

@@ -93,7 +93,8 @@ class Keeper implements SnapshotKeeper {
         known = true;
         if (!signal.aborted && this.#isDue()) await (this.#under ?? this.#begin(this.#isLate()));
       } catch (err) {
-        if (!signal.aborted) logger.error({ err }, "cannot make a snapshot now; journal and log stay as they are");
+        if (!signal.aborted)
+          logger.error({ err }, "cannot create a snapshot; the journal and the log are not compacted");
       }
     }
     await this.#under?.catch(() => undefined);
@@ -104,7 +105,7 @@ class Keeper implements SnapshotKeeper {
     try {
       await catchUp(replica, false, CATCH_UP_MS, clock);
     } catch (err) {
-      logger.warn({ err }, "the log cannot be asked: the snapshot holds what this server does");
+      logger.warn({ err }, "the log is unreachable; the snapshot contains this server's state, which may be stale");
     }
     const { index } = replica.state;
     // The one under way may be of a state before this. The next to begin is not.

@@ -16,9 +16,9 @@ export class IncompleteSnapshotError extends SteppeError {
   constructor(index: number, missing: string) {
     super(
       "invalid",
-      `the snapshot at index ${index} lacks ${missing}: it comes from a server too old to keep encrypted variables. ` +
+      `the snapshot at index ${index} lacks ${missing}: it comes from a version that does not support encrypted variables. ` +
         "Upgrade a server that has the complete state and let it lead, or use a complete snapshot. " +
-        `To go on without what is missing, create the file server/${ACCEPT_FILE} in the data directory`,
+        `To continue without the missing data, create the file server/${ACCEPT_FILE} in the data directory`,
     );
   }
 }

@@ -119,7 +119,7 @@ async function startWhenCaughtUp(workers: readonly Worker[], parts: WorkerParts,
     for (const worker of workers) worker.start();
   };
   await retry(parts.clock, signal, start, (err) => {
-    parts.logger.warn({ err }, "workers wait until the log answers");
+    parts.logger.warn({ err }, "workers are waiting for the log to become reachable");
     return RETRY_MS;
   });
 }
