@@ -1,254 +1,373 @@
 // Writes docs/configuration.md out of the table of options: `npm run docs`. A test compares the two.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DEFAULTS } from "../packages/agent/src/config/defaults.ts";
+import { DEFAULTS, DEV_DEFAULTS } from "../packages/agent/src/config/defaults.ts";
 import { OPTIONS, type Option, type Table } from "../packages/agent/src/config/options.ts";
 
 const { server, client, acl, keyring, nats } = DEFAULTS;
 
 /** What each option does, and its default where there is one. An option without a row here fails the test. */
 const ABOUT: Readonly<Record<string, string | readonly [about: string, standard: string]>> = {
-  name: ["Name of this agent, unique in its region.", "host name"],
-  region: ["The region that this agent belongs to.", DEFAULTS.region],
-  datacenter: ["The datacenter of the node.", DEFAULTS.datacenter],
-  data_dir: "Where everything is kept; absolute. Needed unless `-dev`.",
-  bind_addr: [
-    "Address to listen on. Every address may be a go-sockaddr template, such as `{{ GetPrivateIP }}`.",
-    `${DEFAULTS.bindAddr}; \`-dev\`: 127.0.0.1`,
-  ],
+  name: ["Name of the agent. It must be unique in its region.", "the host name"],
+  region: ["Region that the agent belongs to.", DEFAULTS.region],
+  datacenter: ["Datacenter that the agent belongs to.", DEFAULTS.datacenter],
+  data_dir: "Absolute path of the data directory. Required for servers and node agents, except with `-dev`.",
+  bind_addr: ["Address to listen on, unless `addresses` sets another.", `${DEFAULTS.bindAddr}; \`-dev\`: 127.0.0.1`],
   log_level: ["`trace`, `debug`, `info`, `warn`, `error` or `off`.", `${DEFAULTS.logLevel}; \`-dev\`: debug`],
-  log_json: ["JSON on a terminal, too.", "false"],
-  http_api_response_headers: "Sent with every reply.",
-  http_host_names: "Names that requests over loopback may call this agent by, beside its own and `localhost`.",
-  enable_debug: ["Serves profiles and facts of the host.", "false; `-dev`: true"],
+  log_json: ["Log JSON lines even on a terminal. Output to a file or pipe is always JSON.", "false"],
+  http_api_response_headers: "Headers to add to every HTTP response.",
+  http_host_names:
+    "Additional `Host` names to accept on loopback connections. IP addresses, `localhost`, and the agent's name and advertised host are always accepted. Other names are rejected, which prevents DNS rebinding.",
+  enable_debug: [
+    "Serve `/v1/agent/pprof` and `/v1/agent/host` while ACLs are disabled. With ACLs, the token decides.",
+    "false; `-dev`: true",
+  ],
 
-  "ports.http": ["HTTP API. 0: the system chooses.", `${DEFAULTS.httpPort}`],
-  "ports.rpc": ["gRPC.", `${DEFAULTS.rpcPort}`],
+  "ports.http": ["Port of the HTTP API. With 0, the operating system picks a free port.", `${DEFAULTS.httpPort}`],
+  "ports.rpc": ["Port for gRPC. With 0, the operating system picks a free port.", `${DEFAULTS.rpcPort}`],
   "ports.serf": [
-    "Between the servers of a [replicated region](replicated-region.md), for their NATS.",
+    "TCP port for NATS traffic between the servers of a [replicated region](replicated-region.md).",
     `${DEFAULTS.serfPort}`,
   ],
-  "addresses.http": ["Addresses to listen on for HTTP, divided by spaces.", "`bind_addr`"],
+  "addresses.http": ["Addresses to listen on for HTTP, separated by spaces.", "`bind_addr`"],
   "addresses.rpc": ["Address to listen on for gRPC.", "`bind_addr`"],
-  "addresses.serf": ["Address to listen on at `ports.serf`.", "`bind_addr`"],
-  "advertise.http": ["`host` or `host:port` that others are told.", "what it listens on"],
-  "advertise.rpc": ["The same for gRPC.", "what it listens on"],
-  "advertise.serf": ["The same for `ports.serf`.", "what it listens on, or the host of `advertise.rpc`"],
+  "addresses.serf": ["Address to listen on for `ports.serf`.", "`bind_addr`"],
+  "advertise.http": [
+    "HTTP address to advertise, as `host` or `host:port`. An agent that listens on all interfaces advertises its first private IPv4 address by default, or 127.0.0.1 if it has none.",
+    "the listen address",
+  ],
+  "advertise.rpc": ["gRPC address to advertise, with the same rules as `advertise.http`.", "the listen address"],
+  "advertise.serf": [
+    "Address to advertise for `ports.serf`. An agent that listens on all interfaces uses the host of `advertise.rpc` by default.",
+    "the listen address",
+  ],
 
-  "server.enabled": ["Runs a server.", "false; `-dev`: true"],
+  "server.enabled": ["Run a server.", "false; `-dev`: true"],
   "server.join":
-    "gRPC addresses of servers of any region. `start_join`, `retry_join` and `server_join` mean the same, except in a [replicated region](replicated-region.md#addresses), where they name gossip addresses, as in Nomad.",
+    "gRPC addresses of servers to join, in [any region](regions.md#joining-regions). `start_join`, `retry_join` and `server_join` are aliases, except in a [replicated region](replicated-region.md), where they list gossip addresses (`ports.serf`), as in Nomad. Joining is retried for as long as the server runs, so `retry_max` and `retry_interval` are ignored.",
   "server.encrypt":
-    "Key by which the servers of a [replicated region](replicated-region.md#credentials) know each other: 16, 24 or 32 bytes in base64.",
-  "server.authoritative_region": ["Where policies, roles and global tokens are written.", "the own region"],
+    "Shared key that authenticates the servers of a [replicated region](replicated-region.md) to each other: 16, 24 or 32 bytes in base64. It does not encrypt their traffic; `tls.rpc` does.",
+  "server.authoritative_region": [
+    "Region in which ACL policies, roles and global tokens are written. The other regions replicate them from there.",
+    "the agent's region",
+  ],
   "server.bootstrap_expect":
-    "Servers of the region that have to be there before its log is made, or made again when NATS lost it. Above 1 and without a `nats` block, each server runs its own nats-server.",
+    "Number of servers that must be present before the region's log is created, or rebuilt after NATS has lost it. If it is unset, one server creates the log and only an operator can start a rebuild. With a value above 1 and no `nats` block, each server runs its own nats-server.",
   "server.durability": [
-    "`journal`: a write is acknowledged once it is on this server's disk, too; `log`: NATS alone is trusted ([durability](durability.md)).",
+    "`journal`: acknowledge a write once it is in both NATS and this server's journal. `log`: rely on NATS alone. See [durability](durability.md).",
     server.durability,
   ],
-  "server.lease_ttl": ["How long scheduling pauses at most when the leader dies.", time(server.leaseTtlMs)],
-  "server.num_schedulers": ["Workers inside the server process; 0: worker processes do it.", `${server.numSchedulers}`],
-  "server.enabled_schedulers": ["What those workers schedule.", server.enabledSchedulers.join(", ")],
+  "server.lease_ttl": [
+    "Lifetime of the leader's lease. Scheduling pauses for about this long when the leader dies. At least 200ms.",
+    time(server.leaseTtlMs),
+  ],
+  "server.num_schedulers": [
+    "Number of scheduler workers in the server process, from 0 to 64. They share one thread. Use 0 to leave scheduling to worker processes.",
+    `${server.numSchedulers}`,
+  ],
+  "server.enabled_schedulers": ["Job types that these workers schedule.", server.enabledSchedulers.join(", ")],
   "server.warm_up": [
-    "Serves requests of its own for so long before it starts, to be fast from the first one on.",
+    "Time to spend on synthetic requests before the server starts, so that its first real requests are fast.",
     "0s",
   ],
-  "server.heartbeat_grace": ["How much later than its TTL a heartbeat may come.", time(server.heartbeatGraceMs)],
-  "server.min_heartbeat_ttl": ["Shortest time between heartbeats of a node.", time(server.minHeartbeatTtlMs)],
+  "server.heartbeat_grace": [
+    "Time to wait for a heartbeat after its TTL has expired, before the node is marked down.",
+    time(server.heartbeatGraceMs),
+  ],
+  "server.min_heartbeat_ttl": ["Minimum heartbeat TTL of a node.", time(server.minHeartbeatTtlMs)],
   "server.max_heartbeats_per_second": [
-    "The TTL grows with the number of nodes so that no more come in.",
+    "Target rate of heartbeats from all nodes. The TTL grows with the number of nodes to stay within it.",
     `${server.maxHeartbeatsPerSecond}`,
   ],
-  "server.failover_heartbeat_ttl": ["TTL of all nodes after a change of leader.", time(server.failoverHeartbeatTtlMs)],
+  "server.failover_heartbeat_ttl": [
+    "Heartbeat TTL that all nodes get after a leader change.",
+    time(server.failoverHeartbeatTtlMs),
+  ],
   "server.eval_nack_timeout": [
-    "A worker that is silent for so long loses its evaluation.",
+    "Time that a worker has to acknowledge an evaluation before it is delivered again.",
     time(server.evalNackTimeoutMs),
   ],
   "server.eval_delivery_limit": [
-    "After so many failed deliveries an evaluation has failed.",
+    "Number of failed deliveries after which an evaluation is marked failed.",
     `${server.evalDeliveryLimit}`,
   ],
-  "server.job_default_priority": ["Priority of a job that names none.", `${server.jobDefaultPriority}`],
-  "server.job_max_priority": ["Highest priority that a job may have.", `${server.jobMaxPriority}`],
-  "server.job_max_count": ["Allocations that one job may ask for.", `${server.jobMaxCount}`],
+  "server.job_default_priority": [
+    "Priority of a job that does not set one. At least 50, and below `job_max_priority`.",
+    `${server.jobDefaultPriority}`,
+  ],
+  "server.job_max_priority": ["Highest priority that a job may set, from 100 to 32766.", `${server.jobMaxPriority}`],
+  "server.job_max_count": ["Maximum sum of the task group counts in one job.", `${server.jobMaxCount}`],
   "server.job_max_source_size": [
-    "Of a job's source, what is larger is not kept. No more than the default; `0`: none is kept.",
+    'Maximum size of the job source that is stored with a job, such as `"500kB"`. A job with a larger source is registered without it. `"0"` stores no source. Values above the default are reduced to the default.',
     `${server.jobMaxSourceBytes} bytes`,
   ],
   "server.snapshot_entries": [
-    "A snapshot is made, and the log cut, after so many entries,",
+    "Take a snapshot and compact the log after this many log entries. The first of the three snapshot limits to be reached applies.",
     `${server.snapshotEntries}`,
   ],
   "server.snapshot_bytes": [
-    "or so many bytes of them (as many as the last snapshot has, if more),",
-    `${server.snapshotBytes}`,
+    "Take a snapshot after this many bytes of log entries, or up to twice as many during a burst of writes. If the last snapshot was larger than this value, this limit and `snapshot_entries` grow in proportion.",
+    `${server.snapshotBytes} (${server.snapshotBytes / 2 ** 20} MiB)`,
   ],
-  "server.snapshot_age": ["or so long, whichever comes first.", time(server.snapshotAgeMs)],
-  "server.job_gc_interval": ["Time between two removals of what has ended.", time(server.gc.intervalMs)],
-  "server.job_gc_threshold": ["Dead jobs this old are removed with all they had.", time(server.gc.jobMs)],
-  "server.eval_gc_threshold": ["Evaluations and allocations that ended so long ago.", time(server.gc.evaluationMs)],
-  "server.batch_eval_gc_threshold": ["The same of batch jobs that are still there.", time(server.gc.batchEvaluationMs)],
-  "server.deployment_gc_threshold": ["Ended deployments that no live allocation is of.", time(server.gc.deploymentMs)],
-  "server.node_gc_threshold": ["Nodes that are down and run nothing.", time(server.gc.nodeMs)],
-  "server.acl_token_gc_threshold": ["Tokens that expired so long ago.", time(acl.tokenGcMs)],
+  "server.snapshot_age": [
+    "Take a snapshot when the last one is this old and the log has new entries. At least 1s.",
+    time(server.snapshotAgeMs),
+  ],
+  "server.job_gc_interval": [
+    "Interval between garbage collection runs, for jobs, evaluations, deployments and nodes.",
+    time(server.gc.intervalMs),
+  ],
+  "server.job_gc_threshold": [
+    "Minimum age of a dead job before it is garbage collected, with its evaluations and allocations.",
+    time(server.gc.jobMs),
+  ],
+  "server.eval_gc_threshold": [
+    "Minimum age of terminal evaluations and allocations before they are garbage collected.",
+    time(server.gc.evaluationMs),
+  ],
+  "server.batch_eval_gc_threshold": [
+    "Replaces `eval_gc_threshold` for batch jobs that are still registered.",
+    time(server.gc.batchEvaluationMs),
+  ],
+  "server.deployment_gc_threshold": [
+    "Minimum age of a terminal deployment before it is garbage collected. It is kept while it has live allocations.",
+    time(server.gc.deploymentMs),
+  ],
+  "server.node_gc_threshold": [
+    "Time that a node must be down before it is garbage collected. It is kept while it has live allocations.",
+    time(server.gc.nodeMs),
+  ],
+  "server.acl_token_gc_threshold": ["Time after its expiry at which an ACL token is deleted.", time(acl.tokenGcMs)],
 
-  "server.root_key_rotation_threshold": ["How long a key of the keyring is used.", time(keyring.rotationMs)],
-  "server.root_key_gc_threshold": ["Keys this old that nothing needs are removed.", time(keyring.gcMs)],
+  "server.root_key_rotation_threshold": [
+    "Age at which the active [root key](keyring.md#rotating-root-keys) is replaced. At least 1m.",
+    time(keyring.rotationMs),
+  ],
+  "server.root_key_gc_threshold": [
+    "Minimum age of an inactive, unused root key before it is deleted.",
+    time(keyring.gcMs),
+  ],
   "server.oidc_issuer":
-    "Address at which others find `/.well-known/openid-configuration`; `iss` of the identities of tasks.",
+    "URL under which third parties reach `/.well-known/openid-configuration`, and the `iss` claim of workload identities. If it is unset, that endpoint is disabled.",
 
   "server.client_introduction.enforcement": [
-    "What happens to a new node without a token from `steppe node intro create`: `none`, `warn` or `strict`, which refuses it.",
+    "How to treat a new node that has no token from `steppe node intro create`: `none` admits it, `warn` admits it and logs a warning, `strict` rejects it. `warn` and `strict` both reject an invalid token.",
     server.introduction.enforcement,
   ],
   "server.client_introduction.default_identity_ttl": [
-    "How long such a token is valid that asks for no time.",
+    "TTL of an introduction token that is requested without one.",
     time(server.introduction.defaultTtlMs),
   ],
-  "server.client_introduction.max_identity_ttl": ["The longest.", time(server.introduction.maxTtlMs)],
+  "server.client_introduction.max_identity_ttl": [
+    "Maximum TTL of an introduction token. A longer TTL is reduced to this value.",
+    time(server.introduction.maxTtlMs),
+  ],
 
-  "client.enabled": ["Runs a node agent.", "false; `-dev`: true"],
-  "client.servers": "gRPC addresses of servers of this region. Not needed where the process is a server itself.",
-  "client.node_class": "Class of the node, for constraints.",
-  "client.node_pool": ["Pool of the node.", client.nodePool],
-  "client.meta": "Metadata of the node, for constraints.",
-  "client.options": "Options of drivers and fingerprints, such as `driver.allowlist`.",
-  "client.alloc_dir": ["Directories of allocations; absolute.", "`alloc` in `data_dir`"],
-  "client.state_dir": ["What the node agent remembers; absolute.", "`client` in `data_dir`"],
-  "client.reserved.cpu": "MHz kept from jobs.",
-  "client.reserved.memory": "MB kept from jobs.",
-  "client.reserved.disk": "MB kept from jobs.",
-  "client.reserved.reserved_ports": 'Ports kept from jobs, as in `"22,8500-8600"`.',
-  "client.cpu_total_compute": ["MHz of the node.", "measured"],
-  "client.memory_total_mb": ["Memory of the node.", "measured"],
-  "client.disk_total_mb": ["Disk of the node.", "measured"],
-  "client.disk_free_mb": ["Free disk of the node.", "measured"],
-  "client.network_interface": ["Interface whose addresses tasks get.", "the one with the default route"],
-  "client.max_kill_timeout": ["No task may ask for longer to end.", time(client.maxKillTimeoutMs)],
-  "client.min_dynamic_port": ["First port given to tasks.", `${client.dynamicPortMin}`],
-  "client.max_dynamic_port": ["Last port given to tasks.", `${client.dynamicPortMax}`],
-  "client.cni_path": ["Folders of CNI plugins, divided by colons ([networks](drivers.md#networks)).", client.cniPath],
-  "client.cni_config_dir": ["Where groups' `cni/NAME` are described.", client.cniConfigDir],
-  "client.host_volumes_dir": ["Where [dynamic host volumes](volumes.md) are made.", "`<data_dir>/host_volumes`"],
-  "client.host_volume_plugin_dir": ["Programs that make them.", "`<data_dir>/host_volume_plugins`"],
-  "client.common_plugin_dir": ["Its `secrets/` has providers for `secret` blocks.", "`<data_dir>/common_plugins`"],
+  "client.enabled": ["Run a node agent.", "false; `-dev`: true"],
+  "client.servers":
+    "gRPC addresses of this region's servers. Required unless the agent is also a server. `start_join`, `retry_join` and `server_join` are aliases.",
+  "client.node_class": "Class of the node, for use in constraints.",
+  "client.node_pool": ["Node pool that the node belongs to.", client.nodePool],
+  "client.meta": "Metadata of the node, for use in constraints.",
+  "client.options": "Driver and fingerprint options, such as `driver.allowlist`.",
+  "client.alloc_dir": ["Absolute path of the directory for allocation data.", "`<data_dir>/alloc`"],
+  "client.state_dir": ["Absolute path of the directory for the node agent's state.", "`<data_dir>/client`"],
+  "client.reserved.cpu": ["CPU that is not available to jobs, in MHz.", "0"],
+  "client.reserved.memory": ["Memory that is not available to jobs, in MB.", "0"],
+  "client.reserved.disk": ["Disk space that is not available to jobs, in MB.", "0"],
+  "client.reserved.reserved_ports": 'Ports that are not available to jobs, such as `"22,8500-8600"`.',
+  "client.cpu_total_compute": ["Total CPU of the node, in MHz.", "detected"],
+  "client.memory_total_mb": ["Total memory of the node, in MB.", "detected"],
+  "client.disk_total_mb": ["Disk capacity of the node, in MB.", "detected"],
+  "client.disk_free_mb": "Used as the node's disk capacity, in MB, if `disk_total_mb` is unset.",
+  "client.network_interface": [
+    "Network interface whose addresses are assigned to tasks.",
+    "the interface of the default route",
+  ],
+  "client.max_kill_timeout": ["Upper limit for the `kill_timeout` of tasks.", time(client.maxKillTimeoutMs)],
+  "client.min_dynamic_port": ["Lowest dynamic port.", `${client.dynamicPortMin}`],
+  "client.max_dynamic_port": ["Highest dynamic port.", `${client.dynamicPortMax}`],
+  "client.cni_path": [
+    "Directories to search for CNI plugins, separated by colons. See [networks](drivers.md#networks).",
+    client.cniPath,
+  ],
+  "client.cni_config_dir": [
+    "Directory of the CNI network configurations for task groups with the network mode `cni/NAME`.",
+    client.cniConfigDir,
+  ],
+  "client.host_volumes_dir": [
+    "Directory in which [dynamic host volumes](volumes.md) are created.",
+    "`<data_dir>/host_volumes`",
+  ],
+  "client.host_volume_plugin_dir": ["Directory of dynamic host volume plugins.", "`<data_dir>/host_volume_plugins`"],
+  "client.common_plugin_dir": [
+    "Plugin directory. Providers for `secret` blocks go in its `secrets` subdirectory.",
+    "`<data_dir>/common_plugins`",
+  ],
   "client.artifact.set_environment_variables":
-    "Variables of the agent that downloads get, divided by commas: `HTTPS_PROXY`, `SSL_CERT_FILE` and the like.",
-  "client.artifact.decompression_file_count_limit": ["Files that an archive may hold; 0: any number.", "4096"],
+    "Names of the agent's environment variables to pass to artifact downloads, separated by commas, such as `HTTPS_PROXY,SSL_CERT_FILE`.",
+  "client.artifact.decompression_file_count_limit": [
+    "Maximum number of files in an artifact archive. 0 means no limit.",
+    "4096",
+  ],
   "client.template.vault_retry.attempts": [
-    "Retries of a denied or missing secret before a task that waits for it fails; 0: no end.",
+    "Number of retries for a denied or missing Vault secret before the task that waits for it fails. 0 means no limit.",
     "12",
   ],
   "telemetry.publish_allocation_metrics": [
-    "Adds [each task's usage](metrics.md) to the metrics.",
+    "Include the resource usage of each task in the [metrics](metrics.md).",
     "false; `-dev`: true",
   ],
-  "client.gc_max_allocs": ["Ended allocations kept on the node.", `${client.gcMaxAllocs}`],
-  "client.gc_interval": ["Time between two looks at how full the disk is.", time(client.gcIntervalMs)],
-  "client.gc_disk_usage_threshold": [
-    "Percent of the disk beyond which ended allocations go earlier, oldest first.",
-    `${client.gcDiskUsageThreshold}; \`-dev\`: 99`,
+  "client.gc_max_allocs": ["Maximum number of terminal allocations to keep on the node.", `${client.gcMaxAllocs}`],
+  "client.gc_interval": [
+    "Interval between checks of disk and inode usage.",
+    `${time(client.gcIntervalMs)}; \`-dev\`: ${time(DEV_DEFAULTS.gcIntervalMs)}`,
   ],
-  "client.gc_inode_usage_threshold": ["The same of its inodes.", `${client.gcInodeUsageThreshold}; \`-dev\`: 99`],
-  "client.host_volume.NAME.path": "A directory that jobs may mount by this name; absolute.",
-  "client.host_volume.NAME.read_only": ["Jobs may only read it.", "false"],
-  "client.host_network.NAME.cidr": "Networks whose addresses ports of this name get.",
-  "client.host_network.NAME.interface": "The same by interface.",
-  "client.host_network.NAME.reserved_ports": "Ports that are taken on them.",
+  "client.gc_disk_usage_threshold": [
+    "Disk usage, in percent, above which terminal allocations are garbage collected, oldest first.",
+    `${client.gcDiskUsageThreshold}; \`-dev\`: ${DEV_DEFAULTS.gcDiskUsageThreshold}`,
+  ],
+  "client.gc_inode_usage_threshold": [
+    "Inode usage, in percent, above which terminal allocations are garbage collected, oldest first.",
+    `${client.gcInodeUsageThreshold}; \`-dev\`: ${DEV_DEFAULTS.gcInodeUsageThreshold}`,
+  ],
+  "client.host_volume.NAME.path": "Absolute path of the directory that jobs can mount as host volume NAME. Required.",
+  "client.host_volume.NAME.read_only": ["Allow only read-only mounts of the volume.", "false"],
+  "client.host_network.NAME.cidr":
+    "CIDR blocks, separated by commas, that select the node's addresses for host network NAME.",
+  "client.host_network.NAME.interface":
+    "Interface that selects the addresses. If `cidr` is also set, an address must match both.",
+  "client.host_network.NAME.reserved_ports": "Ports on these addresses that are not available to jobs.",
 
-  "worker.enabled": ["Runs a process that only schedules. Needs `nats`.", "false"],
+  "worker.enabled": [
+    "Run a worker process, which only schedules. Requires a `nats` block, and cannot be combined with `server.enabled`.",
+    "false",
+  ],
 
   "nats.servers":
-    "Addresses, `nats://`, `tls://` or `host:port`. Without this block the servers keep their log themselves.",
-  "nats.replicas": ["Copies of the log: 1, 3 or 5.", `${nats.replicas}`],
-  "nats.user": "With `password`.",
-  "nats.password": "With `user`.",
-  "nats.token": "In place of user and password.",
-  "nats.credentials_file": "Absolute path of a credentials file.",
-  "nats.tls.ca_file": "Who signs the certificates of NATS nodes.",
-  "nats.tls.cert_file": "The certificate shown to them.",
-  "nats.tls.key_file": "Its key.",
+    "Addresses of an external NATS cluster: `nats://host:port`, `tls://host:port` or `host:port`. Required in this block. Without the block, a single server uses an embedded log, and several servers run their own NATS.",
+  "nats.replicas": [
+    "Number of log replicas: 1, 3 or 5. It applies when the log is created; an existing log is not changed.",
+    `${nats.replicas}`,
+  ],
+  "nats.user": "User name for NATS. Requires `password`.",
+  "nats.password": "Password of `user`.",
+  "nats.token": "Authentication token. Use only one of `user`, `token` and `credentials_file`.",
+  "nats.credentials_file": "Absolute path of a NATS credentials file.",
+  "nats.tls.ca_file": "CA certificate for verifying the NATS nodes.",
+  "nats.tls.cert_file": "Client certificate to present to NATS. Requires `key_file`.",
+  "nats.tls.key_file": "Private key of the client certificate.",
 
   "federation.follow": [
-    'Regions that this server keeps [copies](regions.md#a-region-that-cannot-be-reached) of, whatever their size; `["*"]`: all, `[]`: none.',
-    "those with a small state",
+    'Regions of which this server keeps a [read replica](regions.md#a-region-that-cannot-be-reached), regardless of their size. `["*"]` means all regions, and `[]` none.',
+    "regions with a snapshot of up to 64 MiB",
   ],
-  "federation.memory": ["Heap of the process that keeps the copies.", "1GiB"],
+  "federation.memory": ["Heap limit of the read-replica process. At least 64MiB.", "1GiB"],
 
-  "acl.enabled": ["Turns on [access control](access-control.md).", "false"],
-  "acl.replication_token": "Secret of a management token, which servers show to those of other regions.",
-  "acl.token_min_expiration_ttl": ["Shortest life of a token that expires.", time(acl.tokenMinTtlMs)],
-  "acl.token_max_expiration_ttl": ["Longest life of such a token.", time(acl.tokenMaxTtlMs)],
+  "acl.enabled": ["Enable [access control](access-control.md).", "false"],
+  "acl.replication_token": "Secret ID of a management token that this server uses in its requests to other regions.",
+  "acl.token_min_expiration_ttl": ["Minimum TTL of a token that expires.", time(acl.tokenMinTtlMs)],
+  "acl.token_max_expiration_ttl": ["Maximum TTL of a token that expires.", time(acl.tokenMaxTtlMs)],
 
-  "tls.http": ["HTTPS in place of HTTP.", "false"],
-  "tls.rpc": ["Mutual TLS between servers, regions and node agents.", "false"],
-  "tls.ca_file": "Who signs the certificates of all parts.",
-  "tls.cert_file": "This agent's certificate.",
-  "tls.key_file": "Its key.",
-  "tls.tls_min_version": ["`tls12` or `tls13`.", "tls12"],
-  "tls.verify_https_client": ["HTTP clients need a certificate.", "false"],
-  "tls.verify_server_hostname": ["Certificates have to name role and region.", "true"],
+  "tls.http": ["Serve the API over HTTPS instead of HTTP.", "false"],
+  "tls.rpc": ["Use mutual TLS between servers, regions and node agents.", "false"],
+  "tls.ca_file": "CA certificate for verifying other agents and clients. Required if `http` or `rpc` is true.",
+  "tls.cert_file": "Certificate of this agent. Required if `http` or `rpc` is true.",
+  "tls.key_file": "Private key of the certificate. Required if `http` or `rpc` is true.",
+  "tls.tls_min_version": ["Minimum TLS version: `tls12` or `tls13`.", "tls12"],
+  "tls.verify_https_client": ["Require HTTPS clients to present a certificate signed by the CA.", "false"],
+  "tls.verify_server_hostname": [
+    "Require certificates to name the agent's role and region, such as `server.eu.steppe`.",
+    "true",
+  ],
 
-  "consul.address": ["Consul's HTTP API ([what it is used for](drivers.md#consul-and-vault)).", DEFAULTS.consulAddress],
-  "consul.token": "Its token.",
-  "consul.namespace": "Its namespace, where it has any.",
-  "consul.ssl": ["HTTPS where the address has no scheme.", "false"],
-  "consul.verify_ssl": ["Its certificate is looked at.", "true"],
-  "consul.ca_file": "Who signs its certificate.",
-  "consul.cert_file": "The certificate shown to it.",
-  "consul.key_file": "Its key.",
+  "consul.address": [
+    "Address of Consul's HTTP API. Consul is [used](drivers.md#consul-and-vault) only if this block is present.",
+    DEFAULTS.consulAddress,
+  ],
+  "consul.token": "Consul ACL token.",
+  "consul.namespace": "Consul namespace.",
+  "consul.ssl": ["Use HTTPS if `address` has no scheme.", "false"],
+  "consul.verify_ssl": ["Verify Consul's certificate.", "true"],
+  "consul.ca_file": "CA certificate for verifying Consul.",
+  "consul.cert_file": "Client certificate to present to Consul.",
+  "consul.key_file": "Private key of the client certificate.",
 
-  "vault.enabled": ["Tasks get tokens of Vault ([how](drivers.md#consul-and-vault)).", "false"],
-  "vault.address": ["Vault's HTTP API.", DEFAULTS.vaultAddress],
-  "vault.token": "Makes the tokens of tasks.",
-  "vault.namespace": "Its namespace, where it has any.",
-  "vault.create_from_role": "Role of tokens whose task names none.",
-  "vault.jwt_auth_backend_path": ["Where workload identities log in.", DEFAULTS.vaultJwtPath],
-  "vault.default_identity.aud": "Audience of the identity that tasks log in with; without it they have none.",
-  "vault.default_identity.ttl": ["How long that lives.", "for ever"],
-  "vault.ca_file": "Who signs its certificate.",
-  "vault.cert_file": "The certificate shown to it.",
-  "vault.key_file": "Its key.",
-  "vault.tls_server_name": "The name that its certificate has to have.",
-  "vault.tls_skip_verify": ["Its certificate is not looked at.", "false"],
+  "vault.enabled": ["Enable the [Vault integration](drivers.md#consul-and-vault), which gives tasks tokens.", "false"],
+  "vault.address": ["Address of Vault's HTTP API.", DEFAULTS.vaultAddress],
+  "vault.token": "Parent token for creating the tokens of tasks that have no workload identity for Vault.",
+  "vault.namespace": "Vault namespace.",
+  "vault.create_from_role": "Vault role for tasks that do not set one.",
+  "vault.jwt_auth_backend_path": [
+    "Mount path of the JWT auth method at which workload identities log in.",
+    DEFAULTS.vaultJwtPath,
+  ],
+  "vault.default_identity.aud":
+    "Audience of the default workload identity for Vault. If it is unset, tasks get no default identity.",
+  "vault.default_identity.ttl": ["TTL of the default identity.", "no expiry"],
+  "vault.ca_file": "CA certificate for verifying Vault.",
+  "vault.cert_file": "Client certificate to present to Vault.",
+  "vault.key_file": "Private key of the client certificate.",
+  "vault.tls_server_name": "Server name to expect in Vault's certificate.",
+  "vault.tls_skip_verify": ["Do not verify Vault's certificate.", "false"],
 
   "limits.http_max_conns_per_client": [
-    "Connections of one address; 0: any number.",
+    "Maximum number of concurrent HTTP connections from one IP address. 0 means no limit.",
     `${DEFAULTS.httpConnsPerClientMax}; \`-dev\`: 0`,
   ],
 
-  "cors.allowed_origins": '`scheme://host:port` of pages that may call the API, or `["*"]`.',
-  "cors.allowed_headers": "Headers that they may send beside those of the API.",
-  "cors.allow_credentials": ["They may send cookies and client certificates.", "false"],
-  "cors.max_age": ["How long a browser may remember this.", time(DEFAULTS.corsMaxAgeMs)],
+  "cors.allowed_origins":
+    'Origins (`scheme://host` or `scheme://host:port`) from which browsers may call the API, or `["*"]` for all. Required in this block.',
+  "cors.allowed_headers": "Request headers to allow in addition to those that the API uses.",
+  "cors.allow_credentials": [
+    'Allow browsers to send cookies and client certificates. Cannot be combined with the origin `"*"`.',
+    "false",
+  ],
+  "cors.max_age": ["Time for which a browser may cache a preflight response.", time(DEFAULTS.corsMaxAgeMs)],
 
   "keyring.NAME.key":
-    "With the name `aead`: encrypts the [keyring](keyring.md), 32 bytes in base64. Unset: servers keep one in `data_dir`.",
+    "Wrapping key of the [keyring](keyring.md): 32 bytes in base64. NAME must be `aead`; other providers are ignored. If no key is set, the servers generate one and store it in `data_dir`.",
   "keyring.NAME.name":
-    "Tells several `aead` blocks apart, as when [changing the key](keyring.md#changing-the-wrapping-key).",
-  "keyring.NAME.active": ["`false`: the key opens what it encrypted, and is replaced.", "true"],
-  "ui.enabled": ["Serves the [web page](ui.md).", "true"],
-  "ui.label.text": "Shown on it beside the name, so that nobody takes one cluster for another.",
-  "ui.controls": "Address of the controls of `steppe cluster`, which sets it.",
+    "Distinguishes several `aead` blocks, for example while [changing the key](keyring.md#changing-the-wrapping-key).",
+  "keyring.NAME.active": [
+    "If false, the key is only used to decrypt, and root keys are rewrapped with another.",
+    "true",
+  ],
+  "ui.enabled": ["Serve the [web UI](ui.md).", "true"],
+  "ui.label.text": "Label that the web UI shows next to its name, to tell clusters apart.",
+  "ui.controls": "URL of the control API of a local cluster. `steppe cluster` sets it.",
 
-  "plugin.NAME.config": "Options of the driver NAME ([drivers](drivers.md)).",
+  "plugin.NAME.config": "Options of the task driver NAME. See [drivers](drivers.md).",
 };
 
 const INTRODUCTION = `# Configuration
 
-\`steppe agent -config PATH\` reads Nomad's agent files: HCL or JSON, files or folders, as many as are given. Later files win over earlier ones and flags
-over files; lists of addresses to join add up. Durations are written like \`"90s"\` or \`"1h30m"\`. What is misspelled is refused with file and line.
-[Operations](operations.md) has whole examples.
+\`steppe agent -config PATH\` reads agent configuration files in Nomad's format, HCL or JSON. This page lists every option.
+[Operations](operations.md) has complete examples.
 
-This page is made from the table that files are read by.
+- **Files.** \`-config\` can be repeated. If PATH is a directory, its \`*.hcl\` and \`*.json\` files are read in alphabetical
+  order; subdirectories are not.
+- **Precedence.** Later files override earlier ones, and flags override files. Blocks and maps are merged, and lists of
+  addresses to join are concatenated. Unlike in Nomad, a later \`false\` or \`0\` also overrides.
+- **Errors.** An invalid value stops the agent, with the file and line in the error. An unknown or misspelled option is
+  ignored with a warning, so read the warnings at startup.
+- **Values.** Durations are strings such as \`"90s"\` or \`"1h30m"\`. Paths of certificates and keys must be absolute. An
+  address can be a go-sockaddr template, such as \`{{ GetPrivateIP }}\`.
+- **Reloading.** \`SIGHUP\` or \`PUT /v1/agent/reload\` applies changes to \`log_level\`, \`http_api_response_headers\`,
+  \`http_host_names\`, \`cors\`, \`limits\` and the join list of a replicated region, and reads the TLS certificate files
+  again. Other changes need a restart. If the new configuration is invalid, nothing changes.
+
+In the tables, \`ports.http\` means the option \`http\` in the block \`ports\`, and NAME stands for a block's label. The \`client\`
+block configures the node agent, which Nomad calls a client.
+
+<!-- Generated by scripts/configuration-page.ts. Edit that file, then run: npm run docs -->
 `;
 
 const TYPES = {
-  string: "text",
-  int: "whole number",
+  string: "string",
+  int: "integer",
   number: "number",
-  bool: "true, false",
+  bool: "boolean",
   duration: "duration",
   strings: "list",
   "strings+": "list",
@@ -278,16 +397,16 @@ function section(title: string, block: string, table: Table): string {
   const served = rows.flatMap(({ path, option }) => (isServed(option) ? [line(block, path, TYPES[option])] : []));
   const reasons = Map.groupBy(
     rows.filter(({ option }) => !isServed(option)),
-    ({ option }) => (typeof option === "object" ? option.notNeeded : "not acted on by this version"),
+    ({ option }) => (typeof option === "object" ? option.notNeeded : "not supported by this version"),
   );
   const without = [...reasons].map(
     ([reason, group]) => `- ${group.map(({ path }) => `\`${path}\``).join(", ")}: ${reason}`,
   );
   const lines = [`## ${title}`, ""];
   if (served.length > 0)
-    lines.push("| option | value | default | what it does |", "| --- | --- | --- | --- |", ...served, "");
+    lines.push("| option | type | default | description |", "| --- | --- | --- | --- |", ...served, "");
   if (without.length > 0)
-    lines.push("Known from Nomad, and of no effect (a warning at start says so):", "", ...without, "");
+    lines.push("These Nomad options are accepted but ignored, with a warning at startup:", "", ...without, "");
   return lines.join("\n");
 }
 
@@ -312,7 +431,7 @@ function isServed(option: Row["option"]): option is keyof typeof TYPES {
 function line(block: string, path: string, type: string): string {
   const about = ABOUT[block === "" ? path : `${block}.${path}`];
   if (about === undefined)
-    throw new Error(`say in scripts/configuration-page.ts what the option ${block}.${path} does`);
+    throw new Error(`option ${block}.${path} has no description: add one to scripts/configuration-page.ts`);
   const [text, standard] = typeof about === "string" ? [about, ""] : about;
   return `| \`${path}\` | ${type} | ${standard} | ${text} |`;
 }
