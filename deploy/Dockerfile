@@ -1,8 +1,8 @@
-# One image for server, worker and node agent: `agent …` or `worker …` as the command.
+# One image for servers, workers and node agents. Pass `agent …` or `worker …` as the command.
 #
 # docker build -f deploy/Dockerfile -t steppe .
 #
-# The context is a checkout, which is built here, or what npm packs of one, which has dist/ already.
+# The build context is either a checkout, which is built here, or the npm package, which already contains dist/.
 ARG NODE_IMAGE=node:26-slim
 
 FROM ${NODE_IMAGE} AS build
@@ -14,15 +14,15 @@ RUN if [ -d packages ]; then \
 
 FROM ${NODE_IMAGE}
 COPY --from=build /app /app
-# What is compiled once here is not compiled at each start: half a second of a core for each container.
+# Fill Node's compile cache, which saves each container half a second of CPU time at startup.
 RUN NODE_COMPILE_CACHE=/app/compile-cache node /app/dist/steppe.js agent -help >/dev/null
-# A number, so that who starts it can see that it is not root.
+# The user is numeric, so that a container runtime can verify that it is not root.
 RUN mkdir -p /data && chown 1000:1000 /data
 USER 1000:1000
 ENV PATH=/app/bin:$PATH NODE_ENV=production NODE_COMPILE_CACHE=/app/compile-cache
 WORKDIR /data
 EXPOSE 4646 4647
-# Generous, since a machine that starts thirty of these at once is busy, not ill.
+# The timeouts are long because a host that starts thirty containers at once is slow to respond.
 HEALTHCHECK --interval=10s --timeout=15s --start-period=120s --retries=5 CMD ["node", "/app/healthcheck.js"]
 ENTRYPOINT ["/bin/sh", "/app/entrypoint.sh"]
 CMD ["agent", "-dev", "-bind", "0.0.0.0"]

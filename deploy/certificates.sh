@@ -1,23 +1,24 @@
 #!/bin/sh
-# Makes the development authority and a certificate for each role of each region, under the
-# folder given: FOLDER/<region>-<role>/{ca,cert,key}.pem. What is there already stays, so that it can run at
-# every start; to renew certificates delete all but FOLDER/authority and run it again, then
-# `docker compose kill -s HUP` (docs/operations.md, TLS, tells about replacing the authority).
+# Usage: certificates.sh DIR [UID:GID]
+#
+# Creates a development CA, and a certificate for each role in each region: DIR/<region>-<role>/{ca,cert,key}.pem.
+# Existing files are kept, so it is safe to run at every start. To renew the certificates, delete everything except
+# DIR/authority, run the script again, and then run `docker compose kill -s HUP`. To replace the CA, see docs/tls.md.
 # REGIONS and ROLES, separated by spaces, replace the default lists.
 set -eu
 out="$1"
 owner="${2:-1000:1000}"
 
-# Folders belong to the user who started the cluster, who can then remove them without root. Only the files in them
-# belong to the containers' user. A folder with permissions of its own was prepared by an operator, and stays as it is.
+# Directories belong to the user who started the cluster, who can then remove them without root. Only the files in them
+# belong to the containers' user. A directory with custom permissions was prepared by an operator and is not changed.
 make_folder() {
   mkdir -p "$1"
   [ "$(id -u)" != 0 ] || [ "$(stat -c %a "$1")" != 755 ] || chown "$(stat -c %u:%g "$2")" "$1"
 }
 
-# The engine creates the default folder as root, beside this script.
+# Docker creates the default directory as root, next to this script.
 [ "${HOST_FOLDER:-}" != ./certificates ] || [ "$(stat -c %u "$out")" != 0 ] || make_folder "$out" "$0"
-# An image of before TLS, for trying upgrades, could make none.
+# Upgrade tests use images without TLS support, which cannot create certificates.
 [ "${STEPPE_TLS:-on}" = on ] || exit 0
 steppe="${STEPPE:-node /app/dist/steppe.js}"
 
@@ -36,7 +37,7 @@ for region in ${REGIONS:-us eu ap}; do
     cp steppe-agent-ca.pem "$folder/ca.pem"
     mv "$region-$role.pem" "$folder/cert.pem"
     mv "$region-$role-key.pem" "$folder/key.pem"
-    # Each container sees its own folder only, as a user that is not root.
+    # Each container sees only its own directory, as a non-root user.
     [ "$(id -u)" != 0 ] || chown "$owner" "$folder/ca.pem" "$folder/cert.pem" "$folder/key.pem"
   done
 done

@@ -1,11 +1,11 @@
 # Three regions on one machine: docker compose -f deploy/compose.yaml up
 #
-#   as it is              one NATS node, two servers, one worker, one node agent a region
+#   default               one NATS node, two servers, one worker and one node agent per region
 #   --env-file ha.env     profile ha: three NATS nodes, three servers, two workers, two node agents
 #   --profile monitoring  Prometheus on http://127.0.0.1:9090, Grafana on http://127.0.0.1:3000
 #
 # HTTP APIs: us http://127.0.0.1:4646, eu :5646, ap :6646 (first server of each; the second has :4656 …,
-# the third :4666 …). NATS and gRPC are under mutual TLS; certificates are made at the first start.
+# the third :4666 …). NATS and gRPC use mutual TLS; certificates are created at the first start.
 
 # One service builds or pulls each image, and the others depend on it: Compose builds services in parallel, and the
 # containerd image store fails when two builds export the same tag.
@@ -16,7 +16,7 @@ x-steppe: &steppe
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Tini reaps what tasks leave behind and hands on signals.
+  # Tini reaps orphaned task processes and forwards signals.
   init: true
   stop_grace_period: 15s
   logging: &logging
@@ -46,7 +46,7 @@ x-nats: &nats
     nats-image: { condition: service_completed_successfully }
 
 services:
-  # Makes what is missing under deploy/certificates and ends. Root, to give each role's key to its user.
+  # Creates missing certificates in deploy/certificates and exits. Runs as root to set the owner of each key.
   certificates:
     <<: *steppe
     build:
@@ -555,7 +555,7 @@ services:
       - ./monitoring/grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/steppe.yaml:ro
       - ./monitoring/grafana/steppe.json:/etc/grafana/dashboards/steppe.json:ro
 
-# Each region has its own; servers meet those of other regions on the wide-area one.
+# Each region has its own network. Servers reach other regions over the wide-area network.
 networks:
   us: {}
   eu: {}

@@ -1,9 +1,9 @@
-# Lets every node agent run docker jobs, on this machine's own engine:
+# Lets every node agent run docker jobs, on the host's Docker engine:
 #
 #   docker compose -f deploy/compose.yaml -f deploy/containers.yaml up
 #
-# Whoever can register a job then commands that engine, which is why compose.yaml alone does not allow it. A task's ports
-# are published on 127.0.0.1, or on STEPPE_TASK_ADDRESS, and /v1/service/NAME gives that address.
+# Anyone who can register a job then controls that engine, so compose.yaml alone does not allow it. A task's ports
+# are published on 127.0.0.1, or on STEPPE_TASK_ADDRESS, and /v1/service/NAME returns that address.
 
 x-socket: &socket ${STEPPE_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs steppe. STEPPE_LOCAL_CONFIG, JSON as an agent's file has it, is read after all other files.
+# Runs steppe. STEPPE_LOCAL_CONFIG may hold agent configuration as JSON, which is read after all other files.
 set -eu
 if [ -n "${STEPPE_LOCAL_CONFIG:-}" ]; then
   (umask 077 && printf '%s' "$STEPPE_LOCAL_CONFIG" >/tmp/local.json)

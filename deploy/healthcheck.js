@@ -1,5 +1,5 @@
-// Ends with 0 when the container does its work. An agent says so itself; a worker has no port, and
-// works as long as it is connected to its region's NATS.
+// Exits with 0 when the container is healthy. An agent reports its own health. A worker has no port, and
+// counts as healthy while it is connected to its region's NATS.
 import { readFileSync } from "node:fs";
 
 const NATS_PORT = Number(process.env.STEPPE_NATS_PORT ?? 4222);

@@ -1,4 +1,4 @@
-# What all node agents have in common. raw_exec runs tasks as this container's user.
+# Configuration shared by all node agents. raw_exec runs tasks as this container's user.
 data_dir  = "/data"
 bind_addr = "0.0.0.0"
 client {
@@ -9,7 +9,7 @@ plugin "raw_exec" {
     enabled = true
   }
 }
-# Tasks that only pretend to run: the load of the chaos tests.
+# Simulated tasks, which the chaos tests use as load.
 plugin "mock_driver" {
   config {
     enabled = true

@@ -1,4 +1,4 @@
-# What all servers have in common; each container's own is in STEPPE_LOCAL_CONFIG of compose.yaml.
+# Configuration shared by all servers. Settings for one container are in its STEPPE_LOCAL_CONFIG in compose.yaml.
 data_dir  = "/data"
 bind_addr = "0.0.0.0"
 server {

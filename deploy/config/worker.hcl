@@ -1,4 +1,4 @@
-# What all workers have in common.
+# Configuration shared by all workers.
 nats {
   tls {
     ca_file   = "/certs/ca.pem"

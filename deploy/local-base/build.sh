@@ -1,18 +1,18 @@
 #!/bin/sh
-# Makes what compose.yaml needs where no image registry can be reached: base images FROM scratch
-# out of this machine's own node, nats-server, busybox and the libraries they name, and steppe on top.
+# Builds the images for compose.yaml without an image registry. The base images are built FROM scratch, from this
+# machine's node, nats-server and busybox and their shared libraries.
 #
-#   deploy/local-base/build.sh [TAG]      steppe:TAG and steppe-nats:TAG (dev unless set)
+#   deploy/local-base/build.sh [TAG]      steppe:TAG and steppe-nats:TAG (default: dev)
 #
-# BASES=keep takes the base images that are there.
+# BASES=keep reuses existing base images.
 # Works in a checkout and in the installed package. Needs nats-server and busybox.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 tag="${1:-dev}"
 fail() { echo "build.sh: $*" >&2; exit 1; }
-[ "$(uname)" = Linux ] || fail "this copies the machine's own programs into images, so it needs Linux"
-docker version >/dev/null || fail "no Docker engine answers. Start one, or set DOCKER_HOST."
+[ "$(uname)" = Linux ] || fail "Linux is required, because this script copies the host's binaries into the images"
+docker version >/dev/null || fail "cannot reach a Docker engine. Start one, or set DOCKER_HOST."
 # Sets up a fresh checkout.
 [ ! -d "$root/packages" ] || "$root/bin/steppe" version >/dev/null
 node=$(PATH="$root/node_modules/node/bin:$PATH" sh "$root/bin/find-node.sh")

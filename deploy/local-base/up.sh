@@ -1,6 +1,6 @@
 #!/bin/sh
-# Where no image registry can be reached: builds the images, starts the cluster of compose.yaml, and tries a job on it.
-# Arguments are docker compose's: `up.sh --env-file deploy/ha.env`, `up.sh -f deploy/containers.yaml`.
+# Builds the images without an image registry, starts the cluster in compose.yaml, and runs a test job on it.
+# Arguments are passed to docker compose: `up.sh --env-file deploy/ha.env`, `up.sh -f deploy/containers.yaml`.
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
 cd "$root"

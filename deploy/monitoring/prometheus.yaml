@@ -1,7 +1,7 @@
 global:
   scrape_interval: 5s
 
-# The servers' and node agents' HTTP APIs. Names that are only there in the ha profile are down without it.
+# The HTTP APIs of the servers and node agents. Targets that exist only in the ha profile show as down without it.
 scrape_configs:
   - job_name: steppe
     metrics_path: /v1/metrics

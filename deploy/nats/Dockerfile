@@ -1,4 +1,4 @@
-# nats-server as a region has it: configured by start.sh, not root. Context: deploy/nats.
+# A region's nats-server, configured by start.sh and run as a non-root user. Build context: deploy/nats.
 ARG NATS_IMAGE=nats:2.12-alpine
 FROM ${NATS_IMAGE}
 COPY start.sh /etc/nats/start.sh

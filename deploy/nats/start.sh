@@ -1,15 +1,15 @@
 #!/bin/sh
 # Writes this node's configuration and runs nats-server on it.
 #
-# REGION            whose NATS this is
+# REGION            the region that this node belongs to
 # NODE              1, 2 or 3
-# STEPPE_NATS_NODES nodes of the region: 1 or 3
-# STEPPE_TLS        off: clear text and no authentication (only to try upgrades from versions without TLS)
+# STEPPE_NATS_NODES number of NATS nodes in the region: 1 or 3
+# STEPPE_TLS        off: no encryption and no authentication (only for testing upgrades from versions without TLS)
 #
 # Behind a proxy, as in `steppe cluster up -docker`, each as host:port:
 # CLIENT_ADVERTISE  where clients reach this node
 # ROUTE_ADVERTISE   where the other nodes reach it
-# ROUTES            the same for all nodes, separated by spaces
+# ROUTES            the route addresses of all nodes, separated by spaces
 set -eu
 umask 077
 nodes="${STEPPE_NATS_NODES:-1}"
@@ -19,19 +19,20 @@ if [ "$NODE" -gt "$nodes" ]; then
 fi
 name="$REGION-nats-$NODE"
 
-# An acknowledged entry is on disk: with three nodes from nats-server 2.10.23 on. 2.9 does not know the setting.
+# Sync each entry to disk before acknowledging it. With three nodes this needs nats-server 2.10.23 or later.
+# Version 2.9 does not have the setting.
 case "$(nats-server --version)" in
   *v2.[0-9].*) sync="" ;;
   *) sync="sync_interval: always" ;;
 esac
 
-# Servers and workers of the region, by the names in their certificates; node agents and other regions are nobody here.
+# Only this region's servers and workers may connect, identified by the names in their certificates.
 tls="" ; users="" ; route_tls="" ; scheme="nats"
 if [ "${STEPPE_TLS:-on}" != off ]; then
   files="cert_file: /certs/cert.pem, key_file: /certs/key.pem, ca_file: /certs/ca.pem"
   tls="tls { $files, verify_and_map: true, timeout: 5 }"
   users="authorization { users: [ { user: \"server.$REGION.steppe\" }, { user: \"worker.$REGION.steppe\" } ] }"
-  # A node of the cluster must show a certificate for one of the names in routes.
+  # A node of the cluster must present a certificate for one of the names in routes.
   route_tls="tls { $files, verify_cert_and_check_known_urls: true, timeout: 5 }"
 fi
 
