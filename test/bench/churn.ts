@@ -11,6 +11,11 @@ const NODES = 10;
 /** A group of short-lived nodes comes this often, and stays twice as long. */
 const NODES_EVERY_MS = 30_000;
 /**
+ * Jobs that the other region gets in a round. A server keeps its last 16,384 events in memory, and its memory can
+ * level off only once that buffer is full: with this many, after about 20 minutes.
+ */
+const JOBS_ELSEWHERE = 6;
+/**
  * Sent with each job, as the command line does. The journal is cut in segments of 16 MiB, and with this one fills in
  * minutes, not in most of the hour.
  */
@@ -103,10 +108,11 @@ export class Churn {
 
   /** So that the copies on this side change and are read, too. */
   async #writeElsewhere(here: ApiClient, n: number): Promise<void> {
-    const [api, id] = [here.with({ region: this.#target.otherRegion }), `elsewhere-${n}`];
-    await this.#register(api, mockTaskJob(id, { count: 0 }));
+    const api = here.with({ region: this.#target.otherRegion });
+    const ids = Array.from({ length: JOBS_ELSEWHERE }, (_, i) => `elsewhere-${n}-${i}`);
+    for (const id of ids) await this.#register(api, mockTaskJob(id, { count: 0 }));
     await this.#timed(api.call("GET /v1/jobs", { query: { max_stale: "10s", per_page: 20 } }));
-    await this.#timed(api.call("DELETE /v1/job/{id}", { id, query: { purge: true } }));
+    for (const id of ids) await this.#timed(api.call("DELETE /v1/job/{id}", { id, query: { purge: true } }));
   }
 
   #api(n: number): ApiClient {

@@ -15,7 +15,7 @@ import { percentile } from "./live/rounds.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
 const MINUTES = Number(process.env.BENCH_MINUTES ?? 60);
-/** Rounds a second. Each is two deployments, a dispatch, a token and a job in the other region. */
+/** Rounds a second. Each is two deployments, a dispatch, a token and six jobs in the other region. */
 const RATE = Number(process.env.BENCH_RATE ?? 0.5);
 const SLICES = 12;
 const SLICE_MS = (MINUTES * 60_000) / SLICES;
