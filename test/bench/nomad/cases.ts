@@ -10,8 +10,9 @@ import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
 import { crashUnderLoad } from "./steady-writes.ts";
 
 /** Fewer than in other scenarios, since there are so many rows. */
-export const SECONDS = Number(process.env.BENCH_SECONDS ?? 2);
-const WARM_UP_SECONDS = 2 * SECONDS;
+export const SECONDS = Number(process.env.BENCH_SECONDS ?? 3);
+/** On two busy cores, V8 takes about ten seconds to optimize a path. */
+export const WARM_UP_SECONDS = 4 * SECONDS;
 export const CONNECTIONS = 32;
 /** Servers start their child processes meanwhile. */
 const SETTLE_MS = 3_000;

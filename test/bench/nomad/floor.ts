@@ -1,52 +1,58 @@
-// Bare round trips to NATS: one client cannot read faster from a Steppe that asks its log first.
+// What the libraries allow by themselves, under the loads of the replicated rows: Steppe cannot be faster than this.
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
-import { startNats, startNatsCluster } from "@steppe/log/internal";
+import { startNatsCluster } from "@steppe/log/internal";
 import { eventually } from "../../kit/api.ts";
-import { SECONDS } from "./cases.ts";
+import { mockTaskJob } from "../../kit/jobs.ts";
+import { Process } from "../../kit/process.ts";
+import { wrk } from "../live/wrk.ts";
+import { CONNECTIONS, SECONDS, WARM_UP_SECONDS } from "./cases.ts";
 import { STUCK_MS } from "./leader.ts";
 
 const STREAM = "floor";
 
-export const FLOORS: readonly { readonly row: string; measure(): Promise<number> }[] = [
-  { row: "floor: NATS request and reply", measure: requestReply },
-  { row: "floor: STREAM.INFO of three replicas, asked on their leader", measure: () => streamInfo(true) },
-  { row: "floor: STREAM.INFO of three replicas, asked on a follower", measure: () => streamInfo(false) },
+export const FLOORS: readonly { readonly row: string; readonly path: string; readonly concurrency: number }[] = [
+  { row: "floor: reads, leader", path: "/read", concurrency: CONNECTIONS },
+  { row: "floor: reads, leader, one client", path: "/read", concurrency: 1 },
+  { row: "floor: reads through another region", path: "/forward", concurrency: CONNECTIONS },
+  { row: "floor: writes, leader", path: "/v1/jobs", concurrency: CONNECTIONS },
+  { row: "floor: writes, leader, one client", path: "/v1/jobs", concurrency: 1 },
 ];
 
-async function requestReply(): Promise<number> {
-  await using server = await startNats();
-  await using responder = await connect({ servers: server.url });
-  responder.subscribe("echo", { callback: (_, message) => void message.respond() });
-  await responder.flush();
-  return await roundTrips(server.url, "echo");
-}
-
-async function streamInfo(onLeader: boolean): Promise<number> {
+/** Requests a second of `bare-server.ts`, beside the leader of a stream of three replicas. */
+export async function measureFloors(floors: typeof FLOORS): Promise<number[]> {
   await using cluster = await startNatsCluster(3, STREAM);
-  await using connection = await connect({ servers: [...cluster.urls] });
-  const leader = await eventually("the stream has a leader", STUCK_MS, async () => {
-    const { streams } = await jetstreamManager(connection, { timeout: 1_000 });
-    const name = (await streams.add({ name: STREAM, num_replicas: 3 })).cluster?.leader;
-    if (!name) throw new Error("no leader yet");
-    return name;
-  });
-  const url = cluster.urls.find((_, n) => (leader === `${STREAM}-${n + 1}`) === onLeader);
-  if (url === undefined) throw new Error(`${leader} is none of the servers`);
-  return await roundTrips(url, `$JS.API.STREAM.INFO.${STREAM}`);
+  await using directory = await mkdtempDisposable(join(tmpdir(), "steppe-floor-"));
+  const args = [await createStream(cluster.urls), STREAM, join(directory.path, "journal")];
+  await using other = await startBareServer(args);
+  await using server = await startBareServer([...args, other.grpc]);
+  const register = { prefix: STREAM, body: JSON.stringify({ Job: mockTaskJob("@", { count: 0 }) }) };
+  const rates: number[] = [];
+  for (const { path, concurrency } of floors) {
+    const load = { url: server.http + path, concurrency, ...(path === "/v1/jobs" && { register }) };
+    await wrk({ ...load, seconds: WARM_UP_SECONDS / 2 });
+    rates.push((await wrk({ ...load, seconds: SECONDS })).perSecond);
+  }
+  return rates;
 }
 
-/** In a second, one after the other. */
-async function roundTrips(url: string, subject: string): Promise<number> {
-  // Else the client captures a stack trace for each request.
-  await using connection = await connect({ servers: url, noAsyncTraces: true });
-  const perSecond = async (seconds: number) => {
-    let count = 0;
-    for (const end = performance.now() + seconds * 1000; performance.now() < end; count++) {
-      await connection.request(subject);
-    }
-    return count / seconds;
-  };
-  await perSecond(1);
-  return await perSecond(SECONDS);
+/** Resolves with the URL of its leader. */
+async function createStream(urls: readonly string[]): Promise<string> {
+  await using connection = await connect({ servers: [...urls] });
+  return await eventually("the stream has a leader", STUCK_MS, async () => {
+    const { streams } = await jetstreamManager(connection, { timeout: 1_000 });
+    const leader = (await streams.add({ name: STREAM, num_replicas: 3 })).cluster?.leader;
+    const url = urls.find((_, n) => leader === `${STREAM}-${n + 1}`);
+    if (url === undefined) throw new Error("no leader yet");
+    return url;
+  });
+}
+
+async function startBareServer(args: readonly string[]): Promise<AsyncDisposable & { http: string; grpc: string }> {
+  const server = new Process("bare server", process.execPath, [join(import.meta.dirname, "bare-server.ts"), ...args]);
+  const { http, grpc } = await server.line(({ msg }) => msg === "started", STUCK_MS);
+  return { http: String(http), grpc: String(grpc), [Symbol.asyncDispose]: () => server.stop() };
 }

@@ -3,7 +3,7 @@ import { NOMAD_VERSION, needNomad } from "../../parity/systems.ts";
 import { needWrk } from "../live/wrk.ts";
 import { figure, median, type Scenario, type Table } from "../scenario.ts";
 import { CONNECTIONS, STAGES, type Stage } from "./cases.ts";
-import { FLOORS } from "./floor.ts";
+import { FLOORS, measureFloors } from "./floor.ts";
 import { NOMAD, Region, STEPPE, type System } from "./region.ts";
 
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3);
@@ -65,12 +65,12 @@ async function figuresOf(system: System, { prepare, cases }: Stage): Promise<num
 }
 
 async function floors(): Promise<Table> {
-  const rows: Table["rows"] = [];
-  for (const { row, measure } of FLOORS.filter((it) => WANTED.test(it.row))) {
-    console.error(row);
-    const rates: number[] = [];
-    for (let round = 0; round < ROUNDS; round++) rates.push(await measure());
-    rows.push([row, median(rates)]);
+  const wanted = FLOORS.filter(({ row }) => WANTED.test(row));
+  const turns: number[][] = [];
+  while (wanted.length > 0 && turns.length < ROUNDS) {
+    console.error(`floors, round ${turns.length + 1} of ${ROUNDS}`);
+    turns.push(await measureFloors(wanted));
   }
-  return { title: "NATS alone, one client on loopback", columns: ["what", "round trips/s"], rows };
+  const rows = wanted.map(({ row }, n) => [row, median(turns.map((rates) => rates[n] ?? Number.NaN))]);
+  return { title: "fastify, NATS and grpc-js alone, under the same loads", columns: ["what", "requests/s"], rows };
 }
