@@ -24,21 +24,26 @@ import { Regions } from "./regions.ts";
 
 export type { ClusterOptions, PartName, RegionOptions } from "./lifecycle/options.ts";
 
-/** Plain JSON, for `Cluster.restore`. */
+/** What `Cluster.restore` needs to restore a cluster. It is plain JSON: store it, and pass it back unchanged. */
 export interface ClusterState {
+  /** @internal */
   readonly regions: readonly RegionPlan<SavedPart>[];
+  /** @internal */
   readonly acl: boolean;
+  /** The management token, if access control is enabled. */
   readonly token: string | undefined;
-  /** Path of nats-server; empty: none is used. */
+  /** @internal Path of nats-server; empty: none is used. */
   readonly nats: string;
-  /** HTTP ports that the user chose. */
+  /** @internal HTTP ports that the user chose. */
   readonly fixedPorts: readonly number[];
 }
 
 /** A server that is cut off would wait in vain to hand over. */
 const SUSPEND_GRACE_MS = 3_000;
 
-/** Regions of Steppe on this machine, of real processes that can be killed, paused, cut off and slowed down. */
+/**
+ * A multi-region cluster whose parts are processes on this machine. Most of its methods are inherited from `Regions`.
+ */
 export class Cluster extends Regions<ProcessNetwork> {
   readonly #home: ClusterHome;
   readonly #options: ClusterOptions;
@@ -61,7 +66,7 @@ export class Cluster extends Regions<ProcessNetwork> {
     this.#site = { cluster: this, network: this.network, options, onPortTaken };
   }
 
-  /** Starts all regions at once. Resolves when each has a leader and its nodes, and knows the others. */
+  /** Starts all regions. Resolves when each has a leader, its nodes are ready, and it knows the other regions. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     const warnings = checkOptions(options);
     refuseSuspended(options.folder);
@@ -80,7 +85,10 @@ export class Cluster extends Regions<ProcessNetwork> {
     }
   }
 
-  /** Takes up a cluster from its folder and its `state()`. A failure keeps the data, and with `adopt` all that runs. */
+  /**
+   * Restores a cluster from its directory and the result of `state()`. If this fails, the data is kept; with `adopt`,
+   * running parts also keep running.
+   */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
     const cluster = new Cluster({ ...options, folder, acl: state.acl });
     try {
@@ -99,11 +107,12 @@ export class Cluster extends Regions<ProcessNetwork> {
     }
   }
 
-  /** Where the parts' logs are once it is closed. */
+  /** The directory that `close()` copies the logs to. Undefined if the `logFolder` option is `false`. */
   get logFolder(): string | undefined {
     return this.#home.logs.folder;
   }
 
+  /** Returns what `Cluster.restore` needs. */
   state(): ClusterState {
     const regions = this.regions.map(({ name, schedules }) => ({
       name,
@@ -114,18 +123,20 @@ export class Cluster extends Regions<ProcessNetwork> {
     return { regions, acl, token: this.token, nats: this.#nats, fixedPorts: this.#fixedPorts };
   }
 
+  /** Adds a region to the running cluster, and resolves with it when the cluster is ready. */
   async addRegion(options: RegionOptions): Promise<Region> {
     await this.addRegions(options);
     return this.region(options.name);
   }
 
+  /** Adds several regions at once. */
   async addRegions(...regions: readonly (string | RegionOptions)[]): Promise<void> {
     const existing = this.regions.map(({ name }) => name);
     for (const warning of checkRegions(regions, existing)) this.warn(warning);
     await this.#addRegions(regions);
   }
 
-  /** Starts one more server, worker or node agent. */
+  /** Starts one more server, worker or node agent in the named region. */
   async add(name: string, role: Exclude<Role, "nats">): Promise<Part> {
     const region = this.region(name);
     const id = `${name}/${role}-${region.parts.filter((it) => it.role === role).length + 1}`;
@@ -134,13 +145,13 @@ export class Cluster extends Regions<ProcessNetwork> {
     return part;
   }
 
-  /** Ends all processes and tasks, and keeps the data for `Cluster.restore`. A later `close()` does nothing. */
+  /** Stops all parts and tasks, and keeps the data for `Cluster.restore`. A later `close()` does nothing. */
   suspend(): Promise<void> {
     this.#ended ??= this.#suspend();
     return this.#ended;
   }
 
-  /** Ends all processes and tasks, and removes the data. */
+  /** Stops all parts and tasks, saves the logs to `logFolder`, and deletes the data. */
   close(): Promise<void> {
     this.#ended ??= this.#erase();
     return this.#ended;

@@ -5,12 +5,14 @@ import { isFault, isLinkFault, OPERATIONS, type Operation, onEach, takesDown } f
 import type { Part } from "./part.ts";
 import { formatOperation } from "./read-operation.ts";
 
+/** An active fault. */
 export interface Fault {
+  /** Pass this to `undo`. */
   readonly id: number;
   readonly operation: Operation;
   /** IDs of the parts that it still affects. */
   readonly parts: readonly string[];
-  /** Of a listed API fault: how many requests it has hit. */
+  /** For an API fault in `cluster.faults`: how many requests it has affected. */
   readonly hits?: number;
 }
 

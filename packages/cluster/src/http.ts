@@ -3,24 +3,27 @@ import type { IncomingHttpHeaders } from "node:http";
 import { rawRequest } from "@steppe/api-client";
 import { transport } from "./api.ts";
 
+/** An HTTP response. */
 export interface Answer<Body> {
   readonly status: number;
-  /** Parsed, when it is JSON. */
+  /** The parsed body, if it is JSON. */
   readonly body: Body;
+  /** The raw body. */
   readonly text: string;
-  /** `X-Nomad-Index`. */
+  /** The value of the `X-Nomad-Index` header. */
   readonly index: number;
   readonly headers: IncomingHttpHeaders;
 }
 
+/** Options of `request`. */
 export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Default 30 s. */
+  /** Default: 30 s. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Rejects only when there is no answer. */
+/** Sends an HTTP request. Resolves for any status code, and rejects only if there is no response. */
 export function request<Body = unknown>(
   method: string,
   url: string,

@@ -5,18 +5,22 @@ import type { LinkQuality, Rule } from "./network/network.ts";
 import { type Parameter, VALUE_TYPES } from "./parameters.ts";
 import type { Part, PartState, Role } from "./part.ts";
 
+/** An operation on a region or part. */
 interface Targeted<Kind extends string> {
   readonly kind: Kind;
-  /** A part, `eu/server-1`, or a region, `eu`. */
+  /** A region (`eu`) or a part (`eu/server-1`). */
   readonly target: string;
 }
 
-/** Which requests an API fault hits. Default: all, until it is undone. */
+/** Limits which requests an API fault affects. By default it affects all, until it is undone. */
 interface RequestFilter {
+  /** Affect only this many requests. */
   readonly count?: number;
+  /** Affect only requests whose path starts with this prefix. */
   readonly path?: string;
 }
 
+/** A fault or a recovery action as an object, such as `{ kind: "cut", target: "eu", from: "us" }`. */
 export type Operation =
   | Targeted<"kill" | "stop" | "restart" | "pause" | "resume" | "crash" | "freeze" | "wipe" | "fill-disk">
   | Targeted<"drain" | "undrain">
@@ -28,6 +32,7 @@ export type Operation =
   | { readonly kind: "heal" }
   | { readonly kind: "undo"; readonly id: number };
 
+/** The name of an operation, such as `crash` or `api-delay`. */
 export type OperationKind = Operation["kind"];
 
 export interface Declaration<Op = Operation> {

@@ -4,16 +4,17 @@ import { type Answer, type RequestOptions, request } from "./http.ts";
 import type { Part } from "./part.ts";
 import type { Regions } from "./regions.ts";
 
-/** One region of a cluster, and the API of its servers. */
+/** One region of a cluster, with access to its HTTP API. Get it from `cluster.region(name)`. */
 export class Region {
   readonly name: string;
   readonly parts: Part[] = [];
-  /** Whether its servers schedule, and not workers of their own. */
+  /** True if its servers run the schedulers; false if separate worker processes do. */
   readonly schedules: boolean;
-  /** Sent with each request, unless that names a token itself. */
+  /** The ACL token that is sent with each request, unless the request sets its own. */
   token: string | undefined;
   readonly #cluster: Regions;
 
+  /** @internal */
   constructor(cluster: Regions, name: string, { schedules }: { readonly schedules: boolean }) {
     this.#cluster = cluster;
     this.name = name;
@@ -24,6 +25,7 @@ export class Region {
     return this.#cluster;
   }
 
+  /** Its NATS nodes. Empty for a region on the embedded log. */
   get nats(): readonly Part[] {
     return this.parts.filter(({ role }) => role === "nats");
   }
@@ -36,20 +38,22 @@ export class Region {
     return this.parts.filter(({ role }) => role === "worker");
   }
 
+  /** Its node agents. */
   get clients(): readonly Part[] {
     return this.parts.filter(({ role }) => role === "client");
   }
 
+  /** The servers whose state is `running`. */
   get runningServers(): readonly Part[] {
     return this.servers.filter(({ state }) => state === "running");
   }
 
-  /** `http://host:port` of its first server that runs. */
+  /** `http://host:port` of its first running server. Throws if no server is running. */
   get http(): string {
     return this.#firstServer().http;
   }
 
-  /** Sends a request of Nomad's API, such as `GET /v1/jobs`, to a server that runs. */
+  /** Sends an HTTP API request, such as `GET /v1/jobs`, to its first running server. */
   request<Body = unknown>(
     method: string,
     path: string,
@@ -59,7 +63,7 @@ export class Region {
     return request<Body>(method, `${this.http}${path}`, body, this.#withToken(options));
   }
 
-  /** As `request`, past the API proxy: no fault of the client's link hits it, and the ledger does not see it. */
+  /** Like `request`, but bypasses the API proxy: API faults do not affect it, and the ledger does not record it. */
   requestDirect<Body = unknown>(
     method: string,
     path: string,
@@ -69,7 +73,7 @@ export class Region {
     return request<Body>(method, `${this.#firstServer().directHttp}${path}`, body, this.#withToken(options));
   }
 
-  /** The server that leads it, `eu/server-1`; undefined when nobody does, as far as its servers know. */
+  /** Resolves with the leader's ID, such as `eu/server-1`, or undefined if its servers report no running leader. */
   async leader(): Promise<string | undefined> {
     for (const { directHttp } of this.runningServers) {
       const api = apiAt(directHttp, undefined, 2_000);
@@ -80,7 +84,10 @@ export class Region {
     return undefined;
   }
 
-  /** Whether the server has a leader and the region's nodes, and knows just these regions. Throws with what is missing. */
+  /**
+   * @internal Whether the server has a leader and the region's nodes, and knows just these regions. Throws with what is
+   * missing.
+   */
   async isReady(server: Part, regions: readonly string[]): Promise<boolean> {
     const { body: known } = await this.#ask(server, "/v1/regions");
     if (JSON.stringify(known) !== JSON.stringify(regions))

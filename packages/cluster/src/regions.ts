@@ -15,17 +15,18 @@ import { keepTaskLogs, saveLogs } from "./save-logs.ts";
 import { partsInState, partsTargeted } from "./targets.ts";
 import { until } from "./until.ts";
 
-/** What a cluster of containers was started with, beyond its shape. */
+/** The container options that a cluster was started with, as in `ContainerOptions`. */
 export interface ContainerSettings {
   readonly dockerJobs?: boolean | undefined;
   readonly diskSizeMb?: number | undefined;
   readonly image?: string | undefined;
 }
 
+/** Options of `cut`. */
 export interface CutOptions {
-  /** Only links to this region or part. Default: to all others. */
+  /** Partition the target only from this region or part. Default: from all others. */
   readonly from?: string | undefined;
-  /** What is cut off hears nothing, and is still heard. */
+  /** Drop only the traffic to the target, which can still send. Default: false. */
   readonly oneWay?: boolean | undefined;
 }
 
@@ -34,15 +35,19 @@ const BOOTSTRAP_AGAIN_MS = 30_000;
 /** Servers that start have better things to do than to answer. */
 const READY_POLL_MS = 100;
 
-/** Regions that run, and what can be done to them, whatever their parts are made of. */
+/**
+ * The base class of `Cluster` and `ContainerCluster`. A `name` is a region (`eu`) or one part of it (`eu/server-1`).
+ */
 export abstract class Regions<L extends Links = Links> implements AsyncDisposable {
-  /** Of its data and logs. */
+  /** The directory with the cluster's data and logs. */
   readonly folder: string;
-  /** Undefined: its parts are processes. */
+  /** Undefined for a cluster of processes. */
   readonly containers: ContainerSettings | undefined;
-  /** Where it is not what was asked for. Each is a warning of the process, too. */
+  /** How the cluster differs from what was requested. Each is also emitted as a process warning. */
   readonly warnings: string[] = [];
+  /** @internal */
   readonly apiProxy: ApiProxy = new ApiProxy();
+  /** The record of acknowledged writes. */
   readonly ledger: Ledger;
   protected readonly network: L;
   readonly #named = new Map<string, Region>();
@@ -65,33 +70,35 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     this.apiProxy.onWrite((write) => this.ledger.record(write));
   }
 
-  /** Ends everything, and leaves nothing behind. */
+  /** Stops all parts and tasks, and deletes the data. */
   abstract close(): Promise<void>;
 
+  /** All regions, in the order in which they were added. */
   get regions(): readonly Region[] {
     return [...this.#named.values()];
   }
 
+  /** The parts of all regions. */
   get parts(): readonly Part[] {
     return this.regions.flatMap(({ parts }) => parts);
   }
 
-  /** What is wrong with links now. */
+  /** The network rules of the active `cut` and `slow` faults. */
   get rules(): readonly Rule[] {
     return this.#faults.rules;
   }
 
-  /** Those in effect, oldest first. */
+  /** The active faults, oldest first. */
   get faults(): readonly Fault[] {
     return this.#faults.list();
   }
 
-  /** Those that a cluster of this kind has. `check` may still refuse one. */
+  /** The operations that this kind of cluster supports. `check` may still reject one. */
   get operations(): readonly OperationKind[] {
     return OPERATION_KINDS.filter((kind) => this.containers !== undefined || !OPERATIONS[kind].needsContainers);
   }
 
-  /** The management token. Set it after bootstrapping access control yourself, so that the cluster can be observed. */
+  /** The management token. If you bootstrap access control yourself, set it so that the cluster can be observed. */
   get token(): string | undefined {
     return this.#token;
   }
@@ -101,6 +108,7 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     for (const region of this.regions) region.token = secret;
   }
 
+  /** Returns the region. Throws if it does not exist. */
   region(name: string): Region {
     const region = this.#named.get(name);
     if (region === undefined)
@@ -108,7 +116,7 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     return region;
   }
 
-  /** `eu/server-1`. */
+  /** Returns a part by its ID, such as `eu/server-1`. Throws if it does not exist. */
   part(id: string): Part {
     const { parts } = this.region(id.split("/", 1)[0] as string);
     const part = parts.find((it) => it.id === id);
@@ -117,12 +125,15 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     return part;
   }
 
-  /** One part, `eu/server-1`, or all of a region, `eu`. */
+  /** Returns the named part, or all parts of the named region. */
   partsOf(name: string): readonly Part[] {
     return name.includes("/") ? [this.part(name)] : this.region(name).parts;
   }
 
-  /** Throws when this cluster can never do it; with `now`, also when it cannot in its present state. */
+  /**
+   * Throws if this cluster does not support the operation. With `now`, also throws if the current state of its parts
+   * does not allow it. Changes nothing.
+   */
   check(operation: Operation, { now = false }: { readonly now?: boolean } = {}): void {
     const { kind } = operation;
     if (!this.operations.includes(kind))
@@ -137,8 +148,8 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
   }
 
   /**
-   * Does any operation, given as an object or as `steppe cluster` takes it: `apply("api-refuse eu -count 3")`. Resolves with
-   * the fault, where it is one. What cannot be done is refused before anything happens.
+   * Applies an operation, given as an object or as for `steppe cluster`: `apply("api-refuse eu -count 3")`. Resolves
+   * with the fault, if the operation creates one. An invalid operation is rejected before anything changes.
    */
   async apply(asked: Operation | string): Promise<Fault | undefined> {
     const operation = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
@@ -153,96 +164,103 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     return fault;
   }
 
-  /** Ends one fault, and leaves the others in effect. */
+  /** Undoes one fault, and leaves the others active. */
   async undo(id: number): Promise<void> {
     await this.apply({ kind: "undo", id });
   }
 
+  /** Kills the processes with SIGKILL. In a cluster of processes, a node agent's tasks keep running. */
   async kill(name: string): Promise<void> {
     await this.apply({ kind: "kill", target: name });
   }
 
-  /** In order: each hands over what it does. */
+  /** Shuts the processes down gracefully with SIGTERM, so that they hand over leadership and work. */
   async stop(name: string): Promise<void> {
     await this.apply({ kind: "stop", target: name });
   }
 
+  /** Stops the parts that are running, then starts all of them with their existing data. */
   async restart(name: string): Promise<void> {
     await this.apply({ kind: "restart", target: name });
   }
 
-  /** It stands still: its connections stay open, and nothing is answered. */
+  /** Suspends the processes. Their connections stay open, but they do not respond. */
   async pause(name: string): Promise<void> {
     await this.apply({ kind: "pause", target: name });
   }
 
+  /** Resumes paused or frozen parts. */
   async resume(name: string): Promise<void> {
     await this.apply({ kind: "resume", target: name });
   }
 
-  /** Loses the machine, or all of a region, with its tasks. */
+  /** Simulates a machine crash: kills the parts and their tasks, and keeps the data on disk. */
   async crash(name: string): Promise<void> {
     await this.apply({ kind: "crash", target: name });
   }
 
-  /** Stalls the machine, or all of a region, with its tasks. */
+  /** Simulates a hung machine: suspends the parts and their tasks. */
   async freeze(name: string): Promise<void> {
     await this.apply({ kind: "freeze", target: name });
   }
 
-  /** Erases the data of what is down. */
+  /** Deletes the data on disk. The parts must be stopped, killed or crashed first. */
   async wipe(name: string): Promise<void> {
     await this.apply({ kind: "wipe", target: name });
   }
 
   /**
-   * Packets between a region or part and others go nowhere, and nobody is told. Like `slow` and `heal`, it takes effect at
-   * once between processes; in containers, await it.
+   * Partitions a region or part from the others: its traffic is silently dropped. Like `slow` and `heal`, it takes
+   * effect synchronously in a cluster of processes; in containers, await it.
    */
   cut(name: string, { from = "*", oneWay = false }: CutOptions = {}): Promise<void> {
     return this.#apply({ kind: "cut", target: name, from, oneWay }).then(() => undefined);
   }
 
+  /** Adds latency, packet loss or a bandwidth limit between two regions or parts, in both directions. */
   slow(name: string, other: string, quality: Partial<LinkQuality>): Promise<void> {
     return this.#apply({ ...quality, kind: "slow", target: name, from: other }).then(() => undefined);
   }
 
-  /** All links are good again, the client's too. */
+  /** Undoes all network and HTTP API faults. */
   async heal(): Promise<void> {
     await this.#apply({ kind: "heal" });
   }
 
-  /** For a holder that takes over a running cluster. */
+  /** @internal For a holder that takes over a running cluster. */
   async restoreFaults(faults: readonly Fault[]): Promise<void> {
     await this.#faults.restore(faults);
   }
 
-  /** Learns of what others did to its parts. Of processes it knows that by itself. */
+  /** Updates the parts' states after changes from outside, such as `docker stop`. Only containers need it. */
   async refresh(): Promise<void> {}
 
-  /** IDs of the allocations with a running task, according to the operating system or the engine. */
+  /** Lists the IDs of the allocations with a running task, according to the operating system or Docker. */
   async liveAllocations(region: string): Promise<string[]> {
     return runningAllocations((await Promise.all(this.region(region).clients.map((node) => node.tasks()))).flat());
   }
 
-  /** A TCP connection to an address that a task advertises. */
+  /** Opens a TCP connection to an address that a task advertises. In containers, it uses a tunnel. */
   async connect(host: string, port: number): Promise<Duplex> {
     const socket = createConnection({ host, port });
     await once(socket, "connect");
     return socket;
   }
 
-  /** Copies the logs of all parts, and their tasks' output, into that folder. */
+  /** Copies the logs of all parts, and their tasks' output, into the directory. */
   async saveLogs(folder: string): Promise<void> {
     await saveLogs(this, folder);
   }
 
-  /** Calls the listener after each change of parts or faults. */
+  /** Calls the listener whenever a part's state or the active faults change. */
   onChange(listener: () => void): void {
     this.#listeners.add(listener);
   }
 
-  /** Every region that runs has a leader and its nodes, and knows the others. */
+  /**
+   * Waits until every running region has a leader, its running nodes are ready, and it knows the other running regions.
+   * Default timeout: 3 minutes.
+   */
   async ready(timeoutMs: number = READY_TIMEOUT_MS, signal?: AbortSignal): Promise<void> {
     const running = this.regions.filter(({ runningServers }) => runningServers.length > 0);
     const names = running.map(({ name }) => name).sort();
@@ -259,6 +277,7 @@ export abstract class Regions<L extends Links = Links> implements AsyncDisposabl
     );
   }
 
+  /** Calls `close()`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -6,10 +6,10 @@ import { copyFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 
-/** A node agent's `alloc_dir`. */
+/** The location of a node agent's `alloc_dir`. */
 export interface AllocDir {
   readonly path: string;
-  /** The container that has that path, whether it runs or not. Default: the path is on this machine. */
+  /** The container that has this path, whether or not it is running. Absent if the path is on this machine. */
   readonly container?: string;
 }
 

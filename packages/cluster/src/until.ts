@@ -3,18 +3,19 @@ import { retry } from "@steppe/model/retry";
 const POLL_MS = 50;
 const CLOCK = { after: (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms)) };
 
+/** Options of `until`. */
 export interface UntilOptions {
-  /** Default 30 s. */
+  /** Default: 30 s. */
   readonly timeoutMs?: number;
-  /** Between attempts. Default 50 ms. */
+  /** The delay between attempts. Default: 50 ms. */
   readonly pauseMs?: number;
-  /** Gives up with its reason. */
+  /** Stops waiting, and rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Tries until `attempt` gives something other than `undefined` or `false`, and does not throw. Rejects when time is up,
- * with the last error as its cause.
+ * Calls `attempt` until it returns something other than `undefined` or `false` without throwing, and resolves with that
+ * value. On timeout, it rejects with an error that names `what` and has the last error as its `cause`.
  */
 export async function until<T>(
   what: string,

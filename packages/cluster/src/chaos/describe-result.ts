@@ -6,7 +6,7 @@ import type { ChaosResult, ExpectationResult } from "./result.ts";
 const VIOLATIONS_SHOWN = 5;
 const STATUS_WIDTH = "unchecked  ".length;
 
-/** For a terminal, or for the message of a failed assertion. */
+/** Formats a result as `steppe chaos run` prints it. Useful as the message of an assertion. */
 export function describeResult(result: ChaosResult): string {
   const { expectations, notes, report, durationMs } = result;
   const sections = [

@@ -14,11 +14,13 @@ import { submitJobs } from "./submit-jobs.ts";
 import type { ChaosTarget } from "./target.ts";
 import { Timeline } from "./timeline.ts";
 
+/** The options that control a run while it is in progress. */
 export interface ExperimentOptions {
   /** Ends the run early, with the verdict `interrupted`. */
   readonly signal?: AbortSignal | undefined;
+  /** Called with each line of progress. */
   readonly onProgress?: ((line: string) => void) | undefined;
-  /** The cluster will be removed after the run, so an interrupted run need not undo its faults. */
+  /** Set this if the cluster is closed after the run: an interrupted run then does not undo its faults. */
   readonly isDisposable?: boolean | undefined;
 }
 

@@ -9,7 +9,7 @@ import { checkFields, FIELDS } from "./fields.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { JobSource, Scenario } from "./scenario.ts";
 
-/** Reads a scenario file. Rejects with the file, line and column of what is wrong. */
+/** Reads a scenario file. If it is invalid, rejects with the file, line and column of the error. */
 export async function readScenario(file: string): Promise<Scenario> {
   const { parseScenario } = await import("./parse-scenario.ts");
   return parseScenario(await readText(file), file);

@@ -1,17 +1,18 @@
 // What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
 import type { WriteCounts } from "../ledger/summary.ts";
 
-/** `error`: the run could not be carried out as written, whatever its expectations say. */
+/** The outcome of a run. `error` means that it could not be carried out as written, regardless of its expectations. */
 export type Verdict = "passed" | "violated" | "error" | "interrupted";
 
+/** The result of a chaos run, as plain JSON. Every `atMs`, `startMs` and `endMs` in it is relative to `startedAt`. */
 export interface ChaosResult {
   readonly name: string;
   readonly verdict: Verdict;
   /** Why the verdict is `error`. May have several lines. */
   readonly error?: string | undefined;
-  /** ISO 8601: when the probes first passed and the timeline began, or when the run gave up before that. */
+  /** When the probes first passed and the test began, in ISO 8601. If it never began, when the run was started. */
   readonly startedAt: string;
-  /** Length of the timeline; 0 if it never began. */
+  /** The length of the test; 0 if it never began. */
   readonly durationMs: number;
   readonly seed?: number | undefined;
   /** The text of a scenario file that replays the run. */
@@ -20,64 +21,69 @@ export interface ChaosResult {
   readonly faults: readonly FaultRecord[];
   readonly probes: readonly ProbeResult[];
   readonly regions: readonly RegionTimeline[];
-  /** What this run added to the cluster's ledger. Absent if the ledger was not checked. */
+  /** The acknowledged writes of this run. Absent if they were not checked. */
   readonly ledger?: WriteSummary | undefined;
-  /** What the reader should know and is no violation, such as writes that could not be checked. */
+  /** Remarks that are not violations, such as writes that could not be checked. */
   readonly notes: readonly string[];
   readonly logs: readonly LogFile[];
-  /** The report folder, if one was written. */
+  /** The report's directory, if a report was written. */
   readonly report?: string | undefined;
 }
 
+/** The outcome of one limit or check. */
 export interface ExpectationResult {
-  /** `service:shop/health: no outage longer than 5s`. */
+  /** Such as `service:shop/health: no outage longer than 5s`. */
   readonly name: string;
-  /** `unchecked`: the run did not observe enough to tell. */
+  /** `unchecked` means that the run did not observe enough to decide. */
   readonly status: "held" | "violated" | "unchecked";
-  /** `longest outage 1.2s`. */
+  /** Such as `longest outage 1.2s`. */
   readonly observed: string;
-  /** Of a check that held: when it was seen to. */
+  /** For a check that held: when it first passed. */
   readonly heldAtMs?: number | undefined;
   readonly violations: readonly Violation[];
 }
 
+/** A moment or period in which an expectation was violated. */
 export interface Violation {
   readonly atMs: number;
   readonly endMs?: number | undefined;
   readonly text: string;
 }
 
-/** A step that was carried out or tried. */
+/** A step that was applied or attempted. */
 export interface FaultRecord {
-  /** `crash eu`, or the name of a function step. */
+  /** The operation, such as `crash eu`, or the step's name. */
   readonly text: string;
   /** The region of its target, if it has one. */
   readonly region?: string | undefined;
   readonly startMs: number;
-  /** When it was undone; for a step that leaves no fault, such as `restart`, when it was done. Absent: it lasted to the end. */
+  /** When it was undone, or when it finished if it creates no fault, like `restart`. Absent if it lasted to the end. */
   readonly endMs?: number | undefined;
   /** Why it could not be applied or undone. */
   readonly error?: string | undefined;
 }
 
+/** The attempts and outages of one probe. */
 export interface ProbeResult {
   readonly name: string;
-  /** In the order in which they began. They may overlap. */
+  /** Ordered by start time. They may overlap. */
   readonly samples: readonly ProbeSample[];
   readonly outages: readonly Outage[];
-  /** Share of the timeline outside outages, 0 to 1. */
+  /** The fraction of the run without an outage, 0 to 1. */
   readonly availability: number;
 }
 
+/** One attempt of a probe. */
 export interface ProbeSample {
   /** When the attempt began. */
   readonly atMs: number;
   readonly latencyMs: number;
   readonly ok: boolean;
-  /** Why it failed, or which instance answered. */
+  /** Why it failed, or which instance responded. */
   readonly detail?: string | undefined;
 }
 
+/** The period from the start of a failed attempt until a later attempt has passed. */
 export interface Outage {
   readonly startMs: number;
   readonly endMs: number;
@@ -87,25 +93,28 @@ export interface Outage {
   readonly detail?: string | undefined;
 }
 
+/** A region's leader and allocation count over the run. */
 export interface RegionTimeline {
   readonly name: string;
   /** Changes only: each sample holds until the next, and the last one to the end. */
   readonly samples: readonly RegionSample[];
 }
 
+/** A region's state at one moment. */
 export interface RegionSample {
   readonly atMs: number;
-  /** `eu/server-1`; `none` if the servers know of no leader; `unknown` if none of them answered. */
+  /** Such as `eu/server-1`; `none` if the servers report no leader; `unknown` if none of them responded. */
   readonly leader: string;
-  /** How many the region's servers list as running; `unknown` if none of them answered. */
+  /** How many allocations its servers list as running; `unknown` if none of them responded. */
   readonly allocations: number | "unknown";
 }
 
 export type { WriteCounts };
 
+/** The acknowledged writes of a run, in total and by region. */
 export interface WriteSummary extends WriteCounts {
   readonly regions: readonly (WriteCounts & { readonly region: string })[];
-  /** `time` is ISO 8601. */
+  /** As in `Finding`. */
   readonly findings: readonly {
     readonly kind: string;
     readonly region: string;
@@ -114,9 +123,10 @@ export interface WriteSummary extends WriteCounts {
   }[];
 }
 
+/** A log in a report. */
 export interface LogFile {
-  /** `eu/server-1`. */
+  /** Such as `eu/server-1`. */
   readonly name: string;
-  /** Relative to the report folder, with forward slashes: `logs/eu-server-1.log`. */
+  /** Relative to the report's directory, with forward slashes: `logs/eu/server-1.log`. */
   readonly path: string;
 }

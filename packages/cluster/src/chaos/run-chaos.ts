@@ -13,14 +13,16 @@ import type { ChaosResult } from "./result.ts";
 import type { Scenario } from "./scenario.ts";
 import { type ChaosTarget, layoutOf } from "./target.ts";
 
+/** Options of `runChaos`. */
 export interface ChaosOptions extends ExperimentOptions {
-  /** A folder for the report, the scenario and the logs. Default: a temporary folder if the run does not pass, else none. */
+  /** The directory for the report. By default, only a run that does not pass writes one, to a temporary directory. */
   readonly report?: string | undefined;
 }
 
 /**
- * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. A string is the path of a
- * scenario file. It rejects, before anything is done, if the scenario is invalid; otherwise check the result's `verdict`.
+ * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. `scenario` may be the
+ * path of a scenario file. Rejects if the scenario is invalid or the report cannot be written. Every other outcome is a
+ * result, so assert on its `verdict`.
  */
 export async function runChaos(
   cluster: ChaosTarget,

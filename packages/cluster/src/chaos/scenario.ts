@@ -1,31 +1,35 @@
 // A chaos run as its author describes it. Scenario files and the command's flags are read into this form.
 import type { Operation } from "../operations.ts";
 
+/** Describes a chaos run. Scenario files and the flags of `steppe chaos run` are read into this form. */
 export interface Scenario {
+  /** The report's title. */
   readonly name?: string;
-  /** What the cluster must look like. */
+  /** The required shape of the cluster. `runChaos` rejects a cluster that differs. */
   readonly cluster?: ClusterShape;
-  /** A string is the path of a job file. */
+  /** The jobs to run. A string is the path of a job file. */
   readonly jobs?: readonly (string | JobSource)[];
   /** A string is a URL, `service:NAME/PATH` or a shell command. */
   readonly probes?: readonly (string | Probe)[];
   /** A string is an operation, such as `crash eu`, which may be followed by `-at 5s` and `-for 10s`. */
   readonly steps?: readonly (string | Step)[];
-  /** Draws random faults, in place of `steps`. */
+  /** Generates random faults from this seed. Cannot be combined with `steps`. */
   readonly seed?: number;
-  /** The kinds of fault that the seed draws from. */
+  /** With `seed`: the kinds of fault to choose from. */
   readonly kinds?: readonly string[];
-  /** The seed may break several regions at once. */
+  /** With `seed`: allows faults in several regions at once. */
   readonly overlap?: boolean;
-  /** Default: 10 s past the last timed step or check, and 30 s where a step has no time. */
+  /** Default: until 10 s after the last step or check, and at least 30 s with a seed or an untimed step. */
   readonly durationMs?: number;
-  /** How long jobs and probes may take to come up. Default 2 minutes. */
+  /** How long to wait for jobs to run and probes to pass before the test. Default: 2 minutes. */
   readonly readyTimeoutMs?: number;
+  /** Limits for the whole run. */
   readonly expect?: Expectations;
+  /** Assertions about particular moments of the run. */
   readonly checks?: readonly Check[];
 }
 
-/** The options of `steppe cluster up`. */
+/** The cluster that a scenario requires, in the terms of `ClusterOptions` and `ContainerOptions`. */
 export interface ClusterShape {
   readonly regions?: readonly string[];
   readonly servers?: number;
@@ -40,92 +44,115 @@ export interface ClusterShape {
   readonly image?: string;
 }
 
+/** An item that may come from a scenario file. */
 export interface Located {
-  /** `scenario.hcl:12:1`, for error messages. */
+  /** Its position, such as `scenario.hcl:12:1`, for error messages. */
   readonly origin?: string;
 }
 
-/** Has either `file` or `job`. */
+/** A job to run. Set either `file` or `job`. */
 export interface JobSource extends Located {
-  /** In HCL or JSON. */
+  /** The path of a job file, in HCL or JSON. */
   readonly file?: string;
+  /** Values for the file's variables, as with `-var`. */
   readonly vars?: Readonly<Record<string, string>>;
+  /** Paths of variable files, as with `-var-file`. */
   readonly varFiles?: readonly string[];
-  /** As the HTTP API takes it. */
+  /** The job as an object, in the format of the HTTP API. */
   readonly job?: object;
   /** Overrides the job's own region. */
   readonly region?: string;
 }
 
-/** Has one of `url`, `service`, `command` and `run`. Its limits override those of the scenario. */
+/**
+ * A health check that is repeated throughout the run. Set one of `url`, `service`, `command` and `run`. Its limits
+ * override those of the scenario.
+ */
 export interface Probe extends ProbeLimits, Located {
+  /** Default: the URL, service or command. */
   readonly name?: string;
+  /** Passes on a 2xx response. Redirects are not followed. */
   readonly url?: string;
-  /** `NAME/PATH`. */
+  /** `NAME/PATH`. Passes if any instance in a reachable region responds to `GET /PATH` with 2xx. */
   readonly service?: string;
-  /** Of the service. Default: that of the job that declares it. */
+  /** The service's namespace. Default: the namespace of the job that declares it. */
   readonly namespace?: string;
+  /** A shell command. Passes on exit code 0. */
   readonly command?: string;
   /** The command's working directory. */
   readonly dir?: string;
-  /** The only region in which the service is looked up, or the one that the command's `NOMAD_ADDR` points to. */
+  /** Looks up the service only in this region, or points the command's `NOMAD_ADDR` at it. */
   readonly region?: string;
   /** Fails by throwing or by returning `false`. */
   readonly run?: (signal: AbortSignal) => unknown;
+  /** Default: 200 ms, or 500 ms for a command. */
   readonly intervalMs?: number;
+  /** Default: 2 s, or 5 s for a command, and at least twice `maxLatencyMs`. */
   readonly timeoutMs?: number;
 }
 
+/** Limits on a probe's results. */
 export interface ProbeLimits {
-  /** Default 5 s, unless another expectation judges the probe's outages. `Infinity`: no limit. */
+  /**
+   * The longest allowed outage; `Infinity` for no limit. Default: 5 s, unless the probe has a limit on availability or
+   * recovery, or a check expects it to fail.
+   */
   readonly maxOutageMs?: number;
-  /** 0 to 1. */
+  /** The minimum fraction of the run without an outage, 0 to 1. */
   readonly minAvailability?: number;
-  /** Of the 99th percentile. */
+  /** The maximum 99th percentile latency. */
   readonly maxLatencyMs?: number;
-  /** How long an outage may go on while no fault is in effect. */
+  /** How long an outage may continue while no fault is active. */
   readonly maxRecoveryMs?: number;
 }
 
+/** Limits for a whole run. Those of `ProbeLimits` apply to every probe. */
 export interface Expectations extends ProbeLimits {
-  /** Default 0. */
+  /** How many acknowledged writes may be lost. Default: 0. */
   readonly maxLostWrites?: number;
-  /** Default 0. */
+  /** How many acknowledged writes may be applied twice. Default: 0. */
   readonly maxDoubledWrites?: number;
-  /** Default: no limit. */
+  /** How many acknowledged writes may remain unverified. Default: unlimited. */
   readonly maxUncheckedWrites?: number;
 }
 
-/** Has either `do` or `run`. */
+/** A fault or other action during the run. Set either `do` or `run`. */
 export interface Step extends Located {
-  /** Default: steps are spread evenly over the run. */
+  /** When to apply it. By default, steps are spread evenly over the run. */
   readonly atMs?: number;
+  /** Any operation except `undo`, such as `crash eu`. */
   readonly do?: string | Operation;
-  /** If it returns a function, the step is a fault and that function undoes it. */
+  /** A custom action. If it returns a function, the step is a fault and that function undoes it. */
   readonly run?: (signal: AbortSignal) => unknown;
+  /** Its label in the report. */
   readonly name?: string;
-  /** Undo the fault after this long. Default: when the run is over. */
+  /** Undo the fault after this long. Default: at the end of the run. */
   readonly forMs?: number;
   /** First wait until jobs and probes have recovered from earlier faults. */
   readonly settle?: boolean;
 }
 
-/** What must be true at one moment. Has one of `probe`, `running`, `minRunning` and `run`. */
+/** An assertion about one moment of the run. Set one of `probe`, `running`, `minRunning` and `run`. */
 export interface Check extends Located {
+  /** When to check. */
   readonly atMs: number;
   /** Keep trying for this long. Default: one attempt. */
   readonly withinMs?: number;
+  /** Its label in the report. */
   readonly name?: string;
-  /** The name of a probe. */
+  /** The name of a probe that must pass. */
   readonly probe?: string;
-  /** `false`: the probe must fail. */
+  /** Set to `false` to require that the probe fails. */
   readonly passes?: boolean;
-  /** Exactly this many allocations are running, of `job` and in `region` where those are given. */
+  /** The exact number of allocations that must be running. */
   readonly running?: number;
+  /** The minimum number of allocations that must be running. */
   readonly minRunning?: number;
-  /** Count as the operating system or the container engine does, whatever the servers list. */
+  /** Count allocations by what the operating system or Docker runs, not by what the servers list. */
   readonly live?: boolean;
+  /** Count only this job's allocations. */
   readonly job?: string;
+  /** Count only allocations in this region. */
   readonly region?: string;
   /** Fails by throwing or by returning `false`. */
   readonly run?: (signal: AbortSignal) => unknown;

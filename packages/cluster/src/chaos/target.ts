@@ -7,13 +7,16 @@ import { countParts, type Layout } from "./layout.ts";
 import type { WriteSummary } from "./result.ts";
 import type { ClusterShape } from "./scenario.ts";
 
+/** What a chaos run needs to know about a part. */
 export type TargetPart = Pick<Part, "id" | "region" | "role" | "state" | "http" | "directHttp" | "rpc">;
 
-/** What a chaos run needs of a cluster. `Cluster`, `ContainerCluster` and a client of the controls' API all have it. */
+/**
+ * What a chaos run needs from a cluster. `Cluster` and `ContainerCluster` implement it; see `Regions` for the members.
+ */
 export interface ChaosTarget {
   readonly token: string | undefined;
   readonly containers: ContainerSettings | undefined;
-  /** Like `faults`, as of the last `refresh` or `apply`. */
+  /** Like `faults`, current as of the last `refresh` or `apply`. */
   readonly parts: readonly TargetPart[];
   readonly faults: readonly Fault[];
   readonly ledger: {

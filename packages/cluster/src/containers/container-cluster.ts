@@ -25,17 +25,24 @@ import { fixedAddress, isContainerAddress } from "./subnet.ts";
 
 export type { ContainerOptions, ContainerPart };
 
-/** Plain JSON, for `ContainerCluster.restore`. */
+/**
+ * What `ContainerCluster.restore` needs to restore a cluster. It is plain JSON: store it, and pass it back unchanged.
+ */
 export interface ContainerClusterState {
+  /** @internal */
   readonly plan: Plan;
+  /** The management token, if access control is enabled. */
   readonly token: string | undefined;
-  /** By ID. */
+  /** @internal By ID. */
   readonly parts: Readonly<Record<string, SavedPart>>;
 }
 
 const READY_TIMEOUT_MS = 300_000;
 
-/** Regions of Steppe with each part in a Docker container, and mutual TLS between them. */
+/**
+ * A multi-region cluster with each part in a Docker container, and mutual TLS between them. Most of its methods are
+ * inherited from `Regions`.
+ */
 export class ContainerCluster extends Regions<Router> {
   readonly #home: ClusterHome;
   readonly #project: Project;
@@ -56,7 +63,10 @@ export class ContainerCluster extends Regions<Router> {
     this.#options = options;
   }
 
-  /** Builds the images that are missing. Resolves when each region has a leader and its nodes, and knows the others. */
+  /**
+   * Builds any missing images and starts all regions. Resolves when each has a leader, its nodes are ready, and it
+   * knows the other regions.
+   */
   static async start(options: ContainerOptions = {}): Promise<ContainerCluster> {
     const { plan, warnings } = planCluster(options, process.env);
     refuseSuspended(options.folder);
@@ -78,7 +88,7 @@ export class ContainerCluster extends Regions<Router> {
     }
   }
 
-  /** Takes up a cluster from its folder and its `state()`. If that fails, the data are kept. */
+  /** Restores a cluster from its directory and the result of `state()`. If this fails, the data is kept. */
   static async restore(
     folder: string,
     state: ContainerClusterState,
@@ -110,12 +120,12 @@ export class ContainerCluster extends Regions<Router> {
     }
   }
 
-  /** Where the parts' logs are once it is closed. */
+  /** The directory that `close()` copies the logs to. Undefined if the `logFolder` option is `false`. */
   get logFolder(): string | undefined {
     return this.#home.logs.folder;
   }
 
-  /** Of the Docker network that all its containers are on. */
+  /** The Docker network of its containers. On it, an agent's API is at `http://eu-server-1:4646`. */
   get networkName(): string {
     return this.#project.name;
   }
@@ -128,11 +138,13 @@ export class ContainerCluster extends Regions<Router> {
     return super.part(id) as ContainerPart;
   }
 
+  /** Returns what `ContainerCluster.restore` needs. */
   state(): ContainerClusterState {
     const parts = Object.fromEntries(this.parts.map(({ id, saved }) => [id, saved]));
     return { plan: this.#plan, token: this.token, parts };
   }
 
+  /** Updates the parts' states from Docker, and restarts the router container if it was stopped. */
   override refresh(): Promise<void> {
     return this.#inOrder(async () => {
       if (this.#ended !== undefined) return;
@@ -148,14 +160,16 @@ export class ContainerCluster extends Regions<Router> {
     });
   }
 
+  /** Opens a TCP connection. An address on the cluster's network, or a part's name, is reached through a tunnel. */
   override connect(host: string, port: number): Promise<Duplex> {
     const address = this.parts.find(({ name }) => name === host)?.address ?? host;
     return isContainerAddress(this.#subnet, address) ? this.network.connect(address, port) : super.connect(host, port);
   }
 
   /**
-   * Runs a container of your own on the cluster's network, under that host name, and removes it with the cluster. `args` are
-   * those of `docker run`. Resolves with its name in the engine and the host's port for the one that it publishes, or 0.
+   * Runs your own container on the cluster's network, with `name` as its host name, and removes it with the cluster.
+   * `args` are passed to `docker run`. Resolves with the container's name and its published host port, or 0 if it has
+   * none.
    */
   async runContainer(name: string, ...args: readonly string[]): Promise<{ container: string; port: number }> {
     await docker("run", "--detach", ...this.#project.member(name), ...args);
@@ -169,7 +183,9 @@ export class ContainerCluster extends Regions<Router> {
     return this.#ended;
   }
 
-  /** Removes all containers, volumes and data. If the engine refuses, it rejects and keeps the folder. */
+  /**
+   * Saves the logs, and deletes all containers, volumes and data. If Docker fails, it rejects and keeps the directory.
+   */
   close(): Promise<void> {
     this.#ended ??= this.#inOrder(() => this.#erase());
     return this.#ended;

@@ -40,6 +40,7 @@ export interface PartContext {
   readonly onChange: () => void;
 }
 
+/** A part of a `ContainerCluster`. Members without a description are as in `Part`. */
 export class ContainerPart implements Part {
   readonly id: string;
   readonly name: string;
@@ -48,9 +49,9 @@ export class ContainerPart implements Part {
   readonly http: string;
   readonly rpc: string;
   readonly logFile: string;
-  /** Its name in the engine. */
+  /** The name of its Docker container. */
   readonly container: string;
-  /** On the cluster's network, for the cluster's life. `cluster.connect` reaches it. */
+  /** Its IP address on the cluster's network, which never changes. Use `cluster.connect` to reach it. */
   readonly address: string;
   readonly allocDir: AllocDir;
   readonly #plan: PartPlan;
@@ -68,6 +69,7 @@ export class ContainerPart implements Part {
   #log: LogFollower | undefined;
   #isReleased = false;
 
+  /** @internal */
   constructor(plan: PartPlan, { state, image }: SavedPart, context: PartContext) {
     const { project, subnet } = context.site;
     this.id = plan.id;
@@ -96,11 +98,12 @@ export class ContainerPart implements Part {
     return this.#directHttp;
   }
 
-  /** On the engine's machine, which may be a virtual one. */
+  /** The PID on the Docker host, which may be a virtual machine. */
   get pid(): number | undefined {
     return this.#pid;
   }
 
+  /** @internal */
   get saved(): SavedPart {
     return { state: this.#state, httpPort: this.#context.api?.port ?? 0, image: this.#image };
   }
@@ -131,7 +134,7 @@ export class ContainerPart implements Part {
     });
   }
 
-  /** Tasks that are processes end with the container. Those of the docker driver run on. */
+  /** Kills the container, including tasks that run inside it. Tasks of the docker driver keep running. */
   kill(): Promise<void> {
     return this.#change(async () => {
       await this.#ifUp("kill");
@@ -194,7 +197,10 @@ export class ContainerPart implements Part {
     await setTimeout(CLOCK_DELAY_MS);
   }
 
-  /** Freeing it restarts a part that it made fail, and a NATS node that hit it, which would refuse writes for ever. */
+  /**
+   * Fills or frees its disk. Freeing it restarts the part if it has failed, or if it is a NATS node that hit the full
+   * disk and would otherwise keep refusing writes.
+   */
   async setDiskFull(isFull: boolean): Promise<void> {
     if (hasDisk(this)) await this.#context.router.call("setDiskFull", this.name, isFull);
     const isStuck = this.role === "nats" && this.#state === "running" && this.#log?.sawFullDisk;
@@ -208,7 +214,7 @@ export class ContainerPart implements Part {
     return docker("exec", this.container, ...command);
   }
 
-  /** Stops it and starts it from another image, with the same data and addresses. Default: this installation's Steppe. */
+  /** Restarts it from another image, with the same data and addresses. Default: this installation of Steppe. */
   async replaceImage(image?: string): Promise<void> {
     await ensureImage(image ?? defaultImages()[this.role === "nats" ? "nats" : "steppe"], {});
     await this.stop();
@@ -220,13 +226,13 @@ export class ContainerPart implements Part {
     await this.start();
   }
 
-  /** Asks the engine about it, unless `status` is what the engine said last. */
+  /** Updates its state from Docker, unless `status` equals the container's last known status. */
   async refresh(status?: string): Promise<void> {
     const isUnwatched = this.#pid !== undefined && this.#log?.isOver;
     if (status !== this.#status || isUnwatched) await this.#change(async () => this.#state);
   }
 
-  /** Stops watching the container, once the operations under way have ended. */
+  /** @internal Stops watching the container, once the operations under way have ended. */
   release(): Promise<void> {
     this.#isReleased = true;
     return this.#inOrder(async () => {

@@ -5,15 +5,21 @@ import { fixedPorts } from "../lifecycle/shape.ts";
 import type { Role } from "../part.ts";
 import { CONTROL_PORT, type Forward } from "./router/protocol.ts";
 
-/** As for `Cluster`, but a region has one worker by default; with three servers and NATS nodes, two workers and nodes. */
+/**
+ * Options of `ContainerCluster.start`. By default a region has one worker, or two workers and two node agents if it has
+ * three servers and three NATS nodes.
+ */
 export interface ContainerOptions extends ClusterOptions {
-  /** Lets jobs use the docker driver. Whoever can register a job then controls the engine. */
+  /**
+   * Allows jobs to use the docker driver. Anyone who can register a job then controls the Docker engine. Default:
+   * false.
+   */
   readonly dockerJobs?: boolean | undefined;
-  /** Keeps each part's data on a disk of this size in memory, which `fill-disk` needs. */
+  /** Keeps each part's data on an in-memory disk of this size, at least 16. Required by `fill-disk`. */
   readonly diskSizeMb?: number | undefined;
-  /** Of servers, workers and node agents. Default: `STEPPE_IMAGE`, or else this installation of Steppe. */
+  /** The image of servers, workers and node agents. Default: `STEPPE_IMAGE`, or else this installation of Steppe. */
   readonly image?: string | undefined;
-  /** Mutual TLS between the parts. Default true, unless `STEPPE_TLS` is `off`. */
+  /** Enables mutual TLS between the parts. Default: true, unless `STEPPE_TLS` is `off`. */
   readonly tls?: boolean | undefined;
 }
 

@@ -7,20 +7,27 @@ export interface SeenTask extends LiveTask {
   readonly hasAgent: boolean;
 }
 
-/** Counts of allocations. */
+/**
+ * What happened to a region's allocations during an action, according to the operating system or Docker. Each number
+ * counts allocations.
+ */
 export interface Running {
   readonly region: string;
-  /** With a running task, before the action and after it; undefined: the tasks could not be listed. */
+  /** Those with a running task before the action. Undefined if the tasks could not be listed. */
   readonly before: number | undefined;
+  /** The same after the action. */
   readonly after: number | undefined;
+  /** Those that kept running. */
   readonly ranOn: number;
-  /** Of those that ran on: the action took away their agent. */
+  /** Those of `ranOn` whose node agent stopped running. */
   readonly unattended: number;
+  /** Those whose tasks stopped. */
   readonly ended: number;
   readonly restarted: number;
   readonly frozen: number;
+  /** Those that resumed after a freeze. */
   readonly thawed: number;
-  /** Had no task before the action. */
+  /** Those that had no task before the action. */
   readonly started: number;
 }
 

@@ -2,38 +2,50 @@ import { randomUUID } from "node:crypto";
 import { tokenHeader } from "@steppe/api-client";
 import { type Answer, request } from "../http.ts";
 
-/** `ok`: a final response came, yes or no. `failed`: it had no effect. `unknown`: it may have taken effect. */
+/**
+ * The outcome of a request. `ok`: it got a final response, as decided by `isFinal`. `failed`: it had no effect.
+ * `unknown`: it may have taken effect.
+ */
 export type Outcome = "ok" | "failed" | "unknown";
 
-/** One request with all its attempts. Times are from `performance.now()`. */
+/** One request, including all its attempts. Times are from `performance.now()`. */
 export interface Sent<Body = unknown> {
   readonly start: number;
   readonly end: number;
   readonly outcome: Outcome;
-  /** The final response, and the server that gave it. */
+  /** The final response. */
   readonly answer?: Answer<Body>;
+  /** The server that sent the final response. */
   readonly server?: string;
 }
 
+/** An attempt that got no final response. */
 export interface FailedAttempt {
   readonly server: string | undefined;
+  /** From `performance.now()`. */
   readonly time: number;
-  /** Undefined when no response came. */
+  /** Undefined if there was no response. */
   readonly status: number | undefined;
+  /** The response's body, or the error message. */
   readonly text: string;
 }
 
+/** Options of `FailoverClient`. */
 export interface FailoverOptions {
-  /** HTTP addresses. A function is called before each attempt. */
+  /** The servers' HTTP addresses. A function is called before each attempt. */
   readonly servers: readonly string[] | (() => readonly string[]);
-  /** Index of the server to try first. Default 0. */
+  /** The index of the server to try first. Default: 0. */
   readonly first?: number;
-  /** Where later requests start: at the server that answered `last` (default), at the `first`, or at the `next`. */
+  /**
+   * Where later requests start: at the server that responded `last` (the default), always at the `first`, or at the
+   * `next` in turn.
+   */
   readonly startAt?: "last" | "first" | "next";
+  /** Sent as `X-Nomad-Token`. */
   readonly token?: string | undefined;
-  /** For one attempt. Default 2 s. */
+  /** The timeout of one attempt. Default: 2 s. */
   readonly timeoutMs?: number;
-  /** No attempt starts after this long; 0 turns retries off. Default 60 s, well within the lifetime of a key. */
+  /** How long to keep retrying; 0 disables retries. Default: 60 s, well within the time that servers remember a key. */
   readonly retryForMs?: number;
   /** Whether a response ends the request. Default: any 2xx. */
   readonly isFinal?: (answer: Answer<unknown>, method: string) => boolean;
@@ -42,7 +54,7 @@ export interface FailoverOptions {
 const ROUND_PAUSE_MS = 20;
 const NOT_CONNECTED = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH"];
 
-/** Retries a request on one server after another, always with the same `Idempotency-Key`. */
+/** An HTTP client that retries a request on one server after another, always with the same `Idempotency-Key`. */
 export class FailoverClient {
   readonly failedAttempts: FailedAttempt[] = [];
   readonly #options: FailoverOptions;
@@ -55,7 +67,7 @@ export class FailoverClient {
     this.#position = options.first ?? 0;
   }
 
-  /** Never rejects. */
+  /** Sends a request, and retries it until it gets a final response or `retryForMs` has passed. Never rejects. */
   async send<Body = unknown>(method: string, path: string, body?: unknown): Promise<Sent<Body>> {
     const { servers, token, startAt = "last", timeoutMs = 2_000, retryForMs = 60_000 } = this.#options;
     const isFinal = this.#options.isFinal ?? (({ status }) => status < 300);

@@ -11,12 +11,13 @@ import { type CheckedRegion, countWrites, type LedgerSummary, summarize } from "
 import type { ClusterView, RegionView } from "./views.ts";
 import { RECOVERY_MS } from "./watch.ts";
 
+/** Options of a ledger check. */
 export interface CheckOptions {
-  /** Counts only the writes from this time on, in ISO 8601. */
+  /** Count only the writes from this ISO 8601 time on. */
   readonly since?: string | undefined;
 }
 
-/** Every write that the cluster has acknowledged in its life, and whether it still has it. */
+/** Records the cluster's acknowledged writes, and verifies that they still exist. Get it from `cluster.ledger`. */
 export class Ledger {
   readonly #cluster: ClusterView;
   readonly #entries: Entries;
@@ -25,13 +26,14 @@ export class Ledger {
   /** Checks run one at a time, since each deletes the probes that it has judged. */
   #lastCheck: Promise<unknown> = Promise.resolve();
 
+  /** @internal */
   constructor(cluster: ClusterView) {
     this.#cluster = cluster;
     this.#entries = new Entries(cluster.folder);
     this.#recorder = new Recorder(cluster, this.#entries);
   }
 
-  /** Reads every region back. */
+  /** Reads back every region, and counts the confirmed, lost, doubled and unchecked writes. */
   async check({ since }: CheckOptions = {}): Promise<LedgerSummary> {
     const from = since === undefined ? 0 : Date.parse(since);
     if (Number.isNaN(from)) throw new Error(`since must be an ISO 8601 time, got ${JSON.stringify(since)}`);
@@ -43,7 +45,10 @@ export class Ledger {
     );
   }
 
-  /** Rejects, with the findings, if a write is lost, doubled or unchecked. Waits for regions that are recovering. */
+  /**
+   * Like `check`, but rejects with the findings if a write is lost or doubled, or unchecked without `allowUnchecked`.
+   * Waits up to 20 s for regions that are recovering.
+   */
   async assertIntact(options: CheckOptions & { readonly allowUnchecked?: boolean } = {}): Promise<LedgerSummary> {
     const attempt = async (): Promise<LedgerSummary | false> => {
       const found = await this.check(options);
@@ -57,28 +62,30 @@ export class Ledger {
     return summary;
   }
 
-  /** Makes test writes to every region until it is stopped. The next check deletes their variables. */
+  /** Sends test writes to every region until `stop()`. The next check deletes their variables. */
   startWriting(): { stop(): Promise<void> } {
     const writers = this.#cluster.regions.flatMap((region) => this.writeTo(region));
     return { stop: async () => void (await Promise.all(writers.map((writer) => writer.stop()))) };
   }
 
-  /** Starts one writer for each server. */
+  /** @internal Starts one writer for each server. */
   writeTo(region: RegionView): readonly ProbeWriter[] {
     const writers = region.servers.map((server) => new ProbeWriter(region, server, this.#entries));
     this.#writers = [...this.#writers.filter(({ isStopped }) => !isStopped), ...writers];
     return writers;
   }
 
+  /** @internal */
   record(write: ApiWrite): void {
     this.#recorder.record(write);
   }
 
-  /** As of the last check. */
+  /** Returns how many of the region's writes were lost, as of the last check. */
   knownLost(region: string): number {
     return countWrites(this.#entries.of(region)).lost;
   }
 
+  /** @internal */
   close(): void {
     for (const writer of this.#writers) void writer.stop();
     this.#entries.close();

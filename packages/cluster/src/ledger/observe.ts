@@ -2,8 +2,12 @@ import type { LedgerSummary } from "./summary.ts";
 import type { RegionView } from "./views.ts";
 import { type Availability, Watch } from "./watch.ts";
 
+/** How an action affected a region's writes. */
 export interface Effect extends Availability {
-  /** Acknowledged writes newly found to be lost, earlier ones included; undefined: the region cannot be asked. */
+  /**
+   * Acknowledged writes newly found to be lost, including ones from before the action. Undefined if the region is
+   * unavailable.
+   */
   readonly lost: number | undefined;
 }
 
@@ -20,7 +24,10 @@ interface Steps<Seen> {
 /** Shorter gaps also occur on a busy machine without any fault. */
 export const STALL_MS = 1_000;
 
-/** Writes to each region while `action` runs, and resolves with the effects once all that can recover have. */
+/**
+ * Sends test writes to each region while `action` runs, waits for the regions that can recover, and resolves with the
+ * effect on each. `regions` are `Region` objects.
+ */
 export async function observe(regions: readonly RegionView[], action: () => unknown): Promise<Effect[]> {
   return (await observeSteps(regions, { action, inspect: async () => undefined, stallMs: () => STALL_MS })).effects;
 }

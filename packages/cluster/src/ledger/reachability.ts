@@ -5,16 +5,19 @@ import { until } from "../until.ts";
 import { areLinked, directApi } from "./direct.ts";
 import { RECOVERY_MS, type Watch } from "./watch.ts";
 
+/** A failed request from one region or server to another region. */
 export interface Unreachable {
   readonly from: string;
   readonly to: string;
+  /** The error message, or `no response`. */
   readonly answer: string;
 }
 
+/** Which regions cannot reach each other. */
 export interface Reachability {
-  /** No running server of the region `from` reaches the region `to`. */
+  /** No running server in the region `from` can reach the region `to`. */
   readonly unreachable: readonly Unreachable[];
-  /** The server `from` does not, while another of its region does. */
+  /** The server `from` cannot reach the region `to`, but another server in its region can. */
   readonly partlyUnreachable: readonly Unreachable[];
 }
 

@@ -8,19 +8,21 @@ import type { LedgerSummary } from "./summary.ts";
 import type { ClusterView, RegionView } from "./views.ts";
 import type { Watch } from "./watch.ts";
 
+/** The data of a fault report. */
 export interface Observations extends Reachability {
   readonly effects: readonly Effect[];
   readonly running: readonly Running[];
-  /** IDs of the jobs that ask for failover. */
+  /** IDs of the jobs that have failover enabled. */
   readonly failoverJobs: readonly string[];
-  /** Nodes that should have become ready after a recovery, and did not. */
+  /** Nodes that should have become ready after a recovery, but did not. */
   readonly unreadyNodes: readonly string[];
-  /** For the cluster's whole life. */
+  /** All acknowledged writes since the cluster was created. */
   readonly ledger: LedgerSummary;
 }
 
+/** The report that a fault command of `steppe cluster` prints. */
 export interface FaultReport extends Observations {
-  /** What was done, then what was observed. */
+  /** The report as text: what was done, then what was observed. */
   readonly lines: readonly string[];
 }
 
@@ -28,7 +30,10 @@ const RECOVERIES: readonly Operation["kind"][] = ["heal", "undo", "restart", "re
 /** In a region whose own parts and links were left alone, a shorter gap is blamed on the machine. */
 const BYSTANDER_STALL_MS = 3_000;
 
-/** Runs `action`, which carries out `operation`, waits for whatever can recover, and reports what was observed. */
+/**
+ * Calls `action`, which must apply `operation`, waits for whatever can recover, and reports the effects. `cluster` is a
+ * `Cluster` or a `ContainerCluster`.
+ */
 export async function reportOn(
   cluster: ClusterView,
   operation: Operation,

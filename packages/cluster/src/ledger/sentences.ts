@@ -129,6 +129,7 @@ export function describeReport(facts: Facts): string[] {
   return sentencesOf(facts).map(({ text }) => text);
 }
 
+/** Formats a ledger summary as the lines of a fault report. */
 export function describeLedger(summary: LedgerSummary): string[] {
   return ledgerSentences(summary).map(({ text }) => text);
 }

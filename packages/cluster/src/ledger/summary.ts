@@ -1,23 +1,30 @@
 import type { Entry } from "./entries.ts";
 
-/** Each acknowledged write is counted in exactly one of the other four. */
+/** Numbers of writes. Each acknowledged write is counted in exactly one of the other four. */
 export interface WriteCounts {
   readonly acknowledged: number;
+  /** The region has the write, or it was later overwritten, deleted or garbage-collected. */
   readonly confirmed: number;
+  /** The region responds, but no longer has the write. */
   readonly lost: number;
+  /** A retry was applied as a second write. */
   readonly doubled: number;
+  /** The region is unavailable, the write is still queued, or there is no evidence either way. */
   readonly unchecked: number;
 }
 
+/** Describes writes that were lost, doubled or unchecked. */
 export interface Finding {
   readonly kind: "lost" | "doubled" | "unchecked";
   readonly region: string;
-  /** When the first write concerned was made, in ISO 8601. */
+  /** When the first of these writes was made, in ISO 8601. */
   readonly time: string;
   readonly text: string;
 }
 
+/** The result of a ledger check. */
 export interface LedgerSummary extends WriteCounts {
+  /** The counts by region. `wasAsked` is false for a region that was unavailable. */
   readonly regions: readonly (WriteCounts & { readonly region: string; readonly wasAsked?: boolean })[];
   readonly findings: readonly Finding[];
 }

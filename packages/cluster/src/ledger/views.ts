@@ -5,6 +5,7 @@ import type { Rule } from "../network/network.ts";
 import type { Part } from "../part.ts";
 import type { Ledger } from "./ledger.ts";
 
+/** @internal */
 export interface ClusterView {
   readonly folder: string;
   readonly regions: readonly RegionView[];
@@ -15,6 +16,7 @@ export interface ClusterView {
   region(name: string): RegionView;
 }
 
+/** @internal */
 export interface RegionView {
   readonly name: string;
   readonly cluster: ClusterView;

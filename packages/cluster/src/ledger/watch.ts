@@ -8,25 +8,28 @@ import type { ProbeWriter } from "./probe-writer.ts";
 import type { RegionView } from "./views.ts";
 import { type Gap, gapsBetween, longest } from "./writer.ts";
 
+/** A region's availability for writes during an action. */
 export interface Availability {
   readonly region: string;
-  /** It took a write after the action, and before it. */
+  /** It accepted a write after the action. */
   readonly isWritable: boolean;
+  /** It accepted a write before the action. */
   readonly wasWritable: boolean;
   /** The longest outage since the action began, including one that has not ended. */
   readonly longestPauseMs: number;
   /** The longest time without an acknowledged write, even if it was too short to count as an outage. */
   readonly longestGapMs: number;
-  /** Test writes during this observation. */
+  /** The number of test writes that it acknowledged. */
   readonly acknowledged: number;
-  /** The part that leads the region now, and that led it before. */
+  /** Its leader after the action. */
   readonly leader: string | undefined;
+  /** Its leader before the action. */
   readonly formerLeader: string | undefined;
-  /** Why the last failed attempt failed. */
+  /** The error of the last failed write attempt. */
   readonly refusal: string | undefined;
   /** Access control rejected the test writes, so the fields above say nothing about the region. */
   readonly isDenied: boolean;
-  /** Running servers that took no write after the action. */
+  /** Running servers that acknowledged no write after the action. */
   readonly silentServers: readonly string[];
 }
 

@@ -3,29 +3,30 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../until.ts";
 import { type FailedAttempt, FailoverClient, type FailoverOptions, type Outcome } from "./failover-client.ts";
 
-/** Times are from `performance.now()`. */
+/** One write of a `Writer`. Times are from `performance.now()`. */
 export interface Written {
-  /** For a paced writer, when the write was due: a stall also counts for the writes queued behind it. */
+  /** With `perSecond`, this is when the write was due, so that a stall also counts for the writes queued behind it. */
   readonly start: number;
   readonly end: number;
   readonly outcome: Outcome;
 }
 
+/** Options of `Writer`. */
 export interface WriterOptions extends FailoverOptions {
-  /** Makes write number `n`, in one request or several. If it throws, the writer ends and `stop()` rejects. */
+  /** Performs write number `n`, in one request or several. If it throws, the writer ends and `stop()` rejects. */
   readonly write: (client: FailoverClient, n: number) => Promise<{ readonly outcome: Outcome }>;
-  /** Between the end of one write and the start of the next. Default 10. */
+  /** The delay between the end of one write and the start of the next. Default: 10 ms. */
   readonly pauseMs?: number;
-  /** Starts writes at this rate instead, without waiting for responses. */
+  /** Starts writes at this fixed rate instead, with at most 32 in flight. */
   readonly perSecond?: number;
 }
 
 /** Writes in flight of a paced writer. A server allows one address 100 connections. */
 const PACED_CONNECTIONS = 32;
 
-/** Writes from its construction until it is stopped, and records what became of each write. */
+/** A load generator. It writes from its construction until it is stopped, and records the outcome of each write. */
 export class Writer implements AsyncDisposable {
-  /** In the order in which they ended. */
+  /** All finished writes, in the order in which they finished. */
   readonly writes: Written[] = [];
   readonly #client: FailoverClient;
   readonly #stopping = new AbortController();
@@ -42,6 +43,7 @@ export class Writer implements AsyncDisposable {
     this.#loops = Promise.allSettled(Array.from({ length }, loop));
   }
 
+  /** The writes whose outcome is `ok`. */
   get acknowledged(): readonly Written[] {
     return this.writes.filter(({ outcome }) => outcome === "ok");
   }
@@ -50,23 +52,23 @@ export class Writer implements AsyncDisposable {
     return this.#client.failedAttempts;
   }
 
-  /** Resolves when `count` more writes are acknowledged. */
+  /** Resolves when `count` more writes are acknowledged. Rejects after 30 s. */
   async more(count: number): Promise<void> {
     const wanted = this.acknowledged.length + count;
     await until(`${count} more writes`, () => this.acknowledged.length >= wanted);
   }
 
-  /** Latencies of the acknowledged writes that started in this period, in milliseconds. */
+  /** Returns the latencies, in milliseconds, of the acknowledged writes that started in this period. */
   tookBetween(from: number, to: number): number[] {
     return this.acknowledged.filter(({ start }) => start >= from && start < to).map(({ start, end }) => end - start);
   }
 
-  /** The longest time in this period without an acknowledgement. */
+  /** Returns the longest time in this period without an acknowledgement, in milliseconds. */
   longestGap(from: number, to: number): number {
     return longest(gapsBetween(this.acknowledged, from, to));
   }
 
-  /** Writes in flight get `graceMs` to finish, and are then aborted. */
+  /** Stops writing. Writes in flight get `graceMs` to finish, by default 2 s, and are then aborted. */
   async stop(graceMs = 2_000): Promise<void> {
     this.#stopping.abort();
     const timer = setTimeout(() => this.#aborting.abort(), graceMs);
@@ -75,6 +77,7 @@ export class Writer implements AsyncDisposable {
     for (const loop of loops) if (loop.status === "rejected") throw loop.reason;
   }
 
+  /** Calls `stop()`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
   }

@@ -9,7 +9,7 @@ import type { Role } from "../part.ts";
 import { configuredHttp } from "./http-address.ts";
 import type { HttpTarget, ProcessOptions } from "./process-part.ts";
 
-/** Options as in a configuration file of an agent. */
+/** Agent options, with the names and structure of a JSON configuration file. */
 export interface AgentConfig {
   readonly [option: string]: unknown;
 }

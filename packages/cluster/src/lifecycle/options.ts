@@ -2,34 +2,50 @@
 import type { Role } from "../part.ts";
 import type { AgentConfig } from "./agent-part.ts";
 
+/** One region. Counts that it omits are taken from the cluster's options. */
 export interface RegionOptions {
   readonly name: string;
-  /** Default 2; always 1 on the embedded log. */
+  /** The number of servers. Default: 2. Always 1 on the embedded log. */
   readonly servers?: number | undefined;
-  /** Processes that only schedule. Default 0, and then servers schedule. */
+  /** The number of scheduler worker processes. With 0, the servers schedule. Default: 0. */
   readonly workers?: number | undefined;
-  /** Node agents, which run tasks as processes of this machine. Default 1. */
+  /** The number of node agents. Default: 1. */
   readonly clients?: number | undefined;
-  /** 1 or 3; 0: no NATS, and a single server keeps the region's log. Default 1, and 0 where there is no nats-server. */
+  /**
+   * The number of NATS nodes. With 0, the region has one server on its embedded log. Default: 1, or 0 if no nats-server
+   * is available.
+   */
   readonly natsNodes?: 0 | 1 | 3 | undefined;
-  /** Of its first server; each further one has 10 more. Default 0: any that is free. */
+  /** The HTTP port of its first server; each further server adds 10. Default: 0, which picks free ports. */
   readonly httpPort?: number | undefined;
 }
 
+/**
+ * Options of `Cluster.start`. `servers`, `workers`, `clients` and `natsNodes` are as in `RegionOptions`, and apply to
+ * every region.
+ */
 export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort"> {
-  /** Default `us`, `eu`, `ap`. */
+  /** Names, or objects with options for one region. Default: `us`, `eu`, `ap`. */
   readonly regions?: readonly (string | RegionOptions)[] | undefined;
-  /** Enables and bootstraps access control. `cluster.token` is a management token for all regions. */
+  /**
+   * Enables and bootstraps access control. `cluster.token` is then a management token for all regions. Default: false.
+   */
   readonly acl?: boolean | undefined;
-  /** A new or empty folder for data and logs, which are removed at the end. Default: a temporary folder. */
+  /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
   readonly folder?: string | undefined;
-  /** Logs are copied to a new subfolder of this one at the end; `false`: nowhere. Default `~/.cache/steppe/logs`. */
+  /**
+   * `close()` copies the logs to a new subdirectory of this one; `false` disables that. Default:
+   * `~/.cache/steppe/logs`.
+   */
   readonly logFolder?: string | false | undefined;
-  /** Address of the controls, for the agents' web page. */
+  /** The URL of a control API, through which the agents' web UI injects faults. */
   readonly controls?: string | undefined;
-  /** Further options of a part's configuration file, such as `{ server: { heartbeat_grace: "3s" } }`. */
+  /**
+   * Returns additional configuration for a server, worker or node agent, such as `{ server: { heartbeat_grace: "3s" }
+   * }`.
+   */
   readonly config?: ((part: PartName) => AgentConfig) | undefined;
-  /** Further environment of a part's process. */
+  /** Returns additional environment variables for a server, worker or node agent. */
   readonly env?: ((part: PartName) => NodeJS.ProcessEnv) | undefined;
   /** Cancels the start. */
   readonly signal?: AbortSignal | undefined;
@@ -37,14 +53,16 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
   readonly onProgress?: ((line: string) => void) | undefined;
 }
 
+/** Options of `Cluster.restore` and `ContainerCluster.restore`. */
 export interface RestoreOptions
   extends Pick<ClusterOptions, "logFolder" | "controls" | "config" | "env" | "signal" | "onProgress"> {
-  /** Takes over the parts as they are, running or not. By default all parts are started again. */
+  /** Takes over the parts in their current state, running or not. By default, all parts are restarted. */
   readonly adopt?: boolean | undefined;
 }
 
+/** Identifies the part for which `config` or `env` is called. */
 export interface PartName {
-  /** `eu/server-1`. */
+  /** Such as `eu/server-1`. */
   readonly id: string;
   readonly role: Role;
 }

@@ -8,7 +8,7 @@ import { qualityOf, type Rule } from "./rules.ts";
 export type { Door, Target } from "./door.ts";
 export type { LinkQuality, Rule } from "./rules.ts";
 
-/** The links between a cluster's parts, wherever they are carried. */
+/** @internal The links between a cluster's parts, wherever they are carried. */
 export interface Links {
   /** Replaces all rules. A connection that lost bytes is reset once no cut covers it. */
   setRules(rules: readonly Rule[]): void | Promise<void>;

@@ -9,6 +9,7 @@ import { steppeCommand } from "../command.ts";
 import { type Door, Network } from "./network.ts";
 import { readLine } from "./read-line.ts";
 
+/** @internal */
 export class ProcessNetwork extends Network {
   readonly #folder: string;
   readonly #doors = new Map<number, Door>();

@@ -1,21 +1,24 @@
-/** What happens to bytes on their way. */
+/** How `slow` degrades a link, in each direction. */
 export interface LinkQuality {
-  /** Added to each piece, milliseconds. */
+  /** The added latency. */
   readonly latencyMs: number;
   /**
-   * Share of pieces, 0 to 1, that come `STALL_MS` late with all behind them: what a lost packet does to a TCP
-   * connection, whose bytes are sent again and stay in order.
+   * The fraction of packets that are lost, 0 to 1. As with a TCP retransmission, a lost packet arrives 200 ms late and
+   * delays those behind it.
    */
   readonly loss: number;
-  /** Bytes a second. */
+  /** The bandwidth limit per connection, in bytes per second. */
   readonly rate: number;
 }
 
-/** About bytes from some parts to others. A name is a part's, `eu/server-1`, a region's, `eu`, or `*`: all but the other side. */
+/**
+ * A network fault in one direction. `from` and `to` are each a part (`eu/server-1`), a region (`eu`), or `*` for
+ * everything except the other end.
+ */
 export interface Rule {
   readonly from: string;
   readonly to: string;
-  /** "cut": they go nowhere, and nobody is told. */
+  /** `"cut"` silently drops all traffic. */
   readonly quality: LinkQuality | "cut";
 }
 

@@ -1,4 +1,4 @@
-/** A task as the operating system or the container engine sees it, whatever the servers believe. */
+/** A task as the operating system or Docker sees it, regardless of what the servers report. */
 export interface LiveTask {
   /** The allocation's ID. */
   readonly allocation: string;

@@ -14,6 +14,7 @@ import { CODE, type Commands, SECRET_VARIABLE } from "./protocol.ts";
 const TIMEOUT_MS = 120_000;
 const CONNECT_TIMEOUT_MS = 30_000;
 
+/** @internal */
 export class Router implements Links {
   readonly container: string;
   readonly #inOrder = createSerial();
