@@ -1,6 +1,6 @@
 # steppe chaos run failover.hcl -report out/
 #
-# The schedule stands still while a check waits, so each step begins after the checks before it.
+# The schedule is paused while a check waits, so each step begins after the checks before it.
 name     = "The shop keeps six instances through a crash and a drain of eu"
 duration = "10s"
 
@@ -18,7 +18,7 @@ step {
   do = "crash eu"
 }
 
-# Failover: within steppe_failover_after and 5 s more, six processes run again.
+# Failover: six processes are running again within steppe_failover_after plus 5 s.
 check {
   at      = "3s"
   within  = "10s"

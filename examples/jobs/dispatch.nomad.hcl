@@ -1,4 +1,4 @@
-# Run once for each payload, as another user of the node and for no longer than a minute:
+# Runs once for each payload, as a different user, for at most a minute:
 #
 #   echo hello | nomad job dispatch dispatch -
 job "dispatch" {

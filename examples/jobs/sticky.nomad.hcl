@@ -1,4 +1,4 @@
-# Counts its starts in a file that later allocations take over, also after an update of the job.
+# Counts its starts in a file that later allocations inherit, even after the job is updated.
 job "sticky" {
   group "counter" {
     ephemeral_disk {

@@ -1,4 +1,4 @@
-# Keeps its data in a folder of the node. The node's configuration gives it a name:
+# Keeps its data in a directory on the node. The node's configuration gives it a name:
 #
 #   client { host_volume "data" { path = "/srv/data" } }
 job "volume" {

@@ -7,7 +7,7 @@ import { Cluster, until } from "steppe/testing";
 const task = { Name: "server", Driver: "raw_exec", Config: { command: "/bin/sleep", args: ["3600"] } };
 const job = { ID: "web", TaskGroups: [{ Name: "web", Tasks: [task] }] };
 
-test("a crash ends a region's tasks, and loses no write", async (t) => {
+test("a crash stops a region's tasks, and loses no write", async (t) => {
   const cluster = await Cluster.start({ regions: ["eu"] });
   t.after(() => cluster.close());
   const eu = cluster.region("eu");

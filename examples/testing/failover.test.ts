@@ -1,4 +1,4 @@
-// A region is cut off, on real processes. Copy this file into a project that has Steppe (docs/install.md), and run:
+// A region is partitioned, on real processes. Copy this file into a project that has Steppe (docs/install.md), and run:
 //   npm install --save-dev vitest@4 && npx vitest run
 // vitest 4 runs on Node 20; later versions need a later Node.
 import { Cluster, observe, until } from "steppe/testing";
@@ -16,7 +16,7 @@ const job = {
   ],
 };
 
-test("eu is cut off: it runs on, us is told so at once, and both agree afterwards", async () => {
+test("a partitioned eu keeps running, requests for it fail fast, and the regions agree afterwards", async () => {
   const cluster = await Cluster.start({ regions: ["us", "eu"] });
   onTestFinished(() => cluster.close());
   const [us, eu] = [cluster.region("us"), cluster.region("eu")];

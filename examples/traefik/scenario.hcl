@@ -1,6 +1,6 @@
 # steppe chaos run scenario.hcl -report out/
 #
-# The schedule stands still while a check waits, so each step begins after the checks before it.
+# The schedule is paused while a check waits, so each step begins after the checks before it.
 name     = "Traefik loses no request through a drain, a crash and their failbacks"
 duration = "14s"
 
