@@ -78,7 +78,7 @@ test("drain with a deadline, a batch task runs on until then and is given up, as
   expect(allocations).toHaveLength(1);
   await watchUntil<Json>(`${http}/v1/node/${first}`, (it) => it.LastDrain?.Status === "complete", 20_000);
   const { body: evaluations } = await call<Json[]>("GET", `${url}/evaluations`);
-  expect(evaluations.map((it) => it.StatusDescription).join()).toContain("stopped by the drain of their node");
+  expect(evaluations.map((it) => it.StatusDescription).join()).toContain("a node drain stopped unfinished allocations");
 }, 120_000);
 
 test("a node agent is frozen and comes back, its allocation was unknown and is kept (1 region, 2 nodes)", async () => {

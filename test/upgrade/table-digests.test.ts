@@ -69,7 +69,7 @@ describe("a snapshot is refused", () => {
       snapshot,
       ({ $case, value }) => void ($case === "Header" && Object.assign(value, fields)),
     );
-    expect(() => decodeSnapshot(changed)).toThrow(/its writer had|this version reads/);
+    expect(() => decodeSnapshot(changed)).toThrow(/does not match its recorded digests|this version reads/);
   });
 });
 

@@ -99,7 +99,7 @@ export class Access {
 
   /** For what a server does in another region, or shows of one, on the caller's behalf. */
   requireGlobal(): undefined {
-    if (this.#isLocal) throw denied("other regions take global tokens only");
+    if (this.#isLocal) throw denied("a global token is required for other regions");
   }
 
   #add({ scope, pattern, capabilities }: Rule): void {

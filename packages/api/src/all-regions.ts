@@ -34,5 +34,8 @@ export async function readAllRegions<Request extends ApiRequest, Response extend
 }
 
 export function refuseAllRegions(): never {
-  throw new SteppeError("invalid", 'region "*" is for lists, search and events; name one region for all else');
+  throw new SteppeError(
+    "invalid",
+    'region "*" is valid only for lists, search and events; specify one region for this request',
+  );
 }

@@ -197,7 +197,7 @@ export class Leadership {
     try {
       await propose({ $case: "ReleaseLease", value: { Term: term, Successor: "" } }, { timeoutMs: this.#timing.ttlMs });
     } catch (error) {
-      logger.warn({ err: error, term }, "lease not released; it runs out by itself");
+      logger.warn({ err: error, term }, "lease release failed; the lease will expire");
     }
   }
 }

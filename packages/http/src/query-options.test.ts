@@ -74,7 +74,7 @@ describe("query options", () => {
 
   const refused: [string, string][] = [
     ["stale=maybe", "Expect `true` or `false` for `stale` query string parameter"],
-    ["max_stale=old", 'Invalid max_stale "old": give a duration such as 30s'],
+    ["max_stale=old", 'Invalid max_stale "old": expected a duration such as 30s'],
     ["wait=5", "Invalid wait time"],
     ["wait=soon&index=x", "Invalid wait time"],
     ["index=x", "Invalid index"],

@@ -25,7 +25,7 @@ export interface AppContext {
 }
 
 /** One reason for all: the default one is a new exception with its stack trace. */
-const CLIENT_GONE = new Error("the client went away");
+const CLIENT_GONE = new Error("the client disconnected");
 
 /** A request as routes see it. Its signal is made on demand, so a method that answers at once pays nothing for it. */
 export class IncomingRequest implements RouteRequest {

@@ -34,10 +34,10 @@ const AGENT_ROUTES: readonly AgentRoute[] = [
   autopilotHealthRoute,
   metricsRoute,
   parseJobRoute,
-  { route: "GET /", summary: "Redirect to the web page", access: "public", handle: () => redirect(307, "/ui/") },
+  { route: "GET /", summary: "Redirect to the web UI", access: "public", handle: () => redirect(307, "/ui/") },
   {
     route: "GET /v1/openapi.json",
-    summary: "This document",
+    summary: "Read this OpenAPI document",
     access: "public",
     handle({ needs }) {
       document ??= new Payload(JSON.stringify(openApiDocument(ROUTES, needs.controls.version)));

@@ -27,11 +27,11 @@ test.each<[Job["Meta"], Partial<Job>, string]>([
   [{ ...after, steppe_failback_after: "" }, {}, "steppe_failback_after must be a duration"],
   [{ steppe_failover_aftr: "10s" }, {}, 'Unknown meta key "steppe_failover_aftr"'],
   [{ "STEPPE-FAILOVER-AFTER": "10s" }, {}, "Unknown meta key"],
-  [{ steppe_failback_after: "10s" }, {}, "needs steppe_failover_after"],
+  [{ steppe_failback_after: "10s" }, {}, "requires steppe_failover_after"],
   [{ ...after, steppe_failover_standby: "ap" }, {}, 'names "ap"'],
   [{ ...after, steppe_failover_standby: "us, eu" }, {}, "leaves no region"],
   [after, { Type: "batch" }, "is for service jobs"],
-  [after, { Multiregion: undefined }, "needs a multiregion block"],
+  [after, { Multiregion: undefined }, "requires a multiregion block"],
   [
     {},
     { TaskGroups: [TaskGroup.create({ Name: "web", Meta: after })] },

@@ -34,14 +34,15 @@ export function failoverProblems(job: Job): string[] {
   if (misplaced.length > 0 || keys.length === 0) return misplaced;
   const regions = job.Multiregion?.Regions.map(({ Name }) => Name) ?? [];
   const problems = keys.flatMap((key) => valueProblem(key, job.Meta, regions) ?? []);
-  if (problems.length === 0 && !keys.includes(FAILOVER_AFTER)) problems.push(`Meta ${keys[0]} needs ${FAILOVER_AFTER}`);
+  if (problems.length === 0 && !keys.includes(FAILOVER_AFTER))
+    problems.push(`Meta ${keys[0]} requires ${FAILOVER_AFTER}`);
   if (job.Type !== "service") problems.push(`Meta ${keys[0]} is for service jobs, not for type ${quote(job.Type)}`);
-  if (regions.length < 2) problems.push(`Meta ${keys[0]} needs a multiregion block with at least two regions`);
+  if (regions.length < 2) problems.push(`Meta ${keys[0]} requires a multiregion block with at least two regions`);
   return problems;
 }
 
 function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]): string | undefined {
-  if (!KEYS.includes(key)) return `Unknown meta key ${quote(key)}: the keys of failover are ${KEYS.join(", ")}`;
+  if (!KEYS.includes(key)) return `Unknown meta key ${quote(key)}: the failover keys are ${KEYS.join(", ")}`;
   const value = own(meta, key) ?? "";
   if (key !== STANDBY) {
     if (durationMs(value) !== undefined) return undefined;
@@ -49,7 +50,8 @@ function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]
   }
   const standbys = standbysOf(meta);
   const unknown = standbys.find((name) => !regions.includes(name));
-  if (unknown !== undefined) return `Meta ${key} names ${quote(unknown)}, which is no region of the multiregion block`;
+  if (unknown !== undefined)
+    return `Meta ${key} names ${quote(unknown)}, which is not a region in the multiregion block`;
   return regions.every((name) => standbys.includes(name)) ? `Meta ${key} leaves no region to run the job` : undefined;
 }
 

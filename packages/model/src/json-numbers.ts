@@ -22,7 +22,7 @@ export class JsonNumber {
     if (Number.isFinite(value) && !this.isLong) return value;
     throw new SteppeError(
       "invalid",
-      `json: ${path}: number ${this.text} has more digits than are kept; give it as text`,
+      `json: ${path}: number ${this.text} cannot be represented exactly; send it as a string`,
     );
   }
 }

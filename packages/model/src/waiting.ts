@@ -2,7 +2,7 @@
 import type { Clock } from "./clock.ts";
 
 /** One reason for all: the default one is a new exception with its stack trace. */
-const STOPPED = new Error("nobody waits any more");
+const STOPPED = new Error("wait cancelled");
 
 /** Calls `ring` after `ms`, unless the function returned is called first. */
 export function timer(clock: Clock, ms: number, ring: () => void): () => void {

@@ -91,7 +91,11 @@ function keepPiece(state: State, step: Step, piece: CommandPiece): Outcome {
   state.digest.text(piece.Cut);
   state.digest.number(piece.Number);
   if (piece.Last)
-    return refuse(step, "no-quorum", "the log lost a part of the request: nothing was done, send it again");
+    return refuse(
+      step,
+      "no-quorum",
+      "part of the request was lost before it reached the log: nothing was changed, retry the request",
+    );
   state.pieces.keep(piece, state.time);
   return done(step);
 }

@@ -36,7 +36,7 @@ export class SnapshotDecoder {
   }
 
   finish(): State {
-    if (this.#records.isMidRecord) throw new Error("snapshot is cut short");
+    if (this.#records.isMidRecord) throw new Error("snapshot is truncated");
     return this.#restore.finish();
   }
 }
@@ -61,7 +61,7 @@ class Restore {
 
   take({ Kind: kind }: SnapshotRecord): void {
     if (!this.#begun && kind?.$case !== "Header") throw new Error("snapshot does not begin with its header");
-    if (this.#ended) throw new Error("snapshot goes on behind its end");
+    if (this.#ended) throw new Error("snapshot has data after its end record");
     this.#records += 1;
     switch (kind?.$case) {
       case "Header":
@@ -121,8 +121,7 @@ class Restore {
         this.#allocation(kind.value);
         return;
       case "Piece":
-        if (kind.value.Piece === undefined)
-          throw new Error("snapshot has a record of a command's piece without the piece");
+        if (kind.value.Piece === undefined) throw new Error("snapshot has a command piece record without its piece");
         this.#state.pieces.keep(kind.value.Piece, kind.value.Time);
         return;
       case "Outcome": {
@@ -133,7 +132,7 @@ class Restore {
         return;
       }
       case "End":
-        if (kind.value.Records !== this.#records - 1) throw new Error("snapshot lacks records");
+        if (kind.value.Records !== this.#records - 1) throw new Error("snapshot is missing records");
         this.#ended = true;
         return;
       default:
@@ -142,11 +141,12 @@ class Restore {
   }
 
   finish(): State {
-    if (!this.#ended) throw new Error("snapshot is cut short");
+    if (!this.#ended) throw new Error("snapshot is truncated");
     this.#state.digest.reset(this.#digest);
     this.#order();
     const differing = this.#tableDigests === undefined ? [] : differingTables(this.#state, this.#tableDigests);
-    if (differing.length > 0) throw new Error(`snapshot does not hold what its writer had in: ${differing.join(", ")}`);
+    if (differing.length > 0)
+      throw new Error(`snapshot does not match its recorded digests in these tables: ${differing.join(", ")}`);
     return this.#state;
   }
 
@@ -155,7 +155,7 @@ class Restore {
     const { jobs, deployments, allocations } = this.#state;
     for (const key of this.#systemJobs) {
       const job = jobs.byKey.get(key);
-      if (job === undefined || !jobs.system.delete(job)) throw new Error(`snapshot lacks the system job ${key}`);
+      if (job === undefined || !jobs.system.delete(job)) throw new Error(`snapshot is missing system job ${key}`);
       jobs.system.add(job);
     }
     for (const [id, allocIds] of this.#joined) {
@@ -163,7 +163,7 @@ class Restore {
       for (const allocId of allocIds) {
         const allocation = allocations.get(allocId);
         if (allocation === undefined || !entry?.delete(allocation)) {
-          throw new Error(`snapshot lacks allocation ${allocId} of deployment ${id}`);
+          throw new Error(`snapshot is missing allocation ${allocId} of deployment ${id}`);
         }
         entry.add(allocation);
       }
@@ -257,7 +257,7 @@ class Restore {
     const version = job && this.#versionOf(job, record);
     const group = version && groupOf(version, record.TaskGroup);
     if (job === undefined || version === undefined || group === undefined) {
-      throw new Error(`snapshot has allocation ${record.ID} of a job version that it lacks`);
+      throw new Error(`snapshot has allocation ${record.ID} but not its job version`);
     }
     const nodeId = this.#state.nodes.get(record.NodeID)?.ID ?? record.NodeID;
     const origin = this.#originOf(record);
@@ -302,7 +302,8 @@ class Restore {
   #originOf({ TaskGroup, EvalID, Metric, CreateIndex, CreateTime }: AllocationRecord): Origin {
     const last = this.#origin;
     const Metrics = this.#metrics.get(Metric);
-    if (Metric !== 0 && !this.#metrics.has(Metric)) throw new Error(`snapshot lacks the metrics numbered ${Metric}`);
+    if (Metric !== 0 && !this.#metrics.has(Metric))
+      throw new Error(`snapshot is missing allocation metrics record ${Metric}`);
     const isSame =
       last?.EvalID === EvalID &&
       last.TaskGroup === TaskGroup &&

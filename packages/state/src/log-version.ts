@@ -29,5 +29,7 @@ export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogV
 
 export function refuseNewerLog(version: number): void {
   if (version <= LOG_VERSION) return;
-  throw new Error(`the region uses log version ${version}; this version reads up to ${LOG_VERSION}. Upgrade it`);
+  throw new Error(
+    `the region uses log version ${version}; this version reads up to ${LOG_VERSION}. Upgrade this agent`,
+  );
 }

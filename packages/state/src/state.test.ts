@@ -456,7 +456,7 @@ describe("replicas", () => {
   test("a snapshot cut short or of another format, is refused with the reason", () => {
     const { ledger } = placed();
     const bytes = Buffer.concat([...encodeSnapshot(ledger.state)]);
-    expect(() => decodeSnapshot(bytes.subarray(0, bytes.length - 3))).toThrow("snapshot is cut short");
-    expect(() => decodeSnapshot(bytes.subarray(0, 4 + bytes.readUInt32BE(0)))).toThrow("snapshot is cut short");
+    expect(() => decodeSnapshot(bytes.subarray(0, bytes.length - 3))).toThrow("snapshot is truncated");
+    expect(() => decodeSnapshot(bytes.subarray(0, 4 + bytes.readUInt32BE(0)))).toThrow("snapshot is truncated");
   });
 });

@@ -142,7 +142,7 @@ test("a local token registers no job in other regions", async () => {
   const Job = { ...jobOf("wide"), Multiregion: { Regions: [{ Name: "global" }, { Name: "eu" }] } };
   expect(await as(token, "PUT", "/v1/jobs", { Job })).toMatchObject({
     status: 403,
-    text: "other regions take global tokens only: Permission denied",
+    text: "a global token is required for other regions: Permission denied",
   });
 });
 

@@ -69,7 +69,7 @@ export class Callers {
   #workloadOf(secret: string): WorkloadCaller | undefined {
     if (!isIdentity(secret)) return secret.startsWith("alloc:") ? workloadOfNode(this.#view, secret) : undefined;
     const claims = this.#checked.get(secret);
-    if (claims === undefined || claims.expires <= this.#clock.wallNs()) throw denied("the identity has expired");
+    if (claims === undefined || claims.expires <= this.#clock.wallNs()) throw denied("workload identity expired");
     return { allocation: runningAllocation(this.#view, claims.allocId), task: claims.task, isNode: false };
   }
 

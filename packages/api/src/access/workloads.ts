@@ -20,7 +20,7 @@ export function workloadOfNode(view: StateView, secret: string): WorkloadCaller 
   if (nodeSecret === undefined) return undefined;
   const allocation = runningAllocation(view, allocId);
   if (view.nodes.get(allocation.NodeID)?.SecretID !== nodeSecret) {
-    throw denied("the allocation does not run on this node");
+    throw denied("the allocation is not running on this node");
   }
   return { allocation, task, isNode: true };
 }
@@ -28,7 +28,7 @@ export function workloadOfNode(view: StateView, secret: string): WorkloadCaller 
 /** Throws `permission-denied`: whoever asks for an allocation may do so as long as it runs. */
 export function runningAllocation(view: StateView, allocId: string): AllocationView {
   const allocation = view.allocations.get(allocId);
-  if (allocation === undefined || allocation.clientTerminal) throw denied("the allocation does not run any more");
+  if (allocation === undefined || allocation.clientTerminal) throw denied("the allocation is no longer running");
   return allocation;
 }
 

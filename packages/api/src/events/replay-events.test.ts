@@ -68,5 +68,5 @@ test("events, also after a restart; what is older than the journal and every sna
   const again = await open();
   onTestFinished(() => again.journal.close());
   expect(await keys(again, 7)).toEqual(["p7", "p8", "p9"]);
-  await expect(keys(again, 3)).rejects.toThrow("the oldest index it still has is 7");
+  await expect(keys(again, 3)).rejects.toThrow("the oldest available index is 7");
 });

@@ -133,6 +133,6 @@ class Handover {
 }
 
 function tooOld(index: number, first: number): SteppeError {
-  const text = `events of index ${index} are no longer in the log: the oldest index it still has is ${first}`;
+  const text = `events at index ${index} are no longer in the log: the oldest available index is ${first}`;
   return new SteppeError("invalid", text);
 }

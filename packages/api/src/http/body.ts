@@ -28,7 +28,7 @@ function parsed(text: string): unknown {
 
 /** Without the mark that some editors set before the text. */
 function textOf(body: Buffer): string {
-  if (isUtf16(body)) throw new SteppeError("invalid", "Request body is encoded in UTF-16, and must be in UTF-8");
+  if (isUtf16(body)) throw new SteppeError("invalid", "Request body is encoded in UTF-16; it must be UTF-8");
   if (!isUtf8(body)) throw new SteppeError("invalid", "Request body is not encoded in UTF-8");
   const text = body.toString("utf8");
   return text.startsWith("\ufeff") ? text.slice(1) : text;

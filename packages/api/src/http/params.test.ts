@@ -21,9 +21,9 @@ describe("parameters that cannot be read, are refused by name", () => {
   it.each([
     ["a=1&namespace=caf%E9", 'Invalid query parameter "namespace=caf%E9": it is not encoded in UTF-8'],
     ["caf%E9=1", "not encoded in UTF-8"],
-    ["a=%zz&b=1", 'Invalid query parameter "a=%zz": a percent sign is written %25'],
-    ["a=100%", "a percent sign is written %25"],
-    ["a=1;b=2&c=3", 'Invalid query parameter "a=1;b=2": a semicolon is written %3B'],
+    ["a=%zz&b=1", 'Invalid query parameter "a=%zz": a percent sign must be encoded as %25'],
+    ["a=100%", "a percent sign must be encoded as %25"],
+    ["a=1;b=2&c=3", 'Invalid query parameter "a=1;b=2": a semicolon must be encoded as %3B'],
   ])("%s", (text, message) => {
     expect(() => parseParams(text)).toThrow(message);
     expect(() => allValues(text, "other")).toThrow(message);

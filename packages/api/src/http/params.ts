@@ -32,7 +32,7 @@ function* pairsOf(query: string): Generator<readonly [name: string, value: strin
   for (const pair of query.split("&")) {
     if (pair === "") continue;
     // Some read it as one more `&`, some as a letter.
-    if (pair.includes(";")) throw unreadable(pair, "a semicolon is written %3B");
+    if (pair.includes(";")) throw unreadable(pair, "a semicolon must be encoded as %3B");
     const equals = pair.indexOf("=");
     if (equals === -1) yield [decode(pair, pair), ""];
     else yield [decode(pair.slice(0, equals), pair), decode(pair.slice(equals + 1), pair)];
@@ -46,7 +46,7 @@ function decode(text: string, pair: string): string {
     return decodeURIComponent(spaced);
   } catch {
     const isEscaped = /^(?:[^%]|%[\da-f]{2})*$/i.test(spaced);
-    throw unreadable(pair, isEscaped ? "it is not encoded in UTF-8" : "a percent sign is written %25");
+    throw unreadable(pair, isEscaped ? "it is not encoded in UTF-8" : "a percent sign must be encoded as %25");
   }
 }
 

@@ -48,7 +48,7 @@ function waitOf(params: Params): number {
 function maxStaleOf({ max_stale: text = "" }: Params): number {
   const age = text === "" ? 0 : parseDuration(text);
   if (age !== undefined && age >= 0) return age;
-  throw new SteppeError("invalid", `Invalid max_stale ${quote(text)}: give a duration such as 30s`);
+  throw new SteppeError("invalid", `Invalid max_stale ${quote(text)}: expected a duration such as 30s`);
 }
 
 function indexOf(params: Params): number {

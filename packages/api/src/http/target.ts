@@ -49,7 +49,7 @@ function waitUntil({ params: { queue }, needs }: HttpRequest): number | undefine
   if (queue === undefined) return undefined;
   const time = parseDuration(queue);
   if (time !== undefined && time > 0 && time <= DAY) return needs.clock.wallNs() + time;
-  throw new SteppeError("invalid", `Invalid queue ${quote(queue)}: give a duration such as 10m, 24h at most`);
+  throw new SteppeError("invalid", `Invalid queue ${quote(queue)}: expected a duration of at most 24h, such as 10m`);
 }
 
 /** The URL counts before the body, and the body before the job in it. */

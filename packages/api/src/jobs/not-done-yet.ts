@@ -9,43 +9,46 @@ type Row<T> = readonly [asked: (it: T, has: Neighbours) => boolean, warning: str
 const OF_GROUPS: readonly Row<TaskGroup>[] = [
   [
     ({ Networks }) => Networks.some(({ Mode, Hostname }) => ["", "host"].includes(Mode) && Hostname !== ""),
-    "hostname is not set in a network of mode host: tasks have the host's",
+    "hostname is ignored in host network mode: tasks use the node's hostname",
   ],
   [
     ({ Volumes }) => Object.values(Volumes).some(({ Type }) => Type === "csi"),
-    "CSI volumes are not supported: the group is not placed",
+    "CSI volumes cannot be mounted: the group will not be placed",
   ],
   [
     ({ Services }, has) => !has.consul && Services.some(isOfConsul),
-    "services of the provider consul are not registered, nor their checks made",
+    "services with provider consul are not registered, and their checks do not run",
   ],
   [
     ({ Services }) => Services.some(({ Connect }) => Connect !== undefined),
-    "connect is not done: there is no sidecar proxy",
+    "connect is ignored: no sidecar proxy is started",
   ],
   [
     ({ Disconnect }) => Disconnect?.StopOnClientAfter !== undefined,
-    "stop_on_client_after is not kept: tasks run on while their node hears of no server",
+    "stop_on_client_after is ignored: tasks keep running while their node is disconnected",
   ],
   [
     ({ Volumes }) => Object.values(Volumes).some(({ Sticky }) => Sticky),
-    "a sticky volume is followed only while the allocation that last had it is not garbage collected",
+    "a sticky volume is reused only until the last allocation that used it is garbage collected",
   ],
 ];
 
 const OF_TASKS: readonly Row<Task>[] = [
   [
     ({ Services }, has) => !has.consul && Services.some(isOfConsul),
-    "services of the provider consul are not registered, nor their checks made",
+    "services with provider consul are not registered, and their checks do not run",
   ],
   [
     ({ Vault }, has) => !has.vault && Vault !== undefined,
-    "vault gives no token, as the servers' configuration names no Vault",
+    "vault is ignored: the task gets no token because Vault is not configured on the servers",
   ],
-  [({ CSIPluginConfig }) => CSIPluginConfig !== undefined, "csi_plugin is not registered"],
-  [({ Schedule }) => Schedule !== undefined, "schedule is not kept: the task runs at all hours"],
-  [({ VolumeMounts }) => VolumeMounts.some((it) => it.SELinuxLabel !== ""), "selinux_label is not set on volumes"],
-  [({ Resources }) => isForNuma(Resources), "numa is not kept: cores are chosen without regard to their memory"],
+  [({ CSIPluginConfig }) => CSIPluginConfig !== undefined, "csi_plugin is ignored: the plugin is not registered"],
+  [({ Schedule }) => Schedule !== undefined, "schedule is ignored: the task runs at all times"],
+  [
+    ({ VolumeMounts }) => VolumeMounts.some((it) => it.SELinuxLabel !== ""),
+    "selinux_label is ignored: volumes are mounted without a label",
+  ],
+  [({ Resources }) => isForNuma(Resources), "numa is ignored: cores are chosen regardless of NUMA topology"],
 ];
 
 const NAMES_MAX = 5;

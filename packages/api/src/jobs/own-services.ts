@@ -16,7 +16,7 @@ export function takeOverServices(job: Job): string[] {
   }
   if (names.size === 0) return [];
   return [
-    `No Consul is configured: Steppe itself registers the services ${[...names].join(", ")} and makes their checks`,
+    `No Consul is configured: Steppe itself registers the services ${[...names].join(", ")} and runs their checks`,
   ];
 }
 

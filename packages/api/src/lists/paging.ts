@@ -174,10 +174,7 @@ function parseToken<T>(text: string, order: Order<T>): Token {
 
 function indexOf(field: string, token: string): number {
   if (/^\d+$/.test(field)) return Number(field);
-  throw new SteppeError(
-    "invalid",
-    `Invalid next_token ${quote(token)}: it is of another list, or of this one in another order`,
-  );
+  throw new SteppeError("invalid", `Invalid next_token ${quote(token)}: it belongs to a different list or sort order`);
 }
 
 /** A token of fewer fields than the order has stands before all that begin like it. */

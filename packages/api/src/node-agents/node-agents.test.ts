@@ -85,7 +85,7 @@ describe("reports of a node agent", () => {
   ])("%s: of its own nodes take effect; of another's, or with a wrong secret, none of them does", async (_, send) => {
     await expect(send([OWN, OTHER], [own])).rejects.toMatchObject({
       code: "permission-denied",
-      message: `allocation ${placed[OTHER]} is not on a node that this update is from`,
+      message: `allocation ${placed[OTHER]} does not belong to a node that sent this update`,
     });
     await expect(send([OWN], [{ ...own, SecretID: "guessed" }])).rejects.toMatchObject({ code: "permission-denied" });
     await expect(send([OWN], [{ ...own, NodeID: "unknown" }])).rejects.toMatchObject({ code: "not-found" });

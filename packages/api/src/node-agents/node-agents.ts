@@ -145,7 +145,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
     } catch (err) {
       // One that says something wrong is refused in any case.
       if (needs.enforcement === "strict" || introduction !== "") throw err;
-      needs.logger.warn({ node: name }, "nothing introduces this new node");
+      needs.logger.warn({ node: name }, "new node registered without an introduction token");
     }
   }
 
@@ -170,7 +170,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
     for (const id of allocIds) {
       const allocation = view.allocations.get(id);
       if (allocation === undefined || own.has(allocation.NodeID)) continue;
-      throw new SteppeError("permission-denied", `allocation ${id} is not on a node that this update is from`);
+      throw new SteppeError("permission-denied", `allocation ${id} does not belong to a node that sent this update`);
     }
   }
 

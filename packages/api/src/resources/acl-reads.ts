@@ -106,7 +106,7 @@ export const aclReads = {
     fromCopy: false,
     http: {
       route: "GET /v1/acl/tokens",
-      params: { GlobalOnly: ["global", isTrueParam, "Only global tokens."] },
+      params: { GlobalOnly: ["global", isTrueParam, "List only global tokens."] },
       reply: rows("Tokens", "AclTokenListStub"),
     },
     handle: ({ GlobalOnly }, call) =>

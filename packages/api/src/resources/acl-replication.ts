@@ -15,7 +15,7 @@ const reply = returning<AclReplicationStatus>("AclReplicationStatus", (it) => to
 export const aclReplication = {
   shared: {
     kind: "read",
-    summary: "Send another region what all regions share",
+    summary: "Send replicated ACL objects, namespaces and node pools to another region",
     access: management,
     merged: false,
     fromCopy: false,
@@ -45,7 +45,7 @@ export const aclReplication = {
 
   resumeReplication: {
     kind: "write",
-    summary: "Resume a paused replication, dropping what the authoritative region lacks",
+    summary: "Resume paused replication, discarding objects that the authoritative region does not have",
     access: management,
     queueable: false,
     authoritative: false,

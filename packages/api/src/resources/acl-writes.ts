@@ -61,7 +61,7 @@ export const aclWrites = {
 
   write: {
     kind: "write",
-    summary: "Write or delete ACL objects",
+    summary: "Create, update or delete ACL objects",
     access: management,
     queueable: false,
     authoritative: {
@@ -107,7 +107,7 @@ export const aclWrites = {
 
   exchangeOneTimeToken: {
     kind: "write",
-    summary: "Exchange a one-time token for the token that it stands for",
+    summary: "Exchange a one-time token for its ACL token",
     access: anybody,
     queueable: false,
     authoritative: false,

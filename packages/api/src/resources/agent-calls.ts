@@ -90,7 +90,7 @@ export const serverCalls: Methods<"serverCalls"> = {
 
   restore: {
     kind: "relay",
-    summary: "Upload a piece of a snapshot, which is restored after the last one",
+    summary: "Upload a snapshot in chunks; it is restored after the last chunk",
     access: management,
     http: false,
     handle: (request, call, region) => region.serverCalls.restore(request, call),

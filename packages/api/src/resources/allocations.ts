@@ -58,7 +58,7 @@ export const allocations: Methods<"allocations"> = {
     http: {
       route: "GET /v1/allocations",
       params: {
-        OmitTaskStates: ["task_states", isTurnedOff, "`false` leaves out the states of tasks."],
+        OmitTaskStates: ["task_states", isTurnedOff, "Set to `false` to omit task states."],
         Resources: ["resources", boolParam, "Include allocated resources."],
       },
       reply: ALLOCATION_ROWS,
@@ -73,7 +73,7 @@ export const allocations: Methods<"allocations"> = {
 
   stop: {
     kind: "write",
-    summary: "Stop an allocation, which is replaced elsewhere",
+    summary: "Stop an allocation and schedule a replacement",
     access: ofAllocation("alloc-lifecycle"),
     queueable: { subject: ({ AllocID }) => AllocID },
     authoritative: false,

@@ -28,7 +28,7 @@ export const evaluations: Methods<"evaluations"> = {
     http: {
       route: "GET /v1/evaluation/{id}",
       id: "EvalID",
-      params: { Related: ["related", isTrueParam, "Include the evaluations before and after it."] },
+      params: { Related: ["related", isTrueParam, "Include related evaluations: previous, next and blocked."] },
       reply: one("Evaluation", "eval not found"),
     },
     handle: ({ EvalID, Related }, call) =>
@@ -49,7 +49,10 @@ export const evaluations: Methods<"evaluations"> = {
     fromCopy: true,
     http: {
       route: "GET /v1/evaluations",
-      params: { JobID: ["job", textParam, "Only of this job."], Status: ["status", textParam, "Only of this status."] },
+      params: {
+        JobID: ["job", textParam, "List only evaluations of this job."],
+        Status: ["status", textParam, "List only evaluations with this status."],
+      },
       reply: rows("Evaluations", "Evaluation"),
     },
     handle({ JobID, Status }, call) {
@@ -96,7 +99,7 @@ export const evaluations: Methods<"evaluations"> = {
 
   delete: {
     kind: "write",
-    summary: "Delete evaluations, while the broker is paused",
+    summary: "Delete evaluations; the evaluation broker must be paused",
     access: management,
     queueable: false,
     authoritative: false,

@@ -165,7 +165,7 @@ test("events, before the newest snapshot, are refused with the oldest index ther
   });
   await expect(read(later, 7, 8)).rejects.toMatchObject({
     code: "invalid",
-    message: "events of index 7 are no longer in the log: the oldest index it still has is 8",
+    message: "events at index 7 are no longer in the log: the oldest available index is 8",
   });
   expect(namesOf(await read(later, 8, 8))).toEqual([["Job JobRegistered new", "Evaluation JobRegistered "]]);
 });

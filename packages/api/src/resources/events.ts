@@ -1,6 +1,6 @@
 import { denied, type Scope } from "@steppe/access";
 import { eventsOfAllRegions } from "@steppe/federation";
-import { own, SteppeError, setOwn } from "@steppe/model";
+import { own, quote, SteppeError, setOwn } from "@steppe/model";
 import { type Event, type EventBatch, type EventStreamRequest, type EventTopic, QueryOptions } from "@steppe/proto";
 import { namespaceOf } from "@steppe/server";
 import { type AccessRule, management } from "../access/rules.ts";
@@ -42,15 +42,15 @@ const mayFollow: AccessRule<EventStreamRequest> = (access, { Query, Topics }, vi
 export const events: Methods<"events"> = {
   stream: {
     kind: "stream",
-    summary: "Stream events, a line of JSON for each entry of the log",
+    summary: "Stream events as newline-delimited JSON, one line per log entry",
     access: mayFollow,
     merged: eventsOfAllRegions,
     http: {
       route: "GET /v1/event/stream",
       otherParams: {
-        topic: "`Job`, `Job:web` or `*`; may be repeated.",
-        index: "The first that is wanted, or `now`.",
-        payload: "`false`: only what changed.",
+        topic: "Topic with an optional key, such as `Job`, `Job:web` or `*`. May be repeated.",
+        index: "First index to stream, or `now` for new events only.",
+        payload: "Set to `false` to omit event payloads.",
       },
       request(http) {
         const { index = "", region } = http.params;
@@ -111,7 +111,11 @@ function indexesOf(text: string): Record<string, number> {
   const indexes: Record<string, number> = {};
   for (const part of text === "" ? [] : text.split(",")) {
     const colon = part.lastIndexOf(":");
-    if (colon < 1) throw new SteppeError("invalid", `With region "*" the index is one of each region, as eu:12,us:7`);
+    if (colon < 1)
+      throw new SteppeError(
+        "invalid",
+        `Invalid index ${quote(text)}: region "*" takes one index per region, such as eu:12,us:7`,
+      );
     setOwn(indexes, part.slice(0, colon), indexOf(part.slice(colon + 1)));
   }
   return indexes;

@@ -16,7 +16,7 @@ import type { Region } from "../region.ts";
 export const federation: Methods<"federation"> = {
   snapshot: {
     kind: "stream",
-    summary: "Send the snapshot that a copy of this region begins with",
+    summary: "Send the initial snapshot for a read replica of this region",
     access: management,
     merged: false,
     http: false,
@@ -25,7 +25,7 @@ export const federation: Methods<"federation"> = {
 
   entries: {
     kind: "read",
-    summary: "Send the log entries that a copy of this region lacks",
+    summary: "Send new log entries to a read replica of this region",
     access: management,
     merged: false,
     fromCopy: false,
@@ -35,7 +35,7 @@ export const federation: Methods<"federation"> = {
 
   report: {
     kind: "read",
-    summary: "Report whom this region cannot reach, and how its jobs with failover stand",
+    summary: "Report the regions that are unreachable from this one, and the status of its failover jobs",
     access: management,
     merged: false,
     fromCopy: false,
@@ -48,7 +48,7 @@ export const federation: Methods<"federation"> = {
 
   rollouts: {
     kind: "read",
-    summary: "List which registration of each multiregion job this region has",
+    summary: "List this region's current registration of each multiregion job",
     access: management,
     merged: false,
     fromCopy: false,
@@ -64,7 +64,7 @@ export const federation: Methods<"federation"> = {
 
   queuedWrites: {
     kind: "list",
-    summary: "List one's own queued writes",
+    summary: "List the caller's queued writes",
     access: anybody,
     rows: "Writes",
     paging: { filter: "QueuedWrite", order: orderBy("CreateIndex", "ID") },
@@ -93,7 +93,7 @@ export const federation: Methods<"federation"> = {
 
   removeQueuedWrite: {
     kind: "write",
-    summary: "Cancel one's own queued write, unless it was sent",
+    summary: "Cancel one of the caller's queued writes that has not been sent yet",
     access: anybody,
     queueable: false,
     authoritative: false,
@@ -118,12 +118,14 @@ export const federation: Methods<"federation"> = {
     // on its way still, so a refusal goes to the log in its turn, and what gets there first holds.
     async handle({ Write = WriteOptions.create(), Method, Request, CallerToken }, call, region) {
       const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
-      if (!region.keepsWrites()) throw new SteppeError("no-quorum", "not all servers of the region are upgraded");
+      if (!region.keepsWrites())
+        throw new SteppeError("no-quorum", "queued writes require all servers of the region to be upgraded");
       await region.catchUp(call.timeoutMs);
       const known = region.replica.state.outcomeOf(RequestID);
       if (known !== undefined) return { Index: settled(known, Fingerprint).Index };
       try {
-        if (WaitUntil <= call.clock.wallNs()) throw new SteppeError("refused", "it expired before it came");
+        if (WaitUntil <= call.clock.wallNs())
+          throw new SteppeError("refused", "the queued write expired before it was delivered");
         await region.runQueued(Method, Request, { ...Write, AuthToken: CallerToken }, call);
         return { Index: region.replica.state.outcomeOf(RequestID)?.Index ?? 0 };
       } catch (error) {

@@ -24,7 +24,7 @@ import { allVolumes, findVolume, usersOf } from "../volumes/find.ts";
 export const hostVolumes: Methods<"hostVolumes"> = {
   list: {
     kind: "list",
-    summary: "List dynamic host volumes. There are no CSI volumes",
+    summary: "List dynamic host volumes; CSI volumes are not supported",
     access: (access, request, view) =>
       request.Type === "host" ? may("host-volume-read")(access, request, view) : undefined,
     rows: "Volumes",
@@ -34,9 +34,9 @@ export const hostVolumes: Methods<"hostVolumes"> = {
     http: {
       route: "GET /v1/volumes",
       params: {
-        Type: ["type", textParam, "`host`; any other type has no volumes."],
-        NodeID: ["node_id", textParam, "Only those of this node."],
-        NodePool: ["node_pool", textParam, "Only those in this pool."],
+        Type: ["type", textParam, "Volume type. Any type other than `host` returns an empty list."],
+        NodeID: ["node_id", textParam, "List only volumes on this node."],
+        NodePool: ["node_pool", textParam, "List only volumes in this node pool."],
       },
       reply: rows("Volumes", "HostVolumeStub"),
     },
@@ -68,7 +68,7 @@ export const hostVolumes: Methods<"hostVolumes"> = {
 
   create: {
     kind: "write",
-    summary: "Create or update a dynamic host volume by a plugin",
+    summary: "Create or update a dynamic host volume with a plugin",
     access: ofVolume("host-volume-create"),
     queueable: false,
     authoritative: false,
@@ -78,7 +78,7 @@ export const hostVolumes: Methods<"hostVolumes"> = {
 
   register: {
     kind: "write",
-    summary: "Register a folder of a node as a dynamic host volume",
+    summary: "Register a directory on a node as a dynamic host volume",
     access: ofVolume("host-volume-register"),
     queueable: false,
     authoritative: false,
@@ -96,7 +96,7 @@ export const hostVolumes: Methods<"hostVolumes"> = {
       route: "DELETE /v1/volume/host/{id}",
       id: "ID",
       params: {
-        Force: ["force", boolParam, "Accepted, but a volume goes only with its node's help or with its node."],
+        Force: ["force", boolParam, "Accepted and ignored. To delete a volume on a down node, purge the node."],
       },
       reply: fields("Index"),
     },
@@ -108,7 +108,7 @@ export const hostVolumes: Methods<"hostVolumes"> = {
       if (users.length > 0)
         throw new SteppeError("refused", `volume ${ID} in use by allocations: [${users.join(" ")}]`);
       if (volume.State !== "ready") {
-        const remedy = "start it again, or purge it to forget its volumes";
+        const remedy = "restart the node, or purge it to remove its volumes";
         throw new SteppeError("refused", `the volume's node ${quote(volume.NodeID)} is down: ${remedy}`);
       }
       return { Index: await callNode("delete", volume, call, region) };
@@ -141,7 +141,10 @@ async function write(
   await call.catchUp();
   const { view } = call;
   if (view.logVersion < HOST_VOLUMES_LOG_VERSION) {
-    throw new SteppeError("refused", "dynamic host volumes need all servers and workers of the region upgraded");
+    throw new SteppeError(
+      "refused",
+      "dynamic host volumes require all servers and workers of the region to be upgraded",
+    );
   }
   // A request that is sent again then finds the volume that it made.
   const newId = deriveId(hash("sha256", Write?.RequestID || region.random.id(), "buffer"), 0);

@@ -19,7 +19,7 @@ const job = (count: number) => {
 const send = (key: string, body: object, query = "", method: "PUT" | "POST" = "PUT") =>
   region.call(method, `/v1/jobs${query}`, body, { "idempotency-key": key });
 
-const REUSED = "Idempotency-Key was used before with another request; give each request a key of its own";
+const REUSED = "Idempotency-Key was used before for a different request; use a unique key for each request";
 
 describe("Idempotency-Key", () => {
   test("the same request again, by another way: the first answer, and nothing more is done", async () => {

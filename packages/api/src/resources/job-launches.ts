@@ -13,7 +13,7 @@ import { readWrite, writeOptions } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import { BY_JOB } from "./job-registration.ts";
 
-const IDEMPOTENT = "A repeat with the same one launches nothing.";
+const IDEMPOTENT = "Idempotency token. Repeating a dispatch with the same token does not launch another job.";
 const DISPATCHED = fields<JobDispatchResponse>(
   "DispatchedJobID",
   "EvalID",
@@ -84,8 +84,8 @@ export const jobLaunches = {
         id: "JobID",
         params: {
           IdempotencyToken: ["idempotency_token", textParam, IDEMPOTENT],
-          IdPrefixTemplate: ["id_prefix_template", textParam, "Goes into the new job's ID."],
-          Priority: ["priority", intParam, "Priority of the new job."],
+          IdPrefixTemplate: ["id_prefix_template", textParam, "Prefix to include in the dispatched job's ID."],
+          Priority: ["priority", intParam, "Priority of the dispatched job."],
         },
         request: async (http) => ({ Payload: await http.body() }),
         reply: DISPATCHED,

@@ -30,7 +30,11 @@ import type { Methods } from "../method.ts";
 import { ALLOCATION_ROWS } from "./allocations.ts";
 export const JOB_PAGING: Paging<JobListStub> = { filter: "Job", order: JOB_ORDER };
 
-const All: Param<boolean> = ["all", ({ all = "" }) => parseBool(all) ?? false, "Also of earlier jobs of the same ID."];
+const All: Param<boolean> = [
+  "all",
+  ({ all = "" }) => parseBool(all) ?? false,
+  "Include results from earlier jobs with the same ID.",
+];
 const jobsInOrder = perView(() => new JobsInOrder());
 
 export const jobReads = {
@@ -58,7 +62,7 @@ export const jobReads = {
     fromCopy: true,
     http: {
       route: "GET /v1/jobs",
-      params: { Meta: ["meta", boolParam, "Show the jobs' meta."] },
+      params: { Meta: ["meta", boolParam, "Include each job's metadata."] },
       reply: rows("Jobs", "JobListStub"),
     },
     handle: ({ Meta }, call) => listJobs(call, ({ ID }) => ID.startsWith(call.query.Prefix), Meta),
@@ -66,7 +70,7 @@ export const jobReads = {
 
   statuses: {
     kind: "list",
-    summary: "List jobs as dashboards show them; with POST, those that the body names",
+    summary: "List jobs with their allocation and deployment status; POST selects the jobs named in the body",
     access: may("read-job"),
     rows: "Jobs",
     paging: { filter: "Job", order: orderBy("ModifyIndex", "Namespace", "ID"), newestFirst: true },
@@ -164,7 +168,7 @@ export const jobReads = {
 
   latestDeployment: {
     kind: "read",
-    summary: "Read a job's newest deployment; null if it has none",
+    summary: "Read a job's latest deployment; null if it has none",
     access: may("read-job"),
     merged: false,
     fromCopy: true,
@@ -203,7 +207,7 @@ export const jobReads = {
 
   rollout: {
     kind: "read",
-    summary: "Report to another region how far a multiregion job's rollout is here",
+    summary: "Report this region's rollout progress for a multiregion job to another region",
     access: management,
     merged: false,
     fromCopy: false,
@@ -248,7 +252,7 @@ function statusesBinding(
 ): Binding<JobStatusesRequest, JobStatusesResponse> {
   return {
     route: `${method} /v1/jobs/statuses`,
-    otherParams: { include_children: "Children too." },
+    otherParams: { include_children: "Include child jobs." },
     async request(http) {
       const { Jobs, IncludeChildren } = fromJson<JobStatusesRequest>("JobStatusesRequest", await readBody(http));
       return { Jobs, IncludeChildren: boolParam(http.params, "include_children") || IncludeChildren };

@@ -17,7 +17,7 @@ const SHARED_TABLES = ["failover", "queued-writes"] as const;
 export const jobRegions = {
   regions: {
     kind: "read",
-    summary: "Read how a multiregion job stands in each of its regions",
+    summary: "Read a multiregion job's status in each of its regions",
     access: may("read-job"),
     merged: false,
     fromCopy: false,
@@ -34,7 +34,7 @@ export const jobRegions = {
 
   listRegions: {
     kind: "read",
-    summary: "List the multiregion jobs of all regions, and how they stand in each",
+    summary: "List the multiregion jobs of all regions, with their status in each",
     access: may("read-job"),
     merged: false,
     fromCopy: false,
@@ -44,7 +44,7 @@ export const jobRegions = {
 
   parts: {
     kind: "read",
-    summary: "Report to another region how one multiregion job, or each, stands here",
+    summary: "Report this region's status of one or all multiregion jobs to another region",
     access: may("read-job"),
     merged: false,
     fromCopy: true,

@@ -77,7 +77,7 @@ export const jobRegistration = {
 
   takeCopy: {
     kind: "write",
-    summary: "Register or stop a multiregion job on behalf of the region that it was sent to",
+    summary: "Register or stop a multiregion job on behalf of the region that received the request",
     access: management,
     queueable: false,
     authoritative: false,
@@ -98,7 +98,7 @@ export const jobRegistration = {
   // As in Nomad, the two dry runs are sent as writes.
   plan: {
     kind: "write",
-    summary: "Show what a registration would do",
+    summary: "Plan a job registration without applying it",
     access: ofJob("submit-job", "plan-job"),
     queueable: false,
     authoritative: false,
@@ -164,8 +164,8 @@ export const jobRegistration = {
       route: "DELETE /v1/job/{id}",
       id: "JobID",
       params: {
-        Purge: ["purge", boolParam, "Purge it as well."],
-        Global: ["global", boolParam, "In every region."],
+        Purge: ["purge", boolParam, "Also purge the job from the state."],
+        Global: ["global", boolParam, "Stop a multiregion job in all of its regions."],
         // Zero and below mean the job's own, unlike in a registration.
         EvalPriority: ["eval_priority", (...param) => Math.max(intParam(...param), 0), "Priority of the evaluation."],
         NoShutdownDelay: ["no_shutdown_delay", boolParam, "Do not wait for the groups' shutdown delay."],
@@ -251,7 +251,7 @@ function checkEvalPriority({ EvalPriority }: { readonly EvalPriority: number }):
 function contradiction({ needs }: HttpRequest, job: Job, region: string): string[] {
   if (namesRegions(job) || job.Region === "" || (resolveRegion(needs, job.Region) || needs.region) === region)
     return [];
-  return [`job names region "${job.Region}" but was registered in region "${region}", as the request asked`];
+  return [`job specifies region "${job.Region}" but was registered in region "${region}", which the request specifies`];
 }
 
 /** Those that are stopped or cannot be reached too: the region that is asked sees to it that they stop the job. */

@@ -16,7 +16,7 @@ const NAMED_VARIABLE = /\bnomadVar\s+"([^"@]+)"/g;
 export const jobRoom = {
   room: {
     kind: "read",
-    summary: "Tell another region's plan whether a job would fit here with extra instances",
+    summary: "Check, for another region's plan, whether this region has capacity for extra allocations of a job",
     access: may("submit-job", "plan-job"),
     merged: false,
     fromCopy: false,

@@ -45,7 +45,7 @@ export const jobScaling = {
       const Group = checkedGroup(request);
       const JobModifyIndex = request.JobModifyIndex || undefined;
       if (JobModifyIndex !== undefined && call.view.logVersion < SCALING_INDEX_LOG_VERSION) {
-        throw new SteppeError("refused", "scaling with an index check needs all servers and workers upgraded");
+        throw new SteppeError("refused", "scaling with an index check requires all servers and workers to be upgraded");
       }
       const event = { Message, Error: isError, Meta };
       return call.write("ScaleJob", { Namespace: call.namespace, JobID, Group, Count, JobModifyIndex, ...event });

@@ -28,9 +28,13 @@ export const jobVersions = {
       route: "GET /v1/job/{id}/versions",
       id: "JobID",
       params: {
-        Diffs: ["diffs", boolParam, "With what changed."],
-        DiffTag: ["diff_tag", textParam, "Compare each with the version of this tag."],
-        DiffVersion: ["diff_version", ({ diff_version }) => versionParam(diff_version), "Compare each with this one."],
+        Diffs: ["diffs", boolParam, "Include the diff between versions."],
+        DiffTag: ["diff_tag", textParam, "Compare each version with the version that has this tag."],
+        DiffVersion: [
+          "diff_version",
+          ({ diff_version }) => versionParam(diff_version),
+          "Compare each version with this version.",
+        ],
       },
       reply({ Versions, Diffs, Meta }) {
         if (Versions.length === 0) return textReply(404, "job versions not found");
@@ -56,14 +60,14 @@ export const jobVersions = {
 
   submission: {
     kind: "read",
-    summary: "Read the source that a version was made from",
+    summary: "Read the source submitted with a job version",
     access: may("read-job"),
     merged: false,
     fromCopy: true,
     http: {
       route: "GET /v1/job/{id}/submission",
       id: "JobID",
-      params: { Version: ["version", submittedVersion, "Of the job; required."] },
+      params: { Version: ["version", submittedVersion, "Job version. Required."] },
       reply: one("Submission", "job source not found", "JobSubmission"),
     },
     handle: ({ JobID, Version }, call) =>

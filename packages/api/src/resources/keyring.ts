@@ -57,7 +57,7 @@ export const keyring: Methods<"keyring"> = {
       {
         route: "PUT|POST /v1/operator/keyring/rotate",
         params: {
-          Full: ["full", hasParam, "Encrypt all variables again."],
+          Full: ["full", hasParam, "Re-encrypt all variables with the new key."],
           PublishTime: ["publish_time", publishTime, "When the key becomes active, in Unix nanoseconds."],
         },
         reply: keyJson,
@@ -78,7 +78,10 @@ export const keyring: Methods<"keyring"> = {
       await call.catchUp();
       const { active } = view.rootKeys;
       if (active === undefined) {
-        throw new SteppeError("refused", "the region has no keys yet: it gets them once all its servers are upgraded");
+        throw new SteppeError(
+          "refused",
+          "the region has no root keys yet: they are created once all its servers are upgraded",
+        );
       }
       const by = await (Reset ? ring.replacementFor(active) : ring.wrappingKeyOf(active));
       const key = await newRootKey(by, clock, random, PublishTime);
@@ -101,7 +104,7 @@ export const keyring: Methods<"keyring"> = {
     http: {
       route: "DELETE /v1/operator/keyring/key/{id}",
       id: "KeyID",
-      params: { Force: ["force", boolParam, "Even if it is in use."] },
+      params: { Force: ["force", boolParam, "Delete the key even if it is in use."] },
       reply: fields("Index"),
     },
     async handle({ KeyID, Force }, call, region) {
@@ -190,7 +193,7 @@ function publishTime({ publish_time: text = "" }: Params): number {
 }
 
 function statusJson({ Status }: KeyringListResponse): string {
-  if (Status === undefined) throw new SteppeError("unserved", "the server reports no keyring status: upgrade it");
+  if (Status === undefined) throw new SteppeError("unserved", "the server does not report keyring status: upgrade it");
   return JSON.stringify(Status);
 }
 

@@ -63,7 +63,10 @@ export const logins = {
       const method = methodOf(AuthMethodName, region);
       const { config, keys } = oidcParts(method, region);
       if (!config.AllowedRedirectURIs.some((it) => isSameRedirect(it, RedirectURI))) {
-        throw new SteppeError("invalid", `the redirect URI ${quote(RedirectURI)} is not one of the auth method's`);
+        throw new SteppeError(
+          "invalid",
+          `the redirect URI ${quote(RedirectURI)} is not in the auth method's AllowedRedirectURIs`,
+        );
       }
       const provider = await openidProvider(config);
       const verifier = openid.randomPKCECodeVerifier();
@@ -135,11 +138,11 @@ async function oidcClaims(
   try {
     const tokens = await openid.authorizationCodeGrant(provider, back, checks);
     const own = tokens.claims();
-    if (own === undefined) throw new Error("the provider gave no identity");
+    if (own === undefined) throw new Error("the provider returned no ID token");
     checkIdTokenTimes(own, clock.wallNs() / 1e9);
     const audiences = Config?.BoundAudiences ?? [];
     if (audiences.length > 0 && ![own.aud].flat().some((it) => audiences.includes(it))) {
-      throw new Error("the identity is for another audience");
+      throw new Error("the ID token's audience is not in BoundAudiences");
     }
     const hasMore = Config?.OIDCDisableUserInfo !== true && provider.serverMetadata().userinfo_endpoint !== undefined;
     const more = hasMore ? await openid.fetchUserInfo(provider, tokens.access_token, own.sub) : {};

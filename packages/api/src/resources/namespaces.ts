@@ -71,7 +71,7 @@ export const namespaces: Methods<"namespaces"> = {
 
   delete: {
     kind: "write",
-    summary: "Delete a namespace that nothing in its region uses",
+    summary: "Delete a namespace that is not in use in the region",
     access: management,
     queueable: { subject: ({ Names }) => Names.join(", ") },
     authoritative: {

@@ -101,7 +101,7 @@ export const nodePools: Methods<"nodePools"> = {
 
   delete: {
     kind: "write",
-    summary: "Delete a node pool that nothing in its region uses",
+    summary: "Delete a node pool that is not in use in the region",
     access(access, { Names }) {
       for (const name of Names) access.require("node_pool", name, "delete");
     },

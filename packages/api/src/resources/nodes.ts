@@ -39,7 +39,10 @@ export const nodes: Methods<"nodes"> = {
     fromCopy: true,
     http: {
       route: "GET /v1/nodes",
-      params: { Resources: ["resources", boolParam, "Include resources."], OS: ["os", boolParam, "Include os.name."] },
+      params: {
+        Resources: ["resources", boolParam, "Include resources."],
+        OS: ["os", boolParam, "Include the `os.name` attribute."],
+      },
       reply: rows("Nodes", "NodeListStub"),
     },
     handle: ({ Resources, OS }, call) =>
@@ -74,7 +77,7 @@ export const nodes: Methods<"nodes"> = {
 
   drain: {
     kind: "write",
-    summary: "Begin a drain, or end it when no DrainSpec is given",
+    summary: "Start a node drain, or cancel it if no DrainSpec is given",
     access: on("node", "write"),
     queueable: BY_NODE,
     authoritative: false,
@@ -113,7 +116,7 @@ export const nodes: Methods<"nodes"> = {
 
   evaluate: {
     kind: "write",
-    summary: "Create evaluations for the jobs that a node concerns",
+    summary: "Create evaluations for system jobs and for jobs with allocations on a node",
     access: on("node", "write"),
     queueable: BY_NODE,
     authoritative: false,

@@ -21,7 +21,7 @@ import type { Region } from "../region.ts";
 
 /** The newest that clients know: there is nothing here to be older. */
 const RAFT_PROTOCOL = "3";
-const IF_UNCHANGED = "Only where this is the ModifyIndex.";
+const IF_UNCHANGED = "Check-and-set: update only if the current ModifyIndex equals this value.";
 const CAS = { CheckIndex: ["cas", hasParam, IF_UNCHANGED], ModifyIndex: ["cas", casParam, IF_UNCHANGED] } as const;
 
 export const operator = {
@@ -109,7 +109,7 @@ export const operator = {
 
   log: {
     kind: "read",
-    summary: "List the replicas of the region's log, which clients know as Raft peers",
+    summary: "List the region's log replicas as Raft peers",
     access: on("operator", "read"),
     merged: false,
     fromCopy: false,
@@ -125,13 +125,16 @@ export const operator = {
 
   transferLeadership: {
     kind: "write",
-    summary: "Hand the lease to the server named, or to the first that takes it",
+    summary: "Transfer leadership to the given server, or to the first that claims the lease",
     access: management,
     queueable: false,
     authoritative: false,
     http: {
       route: "PUT|POST /v1/operator/raft/transfer-leadership",
-      otherParams: { id: "Of the server that takes it.", address: "Its gRPC address." },
+      otherParams: {
+        id: "ID of the server that becomes leader.",
+        address: "gRPC address of the server that becomes leader.",
+      },
       request(http) {
         const { id = "", address = "" } = http.params;
         if (id !== "" && address !== "") throw new SteppeError("invalid", "must specify either id or address");
@@ -149,13 +152,16 @@ export const operator = {
 
   removePeer: {
     kind: "write",
-    summary: "Remove a server that is gone for good from the replicas of the log",
+    summary: "Remove a permanently failed server from the log replicas",
     access: management,
     queueable: false,
     authoritative: false,
     http: {
       route: "DELETE /v1/operator/raft/peer",
-      otherParams: { id: "Of the replica, as the Raft configuration has it.", address: "The same." },
+      otherParams: {
+        id: "ID of the log replica, as listed in the Raft configuration.",
+        address: "Address of the log replica, as listed in the Raft configuration.",
+      },
       request: ({ params: { id = "", address = "" } }) => ({ ID: id, Address: address }),
       reply: noBody,
     },
@@ -169,7 +175,7 @@ export const operator = {
       if (await logPeers?.removePeer(name)) return { Index: view.index };
       const replicas = await logReplicas(log, `${config.name}.${config.region}`, call.signal);
       const problem = replicas.some(({ Name }) => Name === name)
-        ? "the log's replicas are NATS servers, which NATS removes itself: nats server raft peer-remove"
+        ? "the log replicas are external NATS servers; remove one with: nats server raft peer-remove"
         : `${ID === "" ? "address" : "id"} ${quote(name)} was not found in the Raft configuration`;
       throw new SteppeError("refused", problem);
     },

@@ -92,7 +92,7 @@ test("what the caller may not do, is refused where it is asked; and where it is 
   const it = await world();
   expect((await it.evaluate("read", soon())).code).toBe("permission-denied");
   expect((await it.evaluate("nobody", soon())).code).toBe("permission-denied");
-  expect((await it.evaluate("local", soon())).message).toContain("global tokens only");
+  expect((await it.evaluate("local", soon())).message).toContain("a global token is required");
   const { message: id = "" } = await it.evaluate("write", soon());
   const value = { Put: undefined, Remove: AclNames.create({ Policies: ["write"] }) };
   const rules = { ...value, Bootstrap: false, ResetIndex: 0, Copied: true };
@@ -124,5 +124,5 @@ test("it comes after its time: is not done", async () => {
   const { message: id = "" } = await it.evaluate("write", soon());
   const owed = it.kept.get(id) as OwedWrite;
   const late = { ...owed, Queued: { ...(owed.Queued as NonNullable<OwedWrite["Queued"]>), Expires: 1 } };
-  expect((await failure(it.send(late))).message).toBe("it expired before it came");
+  expect((await failure(it.send(late))).message).toBe("the queued write expired before it was delivered");
 });

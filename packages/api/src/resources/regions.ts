@@ -61,7 +61,7 @@ export const regionOperations = {
 
   drainRegion: {
     kind: "write",
-    summary: "Move the jobs with failover out of a region",
+    summary: "Drain a region: move its failover jobs to other regions",
     access: on("operator", "write"),
     queueable: false,
     authoritative: false,
@@ -80,7 +80,7 @@ export const regionOperations = {
 
   failRegion: {
     kind: "write",
-    summary: "Declare an unreachable region lost, until it answers again",
+    summary: "Declare an unreachable region failed, until it is reachable again",
     access: on("operator", "write"),
     queueable: false,
     authoritative: false,
@@ -91,7 +91,7 @@ export const regionOperations = {
       const isGone =
         here.view.regions.get(Name)?.Unreachable ||
         (await here.allRegions.services.status.leader(probe, brief).then(() => false, isUnreachable));
-      if (!isGone) throw new SteppeError("invalid", `region ${quote(Name)} answers; drain it to move its work`);
+      if (!isGone) throw new SteppeError("invalid", `region ${quote(Name)} still answers; drain it to move its jobs`);
       return await record(call, { Region: Name, Unreachable: true, Failed: true });
     },
   },
@@ -112,8 +112,11 @@ function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
 async function record(call: WriteCall, update: Partial<UpdateRegion>): Promise<IndexResponse> {
   await call.catchUp();
   if (call.view.logVersion < FAILOVER_LOG_VERSION) {
-    const when = "seconds after its first start, or once all regions are upgraded";
-    throw new SteppeError("refused", `the region has not raised its log version yet, which it does ${when}`);
+    const when = "a few seconds after its first start, or once all regions are upgraded";
+    throw new SteppeError(
+      "refused",
+      `failover is not available: the region has not raised its log version, which happens ${when}`,
+    );
   }
   return await call.write("UpdateRegion", UpdateRegion.create(update));
 }

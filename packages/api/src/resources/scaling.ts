@@ -18,7 +18,10 @@ export const scaling: Methods<"scaling"> = {
     fromCopy: true,
     http: {
       route: "GET /v1/scaling/policies",
-      params: { Job: ["job", textParam, "Only of this job."], Type: ["type", textParam, "Only of this type."] },
+      params: {
+        Job: ["job", textParam, "List only policies of this job."],
+        Type: ["type", textParam, "List only policies of this type."],
+      },
       reply: rows("Policies", "ScalingPolicyListStub"),
     },
     handle({ Job, Type }, call) {

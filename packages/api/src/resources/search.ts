@@ -72,7 +72,7 @@ export const search: Methods<"search"> = {
 
   fuzzy: {
     kind: "read",
-    summary: "Search for names that contain a text",
+    summary: "Search for names that contain a string (fuzzy search)",
     access: maySearch,
     merged: (answers, { Text }) => bestOf(answers, byCloseness(Text)),
     fromCopy: true,
@@ -92,7 +92,10 @@ function contextsOf<C extends string>(asked: string, known: readonly C[]): reado
   if (asked === "" || asked === "all") return known;
   const found = known.find((context) => context === asked);
   if (found === undefined)
-    throw new SteppeError("invalid", `${quote(asked)} is not a search context; want one of all, ${known.join(", ")}`);
+    throw new SteppeError(
+      "invalid",
+      `${quote(asked)} is not a search context; expected one of all, ${known.join(", ")}`,
+    );
   return [found];
 }
 

@@ -229,7 +229,7 @@ test.each([
   ["nearest=eu", "Expect `true` or `false` for `nearest` query string parameter"],
   ["nearest&per_page=1", "nearest cannot be paged; use choose to get fewer instances"],
   ["nearest&choose=x", "Parameter for choose must be in form '<number>|<key>'"],
-  ["nearest&region=*", 'region "*" is for lists, search and events; name one region for all else'],
+  ["nearest&region=*", 'region "*" is valid only for lists, search and events; specify one region for this request'],
 ])("%s is refused", async (query, text) => {
   expect(await lookUp(query)).toMatchObject({ status: 400, text });
 });

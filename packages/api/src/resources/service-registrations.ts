@@ -26,7 +26,11 @@ const readServices: AccessRule<ApiRequest> = (access, request, view) =>
   access.workload === undefined ? may("read-job")(access, request, view) : undefined;
 
 const REGISTRATIONS = rows<ServiceRegistrationsResponse>("Registrations", "ServiceRegistration");
-const CHOOSE: Param<string> = ["choose", textParam, "`<number>|<key>`: so many of them, the same for the same key."];
+const CHOOSE: Param<string> = [
+  "choose",
+  textParam,
+  "`<number>|<key>`: return this many instances. The same key selects the same instances.",
+];
 
 export const services: Methods<"services"> = {
   list: {
@@ -60,7 +64,7 @@ export const services: Methods<"services"> = {
     http: {
       route: "GET /v1/service/{id}",
       id: "ServiceName",
-      params: { Choose: CHOOSE, Passing: ["passing", switchParam, "Only instances whose checks all pass."] },
+      params: { Choose: CHOOSE, Passing: ["passing", switchParam, "List only instances whose checks all pass."] },
       reply: REGISTRATIONS,
     },
     async handle(request, call) {
@@ -84,7 +88,7 @@ export const services: Methods<"services"> = {
 
   nearest: {
     kind: "read",
-    summary: "With `nearest`, list the passing ones of the nearest region that has any",
+    summary: "With `nearest`, list the passing instances of the nearest region that has any",
     access: readServices,
     merged: false,
     fromCopy: false,
@@ -93,7 +97,9 @@ export const services: Methods<"services"> = {
       overrides: (params) => switchParam(params, "nearest"),
       id: "ServiceName",
       params: { Choose: CHOOSE },
-      otherParams: { nearest: "This region's passing instances, or else those of the nearest region that has any." },
+      otherParams: {
+        nearest: "List this region's passing instances or, if it has none, those of the nearest region that has any.",
+      },
       reply: REGISTRATIONS,
     },
     async handle(request, call, here) {

@@ -24,7 +24,7 @@ export const system: Methods<"system"> = {
         return { Index: index || view.index };
       } catch (cause) {
         if (!signal.aborted) throw cause;
-        throw new SteppeError("timeout", "garbage collection goes on for too long", { cause });
+        throw new SteppeError("timeout", "garbage collection timed out; run it again to continue", { cause });
       }
     },
   },

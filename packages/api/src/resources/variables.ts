@@ -25,7 +25,8 @@ const LOCK_TTL = 15e9;
 const LOCK_DELAY = 15e9;
 
 const missingId = "missing variable path";
-const IF_UNCHANGED = "Only where this is the ModifyIndex; otherwise 409 with the stored variable.";
+const IF_UNCHANGED =
+  "Check-and-set: write only if the current ModifyIndex equals this value; otherwise return 409 with the stored variable.";
 const CAS = {
   CheckIndex: ["cas", ({ cas = "" }: Params) => cas !== "", IF_UNCHANGED],
   ModifyIndex: ["cas", ({ cas = "" }: Params) => casOf(cas), IF_UNCHANGED],
@@ -79,7 +80,7 @@ export const variables: Methods<"variables"> = {
 
   write: {
     kind: "write",
-    summary: "Write a variable",
+    summary: "Create or update a variable",
     access: (access, request) => mayChange(access, request, request.Delete ? "destroy" : "write"),
     queueable: false,
     authoritative: false,
@@ -132,7 +133,11 @@ export const variables: Methods<"variables"> = {
     http: {
       route: "PUT|POST /v1/var/{id}",
       overrides: (params) => lockOperations(params).length > 0,
-      otherParams: { "lock-acquire": "Acquire the lock.", "lock-renew": "Renew it.", "lock-release": "Release it." },
+      otherParams: {
+        "lock-acquire": "Acquire the lock.",
+        "lock-renew": "Renew the lock.",
+        "lock-release": "Release the lock.",
+      },
       missingId,
       params: CAS,
       async request(http) {

@@ -128,7 +128,7 @@ export class DeploymentWatcher {
       logger.debug({ deployment: ids[0], step: command.$case, reason: Refusal.Message }, "deployment not written");
     } catch (error) {
       if (this.#signal.aborted) return;
-      logger.warn({ err: error, deployment: ids[0] }, "deployment not written; trying again");
+      logger.warn({ err: error, deployment: ids[0] }, "deployment update failed; trying again");
     }
     await new Alarm().wait(clock, RETRY_MS, this.#signal);
     for (const id of ids) this.#changed.add(id);

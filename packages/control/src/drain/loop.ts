@@ -37,7 +37,7 @@ async function markAll(Term: number, needs: DrainNeeds, ids: readonly string[], 
   for (let at = 0; at < ids.length; at += ALLOCATIONS_MAX) {
     const AllocIDs = ids.slice(at, at + ALLOCATIONS_MAX);
     if (!(await write(needs, { $case: "MigrateAllocations", value: { Term, AllocIDs } }, signal))) return false;
-    needs.logger.info({ allocations: AllocIDs.length }, "allocations leave draining nodes");
+    needs.logger.info({ allocations: AllocIDs.length }, "migrating allocations off draining nodes");
   }
   return true;
 }

@@ -72,7 +72,7 @@ async function collect(term: number, needs: GcNeeds, cutoffs: Cutoffs, signal: A
     if (steps % SLICE === 0) await new Alarm().wait(clock, 0, signal);
   }
   await write();
-  if (removed > 0) logger.info({ removed }, "collected garbage");
+  if (removed > 0) logger.info({ removed }, "garbage collection complete");
   return index;
 }
 

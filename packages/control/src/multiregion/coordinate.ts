@@ -143,7 +143,8 @@ export async function coordinateRollouts(
       // It is looked at again with the change that made it so.
       if (Refusal !== undefined) needs.logger.debug({ DeploymentID, reason: Refusal.Message }, "deployment not moved");
     } catch (error) {
-      if (!signal.aborted) needs.logger.warn({ err: error, DeploymentID }, "deployment not moved; trying again");
+      if (!signal.aborted)
+        needs.logger.warn({ err: error, DeploymentID }, "multiregion deployment update failed; trying again");
     }
   }
 }

@@ -48,7 +48,10 @@ export async function deliverOwed(
     const delayMs = Math.min((later.get(key)?.delayMs ?? timing.retryMs / 2) * 2, timing.retryMaxMs);
     later.set(key, { atMs: clock.monotonicMs() + delayMs, delayMs });
     if (!signal.aborted)
-      needs.logger.warn({ err, owed: key, againMs: delayMs }, "a region did not take what it is owed");
+      needs.logger.warn(
+        { err, owed: key, againMs: delayMs },
+        "delivering a multiregion job or queued write failed; trying again",
+      );
   };
   const give = async (line: string, all: readonly HandOver[]) => {
     busy.add(line);

@@ -73,7 +73,7 @@ export function nextStep(situation: Situation): RolloutStep {
     if (deployment.Status === "blocked") return stay("blocked", blocked, ...refusals);
     if (deployment.Status !== "pending") return step;
     if (lost.length === 0) return stay("pending", pendingForPeer);
-    const remedy = `${release} the deployment to go on, or register another version`;
+    const remedy = `${release} the deployment to continue, or register another version`;
     return stay("pending", `${held}: ${lost.map(lossOf).join(", ")}`, remedy);
   }
   if (step.status === "unblocking" && awaitsProof(deployment, peers)) {

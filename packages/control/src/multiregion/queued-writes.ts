@@ -38,7 +38,8 @@ export async function handOverWrite(term: number, needs: Needs, owed: OwedWrite,
 /** What becomes of a write that has waited for too long. */
 export function lateness({ Queued }: OwedWrite, now: number): readonly [status: string, why: string] | undefined {
   const { Expires, Status, Region } = Queued as QueuedWrite;
-  if (Status === "waiting" && Expires <= now) return ["expired", `region "${Region}" could not be reached in time`];
+  if (Status === "waiting" && Expires <= now)
+    return ["expired", `region "${Region}" was unreachable until the write expired`];
   if (Expires + DAY > now) return undefined;
-  return ["unknown", `region "${Region}" may have done it, and gave no answer`];
+  return ["unknown", `region "${Region}" did not respond and may have applied the write`];
 }

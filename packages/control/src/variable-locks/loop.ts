@@ -36,11 +36,11 @@ export async function runVariableLocks(term: number, needs: VariableLockNeeds, s
     try {
       const value = { Term: term, Locks: due.slice(0, BATCH_MAX) };
       const { Removed } = await propose({ $case: "ExpireVariableLocks", value }, { signal });
-      if (Removed > 0) logger.info({ locks: Removed }, "locks of variables ran out");
+      if (Removed > 0) logger.info({ locks: Removed }, "variable locks expired");
       // Log time is behind this clock.
       else await new Alarm().wait(clock, RETRY_MS, signal);
     } catch (error) {
-      if (!signal.aborted) logger.warn({ err: error }, "locks of variables could not be ended; trying again");
+      if (!signal.aborted) logger.warn({ err: error }, "expiring variable locks failed; trying again");
       await new Alarm().wait(clock, RETRY_MS, signal);
     }
   }

@@ -71,7 +71,7 @@ async function attempt(
   const last = exhaustedPlan(evaluation, job, plan, random.id(), view.index);
   const { kind, reason } = await submit(needs, last, catchUpMs);
   if (kind === "committed") return undefined;
-  throw new Error(`giving up failed: ${reason}`);
+  throw new Error(`could not mark the evaluation as failed: ${reason}`);
 }
 
 /** While it is on its way, other passes count what it takes. */

@@ -164,7 +164,7 @@ export class Worker {
       this.#processed += 1;
     } catch (error) {
       this.#failed += 1;
-      this.#needs.logger.warn({ err: error, evaluation, job }, "evaluation not processed");
+      this.#needs.logger.warn({ err: error, evaluation, job }, "processing an evaluation failed");
       await this.#giveBack(evaluation, Token);
     } finally {
       this.#evaluationsInHand -= 1;

@@ -3,8 +3,8 @@ import { own, setOwn } from "@steppe/model";
 import { type FieldSchema, schema } from "@steppe/proto/schema";
 import { type Operation, operationsOf, type Route } from "../route.ts";
 
-const DESCRIPTION = `The HTTP API of Steppe, which is that of Nomad. Every route answers OPTIONS, and HEAD where it answers GET.
-IDs may hold slashes; they are found by how a path ends. Errors are plain text. Durations in bodies are integers of
+const DESCRIPTION = `Steppe's Nomad-compatible HTTP API. Every route accepts OPTIONS, and every GET route accepts HEAD.
+IDs may contain slashes; routes are matched by the end of the path. Errors are plain text. Durations in bodies are integers of
 nanoseconds unless a field says otherwise.`;
 
 export function openApiDocument(routes: readonly Route[], version: string): object {
@@ -23,7 +23,10 @@ export function openApiDocument(routes: readonly Route[], version: string): obje
       schemas: schemasOf(new Set(messages)),
       parameters: components(),
       responses: {
-        Error: { description: "What is wrong, in words.", content: { "text/plain": { schema: { type: "string" } } } },
+        Error: {
+          description: "Error message in plain text.",
+          content: { "text/plain": { schema: { type: "string" } } },
+        },
       },
     },
   };
@@ -75,24 +78,38 @@ function operationId(method: string, path: string): string {
 
 /** Query parameters and headers that more than one route takes, by name. */
 const PARAMETERS: Readonly<Record<string, JsonSchema>> = {
-  region: query("The region that answers; the agent's own when absent, all for lists with `*`.", { type: "string" }),
-  namespace: query('`default` when absent; "*" for all, on lists.', { type: "string" }),
-  index: query("Answer when what is asked about has changed after this index.", { type: "integer", minimum: 0 }),
-  wait: query("How long to wait at most, as a Go duration: 5m unless given, 10m at most.", { type: "string" }),
-  stale: flag("Answer from this server's copy as it is; of another region, should it not be reached."),
-  max_stale: query("A copy that is no older will do, also of another region: a duration.", { type: "string" }),
-  consistent: flag("Answer behind a no-op entry of the log: linearizable."),
-  prefix: query("Only what begins so.", { type: "string" }),
-  filter: query("An expression that what is listed must match.", { type: "string" }),
-  per_page: query("How many to list; the header X-Nomad-NextToken continues.", { type: "integer" }),
-  next_token: query("Where to go on.", { type: "string" }),
-  reverse: flag("In the opposite order."),
-  queue: query("So long the write waits for a region that cannot be reached, 24h at most: 202.", { type: "string" }),
-  pretty: flag("Indented by four."),
+  region: query("Target region. Defaults to the agent's region. On lists, `*` selects all regions.", {
+    type: "string",
+  }),
+  namespace: query("Target namespace. Defaults to `default`. On lists, `*` selects all namespaces.", {
+    type: "string",
+  }),
+  index: query("Blocking query: wait until the result has changed after this index.", { type: "integer", minimum: 0 }),
+  wait: query("Maximum time to block, as a Go duration. Defaults to 5m; the limit is 10m.", { type: "string" }),
+  stale: flag(
+    "Allow a stale read from the server's local state, or from a read replica if the target region is unreachable.",
+  ),
+  max_stale: query(
+    "Allow a stale read, also from a read replica of another region, if the state is no older than this duration.",
+    { type: "string" },
+  ),
+  consistent: flag("Linearizable read: commit a no-op log entry before answering."),
+  prefix: query("List only items whose ID or name starts with this prefix.", { type: "string" }),
+  filter: query("Filter expression that listed items must match.", { type: "string" }),
+  per_page: query("Maximum number of items per page. If more remain, the response has an X-Nomad-NextToken header.", {
+    type: "integer",
+  }),
+  next_token: query("Start of the page: the X-Nomad-NextToken header of the previous response.", { type: "string" }),
+  reverse: flag("List in reverse order."),
+  queue: query(
+    "If the target region is unreachable, queue the write for up to this duration (at most 24h) and return 202.",
+    { type: "string" },
+  ),
+  pretty: flag("Indent the JSON response."),
   idempotencyKey: {
     name: "Idempotency-Key",
     in: "header",
-    description: "Names the write: a repeat is answered with the first result, and changes nothing.",
+    description: "Identifies the write. A retry with the same key returns the first result and changes nothing.",
     schema: { type: "string", maxLength: 256 },
   },
   token: { name: "X-Nomad-Token", in: "header", description: "Secret ID of an ACL token.", schema: { type: "string" } },

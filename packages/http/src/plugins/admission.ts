@@ -31,11 +31,11 @@ export function admission(app: FastifyInstance, context: AppContext): void {
 function admit({ headers, socket }: IncomingMessage, isWrite: boolean, options: Options): void {
   const { host = "", origin, upgrade } = headers;
   if (LOOPBACK.test(socket.localAddress ?? "") && !isOwnHost(host, options)) {
-    const text = `Host ${quote(host)} is no name of this agent: http_host_names lists those that it has`;
+    const text = `Host ${quote(host)} is not a name of this agent: add it to http_host_names to allow it`;
     throw new SteppeError("permission-denied", text);
   }
   if (!isWrite || !isForeign(headers, options)) return;
-  const text = `pages of ${origin ?? "other sites"} may change nothing: cors.allowed_origins lists those that may`;
+  const text = `cross-origin writes from ${origin ?? "other sites"} are not allowed: add the origin to cors.allowed_origins`;
   throw new SteppeError("permission-denied", upgrade === undefined ? text : NOT_ALLOWED);
 }
 

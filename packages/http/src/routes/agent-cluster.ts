@@ -13,7 +13,7 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
   {
     route: "PUT|POST /v1/agent/join",
     summary: "Join servers of other regions",
-    params: { address: "`host:port`, repeated." },
+    params: { address: "Server address as `host:port`. May be repeated." },
     access: requires("agent", "write"),
     async handle(request) {
       const server = serverOf(request);
@@ -25,8 +25,8 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
   },
   {
     route: "PUT|POST /v1/agent/force-leave",
-    summary: "Say that a failed server has left",
-    params: { node: "Its member name.", prune: "Do not even show it." },
+    summary: "Mark a failed server as left",
+    params: { node: "Member name of the server.", prune: "Also remove the server from the member list." },
     access: requires("agent", "write"),
     handle(request) {
       const server = serverOf(request);
@@ -40,14 +40,14 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/servers",
-    summary: "List the servers that this client knows",
+    summary: "List the servers that this node agent knows",
     access: requires("agent", "read"),
     handle: (request) => json(clientOf(request).servers().toSorted()),
   },
   {
     route: "PUT|POST /v1/agent/servers",
-    summary: "Replace the servers that this client knows",
-    params: { address: "`host:port`, repeated." },
+    summary: "Replace this node agent's server list",
+    params: { address: "Server address as `host:port`. May be repeated." },
     access: requires("agent", "write"),
     handle(request) {
       const client = clientOf(request);

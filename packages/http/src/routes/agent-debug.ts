@@ -9,16 +9,19 @@ import { dataOf, whole } from "../reply/pieces.ts";
 import { EMPTY, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 
-const AGENT = { node_id: "Of the agent of this node.", server_id: "Of this server: its name, ID or `leader`." };
+const AGENT = {
+  node_id: "ID of the node whose agent to query.",
+  server_id: "Server to query: its name, its ID or `leader`.",
+};
 
 export const agentDebugRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/agent/monitor",
-    summary: "Follow this agent's log",
+    summary: "Stream an agent's log",
     params: {
-      log_level: "TRACE to ERROR; INFO unless given.",
-      log_json: "Lines of JSON.",
-      plain: "Plain text instead of frames.",
+      log_level: "Log level, from TRACE to ERROR. Defaults to INFO.",
+      log_json: "Format log lines as JSON.",
+      plain: "Return plain text instead of JSON frames.",
       ...AGENT,
     },
     access: requires("agent", "read"),
@@ -26,7 +29,7 @@ export const agentDebugRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/host",
-    summary: "The machine of an agent, where debugging is enabled",
+    summary: "Read information about an agent's host; debugging must be enabled",
     params: AGENT,
     access: requires("agent", "read"),
     handle: async (request) => ({ body: await textOf(askAgent(request, { method: "agent.host", args: {} })) }),
@@ -42,8 +45,8 @@ export const agentDebugRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/pprof/{id}",
-    summary: "A profile of this process, where debugging is enabled: profile, heap, cmdline",
-    params: { seconds: "How long to measure." },
+    summary: "Read a runtime profile (profile, heap or cmdline); debugging must be enabled",
+    params: { seconds: "Duration of the CPU profile, in seconds." },
     access: requires("agent", "write"),
     handle: profile,
   },

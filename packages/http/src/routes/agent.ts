@@ -7,13 +7,13 @@ import { type AgentRoute, requires } from "./access.ts";
 export const agentRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/agent/self",
-    summary: "Configuration, member and figures of this agent",
+    summary: "Read this agent's configuration, membership and statistics",
     access: requires("agent", "read"),
     handle: ({ needs }) => json(needs.agent.self()),
   },
   {
     route: "GET /v1/agent/members",
-    summary: "Servers of all regions",
+    summary: "List the servers of all regions",
     access: requires("node", "read"),
     async handle(request) {
       const { needs } = request;
@@ -28,8 +28,8 @@ export const agentRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/agent/health",
-    summary: "Whether this agent is well",
-    params: { type: "`server` or `client`." },
+    summary: "Check this agent's health",
+    params: { type: "Role to check: `server` or `client`." },
     access: "public",
     handle: health,
   },

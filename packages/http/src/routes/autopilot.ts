@@ -6,7 +6,7 @@ import type { AgentRoute } from "./access.ts";
 
 export const autopilotHealthRoute: AgentRoute = {
   route: "GET /v1/operator/autopilot/health",
-  summary: "Whether the region's servers are well; 429 when not",
+  summary: "Check the health of the region's servers; returns 429 if unhealthy",
   access: "delegated",
   handle: health,
 };

@@ -6,18 +6,18 @@ import type { AgentRoute } from "./access.ts";
 import { askJson, type NodeCall, stream, TASK } from "./client.ts";
 
 const PLAIN_TEXT = "text/plain; charset=utf-8";
-const FILE = { path: "In the allocation's directory." };
+const FILE = { path: "Path relative to the allocation directory." };
 const FOLLOW = {
   offset: "Bytes.",
-  origin: "`start` or `end`.",
-  follow: "Go on at its end.",
-  plain: "Text, no frames.",
+  origin: "Where the offset counts from: `start` or `end`.",
+  follow: "Keep streaming as the file grows.",
+  plain: "Return plain text instead of JSON frames.",
 };
 
 export const clientFileRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/client/fs/ls/{id}",
-    summary: "List a folder of an allocation",
+    summary: "List a directory of an allocation",
     params: FILE,
     access: "delegated",
     handle: (request) =>
@@ -25,7 +25,7 @@ export const clientFileRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/client/fs/stat/{id}",
-    summary: "Describe a file of an allocation",
+    summary: "Read the metadata of an allocation's file",
     params: FILE,
     access: "delegated",
     handle: (request) =>
@@ -42,7 +42,7 @@ export const clientFileRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/client/fs/readat/{id}",
     summary: "Read part of a file",
-    params: { ...FILE, offset: "First byte.", limit: "Number of bytes." },
+    params: { ...FILE, offset: "Offset of the first byte to read.", limit: "Maximum number of bytes to read." },
     access: "delegated",
     handle(request) {
       const alloc = allocOf(request);
@@ -58,7 +58,7 @@ export const clientFileRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/client/fs/stream/{id}",
-    summary: "Follow a file, in frames",
+    summary: "Stream a file as JSON frames",
     params: { ...FILE, ...FOLLOW },
     access: "delegated",
     handle(request) {
@@ -72,8 +72,8 @@ export const clientFileRoutes: readonly AgentRoute[] = [
   },
   {
     route: "GET /v1/client/fs/logs/{id}",
-    summary: "Follow a task's output",
-    params: { ...TASK, type: "`stdout` or `stderr`.", ...FOLLOW },
+    summary: "Stream a task's logs",
+    params: { ...TASK, type: "Log to read: `stdout` or `stderr`.", ...FOLLOW },
     access: "delegated",
     handle(request) {
       const alloc = allocOf(request);

@@ -27,40 +27,40 @@ export interface NodeCall {
 }
 
 export const TASK = { task: "Name of the task." };
-const NODE = { node_id: "Of the node; the agent's own unless given." };
+const NODE = { node_id: "ID of the node. Defaults to the agent's own node." };
 
 export const clientRoutes: readonly AgentRoute[] = [
   {
     route: `${ANY} /v1/client/stats`,
-    summary: "Usage of a node",
+    summary: "Read a node's resource usage",
     params: NODE,
     access: "delegated",
     handle: (request) => askJson(request, { method: "node.stats", node: nodeOf(request) }),
   },
   {
     route: `${ANY} /v1/client/gc`,
-    summary: "Remove files of allocations that have ended on a node",
+    summary: "Garbage collect the terminal allocations on a node",
     params: NODE,
     access: "delegated",
     handle: (request) => nothing(request, { method: "node.gc", node: nodeOf(request) }),
   },
   {
     route: "GET /v1/client/metadata",
-    summary: "Metadata of a node",
+    summary: "Read a node's metadata",
     params: NODE,
     access: "delegated",
     handle: (request) => askJson(request, { method: "node.metadata", node: nodeOf(request) }),
   },
   {
     route: "PUT|POST /v1/client/metadata",
-    summary: "Set metadata of a node while it runs",
+    summary: "Update a node's dynamic metadata",
     params: NODE,
     access: "delegated",
     handle: setMetadata,
   },
   {
     route: `${ANY} /v1/client/allocation/{id}/stats`,
-    summary: "Usage of an allocation",
+    summary: "Read an allocation's resource usage",
     params: TASK,
     access: "delegated",
     handle: (request) =>
@@ -69,14 +69,14 @@ export const clientRoutes: readonly AgentRoute[] = [
   ...["GET /v1/allocation/{id}/checks", "GET /v1/client/allocation/{id}/checks"].map(
     (route): AgentRoute => ({
       route,
-      summary: "What the checks of an allocation's services answered last, by ID",
+      summary: "Read the latest results of an allocation's service checks, by check ID",
       access: "delegated",
       handle: (request) => askJson(request, { method: "alloc.checks", alloc: request.id }),
     }),
   ),
   {
     route: "GET /v1/client/allocation/{id}/snapshot",
-    summary: "Its data and its tasks' local files as a tar archive, once it has ended",
+    summary: "Download a terminal allocation's data and its tasks' local directories as a tar archive",
     access: "delegated",
     handle: (request) => ({
       type: "application/octet-stream",
@@ -85,7 +85,7 @@ export const clientRoutes: readonly AgentRoute[] = [
   },
   {
     route: `${ANY} /v1/client/allocation/{id}/restart`,
-    summary: "Restart tasks: `TaskName`, or `AllTasks`",
+    summary: "Restart an allocation's tasks, selected by `TaskName` or `AllTasks`",
     access: "delegated",
     async handle(request) {
       const message = "AllocRestartRequest";
@@ -97,7 +97,7 @@ export const clientRoutes: readonly AgentRoute[] = [
   },
   {
     route: "PUT|POST /v1/client/allocation/{id}/signal",
-    summary: "Send a task a signal: `Signal` and `Task`",
+    summary: "Send `Signal` to an allocation's `Task`",
     access: "delegated",
     async handle(request) {
       const message = "AllocSignalRequest";
@@ -109,13 +109,13 @@ export const clientRoutes: readonly AgentRoute[] = [
   },
   {
     route: `${ANY} /v1/client/allocation/{id}/gc`,
-    summary: "Remove the files of an allocation that has ended",
+    summary: "Garbage collect a terminal allocation on its node",
     access: "delegated",
     handle: (request) => nothing(request, { method: "alloc.gc", alloc: request.id }),
   },
   {
     route: "GET|PUT|POST /v1/client/allocation/{id}/pause",
-    summary: "Of the paid edition: refused",
+    summary: "Pause a task: a Nomad Enterprise feature, always refused",
     params: TASK,
     access: "delegated",
     handle: (request) => askJson(request, { method: "alloc.pause", alloc: request.id }),

@@ -5,7 +5,7 @@ import { type AgentRoute, requires } from "./access.ts";
 export const regionRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/regions",
-    summary: "Names of regions with a live server",
+    summary: "List the regions that have a live server",
     access: "public",
     async handle(request) {
       await request.needs.learnMembers(request);
@@ -15,7 +15,7 @@ export const regionRoutes: readonly AgentRoute[] = [
   // The regions that `region=*` asks.
   {
     route: "GET /v1/operator/regions",
-    summary: "All known regions, and whether each can be reached",
+    summary: "List all known regions and whether each is reachable",
     access: "public",
     async handle(request) {
       const { needs } = request;
@@ -27,7 +27,7 @@ export const regionRoutes: readonly AgentRoute[] = [
   },
   {
     route: "DELETE /v1/operator/region/{id}",
-    summary: "Forget a region that has no live server",
+    summary: "Remove a region that has no live server",
     access: requires("operator", "write"),
     handle({ needs, id: name }) {
       const removeRegion = needs.controls.server()?.removeRegion;

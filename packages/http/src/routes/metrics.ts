@@ -13,8 +13,8 @@ const ROWS_AT_ONCE = 64;
 /** Of this agent; with `?region=*` of the leader of each region. */
 export const metricsRoute: AgentRoute = {
   route: "GET /v1/metrics",
-  summary: "Figures of this agent",
-  params: { format: "`prometheus` for its text format." },
+  summary: "Read this agent's metrics",
+  params: { format: "Set to `prometheus` for the Prometheus text format." },
   access: "public",
   handle: async (request) =>
     request.params.region === "*" ? metricsOfAll(request) : formatted(request, await request.needs.agent.metrics()),

@@ -35,8 +35,8 @@ export function pageRoutes(page: PageOptions | undefined): readonly Route[] {
     return answer(request, page, files);
   };
   return [
-    { route: "GET /ui", summary: "Redirect to the web page", handle: () => redirect(307, "ui/") },
-    { route: "GET /ui/{id}", summary: "Read a file of the web page", handle },
+    { route: "GET /ui", summary: "Redirect to the web UI", handle: () => redirect(307, "ui/") },
+    { route: "GET /ui/{id}", summary: "Read a file of the web UI", handle },
   ];
 }
 
@@ -56,7 +56,7 @@ async function readFiles(folder: string): Promise<ReadonlyMap<string, File>> {
 
 function answer(request: RouteRequest, page: PageOptions, files: ReadonlyMap<string, File>): HttpReply {
   const name = request.id;
-  if (files.size === 0) return textReply(404, "The web page was not built: npm run setup does that in a checkout.");
+  if (files.size === 0) return textReply(404, "The web UI has not been built. In a checkout, run: npm run setup");
   if (name === "agent.json") return json(aboutAgent(request, page));
   const file = files.get(name === "" ? "index.html" : name);
   if (file === undefined) {

@@ -9,7 +9,7 @@ const MESSAGE = "JobsParseRequest";
 /** Done by this agent, whatever region the job is for. */
 export const parseJobRoute: AgentRoute = {
   route: "PUT|POST /v1/jobs/parse",
-  summary: "Turn a job file (HCL, or HCL's JSON syntax) into a job",
+  summary: "Parse a job file (HCL, or HCL's JSON syntax) into a JSON job",
   body: MESSAGE,
   returns: { message: "Job", isList: false },
   access: async (request) =>

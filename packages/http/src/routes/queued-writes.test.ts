@@ -22,7 +22,7 @@ describe("a write that may wait for its region", () => {
   test.each(["", "soon", "0s", "-1m", "25h"])("queue=%s: 400", async (queue) => {
     const { app, calls } = createWorld({ others: ["eu"] });
     const reply = await app.inject(evaluate(`&queue=${queue}`));
-    expect([reply.statusCode, reply.body]).toEqual([400, expect.stringContaining("24h at most")]);
+    expect([reply.statusCode, reply.body]).toEqual([400, expect.stringContaining("at most 24h")]);
     expect(calls).toEqual([]);
   });
 

@@ -181,7 +181,7 @@ describe("register: region", () => {
     });
     expect(call?.region).toBe("eu");
     expect(reply.json().Warnings).toBe(
-      '2 warnings:\n\n* job names region "us" but was registered in region "eu", as the request asked\n* mbits is deprecated',
+      '2 warnings:\n\n* job specifies region "us" but was registered in region "eu", which the request specifies\n* mbits is deprecated',
     );
   });
 });
@@ -234,7 +234,7 @@ describe("register: refused before any service is asked", () => {
       "a number of too many digits",
       '{"Job":{"ID":"web","TaskGroups":[{"Tasks":[{"Config":{"ids":[123456789012345678]}}]}]}}',
       400,
-      /Config: number 123456789012345678 has more digits than are kept; give it as text$/,
+      /Config: number 123456789012345678 cannot be represented exactly; send it as a string$/,
     ],
     [
       "the same for an index",
@@ -271,7 +271,7 @@ describe("register: refused before any service is asked", () => {
   const job = '{"Job":{"ID":"web","Name":"café"}}';
   it.each<[encoding: string, body: Buffer, status: number, text: string]>([
     ["Latin-1", Buffer.from(job, "latin1"), 400, "Request body is not encoded in UTF-8"],
-    ["UTF-16", Buffer.from(job, "utf16le"), 400, "Request body is encoded in UTF-16, and must be in UTF-8"],
+    ["UTF-16", Buffer.from(job, "utf16le"), 400, "Request body is encoded in UTF-16; it must be UTF-8"],
     ["UTF-16 with its mark", Buffer.from(`\ufeff${job}`, "utf16le"), 400, "UTF-16"],
     ["UTF-8 with a mark", Buffer.from(`\ufeff${job}`), 200, ""],
   ])("a body in %s: %i", async (_encoding, payload, status, text) => {

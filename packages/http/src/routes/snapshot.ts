@@ -14,7 +14,7 @@ import { type AgentRoute, callerAccess } from "./access.ts";
 export const snapshotRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/operator/snapshot",
-    summary: "The region's state, as a file",
+    summary: "Save a snapshot of the region's state",
     access: async (request) => {
       if (own(request) !== undefined) (await callerAccess(request))?.require("operator", "", "snapshot-save");
     },
@@ -22,7 +22,7 @@ export const snapshotRoutes: readonly AgentRoute[] = [
   },
   {
     route: "PUT|POST /v1/operator/snapshot",
-    summary: "Replace the region's state by a file's",
+    summary: "Restore the region's state from a snapshot",
     access: async (request) => {
       if (own(request) !== undefined && (await callerAccess(request))?.isManagement === false) {
         throw new SteppeError("permission-denied", "Permission denied");

@@ -72,7 +72,7 @@ async function pass(
   // The node says when it has begun: input that comes before would find nobody.
   const first = await frames.next();
   passInput(inbox, { Query, CallID, NodeID: "", Local: false }, clientCalls, call).catch((error: unknown) => {
-    if (!call.signal.aborted) asking.needs.logger.warn({ err: error }, "input of exec could not be passed on");
+    if (!call.signal.aborted) asking.needs.logger.warn({ err: error }, "failed to forward exec input");
     socket.terminate();
   });
   for (let next = first; next.done !== true; next = await frames.next()) {

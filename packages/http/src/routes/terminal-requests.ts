@@ -8,23 +8,27 @@ import type { AgentRoute } from "./access.ts";
 import { TASK } from "./client.ts";
 import { type NodeRequest, readJson, terminal } from "./terminal-calls.ts";
 
-const TERMINAL = { ...TASK, tty: "Give the command a terminal.", ws_handshake: "The first message is the token." };
+const TERMINAL = {
+  ...TASK,
+  tty: "Allocate a pseudo-terminal for the command.",
+  ws_handshake: "Read the ACL token from the first WebSocket message.",
+};
 
 export const terminalRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/client/allocation/{id}/exec",
-    summary: "Run a command in a task, by websocket",
-    params: { command: "A list of words, in JSON.", ...TERMINAL },
+    summary: "Run a command in a task, over a WebSocket",
+    params: { command: "The command and its arguments, as a JSON array of strings.", ...TERMINAL },
     access: "delegated",
     ...terminal(exec),
   },
   {
     route: "GET /v1/job/{id}/action",
-    summary: "Run a job's action in a task, by websocket; messages as those of exec",
+    summary: "Run a job action in a task, over a WebSocket with the same messages as exec",
     params: {
-      action: "Its name.",
-      group: "Of the allocation, where none is named.",
-      allocID: "The allocation; any that runs unless given.",
+      action: "Name of the action.",
+      group: "Task group to pick an allocation from, if `allocID` is not given.",
+      allocID: "ID of the allocation. Defaults to any running allocation.",
       ...TERMINAL,
     },
     access: "delegated",

@@ -5,8 +5,13 @@ import { ANY, json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 
 export const routesWithoutBacking: readonly AgentRoute[] = [
-  { route: "GET /v1/volumes/claims", summary: "List claims: always empty", access: "delegated", handle: nothing },
-  { route: "GET /v1/plugins", summary: "List plugins: always empty", access: "delegated", handle: nothing },
+  {
+    route: "GET /v1/volumes/claims",
+    summary: "List volume claims: always empty",
+    access: "delegated",
+    handle: nothing,
+  },
+  { route: "GET /v1/plugins", summary: "List CSI plugins: always empty", access: "delegated", handle: nothing },
   refusing("PUT|POST /v1/volumes", "refused", "CSI volumes are not supported by this version"),
   refusing("GET /v1/volumes/external", "refused", "missing plugin ID"),
   refusing(`${ANY} /v1/volumes/snapshot`, "refused", "missing plugin ID"),
@@ -25,7 +30,7 @@ export const routesWithoutBacking: readonly AgentRoute[] = [
   enterprise("PUT|POST /v1/operator/license"),
   {
     route: "GET /v1/operator/license",
-    summary: "Read the license: there is none",
+    summary: "Read the license: always empty",
     access: "public",
     handle: () => ({ status: 204, body: "" }),
   },

@@ -24,7 +24,7 @@ import { Rows } from "./rows.ts";
 import { STOP, type StopReason } from "./stop-reasons.ts";
 
 const DRAINED =
-  "unfinished allocations of a batch job were stopped by the drain of their node and are not placed again; register the job anew, or stop them by hand before a drain, to run them elsewhere";
+  "a node drain stopped unfinished allocations of this batch job, and they are not rescheduled; to run them elsewhere, register the job again, or stop them manually before draining";
 
 /** A group of which not all could be placed. */
 interface Shortfall {

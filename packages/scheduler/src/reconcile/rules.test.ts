@@ -254,7 +254,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
     expect(before.DesiredDescription).toMatch(/^alloc was stopped by the drain of its node/);
     expect(world.live(job).map(({ NameIndex }) => NameIndex)).toEqual([1, 2]);
     const said = [...world.state.evaluations.byId.values()].filter(({ TriggeredBy }) => TriggeredBy === "node-drain");
-    expect(said.at(-1)?.StatusDescription).toContain("not placed again");
+    expect(said.at(-1)?.StatusDescription).toContain("they are not rescheduled");
   },
   "batch, stopped by the drain of its node: not begun again in this version": () => {
     const { world, job } = running(mockBatchJob);

@@ -147,7 +147,7 @@ export function moveDeployment(state: State, step: Step, command: MoveDeployment
   if (!("entry" in found)) return found;
   const { entry } = found;
   const { From, Status, StatusDescription } = command;
-  if (entry.deployment.Status !== From) return refuse(step, "refused", `deployment is not ${From} any more`);
+  if (entry.deployment.Status !== From) return refuse(step, "refused", `deployment is no longer ${From}`);
   const isExplained = state.logVersion >= FAILOVER_LOG_VERSION;
   if (Status === "successful") succeed(state, step, entry, isExplained ? StatusDescription : undefined);
   else decide(state, step, entry, { Status, StatusDescription });

@@ -36,7 +36,7 @@ describe("writes kept for other regions", () => {
     expect(move(first, "").Refusal).toBeUndefined();
     expect(move(first, "sent").Refusal?.Code).toBe("not-found");
     move(second, "sent");
-    expect(move(second, "").Refusal?.Message).toContain('region "eu" may have it already');
+    expect(move(second, "").Refusal?.Message).toContain('already sent to region "eu"');
     expect(statuses()).toEqual(["sent"]);
   });
 

@@ -9,7 +9,7 @@ import { termPassed } from "./lease.ts";
 const QUEUED_MAX = 10_000;
 const BYTES_MAX = 64 * 2 ** 20;
 
-export const KEY_REUSED = "Idempotency-Key was used before with another request; give each request a key of its own";
+export const KEY_REUSED = "Idempotency-Key was used before for a different request; use a unique key for each request";
 
 /** What is asked for again, under the same request ID, is kept once. */
 export function queueWrite(state: State, step: Step, { Owed }: QueueWrite): Outcome {
@@ -26,7 +26,7 @@ export function queueWrite(state: State, step: Step, { Owed }: QueueWrite): Outc
     }
   }
   if (state.queuedWrites.size >= QUEUED_MAX || bytes > BYTES_MAX) {
-    return refuse(step, "refused", `no more than ${QUEUED_MAX} writes and 64 MiB are kept for other regions`);
+    return refuse(step, "refused", `the write queue is full: the limit is ${QUEUED_MAX} queued writes or 64 MiB`);
   }
   const ID = step.mint();
   const { index, time } = step;
@@ -44,7 +44,7 @@ export function moveQueuedWrite(state: State, step: Step, command: MoveQueuedWri
     const Queued = { ...owed.Queued, Status, StatusDescription, ModifyTime: step.time, ModifyIndex: step.index };
     state.putQueuedWrite(step, { ...owed, Queued, Request: isOver(Queued) ? new Uint8Array(0) : owed.Request });
   } else if (owed.Queued.Status === "sent") {
-    const text = `region "${owed.Queued.Region}" may have it already; what became of it is told once it answers`;
+    const text = `cannot cancel a write that was already sent to region "${owed.Queued.Region}"; its status is updated when the region responds`;
     return refuse(step, "refused", text);
   } else state.removeQueuedWrite(step, ID);
   return done(step);

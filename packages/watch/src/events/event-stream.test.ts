@@ -103,7 +103,7 @@ describe("event stream", () => {
     add(11);
     expect((await next())?.Index).toBe(11);
     for (let index = 12; index < 20; index++) add(index);
-    await expect(stream.next()).rejects.toThrow("Ask again with index=12");
+    await expect(stream.next()).rejects.toThrow("Reconnect with index=12");
   });
 
   test("one entry of more than is kept, reaches a reader that keeps up", async () => {

@@ -85,8 +85,8 @@ async function quiet({ ring, clock }: EventSource, signal: AbortSignal): Promise
 
 function fellBehind(next: number, first: number): SteppeError {
   const text =
-    `the reader of this stream is too slow: events from index ${next} on are no longer at hand, the oldest are of ` +
-    `index ${first}. Ask again with index=${next} to have them read back from the log.`;
+    `the client is reading too slowly: events from index ${next} are no longer buffered, and the buffer starts at ` +
+    `index ${first}. Reconnect with index=${next} to replay them from the log.`;
   return new SteppeError("refused", text);
 }
 

@@ -41,7 +41,7 @@ async function signedClaims(config: AclAuthMethodConfig, token: string): Promise
       problems.push(error);
     }
   }
-  throw problems[0] ?? new Error("no key is configured");
+  throw problems[0] ?? new Error("the auth method has no validation key");
 }
 
 function algorithmsOf({ SigningAlgs }: AclAuthMethodConfig): string[] {
@@ -82,13 +82,9 @@ export async function openidProvider(config: AclAuthMethodConfig): Promise<openi
   try {
     return await openid.discovery(url, OIDCClientID || "steppe", metadata, authentication, options);
   } catch (cause) {
-    throw new SteppeError(
-      "refused",
-      `the provider at ${OIDCDiscoveryURL} did not say how to log in: ${reasonOf(cause)}`,
-      {
-        cause,
-      },
-    );
+    throw new SteppeError("refused", `OIDC discovery at ${OIDCDiscoveryURL} failed: ${reasonOf(cause)}`, {
+      cause,
+    });
   }
 }
 
