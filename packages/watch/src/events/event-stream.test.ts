@@ -24,12 +24,14 @@ interface WorldOptions {
 function world({ from = 0, sizeMax = 100, kept = [], wanted = () => true }: WorldOptions = {}) {
   const ring = new EventRing(10, sizeMax);
   const timers: (() => void)[] = [];
+  const time = { ms: 0, waits: [] as number[] };
   const clock: Clock = {
-    monotonicMs: () => 0,
+    monotonicMs: () => time.ms,
     wallNs: () => 0,
-    after: (_, signal) =>
+    after: (ms, signal) =>
       new Promise((resolve, reject) => {
         timers.push(resolve);
+        time.waits.push(ms);
         signal?.addEventListener("abort", () => reject(signal.reason), { once: true });
       }),
   };
@@ -45,7 +47,7 @@ function world({ from = 0, sizeMax = 100, kept = [], wanted = () => true }: Worl
   const stream = eventStream({ ring, replay, clock }, { from, wanted, signal: reader.signal });
   const next = async () => (await stream.next()).value as EventBatch | undefined;
   const add = (index: number, size = 1) => ring.add(index, size === 0 ? undefined : entry(index, size));
-  return { ring, add, next, stream, timers, asked, reader };
+  return { ring, add, next, stream, timers, time, asked, reader };
 }
 
 const HEARTBEAT = EventBatch.create();
@@ -69,6 +71,19 @@ describe("event stream", () => {
     await expect.poll(() => timers.length).toBe(1);
     timers[0]?.();
     expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 11 });
+  });
+
+  test("only unwanted events for 30 s, a heartbeat all the same", async () => {
+    const { add, next, time } = world({ wanted: () => false });
+    await next();
+    const waiting = next();
+    await expect.poll(() => time.waits).toEqual([30_000]);
+    time.ms = 20_000;
+    add(11);
+    await expect.poll(() => time.waits).toEqual([30_000, 10_000]);
+    time.ms = 30_000;
+    add(12);
+    expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 13 });
   });
 
   test("from an index in the future, waits for it and gives none before", async () => {

@@ -30,7 +30,7 @@ export async function* eventStream(
   source: EventSource,
   { from, wanted, signal }: EventQuery,
 ): AsyncGenerator<EventBatch> {
-  const { ring } = source;
+  const { ring, clock } = source;
   let next = from === 0 ? ring.first : from;
   // Before the first word, so that the reader is refused rather than cut off.
   const older = next < ring.first ? (await source.replay(next, signal))[Symbol.asyncIterator]() : undefined;
@@ -49,18 +49,24 @@ export async function* eventStream(
     // Also when nothing was read of it.
     await older?.return?.();
   }
+  // Counted from the last batch sent: entries that the reader did not ask for must not put the heartbeat off.
+  let sentMs = clock.monotonicMs();
   while (!signal.aborted) {
     if (next < ring.first) throw fellBehind(next, ring.first);
     const entry = ring.from(next);
     if (entry === undefined) {
-      if (!(await quiet(source, signal)) || next < ring.first) continue;
+      const leftMs = sentMs + HEARTBEAT_MS - clock.monotonicMs();
+      if (leftMs > 0 && (!(await quiet(source, leftMs, signal)) || next < ring.first)) continue;
       // Skips entries without events, which the log may have dropped by the time that the reader resumes.
       yield EventBatch.create({ ResumeIndex: ring.from(next)?.index ?? Math.max(next, ring.last + 1) });
+      sentMs = clock.monotonicMs();
       continue;
     }
     next = entry.index + 1;
     const batch = batchOf(entry, wanted);
-    if (batch !== undefined) yield batch;
+    if (batch === undefined) continue;
+    yield batch;
+    sentMs = clock.monotonicMs();
   }
 }
 
@@ -70,11 +76,11 @@ function batchOf(entry: EntryEvents, wanted: (event: Event) => boolean): EventBa
 }
 
 /** Waits for an entry; true when none came in time. */
-async function quiet({ ring, clock }: EventSource, signal: AbortSignal): Promise<boolean> {
+async function quiet({ ring, clock }: EventSource, ms: number, signal: AbortSignal): Promise<boolean> {
   const woken = new AbortController();
   const stop = ring.subscribe(() => woken.abort());
   try {
-    return await clock.after(HEARTBEAT_MS, AbortSignal.any([signal, woken.signal])).then(
+    return await clock.after(ms, AbortSignal.any([signal, woken.signal])).then(
       () => true,
       () => false,
     );
