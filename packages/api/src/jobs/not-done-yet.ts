@@ -13,7 +13,7 @@ const OF_GROUPS: readonly Row<TaskGroup>[] = [
   ],
   [
     ({ Volumes }) => Object.values(Volumes).some(({ Type }) => Type === "csi"),
-    "CSI volumes cannot be mounted: the group will not be placed",
+    "CSI volumes are not supported: the group will not be placed",
   ],
   [
     ({ Services }, has) => !has.consul && Services.some(isOfConsul),

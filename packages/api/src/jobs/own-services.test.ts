@@ -14,7 +14,9 @@ test("services for Consul: are kept by the servers, with all their checks, also 
   const job = jobWith({ Name: "web", Checks: [script] }, { Name: "db" });
   canonicalizeJob(job, { region: "global" });
   expect(validateJob(job, limits)).toEqual([]);
-  expect(takeOverServices(job)).toEqual([expect.stringContaining("registers the services web, db and makes")]);
+  expect(takeOverServices(job)).toEqual([
+    expect.stringContaining("registers the services web, db and runs their checks"),
+  ]);
   expect(services(job)).toMatchObject([{ Provider: "nomad", Namespace: "default" }, { Provider: "nomad" }]);
   canonicalizeJob(job, { region: "global" });
   expect([validateJob(job, limits), takeOverServices(job)]).toEqual([[], []]);

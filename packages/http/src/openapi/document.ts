@@ -110,7 +110,7 @@ const PARAMETERS: Readonly<Record<string, JsonSchema>> = {
     name: "Idempotency-Key",
     in: "header",
     description: "Identifies the write. A retry with the same key returns the first result and changes nothing.",
-    schema: { type: "string", maxLength: 256 },
+    schema: { type: "string", maxLength: 255 },
   },
   token: { name: "X-Nomad-Token", in: "header", description: "Secret ID of an ACL token.", schema: { type: "string" } },
 };

@@ -240,7 +240,7 @@ describe("register: refused before any service is asked", () => {
       "the same for an index",
       '{"Job":{"ID":"web"},"JobModifyIndex":9007199254740993}',
       400,
-      /9007199254740993 has more/,
+      /9007199254740993 cannot be represented exactly/,
     ],
     [
       "bottomless nesting",
