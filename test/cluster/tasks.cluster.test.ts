@@ -186,7 +186,10 @@ describe("commands in a task", () => {
 
   test("an allocation of another job, is refused", async () => {
     const session = await open("/v1/job/web/action", { action: "greet", task: "task", allocID: alloc });
-    expect(await session.closed).toMatchObject({ code: 4500, reason: expect.stringContaining("is not of job") });
+    expect(await session.closed).toMatchObject({
+      code: 4500,
+      reason: expect.stringContaining("does not belong to job"),
+    });
   });
 
   test("exec with tty, has a terminal that echoes, is resized and passes Ctrl-C on", async () => {

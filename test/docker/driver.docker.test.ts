@@ -174,7 +174,7 @@ test("docker: an image that is here is used while its registry cannot be reached
   docker("tag", IMAGE, image);
   const notes: string[] = [];
   await start(contextFor({ image, force_pull: true }), driverWith(), notes);
-  expect(notes).toEqual(["Downloading image", expect.stringContaining("using the one that is here")]);
+  expect(notes).toEqual(["Downloading image", expect.stringContaining("using the local one")]);
   docker("rmi", "-f", image);
 });
 

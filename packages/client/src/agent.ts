@@ -264,7 +264,10 @@ class Agent implements NodeAgent {
       const silentMs = this.#session?.silentMs ?? 0;
       for (const runner of this.#stopped ? [] : this.#runners.values()) {
         if (runner.terminal || silentMs < runner.stopAfterMs) continue;
-        logger.warn({ alloc: runner.id, silentMs }, "cut off from the servers for too long; stopping the allocation");
+        logger.warn(
+          { alloc: runner.id, silentMs },
+          "servers unreachable for longer than disconnect.stop_on_client_after; stopping the allocation",
+        );
         runner.stop().catch((error) => this.#lost(runner, error));
       }
     }
@@ -395,7 +398,7 @@ class Agent implements NodeAgent {
   #jobOf(assigned: AssignedAllocation): Job {
     const known = this.#jobs.find(assigned) ?? this.#runners.get(assigned.ID)?.job;
     if (known !== undefined && known.Version === assigned.JobVersion) return known;
-    throw new Error(`the stream did not carry version ${assigned.JobVersion} of job ${assigned.JobID}`);
+    throw new Error(`the server did not send version ${assigned.JobVersion} of job ${assigned.JobID}`);
   }
 
   #newRunner(assigned: AssignedAllocation, job: Job): AllocRunner | undefined {

@@ -78,7 +78,9 @@ export class JsonApi {
       return { body: shape(parseJson(text)), headers: answer.headers };
     } catch (error) {
       if (error instanceof ApiError) throw error;
-      const why = limit.aborted ? "no answer in time" : (error as Error).message;
+      const why = limit.aborted
+        ? `timed out after ${(call.timeoutMs ?? TIMEOUT_MS) / 1000} s`
+        : (error as Error).message;
       throw new ApiError(0, `${method} ${this.#address.origin}${path}: ${why}`, {}, { cause: error });
     }
   }

@@ -103,13 +103,16 @@ export class NodeSession {
       const request = NodeRegisterRequest.create({ Nodes: [...nodes], RequestID, Introduction });
       const response = await pool.call(this.#closing.signal, (server, signal) => server.register(request, signal));
       if (response.Index < seenIndex) {
-        logger.warn({ index: response.Index, seenIndex }, "the region's index went back: its data were lost");
+        logger.warn(
+          { index: response.Index, seenIndex },
+          "the region's index went backwards: the servers have lost data",
+        );
         this.#lostIndex = Math.max(this.#lostIndex, seenIndex);
         this.#lastIndex = response.Index;
       }
       this.#heard(response);
       logger.info({ nodes: nodes.length, server: pool.current }, "registered");
-    }, "registration failed; trying again");
+    }, "node registration failed; retrying");
   }
 
   #untilDone(attempt: () => Promise<void>, complaint: string, backoff = RETRY): Promise<void> {
@@ -163,10 +166,10 @@ export class NodeSession {
         await this.#follow(() => {
           failures = 0;
         });
-        logger.info({ server: address }, "allocation stream ended; opening it again");
+        logger.info({ server: address }, "allocation stream ended; reconnecting");
       } catch (error) {
         if (this.#closing.signal.aborted) return;
-        logger.warn({ err: error, server: address }, "allocation stream failed; opening it again");
+        logger.warn({ err: error, server: address }, "allocation stream failed; reconnecting");
         pool.moveOnFrom(address);
       }
       await this.#wait(backoffMs(STREAM_RETRY, failures, random));
@@ -182,7 +185,9 @@ export class NodeSession {
     for await (const message of pool.server().watchAllocations(request, signal)) {
       if (signal.aborted) return;
       if (message.Full && message.Index < this.#lastIndex) {
-        throw new Error(`server is at index ${message.Index}, behind ${this.#lastIndex} which was seen before`);
+        throw new Error(
+          `server is at index ${message.Index}, behind index ${this.#lastIndex} that this node has already seen`,
+        );
       }
       this.#lastIndex = Math.max(this.#lastIndex, message.Index);
       await received(message, message.Index < this.#lostIndex);

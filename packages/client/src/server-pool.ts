@@ -75,7 +75,7 @@ export class ServerPool {
     const done = new AbortController();
     const timeout = new AbortController();
     this.#clock.after(CALL_TIMEOUT_MS, done.signal).then(
-      () => timeout.abort(new Error(`no answer from ${address} in ${CALL_TIMEOUT_MS} ms`)),
+      () => timeout.abort(new Error(`request to server ${address} timed out after ${CALL_TIMEOUT_MS} ms`)),
       () => {
         // Answered in time.
       },

@@ -152,7 +152,7 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
     if (known !== undefined) return known;
     const job = jobs.find(assigned);
     if (job === undefined)
-      throw new Error(`the stream did not carry version ${assigned.JobVersion} of job ${assigned.JobID}`);
+      throw new Error(`the server did not send version ${assigned.JobVersion} of job ${assigned.JobID}`);
     const made = groupBehaviour(job, assigned.TaskGroup, inDeployment);
     behaviours.set(key, made);
     return made;

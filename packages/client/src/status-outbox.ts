@@ -185,7 +185,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
     };
     await retry(this.#clock, this.#closing.signal, send, (err, failures) => {
       if (isRefusedForGood(err)) throw err;
-      this.#logger.warn({ err, updates: batch.length }, "allocation updates were not acknowledged; sending again");
+      this.#logger.warn({ err, updates: batch.length }, "allocation updates were not acknowledged; retrying");
       return backoffMs(RETRY, failures, this.#random);
     }).catch((refusal: unknown) => this.#divide(batch, refusal));
   }
@@ -204,7 +204,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
   /** Nothing of a refused batch took effect: its halves are new requests. */
   async #divide(batch: readonly T[], error: unknown): Promise<void> {
     if (batch.length === 1) {
-      this.#logger.error({ err: error, alloc: batch[0]?.ID }, "an allocation update was refused and is given up");
+      this.#logger.error({ err: error, alloc: batch[0]?.ID }, "the server rejected an allocation update; dropping it");
       return;
     }
     const middle = Math.ceil(batch.length / 2);

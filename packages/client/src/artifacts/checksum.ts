@@ -33,7 +33,7 @@ export function checksumInList(list: string, fileName: string): Checksum {
       return parseChecksum(digits);
     }
   }
-  throw new Error(`no checksum of ${JSON.stringify(fileName)} in the list`);
+  throw new Error(`the checksum file has no entry for ${JSON.stringify(fileName)}`);
 }
 
 function baseName(path = ""): string {

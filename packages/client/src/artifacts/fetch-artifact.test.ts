@@ -133,13 +133,18 @@ test("checksum: of the file as it was downloaded", async () => {
 test.each<[string, string, Partial<ArtifactRequest>, string]>([
   ["that is not there", "/none", {}, "bad response code: 404"],
   ["with another checksum", "/a.tar", { options: { checksum: `md5:${"0".repeat(32)}` } }, "checksums did not match"],
-  ["with a link out of it", "/bad.tar", {}, "a link that leads out of it: ./out"],
+  ["with a link out of it", "/bad.tar", {}, "a link to a path outside it: ./out"],
   ["with a relative link out of it", "/worse.tar", {}, "escapes"],
   ["with a path out of it", "/up.tar", {}, ".."],
   ["too large", "/a.tar", { limits: { ...LIMITS, bytesMax: 1000 } }, "larger than 1000 bytes"],
-  ["too large when unpacked", "/a.tar.gz", { limits: { ...LIMITS, bytesMax: 1000 } }, "holds more than 1000 bytes"],
-  ["of too many files", "/a.tar.gz", { limits: { ...LIMITS, filesMax: 2 } }, "holds more than 2 files"],
-  ["zip of too many files", "/a.zip", { limits: { ...LIMITS, filesMax: 1 } }, "holds more than 1 files"],
+  [
+    "too large when unpacked",
+    "/a.tar.gz",
+    { limits: { ...LIMITS, bytesMax: 1000 } },
+    "unpacks to more than 1000 bytes",
+  ],
+  ["of too many files", "/a.tar.gz", { limits: { ...LIMITS, filesMax: 2 } }, "contains more than 2 files"],
+  ["zip of too many files", "/a.zip", { limits: { ...LIMITS, filesMax: 1 } }, "contains more than 1 files"],
   ["that is no archive", "/tree/sub/data", { options: { archive: "tar.gz" } }, "incorrect header check"],
   ["without a branch", "/git/repo.git", { options: { ref: "none" } }, 'has no ref "none"'],
 ])("artifact %s: refused, and nothing of it is left", async (_, path, fields, expected) => {

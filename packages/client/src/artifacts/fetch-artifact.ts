@@ -34,7 +34,7 @@ export async function fetchArtifact(request: ArtifactRequest): Promise<void> {
   if (mode !== "file") return moveInto(folder, destination.root, destination.path);
   const [only, ...more] = readdirSync(folder);
   if (only === undefined || more.length > 0 || !lstatSync(join(folder, only)).isFile()) {
-    throw new Error("mode is file, but this is not a single file");
+    throw new Error('mode is "file", but the source is not a single file');
   }
   renameSync(join(folder, only), join(folder, basename(destination.path)));
   moveInto(folder, destination.root, dirname(destination.path));
@@ -45,10 +45,10 @@ async function fetchInto(fetched: string, request: ArtifactRequest): Promise<str
   const { headers, mode, scratch, limits } = request;
   const source = readSource(request.source, request.options);
   if (source.kind === "git") {
-    if (mode === "file") throw new Error("mode is file, but a repository is a folder");
+    if (mode === "file") throw new Error('mode is "file", but the source is a git repository');
     await clone(source, fetched, scratch);
   } else if (source.archive === undefined) {
-    if (mode === "dir") throw new Error("mode is dir, but this is a single file");
+    if (mode === "dir") throw new Error('mode is "dir", but the source is a single file');
     await download(source, headers, fetched, limits);
   } else {
     const loaded = join(scratch, "loaded");
@@ -60,14 +60,14 @@ async function fetchInto(fetched: string, request: ArtifactRequest): Promise<str
   const [found = source.folder, ...others] = /[*?[]/.test(source.folder)
     ? globSync(source.folder, { cwd: fetched })
     : [];
-  if (others.length > 0) throw new Error(`${JSON.stringify(source.folder)} matches several paths in it`);
+  if (others.length > 0) throw new Error(`subdirectory ${JSON.stringify(source.folder)} matches more than one path`);
   // A link on the way, or a pattern such as `{..,a}`, may lead out.
   const folder = join(fetched, found);
   if (existsSync(folder) && !isInside(realpathSync(fetched), realpathSync(folder))) {
-    throw new Error(`${JSON.stringify(source.folder)} is outside of what is fetched`);
+    throw new Error(`subdirectory ${JSON.stringify(source.folder)} escapes the artifact`);
   }
   if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder;
-  throw new Error(`there is no folder ${JSON.stringify(source.folder)} in it`);
+  throw new Error(`subdirectory ${JSON.stringify(source.folder)} not found in the artifact`);
 }
 
 function chownAll(path: string, { uid, gid }: { readonly uid: number; readonly gid: number }): void {

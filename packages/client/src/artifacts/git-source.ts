@@ -59,7 +59,7 @@ function run(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
       printed.error = (printed.error + data).slice(-WORDS_MAX);
     });
     child.once("error", (error: NodeJS.ErrnoException) =>
-      reject(error.code === "ENOENT" ? new Error("the program git is not installed on this node") : error),
+      reject(error.code === "ENOENT" ? new Error("git is not installed on this node") : error),
     );
     child.once("close", (code) => {
       if (code === 0) resolve(printed.out);

@@ -26,7 +26,7 @@ export async function download(
     transform(data: Buffer, _, done) {
       bytes += data.length;
       summing.add(data);
-      done(bytes > bytesMax ? new Error(`larger than ${bytesMax} bytes`) : null, data);
+      done(bytes > bytesMax ? new Error(`the download is larger than ${bytesMax} bytes`) : null, data);
     },
   });
   await pipeline(await bodyOf(source.url, headers), counted, createWriteStream(path, { flags: "wx" }));
@@ -55,7 +55,7 @@ async function wantedChecksum(
   // Relative to the file itself, or an address of its own.
   for await (const data of await bodyOf(new URL(checksum.slice("file:".length), url).href, headers)) {
     list += data;
-    if (list.length > LIST_MAX) throw new Error(`the list of checksums is larger than ${LIST_MAX} bytes`);
+    if (list.length > LIST_MAX) throw new Error(`the checksum file is larger than ${LIST_MAX} bytes`);
   }
   return checksumInList(list, fileName);
 }

@@ -11,7 +11,7 @@ export function refuseLinksOutside(folder: string): void {
     const path = join(entry.parentPath, entry.name);
     const target = readlinkSync(path);
     if (isAbsolute(target) || !isInside(folder, resolve(entry.parentPath, target))) {
-      throw new Error(`artifact includes a link that leads out of it: ${path.slice(folder.length + 1)}`);
+      throw new Error(`artifact contains a link to a path outside it: ${path.slice(folder.length + 1)}`);
     }
   }
 }

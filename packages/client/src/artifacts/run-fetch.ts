@@ -33,15 +33,13 @@ export async function fetchApart(
       child.once("message", (answer) => resolve(answer as ArtifactAnswer));
       child.once("error", reject);
       // Not "exit", which may come before the last message has been read.
-      child.once("close", (code, killed) =>
-        reject(new Error(`the process that fetches it ended with ${killed ?? code}`)),
-      );
+      child.once("close", (code, killed) => reject(new Error(`the download process exited with ${killed ?? code}`)));
     });
     child.send(request, () => undefined);
     const given = AbortSignal.any([signal, done.signal]);
     const late = clock.after(request.limits.timeoutMs, given).then(
-      (): ArtifactAnswer => ({ problem: `not there after ${request.limits.timeoutMs / 60_000} minutes` }),
-      (): ArtifactAnswer => ({ problem: "given up" }),
+      (): ArtifactAnswer => ({ problem: `timed out after ${request.limits.timeoutMs / 60_000} minutes` }),
+      (): ArtifactAnswer => ({ problem: "download canceled" }),
     );
     const { problem } = await Promise.race([answered, late]);
     if (problem !== undefined) throw new Error(problem);

@@ -30,11 +30,11 @@ test.each<[string, Record<string, string>, object]>([
 
 test.each([
   ["s3::https://s3.amazonaws.com/b/k", 'download not supported for scheme "s3"'],
-  ["/etc/passwd", "is no address that can be fetched"],
+  ["/etc/passwd", 'invalid source URL "/etc/passwd"'],
   ["file:///etc/passwd", 'download not supported for scheme "file"'],
   ["git::file:///etc", "git over file: is not supported"],
   ["git::https://h/r?ref=--upload-pack=x", "invalid ref"],
-  ["https://h/a.tar.gz//a%2F..%2F..%2Fx", "is outside of what is fetched"],
+  ["https://h/a.tar.gz//a%2F..%2F..%2Fx", "escapes the artifact"],
   ["https://h/a?filename=../x", "invalid filename"],
   ["https://h/a?archive=rar", 'unknown archive format "rar"'],
 ])("source %s, refused", (source, expected) => {
@@ -49,7 +49,7 @@ test("checksum: with its type, guessed by its length, and in lists of both style
   expect(parseChecksum(MD5)).toEqual(wanted);
   expect(checksumInList(`${"0".repeat(32)}  b.bin\n${MD5} *./dir/a.bin\n`, "a.bin")).toEqual(wanted);
   expect(checksumInList(`MD5 (a.bin) = ${MD5}`, "a.bin")).toEqual(wanted);
-  expect(() => checksumInList(`${MD5}  b.bin`, "a.bin")).toThrow('no checksum of "a.bin" in the list');
+  expect(() => checksumInList(`${MD5}  b.bin`, "a.bin")).toThrow('the checksum file has no entry for "a.bin"');
 });
 
 test.each([["crc:1234"], ["1234"], ["sha256:1234"], ["md5:zz"]])("checksum %s, refused", (text) => {

@@ -67,7 +67,7 @@ export function readSource(text: string, options: Readonly<Record<string, string
     if (!GIT_PROTOCOLS.includes(url.protocol)) throw new Error(`git over ${url.protocol} is not supported`);
     const [ref, depth, sshKey] = [take("ref"), Number(take("depth") || 0), take("sshkey")];
     if (ref.startsWith("-")) throw new Error(`invalid ref ${JSON.stringify(ref)}`);
-    if (!Number.isInteger(depth) || depth < 0) throw new Error("depth must be a number of commits");
+    if (!Number.isInteger(depth) || depth < 0) throw new Error("option depth must be a non-negative whole number");
     return { kind: "git", url: url.href, ref, depth, sshKey, folder };
   }
   if (getter !== "" && getter !== "http" && getter !== "https") throw unsupported(getter);
@@ -102,7 +102,7 @@ function parseUrl(address: string, text: string): URL {
   try {
     return new URL(address);
   } catch {
-    throw new Error(`${JSON.stringify(text)} is no address that can be fetched`);
+    throw new Error(`invalid source URL ${JSON.stringify(text)}`);
   }
 }
 
@@ -111,7 +111,7 @@ function splitFolder(url: URL): { readonly url: URL; readonly folder: string } {
   const at = url.pathname.indexOf("//", 1);
   if (at < 0) return { url, folder: "" };
   const folder = decodeURIComponent(url.pathname.slice(at + 2));
-  if (folder.split("/").includes("..")) throw new Error(`${JSON.stringify(folder)} is outside of what is fetched`);
+  if (folder.split("/").includes("..")) throw new Error(`subdirectory ${JSON.stringify(folder)} escapes the artifact`);
   const whole = new URL(url);
   whole.pathname = url.pathname.slice(0, at);
   return { url: whole, folder };

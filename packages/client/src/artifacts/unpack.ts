@@ -53,8 +53,11 @@ class Measure {
     this.#bytes += bytes;
     this.#files += files;
     if (this.#failure !== null) return this.#failure;
-    if (this.#files > filesMax) return new Error(`the archive holds more than ${filesMax} files`);
-    return this.#bytes > bytesMax ? new Error(`the archive holds more than ${bytesMax} bytes`) : null;
+    if (this.#files > filesMax)
+      return new Error(
+        `the archive contains more than ${filesMax} files (client.artifact.decompression_file_count_limit)`,
+      );
+    return this.#bytes > bytesMax ? new Error(`the archive unpacks to more than ${bytesMax} bytes`) : null;
   }
 
   add(bytes: number, files: number): void {
@@ -77,7 +80,7 @@ function untar(folder: string, measure: Measure): NodeJS.WritableStream {
       if (problem !== null) measure.fail(problem);
       // Made relative by the library, it would lead to something else.
       const isLink = entry.type === "SymbolicLink" && isAbsolute(entry.linkpath ?? "");
-      if (isLink) measure.fail(new Error(`artifact includes a link that leads out of it: ${entry.path}`));
+      if (isLink) measure.fail(new Error(`artifact contains a link to a path outside it: ${entry.path}`));
     },
     onwarn: (code, message) => {
       // "Info" is a leading slash taken away and the like; all else leaves out a file.
@@ -108,11 +111,11 @@ function throughTool(input: Readable, tool: "bzip2" | "xz"): Readable {
   // Ends only once the exit code is known: the output of a truncated file ends like that of a whole one.
   const output = child.stdout.pipe(new PassThrough(), { end: false });
   const fail = (error: NodeJS.ErrnoException) =>
-    output.destroy(error.code === "ENOENT" ? new Error(`the program ${tool} is not installed on this node`) : error);
+    output.destroy(error.code === "ENOENT" ? new Error(`${tool} is not installed on this node`) : error);
   child.once("error", fail);
   child.once("close", (code) => {
     if (code === 0) output.end();
-    else fail(new Error(`${tool} could not read the file`));
+    else fail(new Error(`${tool} failed to decompress the file`));
   });
   // It may end before it has read everything, and then says so.
   child.stdin.on("error", () => undefined);

@@ -69,7 +69,7 @@ describe("probe", () => {
 
   test("http that says nothing, fails when its time is over", async () => {
     const answer = await probeNetwork(get({ port: portOf(silent) }), 50, never);
-    expect(answer).toEqual({ ok: false, output: "nomad: no answer within 50 ms", statusCode: 0 });
+    expect(answer).toEqual({ ok: false, output: "nomad: timed out after 50 ms", statusCode: 0 });
   });
 
   test("gRPC: the health that a server tells of itself and of a service", async () => {

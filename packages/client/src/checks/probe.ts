@@ -30,7 +30,7 @@ export const probeNetwork: NetworkProbe = async (question, timeoutMs, signal) =>
   try {
     return await ASK[question.kind](question as never, patience);
   } catch (error) {
-    const why = patience.aborted ? `no answer within ${timeoutMs} ms` : (error as Error).message;
+    const why = patience.aborted ? `timed out after ${timeoutMs} ms` : (error as Error).message;
     const output = question.kind === "http" ? `nomad: ${why}` : `dial tcp ${question.host}:${question.port}: ${why}`;
     return { ok: false, output, statusCode: 0 };
   }

@@ -28,7 +28,7 @@ export async function probeScript(
     command.closeInput();
     const { exitCode } = await command.exited;
     patience.removeEventListener("abort", stop);
-    if (patience.aborted) return { ok: false, output: `no answer within ${timeoutMs} ms`, statusCode: 0 };
+    if (patience.aborted) return { ok: false, output: `timed out after ${timeoutMs} ms`, statusCode: 0 };
     const isWarning = exitCode === WARNING;
     return {
       ok: exitCode === 0 || (isWarning && question.warningIsWell),

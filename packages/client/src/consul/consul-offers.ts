@@ -47,7 +47,7 @@ export class ConsulOffers {
     const entries = this.#offered.flatMap(({ entry }) => entry ?? []);
     this.#registry.offer(this.#allocId, entries, ({ ID, Name }, why) => {
       const task = this.#offered.find(({ entry }) => entry?.ID === ID)?.placed.task ?? "";
-      this.#owner.tell(task, `Consul refuses the service ${quote(Name)}: ${why}`);
+      this.#owner.tell(task, `Consul rejected service ${quote(Name)}: ${why}`);
     });
   }
 

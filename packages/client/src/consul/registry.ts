@@ -88,7 +88,7 @@ export class ConsulRegistry {
     if (body === undefined) return;
     await this.api.call("PUT", `/v1/agent/check/update/${checkId}`, is.anything, { body }).catch((error: unknown) => {
       // Not registered yet, or gone meanwhile: it is told again after its registration.
-      this.#logger.debug({ err: error }, "a check's answer could not be told to Consul");
+      this.#logger.debug({ err: error }, "failed to report a check result to Consul");
     });
   }
 
@@ -136,7 +136,7 @@ export class ConsulRegistry {
       this.#statuses = new Map(Object.entries(checks?.body ?? {}));
       this.#isReached = true;
     } catch (error) {
-      if (this.#isReached) this.#logger.warn({ err: error }, "services are not registered in Consul; trying again");
+      if (this.#isReached) this.#logger.warn({ err: error }, "failed to sync services with Consul; retrying");
       this.#registered.clear();
       this.#isReached = false;
     }
@@ -171,7 +171,7 @@ export class ConsulRegistry {
       return undefined;
     } catch (error) {
       if (!(error instanceof ApiError) || error.status === 0) throw error;
-      this.#logger.warn({ err: error, path }, "Consul refuses a service");
+      this.#logger.warn({ err: error, path }, "Consul rejected a service update");
       return error.message;
     }
   }

@@ -36,7 +36,7 @@ export function taskGroups(context: TaskContext, root = ROOT): TaskGroups {
   try {
     return (isUnified(root) ? unified : separate)(root, nameOf(context), highest, resources);
   } catch (error) {
-    const message = `cannot limit the task by control groups (version ${isUnified(root) ? 2 : 1})`;
+    const message = `failed to set the task's resource limits with cgroups v${isUnified(root) ? 2 : 1}`;
     throw new DriverError(`${message}: ${(error as Error).message}`, false, { cause: error });
   }
 }

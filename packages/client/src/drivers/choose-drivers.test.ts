@@ -10,7 +10,10 @@ test("drivers: all are on unless something is said, and outside -dev that is tol
   expect(chooseDrivers({}, {}, DEV).warnings).toEqual([]);
   const { drivers, warnings } = chooseDrivers({}, {}, PLAIN);
   expect(drivers).toContain("raw_exec");
-  expect(warnings).toEqual([expect.stringContaining("driver raw_exec is on"), expect.stringContaining("mock_driver")]);
+  expect(warnings).toEqual([
+    expect.stringContaining("driver raw_exec is enabled by default"),
+    expect.stringContaining("mock_driver"),
+  ]);
 });
 
 test("drivers: turned on and off by plugin blocks, options and lists", () => {
@@ -26,7 +29,7 @@ test("drivers: turned on and off by plugin blocks, options and lists", () => {
 
 test("drivers: options that a driver does not have are refused, unknown drivers are told", () => {
   expect(() => chooseDrivers({ docker: { volume: {} } }, {}, PLAIN)).toThrow('plugin docker has no option "volume"');
-  expect(chooseDrivers({ qemu: {} }, {}, DEV).warnings).toEqual(['driver "qemu" is not known to this version']);
+  expect(chooseDrivers({ qemu: {} }, {}, DEV).warnings).toEqual(['unknown driver "qemu" is ignored']);
 });
 
 test("drivers: with access control, what acts as the agent's user is off until it is asked for", () => {

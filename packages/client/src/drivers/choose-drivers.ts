@@ -50,7 +50,7 @@ export function chooseDrivers(
   const denied = listOf(options["driver.denylist"] ?? options["driver.blacklist"]) ?? [];
   const warnings: string[] = [];
   for (const name of new Set([...Object.keys(plugins), ...(allowed ?? []), ...denied])) {
-    if (!isDriver(name)) warnings.push(`driver ${quote(name)} is not known to this version`);
+    if (!isDriver(name)) warnings.push(`unknown driver ${quote(name)} is ignored`);
   }
   const drivers = DRIVER_NAMES.filter((name) => {
     if (denied.includes(name) || allowed?.includes(name) === false) return false;
@@ -77,8 +77,10 @@ function blockOf(name: Exclude<DriverName, "docker">, plugins: PluginBlocks): Re
 
 function unasked(name: DriverName): string {
   const what =
-    name === "raw_exec" ? "whoever can register a job can run commands as this agent's user" : "it is for tests only";
-  return `driver ${name} is on though nothing asks for it, and ${what}; say plugin "${name}" { config { enabled = false } }, or true to keep it`;
+    name === "raw_exec"
+      ? "anyone who can register a job can run commands as this agent's user"
+      : "it is for tests only";
+  return `driver ${name} is enabled by default, and ${what}; disable it with plugin "${name}" { config { enabled = false } }, or set enabled = true to silence this warning`;
 }
 
 /** Throws for options that the driver would not take. */

@@ -23,7 +23,7 @@ function idSet(options: Options<typeof DENIED_USERS>, name: keyof typeof DENIED_
   const ranges = parts.map((part) => {
     const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(part.trim()) ?? [];
     if (Number(first) <= Number(last)) return [Number(first), Number(last)] as const;
-    throw new DriverError(`${name} must be IDs and ranges such as "0,10-15", not ${quote(part)}`, false);
+    throw new DriverError(`${name} must be a list of IDs and ranges such as "0,10-15", not ${quote(part)}`, false);
   });
   return (id) => ranges.some(([first, last]) => first <= id && id <= last);
 }

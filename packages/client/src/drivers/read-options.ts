@@ -50,7 +50,7 @@ function read(value: unknown, kind: Kind, where: string): unknown {
   if (typeof kind === "object") {
     if ("blocks" in kind) return listOf(value).map((it) => readOptions(it, kind.blocks, where));
     const [only = {}, ...others] = listOf(value);
-    if (others.length > 0) throw new DriverError(`${where} may be given once`, false);
+    if (others.length > 0) throw new DriverError(`${where} may be set only once`, false);
     return readOptions(only, kind.block, where);
   }
   switch (kind) {

@@ -27,7 +27,8 @@ export function startOnTerminal(
   args: readonly string[],
   options: { readonly cwd: string; readonly env: Readonly<Record<string, string>>; readonly detached: true },
 ): Terminal {
-  if (!existsSync(SCRIPT)) throw new DriverError(`a terminal needs ${SCRIPT}, which this node lacks`, false);
+  if (!existsSync(SCRIPT))
+    throw new DriverError(`cannot allocate a pseudo-terminal: ${SCRIPT} is not installed on this node`, false);
   const line = [command, ...args].map(shellQuote).join(" ");
   const env = { TERM: "xterm", ...options.env, SHELL: "/bin/sh" };
   const child = spawn(SCRIPT, ["-q", "-e", "-f", "-c", `${PRELUDE}; exec ${line}`, "/dev/null"], {

@@ -19,7 +19,7 @@ export function nodeCredentials(stateDir: string, random: Random): NodeCredentia
 function keptId(path: string, random: Random): string {
   const kept = readIfThere(path)?.trim();
   if (kept !== undefined) {
-    if (!ID.test(kept)) throw new Error(`${path} does not hold an id; remove it to have the node get a new one`);
+    if (!ID.test(kept)) throw new Error(`${path} does not contain a valid UUID; delete the file to generate a new one`);
     return kept;
   }
   const id = random.id();

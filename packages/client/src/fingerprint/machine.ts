@@ -124,7 +124,7 @@ function networkOf(wanted: string): Machine["network"] {
   if (wanted !== "" && all.length === 0) {
     throw new SteppeError(
       "invalid",
-      `client.network_interface: there is no interface ${quote(wanted)} with an address`,
+      `client.network_interface: interface ${quote(wanted)} does not exist or has no address`,
     );
   }
   const found =

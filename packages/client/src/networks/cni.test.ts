@@ -62,7 +62,7 @@ test("CNI: what a plugin refuses is told in its words", async () => {
   const network = { cniVersion: "1.0.0", name: "net", plugins: [{ type: "refuses" }] };
   await expect(attach(attachmentOf(network), path)).rejects.toThrow("CNI plugin refuses: no more addresses: of 2");
   const missing = { ...network, plugins: [{ type: "none" }] };
-  await expect(attach(attachmentOf(missing), path)).rejects.toThrow('no CNI plugin "none"');
+  await expect(attach(attachmentOf(missing), path)).rejects.toThrow('CNI plugin "none" not found');
 });
 
 test("CNI: networks are named by files of one plugin or of many", () => {

@@ -96,7 +96,8 @@ function callOf(
   path: string,
 ): PluginCall {
   const program = cniProgram(path, plugin.type);
-  if (program === undefined) throw new Error(`no CNI plugin ${JSON.stringify(plugin.type)} in ${path}`);
+  if (program === undefined)
+    throw new Error(`CNI plugin ${JSON.stringify(plugin.type)} not found in ${path} (client.cni_path)`);
   const wanted = Object.entries(runtimeConfig).filter(([name]) => own(plugin.capabilities ?? {}, name) === true);
   const input = {
     ...plugin,

@@ -136,7 +136,7 @@ async function freeAddress(allocId: string): Promise<string> {
     const address = [...SUBNET.prefix, SUBNET.first + Math.floor(n / 256), n % 256].join(".");
     if (!taken.has(address)) return address;
   }
-  throw new Error(`no address is left in ${RANGE}`);
+  throw new Error(`no free IP address in the bridge subnet ${RANGE}`);
 }
 
 /** Empty where it has none; undefined where there is no such network any more. */

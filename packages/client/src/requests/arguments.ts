@@ -22,7 +22,7 @@ export function flagOf(fields: Fields, name: string): boolean {
 export function numberOf(fields: Fields, name: string): number {
   const value = own(fields, name) ?? 0;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new SteppeError("invalid", `${name} must be a number from 0 on`);
+  throw new SteppeError("invalid", `${name} must be a non-negative whole number`);
 }
 
 export function textsOf(fields: Fields, name: string): string[] {

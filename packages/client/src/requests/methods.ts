@@ -51,7 +51,7 @@ const METHODS: Readonly<Record<string, Method>> = {
   "alloc.gc": (access, _args, _context, id) =>
     once(async () => {
       const runner = runnerOf(access, id);
-      if (!runner.terminal) throw new SteppeError("refused", "allocation not eligible for GC: it has not ended");
+      if (!runner.terminal) throw new SteppeError("refused", "allocation not eligible for GC: it is not terminal");
       await access.collect(runner.id);
     }),
   "alloc.exec": (access, args, context, id) => {

@@ -88,7 +88,7 @@ export class RequestServer {
       } catch (error) {
         if (this.#closing.signal.aborted) return;
         // The allocation stream, which is to the same server, moves on where that is called for.
-        logger.debug({ err: error, server: pool.current }, "stream of requests failed; opening it again");
+        logger.debug({ err: error, server: pool.current }, "request stream failed; reconnecting");
       }
       await pause(clock, backoffMs(RETRY, failures, random), this.#closing.signal);
     }
@@ -129,7 +129,7 @@ export class RequestServer {
       const refusal = await this.#pump(answer(call, { signal, input: running.input }), signal, send);
       if (!signal.aborted) await send({ End: true, Refusal: refusal });
     } catch (error) {
-      logger.debug({ err: error, method: call.Method }, "an answer could not be given");
+      logger.debug({ err: error, method: call.Method }, "failed to send a response");
     } finally {
       this.#running.delete(CallID);
       running.controller.abort();
@@ -166,7 +166,8 @@ export class RequestServer {
       return { done: done === true, piece: value ?? EMPTY };
     } catch (error) {
       if (signal.aborted) return { done: true, piece: EMPTY };
-      if (!(error instanceof SteppeError)) this.#parts.logger.warn({ err: error }, "a request failed");
+      if (!(error instanceof SteppeError))
+        this.#parts.logger.warn({ err: error }, "failed to handle a node API request");
       const Code = error instanceof SteppeError ? error.code : "refused";
       return { refusal: { Code, Message: error instanceof Error ? error.message : String(error) } };
     }

@@ -450,7 +450,7 @@ export class AllocRunner {
     // Who comes after it may want the same ports.
     this.#network
       .close()
-      .catch((error) => this.#parts.logger.warn({ err: error }, "network of the group not removed"))
+      .catch((error) => this.#parts.logger.warn({ err: error }, "failed to remove the task group's network"))
       .finally(() => this.#ended.resolve());
   }
 

@@ -23,12 +23,12 @@ test.each([
     new AllocationStore(dir, logger).close();
     writeFileSync(join(dir, "client-id"), "");
     damage(join(dir, "allocations.db"));
-    expect(() => new AllocationStore(dir, logger)).toThrow("its tasks may still run");
+    expect(() => new AllocationStore(dir, logger)).toThrow("its tasks may still be running");
     utimesSync(join(dir, "allocations.db.started"), 1, 1);
     new AllocationStore(dir, logger).close();
     expect(logger.error).toHaveBeenCalledExactlyOnceWith(
       expect.anything(),
-      expect.stringContaining("a new one is begun"),
+      expect.stringContaining("starting with an empty one"),
     );
   },
 );

@@ -82,7 +82,7 @@ export class AllocationStore {
         if (job === null) throw new Error("its job is missing");
         return [stored(String(snapshot), job as Uint8Array)];
       } catch (error) {
-        logger.error({ err: error, alloc: id }, "cannot read the state of an allocation; it is not taken up again");
+        logger.error({ err: error, alloc: id }, "cannot restore an allocation: its saved state is unreadable");
         return [];
       }
     });
@@ -100,7 +100,7 @@ export class AllocationStore {
       const job = readIfThere(join(dir, `${id}.job`));
       const snapshot = readIfThere(join(dir, file));
       if (job === undefined || snapshot === undefined) {
-        logger.error({ alloc: id }, "the job of an allocation is missing; it is not taken up again");
+        logger.error({ alloc: id }, "cannot restore an allocation: its saved job is missing");
         continue;
       }
       this.#writeJob.run(id, Buffer.from(job, "base64"));
@@ -133,10 +133,10 @@ function stampOf(path: string): string {
 function reportLoss(path: string, what: string, logger: Logger, cause?: unknown): void {
   const startedMs = statSync(stampOf(path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (startedMs > Date.now() - uptime() * 1000) {
-    const remedy = `put the file back, restart the machine, or end the tasks and remove ${stampOf(path)}`;
-    throw new Error(`${path} ${what}, and its tasks may still run: ${remedy}`, { cause });
+    const remedy = `restore the file, reboot the machine, or stop the tasks and delete ${stampOf(path)}`;
+    throw new Error(`${path} ${what}, and its tasks may still be running: ${remedy}`, { cause });
   }
-  logger.error({ err: cause, path }, `the allocations' state ${what}; a new one is begun`);
+  logger.error({ err: cause, path }, `the allocation state database ${what}; starting with an empty one`);
 }
 
 /** Jobs have secrets in their environments and templates. */
@@ -144,7 +144,10 @@ function makePrivate(path: string, logger: Logger): void {
   try {
     if (existsSync(path)) chmodSync(path, 0o600);
   } catch (err) {
-    logger.warn({ err, path }, "other users may be able to read this node's jobs: make its user the owner");
+    logger.warn(
+      { err, path },
+      "cannot restrict the file's permissions, so other users may be able to read this node's jobs; make the agent's user its owner",
+    );
   }
 }
 

@@ -73,7 +73,7 @@ class IdentityStep implements PrestartStep {
     const { sign, clock, random, logger } = this.#parts;
     const attempt = () => sign(Name, signal);
     return retry(clock, signal, attempt, (error, failures) => {
-      logger.warn({ err: error, identity: Name }, "an identity was not signed; trying again");
+      logger.warn({ err: error, identity: Name }, "failed to get a signed workload identity; retrying");
       if (failures === 1) note(happen.hookMessage(`Waiting for identity ${Name}: ${(error as Error).message}`));
       return backoffMs(RETRY, failures, random);
     });
@@ -91,7 +91,10 @@ class IdentityStep implements PrestartStep {
         write(identity, signed.JWT, request.context);
         await tell(identity, request);
       } catch (error) {
-        logger.warn({ err: error, identity: identity.Name }, "the task was not told of its new identity");
+        logger.warn(
+          { err: error, identity: identity.Name },
+          "failed to deliver the renewed workload identity to the task",
+        );
       }
     }
   }

@@ -169,7 +169,7 @@ test("Vault: no task gets what the agent itself may do", async () => {
   await run({ Vault: Vault.create({}) });
   await until(() => expect(state.State).toBe("dead"));
   expect(state.Events.map((event) => event.DisplayMessage)).toContain(
-    "vault: the task's vault block names neither policies nor a role",
+    "vault: the task's vault block must set policies or role",
   );
   expect(vault.tokens.size).toBe(0);
 });

@@ -51,5 +51,5 @@ test("task API: secrets that lead out of the task's directory, the task runs wit
   for (const path of [taskDir, elsewhere]) mkdirSync(path);
   symlinkSync(relative(taskDir, elsewhere), join(taskDir, "secrets"));
   expect(await start(taskDir)).toEqual({});
-  expect(told).toEqual([expect.stringMatching(/^There is no api\.sock: .*secrets/)]);
+  expect(told).toEqual([expect.stringMatching(/^Failed to create the Task API socket api\.sock: .*secrets/)]);
 });

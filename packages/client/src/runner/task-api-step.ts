@@ -29,8 +29,8 @@ export class TaskApiStep implements PrestartStep {
     try {
       this.#server ??= await listen(join(context.taskDir, "secrets", NAME), context.taskDir, this.#serve);
     } catch (error) {
-      this.#logger.warn({ err: error, task: context.taskName }, "a task has no socket for the API");
-      note(happen.hookMessage(`There is no ${NAME}: ${(error as Error).message}`));
+      this.#logger.warn({ err: error, task: context.taskName }, "failed to create the Task API socket");
+      note(happen.hookMessage(`Failed to create the Task API socket ${NAME}: ${(error as Error).message}`));
       return {};
     }
     return { env: { NOMAD_UNIX_ADDR: `unix://${context.env.NOMAD_SECRETS_DIR}/${NAME}` } };

@@ -57,7 +57,7 @@ export class TaskRequests {
   /** Runs a command that the job gives a name, in the task that it is of. */
   runAction(task: string, name: string, job: string, tty: boolean): { readonly process: ExecProcess } {
     const { allocId, jobId } = this.#parts;
-    if (job !== jobId) throw new SteppeError("refused", `allocation ${allocId} is not of job ${quote(job)}`);
+    if (job !== jobId) throw new SteppeError("refused", `allocation ${allocId} does not belong to job ${quote(job)}`);
     const { task: owner } = this.#task(task);
     const action = owner.Actions.find((it) => it.Name === name);
     if (action === undefined) {

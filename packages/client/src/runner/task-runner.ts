@@ -160,7 +160,7 @@ export class TaskRunner {
       return;
     }
     if (snapshot.handle !== undefined) {
-      this.#note(happen.driverMessage("Task was no longer there when the node agent came back"));
+      this.#note(happen.driverMessage("Task was not found after the node agent restarted"));
       this.#state = { ...this.#state, State: "pending" };
     }
     void this.#guard(this.#fromTheStart());
@@ -501,5 +501,5 @@ async function runBeside(process: ExecProcess, timeoutMs: number, clock: Clock):
   done.abort();
   if (ended !== undefined) return ended.exitCode;
   process.kill();
-  throw new Error(`no end after ${formatDuration(timeoutMs * 1e6)}`);
+  throw new Error(`timed out after ${formatDuration(timeoutMs * 1e6)}`);
 }

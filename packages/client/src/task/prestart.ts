@@ -53,7 +53,7 @@ export class PrestartError extends Error {
   readonly recoverable: boolean;
 
   constructor(event: happen.Happening, recoverable: boolean, options?: ErrorOptions) {
-    super("a step before the task's start failed", options);
+    super("a prestart hook failed", options);
     this.name = "PrestartError";
     this.event = event;
     this.recoverable = recoverable;

@@ -112,7 +112,7 @@ export class Answers {
         followed.refusals = error instanceof Refusal ? followed.refusals + 1 : 0;
         tried.resolve();
         if (followed.refusals > 0 && followed.answer === undefined) changed();
-        logger.debug({ err: error, query: query.name }, "a template's query failed; trying again");
+        logger.debug({ err: error, query: query.name }, "template query failed; retrying");
         await pause(clock, backoffMs(RETRY, failures++, random), signal);
       }
     }

@@ -78,7 +78,9 @@ function nomadService(queries: Queries, ask: Ask, args: readonly unknown[]): Ser
 
 function filterOf(text: string): "passing" | "nearest" {
   if (text === "passing" || text === "nearest") return text;
-  throw new Error(`unknown service filter ${JSON.stringify(text)}: use "passing", or "nearest", which includes it`);
+  throw new Error(
+    `unknown service filter ${JSON.stringify(text)}: expected "passing" or "nearest" (which implies "passing")`,
+  );
 }
 
 export function sharedFields(it: ServiceRegistration) {
@@ -88,6 +90,6 @@ export function sharedFields(it: ServiceRegistration) {
 
 export function serviceName(text: string): { readonly tag: string; readonly name: string; readonly at: string } {
   const [, tag = "", name, at = ""] = /^(?:([^@]+)\.)?([^.@]+)(?:@(.+))?$/.exec(text.trim()) ?? [];
-  if (name === undefined) throw new Error(`invalid format: ${JSON.stringify(text)}`);
+  if (name === undefined) throw new Error(`invalid format: ${JSON.stringify(text)}; expected [tag.]name[@region]`);
   return { tag, name, at };
 }

@@ -15,13 +15,13 @@ export const REFUSED_FUNCTIONS: Functions = {
 
 export const WITHOUT_CONSUL: Functions = refusing(
   ["caLeaf", "caRoots", "connect", "datacenters", "node", "nodes", "partitions", "peerings"],
-  "needs Consul: a consul block in its node's configuration",
+  "requires Consul: add a consul block to the node agent's configuration",
 );
 
 /** Of a task that has no token. */
 export const WITHOUT_VAULT: Functions = refusing(
   ["pkiCert", "secret", "secrets"],
-  "needs Vault: a vault block of the task, and one of its node's configuration",
+  "requires Vault: add a vault block to the task, and enable vault in the node agent's configuration",
 );
 
 function refusing(names: readonly string[], reason: string): Functions {

@@ -53,7 +53,8 @@ async function itemsOf(
     return (await untilThere(variable, parts, request))?.Items ?? {};
   }
   if (Provider === "vault") {
-    if (parts.vault === undefined) throw new Error("the provider vault needs a Vault in the node's configuration");
+    if (parts.vault === undefined)
+      throw new Error(`secret provider "vault" requires vault to be enabled in the node agent's configuration`);
     const { data } = (await untilThere(new SecretQueries(parts.vault, parts.clock).read(Path), parts, request)) ?? {};
     return ((Config.engine === "kv_v2" ? data?.data : data) ?? {}) as Items;
   }
@@ -63,7 +64,7 @@ async function itemsOf(
   const program = join(pluginDir, "secrets", basename(Provider));
   const { stdout } = await promisify(execFile)(program, ["fetch", Path], { env, timeout: PLUGIN_TIMEOUT_MS });
   const { result, error } = PLUGIN_REPLY(parseJson(stdout));
-  if (error) throw new Error(`the provider ${quote(Provider)} answered: ${excerpt(error)}`);
+  if (error) throw new Error(`secret provider ${quote(Provider)} failed: ${excerpt(error)}`);
   return result ?? {};
 }
 

@@ -156,8 +156,12 @@ describe("before the start", () => {
 
   test.each([
     ["mistake in it", { EmbeddedTmpl: "{{ if }}" }, "Template failed: template: line 1: missing value for if"],
-    ["service filter", { EmbeddedTmpl: '{{ nomadService "db|any" }}' }, 'unknown service filter "any": use "passing"'],
-    ["Vault", { EmbeddedTmpl: '{{ secret "x" }}' }, "needs Vault"],
+    [
+      "service filter",
+      { EmbeddedTmpl: '{{ nomadService "db|any" }}' },
+      'unknown service filter "any": expected "passing"',
+    ],
+    ["Vault", { EmbeddedTmpl: '{{ secret "x" }}' }, "requires Vault"],
     ["forbidden function", { EmbeddedTmpl: '{{ plugin "rm" }}' }, "function is disabled"],
     ["line that is no variable", { EmbeddedTmpl: "A=1\nnothing", Envvars: true }, "line 2 is not KEY=value"],
     ["destination outside", { EmbeddedTmpl: "x", DestPath: "../../out" }, "escapes the allocation's directory"],

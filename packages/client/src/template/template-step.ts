@@ -248,7 +248,7 @@ class TemplateStep implements PrestartStep {
     if (problem === undefined)
       return note(happen.hookMessage(`Template successfully ran script ${shown}. Exit code: 0`));
     note(happen.stepFailed("template", `script ${shown} failed: ${problem}`));
-    if (FailOnError) task.fail(happen.templateFailed("its script failed, task is being killed"));
+    if (FailOnError) task.fail(happen.templateFailed("change_script failed, task is being killed"));
   }
 }
 

@@ -74,7 +74,7 @@ export class SecretQueries {
       const issued = certificateIn(
         [data?.certificate, data?.private_key, data?.issuing_ca, data?.ca_chain].flat().join("\n"),
       );
-      if (issued === undefined) throw new Refusal(`${trimmed(written)} gives no certificate`);
+      if (issued === undefined) throw new Refusal(`Vault returned no certificate for ${trimmed(written)}`);
       return issued;
     };
     return this.#followed(`vault.pki(${trimmed(written)} -> ${digestOf({ ...body, file })})`, get, renewalOf);

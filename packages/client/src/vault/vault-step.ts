@@ -92,11 +92,12 @@ export class VaultStep implements PrestartStep, VaultAccess {
   #child({ allocId, taskName }: TaskContext, role: string): Promise<VaultToken> {
     const { Policies } = this.#parts.vault;
     if (this.api.config.token === "") {
-      throw new Error("the task has no identity to log in with, and the agent's vault block no token to make one from");
+      throw new Error(
+        "the task has no workload identity for Vault: set vault.default_identity on the servers, or vault.token on the node agent",
+      );
     }
     // Without either it would have all that the agent's may do.
-    if (Policies.length === 0 && role === "")
-      throw new Error("the task's vault block names neither policies nor a role");
+    if (Policies.length === 0 && role === "") throw new Error("the task's vault block must set policies or role");
     return this.api.childToken(`${allocId}-${taskName}`, Policies, role);
   }
 
@@ -116,7 +117,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
       }
     } catch (error) {
       if (signal.aborted) return;
-      logger.warn({ err: error }, "a task's Vault token cannot be kept");
+      logger.warn({ err: error }, "failed to renew or replace a task's Vault token");
       this.#request?.task.fail(happen.killedBecause(`Vault: ${(error as Error).message}`));
     }
   }

@@ -44,7 +44,7 @@ export class DynamicVolumes {
   async restore(): Promise<void> {
     const logger = this.#logger;
     this.#plugins = await findVolumePlugins(this.#folders, (plugin, err) =>
-      logger.warn({ plugin, err }, "not a host volume plugin"),
+      logger.warn({ plugin, err }, "failed to fingerprint a host volume plugin; ignoring it"),
     );
     const versions = [...this.#plugins].map(([name, { version }]) => [`plugins.host_volume.${name}.version`, version]);
     this.#node.Attributes = { ...this.#node.Attributes, ...Object.fromEntries(versions) };
@@ -52,7 +52,7 @@ export class DynamicVolumes {
       try {
         await this.#pluginOf(volume).create(volume);
       } catch (err) {
-        logger.error({ volume: volume.ID, err }, "cannot restore a host volume; no allocation is placed on it");
+        logger.error({ volume: volume.ID, err }, "cannot restore a host volume; no allocations will be placed on it");
         this.#broken.add(volume.ID);
       }
     }
@@ -78,10 +78,10 @@ export class DynamicVolumes {
       return this.#store(others);
     }
     if (own(this.#configured, Name) !== undefined || others.some((it) => it.volume.Name === Name)) {
-      throw new Error("its node has another volume of that name");
+      throw new Error("a volume with that name already exists on the node");
     }
     if (action === "register" && !(isAbsolute(HostPath) && existsSync(HostPath))) {
-      throw new Error(`its node has no path ${quote(HostPath)}`);
+      throw new Error(`host_path ${quote(HostPath)} must be an absolute path that exists on the node`);
     }
     const made = action === "create" ? await this.#pluginOf(volume).create(volume) : {};
     this.#broken.delete(ID);
@@ -90,7 +90,7 @@ export class DynamicVolumes {
 
   #pluginOf({ PluginID }: HostVolume): VolumePlugin {
     const plugin = this.#plugins.get(PluginID);
-    if (plugin === undefined) throw new Error(`its node has no plugin ${quote(PluginID)}`);
+    if (plugin === undefined) throw new Error(`plugin ${quote(PluginID)} not found on the node`);
     return plugin;
   }
 

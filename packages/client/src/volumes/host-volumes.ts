@@ -22,7 +22,8 @@ export function volumeStep({ task, group, node, driver, index }: VolumeStepParts
       const mounts = task.VolumeMounts.map((mount): Mount => {
         const name = interpolate(mount.Volume, context.variables);
         const request = own(group.Volumes, name);
-        if (request === undefined) throw new Error(`the group has no volume ${quote(name)}`);
+        if (request === undefined)
+          throw new Error(`volume_mount refers to volume ${quote(name)}, which the task group does not define`);
         if (request.Type !== "host") throw new Error(`volumes of type ${quote(request.Type)} are not supported`);
         const source = request.PerAlloc ? `${request.Source}[${index}]` : request.Source;
         const volume = own(node.HostVolumes, source);

@@ -35,7 +35,7 @@ export async function takeDisk(
     else moveDisk(previous.root, to);
     return undefined;
   } catch (error) {
-    return `The disk of allocation ${previous.id} was not taken over: ${(error as Error).message}`;
+    return `Failed to migrate the ephemeral disk of allocation ${previous.id}: ${(error as Error).message}`;
   }
 }
 
@@ -62,7 +62,7 @@ export async function* packDisk(place: DiskPlace): AsyncGenerator<Uint8Array, vo
   try {
     yield* tar.stdout;
     const [code] = await ended;
-    if (code !== 0) throw new Error(`tar ended with ${code}`);
+    if (code !== 0) throw new Error(`tar exited with code ${code}`);
   } finally {
     tar.kill("SIGKILL");
   }
@@ -91,7 +91,7 @@ async function fetchDisk(
     }
     tar.stdin.end();
     const [code] = await ended;
-    if (code !== 0) throw new Error(`tar ended with ${code}`);
+    if (code !== 0) throw new Error(`tar exited with code ${code}`);
     moveDisk(scratch, to);
   } finally {
     tar.kill("SIGKILL");

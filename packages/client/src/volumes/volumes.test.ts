@@ -174,7 +174,7 @@ describe("disk of the allocation before", () => {
     const first = await ended(job);
     const second = runnerOf(job, 1, first.id, () => packDisk({ root: first.root, tasks: ["main"] }));
     await second.start();
-    expect(texts()).not.toContain("not taken over");
+    expect(texts()).not.toContain("Failed to migrate");
     expectDisk(second);
   });
 
@@ -183,7 +183,7 @@ describe("disk of the allocation before", () => {
     await second.start();
     await settle();
     expect(update.ClientStatus).toBe("running");
-    expect(texts()).toContain("The disk of allocation gone was not taken over: no path to node");
+    expect(texts()).toContain("Failed to migrate the ephemeral disk of allocation gone: no path to node");
   });
 
   test("migrated where there is no tar: the user is told, and nothing is thrown", async ({ onTestFinished }) => {
@@ -192,7 +192,7 @@ describe("disk of the allocation before", () => {
     vi.stubEnv("PATH", "/var/empty");
     onTestFinished(() => void vi.unstubAllEnvs());
     await runnerOf(job, 1, first.id, () => packDisk({ root: first.root, tasks: [] })).start();
-    expect(texts()).toContain("not taken over: spawn tar ENOENT");
+    expect(texts()).toMatch(/Failed to migrate the ephemeral disk of allocation \S+: spawn tar ENOENT/);
   });
 
   test("neither: left where it is", async () => {

@@ -31,7 +31,7 @@ export async function removeDangling(parts: DanglingParts, signal: AbortSignal):
     } catch {
       return;
     }
-    await sweep(parts).catch((error) => logger.debug({ err: error }, "containers left behind were not looked for"));
+    await sweep(parts).catch((error) => logger.debug({ err: error }, "failed to check for dangling containers"));
   }
 }
 
@@ -41,7 +41,7 @@ async function sweep({ engine, options, nodeId, isKnown, clock, logger }: Dangli
   for (const { Id, Names, Labels, Created } of listed) {
     const isNew = clock.wallNs() / 1e9 - Created < options.periodMs / 1000;
     if (isNew || isKnown(Labels[LABELS.allocation] ?? "")) continue;
-    logger.warn({ container: Names[0], kept: options.dryRun }, "a container of this agent belongs to no task");
+    logger.warn({ container: Names[0], kept: options.dryRun }, "found a dangling container that belongs to no task");
     if (!options.dryRun) await engine.delete(`/containers/${Id}`, { query: { force: true, v: true } });
   }
 }

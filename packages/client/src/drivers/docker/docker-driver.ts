@@ -194,7 +194,7 @@ export class DockerDriver implements Driver {
       await this.engine.delete(`/containers/${container}`, { query: { force: true, v: true } });
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return;
-      this.#parts.logger.warn({ err: error, container }, "container not removed");
+      this.#parts.logger.warn({ err: error, container }, "failed to remove the container");
     }
   }
 
@@ -253,7 +253,7 @@ export class DockerDriver implements Driver {
       } catch (error) {
         if (left.aborted) return new Promise(() => {});
         if (error instanceof EngineError && error.status === 404) {
-          return { exitCode: 137, signal: 0, message: "Docker container was removed by somebody else" };
+          return { exitCode: 137, signal: 0, message: "Docker container was removed outside of Steppe" };
         }
       }
       await pause(this.#parts.clock, RETRY_MS, left);
@@ -266,7 +266,9 @@ export class DockerDriver implements Driver {
     const done = new AbortController();
     void exited.then(() => done.abort());
     if (signal !== "") {
-      await this.#kill(container, signal).catch((error) => logger.warn({ err: error, container }, "signal not sent"));
+      await this.#kill(container, signal).catch((error) =>
+        logger.warn({ err: error, container }, "failed to signal the container"),
+      );
       await pause(clock, timeoutMs, done.signal);
     }
     const seconds = signal === "" ? Math.ceil(timeoutMs / 1000) : 0;
@@ -276,7 +278,7 @@ export class DockerDriver implements Driver {
         if (!(error instanceof EngineError && error.status === 404)) throw error;
       });
     await retry(clock, done.signal, stop, (err) => {
-      logger.warn({ err, container }, "container not stopped; trying again");
+      logger.warn({ err, container }, "failed to stop the container; retrying");
       return RETRY_MS;
     });
   }

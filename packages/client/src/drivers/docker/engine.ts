@@ -116,7 +116,7 @@ export class Engine {
       });
       answerTo(request, body, this.endpoint).then((answer) => {
         answer.destroy();
-        reject(new EngineError(0, "the engine did not open a stream"));
+        reject(new EngineError(0, "the Docker engine did not upgrade the connection to a stream"));
       }, reject);
     }).finally(() => limit.removeEventListener("abort", giveUp));
   }

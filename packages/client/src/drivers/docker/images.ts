@@ -63,11 +63,11 @@ export class Images {
     } catch (error) {
       // A registry that cannot be reached says nothing against the image that is here.
       if (here === undefined || !(error instanceof EngineError) || isRefusal(error)) throw pullFailure(name, error);
-      request.note(`Could not ask for a newer image, using the one that is here: ${error.message}`);
+      request.note(`Failed to check for a newer image, using the local one: ${error.message}`);
       return here.Id;
     }
     const pulled = await this.#find(name);
-    if (pulled === undefined) throw new DriverError(`Failed to pull \`${name}\`: the engine does not have it`, true);
+    if (pulled === undefined) throw new DriverError(`Failed to pull \`${name}\`: image not found after the pull`, true);
     const reference = tag === "" ? repository : `${repository}:${tag}`;
     if (here === undefined || this.#pulled.namesOf(here.Id).includes(reference)) this.#pulled.add(pulled.Id, reference);
     return pulled.Id;
@@ -97,7 +97,7 @@ export class Images {
       await this.#remove(image);
     } catch (error) {
       // Others on this machine may use it.
-      if (!this.#closing.signal.aborted) this.#logger.debug({ err: error, image }, "image not removed");
+      if (!this.#closing.signal.aborted) this.#logger.debug({ err: error, image }, "failed to remove an unused image");
     }
   }
 
@@ -116,7 +116,7 @@ export class Images {
 
   async #delete(name: string): Promise<void> {
     await this.#engine.delete(`/images/${encodeURIComponent(name)}`);
-    this.#logger.info({ image: name }, "image removed, as no task has used it lately");
+    this.#logger.info({ image: name }, "removed an unused image");
   }
 
   async #find(name: string): Promise<ImageFacts | undefined> {
@@ -133,14 +133,16 @@ export class Images {
     const path = join(taskDir, "local", archive);
     let reply: string;
     try {
-      if (!isInside(realpathSync(dirname(taskDir)), realpathSync(path))) throw new Error("it is not the allocation's");
+      if (!isInside(realpathSync(dirname(taskDir)), realpathSync(path)))
+        throw new Error("the path escapes the allocation's directory");
       reply = await this.#engine.upload("/images/load", createReadStream(path));
     } catch (error) {
       throw new DriverError(`unable to load image archive: ${(error as Error).message}`, false, { cause: error });
     }
     const wanted = name ?? /Loaded image(?: ID|\(s\))?: ([^\s",\\]+)/.exec(reply)?.[1] ?? "";
     const loaded = wanted === "" ? undefined : await this.#find(wanted);
-    if (loaded === undefined) throw new DriverError(`${quote(archive)} does not hold the image ${wanted}`, false);
+    if (loaded === undefined)
+      throw new DriverError(`archive ${quote(archive)} does not contain the image ${wanted}`, false);
     return loaded.Id;
   }
 
@@ -153,7 +155,7 @@ export class Images {
     const underway = this.#pulls.get(key) ?? this.#begin(key, image, credentials, task);
     underway.listeners.add(request.note);
     const gone = new Promise<never>((_, reject) => {
-      const leave = () => reject(new DriverError("killed while pulling", false));
+      const leave = () => reject(new DriverError("task was killed during the image pull", false));
       if (request.signal.aborted) leave();
       request.signal.addEventListener("abort", leave, { once: true });
     });

@@ -56,7 +56,7 @@ export class DockerNetworks implements NetworkMaker {
       // The engine's PIDs mean nothing inside the agent's container.
       return this.#options.publishAddress === undefined ? network : { ...network, namespace: "" };
     } catch (error) {
-      throw new DriverError(`network of the group could not be made: ${(error as Error).message}`, true, {
+      throw new DriverError(`failed to create the task group's network: ${(error as Error).message}`, true, {
         cause: error,
       });
     }
@@ -77,7 +77,7 @@ export class DockerNetworks implements NetworkMaker {
     await this.#host.create(name, await this.#holder(request));
     await this.#engine.post(`/containers/${name}/start`);
     const made = await this.#find(name);
-    if (made?.State.Running !== true) throw new Error("its container has ended");
+    if (made?.State.Running !== true) throw new Error("the infra container exited");
     return made;
   }
 
@@ -91,7 +91,8 @@ export class DockerNetworks implements NetworkMaker {
     }
     const agent = await this.#host.agentContainer();
     if (agent !== undefined) return [{ Image: agent.image, ...SLEEP_IN_AGENT_IMAGE }, []];
-    if (process.platform !== "linux") throw new Error('set infra_image in plugin "docker" to an image that only waits');
+    if (process.platform !== "linux")
+      throw new Error('infra_image is required on this platform: set it in plugin "docker" to a pause image');
     return [{ Image: await this.#emptyImage(), Entrypoint: ["/usr/bin/sleep", "infinity"] }, hostPrograms()];
   }
 

@@ -100,7 +100,7 @@ export class ContainerOutput {
       await pause(clock, STALL_MS, this.#copied.signal);
       if (this.#copied.signal.aborted) return;
     }
-    logger.warn({ container }, "gave up waiting for the container's last output");
+    logger.warn({ container }, "timed out waiting for the container's last output");
   }
 
   /** Removes the writers and their spools. */
@@ -108,7 +108,7 @@ export class ContainerOutput {
     try {
       for (const { writer } of this.#channels) writer.remove();
     } catch (error) {
-      this.#source.logger.warn({ err: error, container: this.#source.container }, "output spool not removed");
+      this.#source.logger.warn({ err: error, container: this.#source.container }, "failed to remove the output spool");
     }
   }
 
@@ -125,7 +125,9 @@ export class ContainerOutput {
       if (err instanceof EngineError && REFUSALS.includes(err.status)) throw err;
       logger.warn({ err, container }, "container output interrupted; retrying");
       return RETRY_MS;
-    }).catch((err: unknown) => logger.warn({ err, container }, "the engine refuses the container's output"));
+    }).catch((err: unknown) =>
+      logger.warn({ err, container }, "failed to read the container's output from the engine"),
+    );
   }
 
   async #copy(channel: Channel, signal: AbortSignal): Promise<void> {

@@ -46,7 +46,7 @@ export async function pullImage(
       await pause(clock, 1000, signal);
       const nowMs = clock.monotonicMs();
       if (nowMs - beganMs >= limits.timeoutMs)
-        given.abort(new Error(`pull took longer than ${limits.timeoutMs / 1000} s`));
+        given.abort(new Error(`pull timed out after ${limits.timeoutMs / 1000} s`));
       if (nowMs - heardMs >= limits.silentMs) given.abort(new Error(`no progress for ${limits.silentMs / 1000} s`));
       if (nowMs - toldMs < TELL_EVERY_MS || signal.aborted) continue;
       toldMs = nowMs;

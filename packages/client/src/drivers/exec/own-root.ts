@@ -43,7 +43,7 @@ n=0
 while [ "$1" != -- ]; do
   if [ -d /mounts/$n ]; then mkdir -p "/task$1"; else mkdir -p "/task\${1%/*}"; [ -e "/task$1" ] || : >"/task$1"; fi
   exec 7<"/task$1"
-  case $(readlink /proc/self/fd/7) in /task/*) ;; *) echo "cannot mount $1: a link leads out of the task" >&2; exit 1 ;; esac
+  case $(readlink /proc/self/fd/7) in /task/*) ;; *) echo "cannot mount $1: a symbolic link points outside the task directory" >&2; exit 1 ;; esac
   mount --no-mtab --no-canonicalize --bind /mounts/$n /proc/self/fd/7
   n=$((n + 1)); shift
 done

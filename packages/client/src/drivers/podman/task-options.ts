@@ -75,7 +75,8 @@ export function containerTaskOf(context: TaskContext, task: PodmanTask, defaults
   if (task.init_path) throw new DriverError("init_path is not supported: set it in Podman's containers.conf", false);
   const addresses = [task.ipv4_address, task.ipv6_address, ...(task.static_ips ?? [])].flatMap((it) => it || []);
   const [v4 = [], v6 = []] = [false, true].map((isV6) => addresses.filter((it) => it.includes(":") === isV6));
-  if (v4.length > 1 || v6.length > 1) throw new DriverError("a container can have one static IP of each family", false);
+  if (v4.length > 1 || v6.length > 1)
+    throw new DriverError("a container can have at most one static IPv4 and one static IPv6 address", false);
   const ofGroup = context.network && `ns:${context.network.namespace}`;
   return defined({
     ...alike,

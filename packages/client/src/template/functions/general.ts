@@ -167,7 +167,7 @@ export function includes(list: unknown, value: unknown): boolean {
 const LOOP_MAX = 1_000_000;
 
 export function countOf(count: bigint): number {
-  if (count > LOOP_MAX) throw new Error(`more than ${LOOP_MAX} items`);
+  if (count > LOOP_MAX) throw new Error(`the result would have more than ${LOOP_MAX} items`);
   return Math.max(0, Number(count));
 }
 

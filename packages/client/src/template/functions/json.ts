@@ -99,7 +99,7 @@ function tagName(tag: unknown): string {
 
 export function toToml(value: unknown): string {
   const entries = entriesOf(value);
-  if (entries === undefined) throw new Error("TOML needs a map at the top");
+  if (entries === undefined) throw new Error("the top-level value must be a map to encode as TOML");
   return tomlTable(entries, []).trim();
 }
 
