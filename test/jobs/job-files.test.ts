@@ -218,13 +218,13 @@ describe("variables", () => {
     ["type = tuple([string])", "v = []", /expected 1 items, got 0/],
     ["type = strng", "v = 1", /^input.hcl:2:8: unknown type "strng"/],
     ["nullable = false", "v = null", /variable "v" must not be null/],
-    ["typ = number", "v = 1", /^input.hcl:2:1: "typ" is not known in a variable block/],
+    ["typ = number", "v = 1", /^input.hcl:2:1: "typ" is not expected in a variable block/],
     [
       'validation {\n condition = var.v > 3\n error_message = "Too small: ${var.v}."\n}',
       "v = 2",
       /^input.hcl:3:14: Invalid value for variable "v": Too small: 2\./,
     ],
-    ["default = 1", "v {}", /^variables.hcl:1:1: a variables file has assignments only/],
+    ["default = 1", "v {}", /^variables.hcl:1:1: a variables file can contain only assignments/],
   ])("%s given %s: is refused with its place", (declaration, assignments, expected) => {
     expect(() => withVariable(declaration, assignments)).toThrow(expected);
   });
@@ -243,16 +243,19 @@ describe("what is wrong", () => {
     ['job "a" {\n  update {}\n  update {}\n}', 'input.hcl:3:3: only one "update" block is allowed'],
     ['job "a" {\n  group {}\n}', 'input.hcl:2:3: block "group" needs a label: group "name" { … }'],
     ['job "a" {\n  meta = { a = var.nope }\n}', 'input.hcl:2:19: the object has no attribute "nope"'],
-    ['locals {\n  a = local\n}\njob "x" {}', "input.hcl:2:7: a local cannot use all of them"],
+    ['locals {\n  a = local\n}\njob "x" {}', 'input.hcl:2:7: a local cannot refer to "local" as a whole'],
     ['variables {\n  a = 1\n  a = 2\n}\njob "x" {}', 'input.hcl:3:3: "a" is set twice'],
-    ['job "a" {\n  meta = { a = file("/etc/passwd") }\n}', "input.hcl:2:16: file: reads files"],
+    ['job "a" {\n  meta = { a = file("/etc/passwd") }\n}', "input.hcl:2:16: file: file system functions are disabled"],
     ['locals {\n  a = local.b\n  b = local.a\n}\njob "x" {}', 'input.hcl:2:3: local "a" depends on itself'],
     ['output "x" {}\njob "a" {}', 'input.hcl:1:1: blocks of type "output" are not expected here'],
     [
       'job "a" {\n  meta = { a = length([for a in range(90000) : [for b in range(90000) : 1]]) }\n}',
-      "too much to evaluate",
+      "evaluation limit exceeded",
     ],
-    ['job "a" {\n  meta = { a = length(concat([for a in range(90000) : range(90000)]...)) }\n}', "too much"],
+    [
+      'job "a" {\n  meta = { a = length(concat([for a in range(90000) : range(90000)]...)) }\n}',
+      "evaluation limit exceeded",
+    ],
     ['job "a" {\n  dynamic "group" {\n  }\n}', 'input.hcl:2:3: a dynamic block needs "for_each"'],
   ])("%j: is refused with file, line and column", (text, expected) => {
     if (expected === undefined) expect(() => parse(text, "")).not.toThrow();
@@ -262,7 +265,7 @@ describe("what is wrong", () => {
 
 test("a text that doubles forty times, is refused before it fills the memory", () => {
   const doubled = Array.from({ length: 40 }, (_, i) => `a${i + 1} = "\${local.a${i}}\${local.a${i}}"`).join("\n");
-  expect(() => parse(`locals {\n a0 = "xx"\n${doubled}\n}\njob "j" {}`, "")).toThrow("too much to evaluate");
+  expect(() => parse(`locals {\n a0 = "xx"\n${doubled}\n}\njob "j" {}`, "")).toThrow("evaluation limit exceeded");
 });
 
 describe("functions", () => {

@@ -44,7 +44,7 @@ describe("much asked for in few words", { timeout: TIMEOUT_MS }, () => {
     ["formatted to gigabytes", meta(`length(format("${"%9999s".repeat(50_000)}", [for i in range(50000) : "a"]...))`)],
     ["failures caught one by one", `${meta("length([for i in range(90000) : can(var.x)])")}\n#${"x".repeat(900_000)}`],
   ])("%s: is refused", (_, text) => {
-    expect(() => parse(text, "")).toThrow(/too much to evaluate|the result is too large/);
+    expect(() => parse(text, "")).toThrow(/evaluation limit exceeded|the result is too large/);
   });
 
   test.each([

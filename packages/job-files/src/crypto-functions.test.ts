@@ -30,7 +30,7 @@ describe("functions that hash and make ids", () => {
   test.each([
     ["md5", [], "takes 1 arguments, got 0"],
     ["md5", [null], "expected a string"],
-    ["uuidv5", ["nope", "x"], 'the namespace is dns, url, oid, x500 or a UUID, not "nope"'],
+    ["uuidv5", ["nope", "x"], 'the namespace must be dns, url, oid, x500 or a UUID, not "nope"'],
     ["bcrypt", ["x", 12], "the cost must be a whole number from 4 to 11"],
     ["bcrypt", ["x".repeat(73)], "bcrypt: password length exceeds 72 bytes"],
   ])("%s of %j, is refused: %s", (name, args, text) => expect(() => call(name, ...args)).toThrow(text));
@@ -47,7 +47,7 @@ describe("bcrypt", () => {
     const bcrypt = functions().get("bcrypt") as HclFunction;
     bcrypt(["a", 10]);
     bcrypt(["a", 10]);
-    expect(() => bcrypt(["a", 4])).toThrow("too many calls in one file");
+    expect(() => bcrypt(["a", 4])).toThrow("the calls in this file exceed the total cost limit");
   });
 });
 

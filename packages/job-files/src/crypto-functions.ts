@@ -53,7 +53,10 @@ function bcrypt(random: Pick<Random, "bytes">): HclFunction {
       return refuse(`the cost must be a whole number from ${BCRYPT_COST_MIN} to ${BCRYPT_COST_MAX}`);
     }
     rounds += 2 ** cost;
-    if (rounds > BCRYPT_ROUNDS_MAX) return refuse("too many calls in one file; hash before, and give the result");
+    if (rounds > BCRYPT_ROUNDS_MAX)
+      return refuse(
+        "the calls in this file exceed the total cost limit; compute the hash beforehand and pass it as a variable",
+      );
     const password = text(args[0]);
     if (Buffer.byteLength(password) > 72) return refuse("bcrypt: password length exceeds 72 bytes");
     const salt = `$2b$${String(cost).padStart(2, "0")}$${encodeBase64([...random.bytes(16)], 16)}`;
@@ -73,7 +76,7 @@ function rsaDecrypt(args: readonly Value[]): string {
     // With another key OpenSSL gives random bytes rather than say so; they are hardly ever text.
     return new TextDecoder("utf-8", { fatal: true }).decode(privateDecrypt(key, Buffer.from(encrypted, "base64")));
   } catch (cause) {
-    throw new SteppeError("invalid", "failed to decrypt: the key does not fit the ciphertext", { cause });
+    throw new SteppeError("invalid", "failed to decrypt: the key does not match the ciphertext", { cause });
   }
 }
 
@@ -106,7 +109,7 @@ function uuidv5(args: readonly Value[]): string {
   const [space, name] = args.map(text) as [string, string];
   const namespace = own(NAMESPACES, space) ?? space;
   if (!/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(namespace)) {
-    return refuse(`the namespace is dns, url, oid, x500 or a UUID, not ${JSON.stringify(space)}`);
+    return refuse(`the namespace must be dns, url, oid, x500 or a UUID, not ${JSON.stringify(space)}`);
   }
   const digest = createHash("sha1").update(parseId(namespace)).update(name).digest().subarray(0, 16);
   digest[6] = ((digest[6] as number) & 0x0f) | 0x50;

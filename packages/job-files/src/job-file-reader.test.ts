@@ -28,7 +28,7 @@ describe("a job file reader", () => {
 
   test("a file that takes too long, is refused, and so is the next one", async () => {
     reader = new JobFileReader("eu", { timeMs: 1, heapMb: 512 });
-    const refusal = { code: "invalid", message: "the job file asks for too much: it takes more than 0.001 s to read" };
+    const refusal = { code: "invalid", message: "the job file is too complex: parsing took more than 0.001 s" };
     await expect(reader.read(large)).rejects.toMatchObject(refusal);
     await expect(reader.read(large)).rejects.toMatchObject(refusal);
   });
@@ -37,7 +37,7 @@ describe("a job file reader", () => {
     reader = new JobFileReader("eu", { timeMs: 60_000, heapMb: 30 });
     await expect(reader.read({ ...large, canonicalize: true })).rejects.toMatchObject({
       code: "invalid",
-      message: "the job file asks for too much: it takes more than 30 MB to read",
+      message: "the job file is too complex: parsing used more than 30 MB of memory",
     });
     expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j", Region: null });
   });

@@ -57,8 +57,8 @@ export class JobFileReader {
     } catch (cause) {
       if (cause instanceof SteppeError) throw cause;
       await thread.terminate();
-      if (timeout.aborted) throw tooMuch(`it takes more than ${timeMs / 1000} s to read`, cause);
-      if (isOutOfMemory(cause)) throw tooMuch(`it takes more than ${heapMb} MB to read`, cause);
+      if (timeout.aborted) throw tooMuch(`parsing took more than ${timeMs / 1000} s`, cause);
+      if (isOutOfMemory(cause)) throw tooMuch(`parsing used more than ${heapMb} MB of memory`, cause);
       throw cause;
     }
   }
@@ -84,7 +84,7 @@ export class JobFileReader {
 }
 
 function tooMuch(reason: string, cause: unknown): SteppeError {
-  return new SteppeError("invalid", `the job file asks for too much: ${reason}`, { cause });
+  return new SteppeError("invalid", `the job file is too complex: ${reason}`, { cause });
 }
 
 function isOutOfMemory(error: unknown): boolean {

@@ -27,7 +27,7 @@ function answer(read: () => string): FromThread {
   } catch (error) {
     if (error instanceof SteppeError) return { error: error.message };
     // Of the stack: lists in lists, deeper than any job has them.
-    if (error instanceof RangeError) return { error: "nested too deep" };
+    if (error instanceof RangeError) return { error: "the job file is nested too deeply" };
     throw error;
   }
 }

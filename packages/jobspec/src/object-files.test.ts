@@ -37,8 +37,8 @@ it("a node pool, has its label as its name", () => {
 });
 
 it.each([
-  ["", 'pool.hcl needs one block: node_pool "name" { … }'],
-  ['node_pool "a" {}\nnode_pool "b" {}', 'pool.hcl needs one block: node_pool "name" { … }'],
+  ["", 'pool.hcl must contain exactly one block: node_pool "name" { … }'],
+  ['node_pool "a" {}\nnode_pool "b" {}', 'pool.hcl must contain exactly one block: node_pool "name" { … }'],
   ['node_pool "a" { size = 1 }', 'an option named "size" is not expected here'],
 ])("%j is refused", (text, message) => {
   expect(() => parseNodePool(text, "pool.hcl")).toThrow(message);
@@ -70,7 +70,7 @@ it.each([
 
 it.each([
   ['type = "csi"', "CSI volumes are not supported"],
-  ['type = "host"\ncapacity = "much"', 'capacity needs a size such as "10GiB"'],
+  ['type = "host"\ncapacity = "much"', 'capacity must be a size such as "10GiB"'],
 ])("a volume's file is refused: %s", (text, message) => {
   expect(() => parseVolume(text, "v")).toThrow(message);
 });

@@ -64,7 +64,7 @@ export function parseNodePool(text: string, filename: string): Json {
   const { NodePools = [] } = decodeBody(parseHcl(text, filename), NODE_POOL_FILE, EMPTY_SCOPE);
   const [pool, another] = NodePools as Json[];
   if (pool === undefined || another !== undefined)
-    throw new Error(`${filename} needs one block: node_pool "name" { … }`);
+    throw new Error(`${filename} must contain exactly one block: node_pool "name" { … }`);
   return pool;
 }
 
@@ -139,7 +139,7 @@ export function parseVolume(text: string, filename: string): Json {
   const body = parseHcl(text, filename, { dialect: "hcl1" });
   const type = body.attributes.get("type");
   if (type === undefined || evaluate(type.value, EMPTY_SCOPE) !== "host") {
-    throw new Error(`${filename} needs type = "host"; CSI volumes are not supported`);
+    throw new Error(`${filename} must set type = "host"; CSI volumes are not supported`);
   }
   return decodeBody(body, VOLUME, EMPTY_SCOPE);
 }
@@ -147,6 +147,6 @@ export function parseVolume(text: string, filename: string): Json {
 /** `10G` is decimal, `10GiB` binary. */
 function bytesOf(option: string, size: unknown = "0"): number {
   const [, number, prefix = "", binary] = /^(\d+(?:\.\d+)?) *(?:([kmgtp])(i)?)?b?$/i.exec(String(size)) ?? [];
-  if (number === undefined) throw new Error(`${option} needs a size such as "10GiB", got ${JSON.stringify(size)}`);
+  if (number === undefined) throw new Error(`${option} must be a size such as "10GiB", got ${JSON.stringify(size)}`);
   return Math.floor(Number(number) * (binary ? 1024 : 1000) ** ("kmgtp".indexOf(prefix.toLowerCase() || "?") + 1));
 }

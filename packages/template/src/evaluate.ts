@@ -50,7 +50,7 @@ class Evaluation {
 
   #spend(work: number): void {
     this.#work += work;
-    if (this.#work > WORK_MAX) throw this.#fail("gives too much work");
+    if (this.#work > WORK_MAX) throw this.#fail(`template exceeded ${WORK_MAX.toLocaleString("en-US")} steps`);
   }
 
   #write(text: string): void {
@@ -60,7 +60,7 @@ class Evaluation {
   }
 
   #limit(length: number): void {
-    if (length > TEXT_MAX) throw this.#fail(`makes more than ${TEXT_MAX / 2 ** 20} MiB of text`);
+    if (length > TEXT_MAX) throw this.#fail(`template produced more than ${TEXT_MAX / 2 ** 20} MiB of text`);
   }
 
   #walk(nodes: readonly Node[], dot: unknown): Leap {
@@ -139,7 +139,7 @@ class Evaluation {
   #template(name: string, data: unknown): void {
     const body = this.#in.parsed.defined.get(name);
     if (body === undefined) throw this.#fail(`template ${JSON.stringify(name)} not defined`);
-    if (++this.#depth > DEPTH_MAX) throw this.#fail(`templates call each other more than ${DEPTH_MAX} deep`);
+    if (++this.#depth > DEPTH_MAX) throw this.#fail(`template calls are nested more than ${DEPTH_MAX} levels deep`);
     const variables = this.#variables;
     this.#variables = [{ name: "$", value: data }];
     this.#walk(body, data);

@@ -120,16 +120,16 @@ test("structs and maps with methods: own fields are reached, and nothing else of
 });
 
 test.each([
-  ["a loop within loops", "{{ range 9999 }}{{ range 9999 }}{{ end }}{{ end }}", "gives too much work"],
+  ["a loop within loops", "{{ range 9999 }}{{ range 9999 }}{{ end }}{{ end }}", "template exceeded 1,000,000 steps"],
   [
     "a template that calls itself",
     '{{ define "a" }}{{ template "a" }}{{ end }}{{ template "a" }}',
-    "more than 200 deep",
+    "more than 200 levels deep",
   ],
   [
     "text that doubles",
     '{{ $x := "0123456789" }}{{ range 60 }}{{ $x = printf "%s%s" $x $x }}{{ end }}',
-    "makes more than 16 MiB of text",
+    "template produced more than 16 MiB of text",
   ],
 ])("work without end: %s, given up", (_, source, expected) => {
   expect(() => render(source)).toThrow(expected);

@@ -14,7 +14,7 @@ export interface Budget {
 export function spend(budget: Budget | undefined, cost: number, place: Place): void {
   if (budget === undefined) return;
   budget.left -= cost;
-  if (budget.left < 0) throw errorAt(place, "too much to evaluate; loops may go through too many items");
+  if (budget.left < 0) throw errorAt(place, "evaluation limit exceeded; check for loops over too many items");
 }
 
 /**

@@ -166,7 +166,7 @@ function attempt(name: "try" | "can", { args, at }: Expression & { kind: "call" 
       spend(scope.budget, arg.at.source.text.length / 1000, arg.at);
     }
   }
-  return name === "can" ? false : refuse(at, "try: no argument has a value");
+  return name === "can" ? false : refuse(at, "try: every argument failed to evaluate");
 }
 
 function operate(left: Value, operator: BinaryOperator, operand: Expression, scope: Scope): Value {
@@ -220,7 +220,9 @@ function element(value: Value, key: Value, place: Place): Value {
   if (!isList(value)) return refuse(place, `${describe(value)} cannot be indexed`);
   const index = at({ at: place }, () => toInteger(key));
   const found = value[index];
-  return found === undefined ? refuse(place, `index ${index} is outside the list of ${value.length}`) : found;
+  return found === undefined
+    ? refuse(place, `index ${index} is out of range for a list of length ${value.length}`)
+    : found;
 }
 
 type Pair = readonly [key: Value, value: Value];
@@ -228,7 +230,7 @@ type Pair = readonly [key: Value, value: Value];
 function pairsOf(value: Value, place: Place): readonly Pair[] {
   if (isList(value)) return value.map((item, i) => [i, item]);
   if (isObject(value)) return sortedKeys(value).map((key) => [key, own(value, key) ?? null]);
-  return refuse(place, `expected a list or an object to go through, got ${describe(value)}`);
+  return refuse(place, `expected a list or an object to iterate over, got ${describe(value)}`);
 }
 
 function withLoopVariables(
@@ -256,7 +258,7 @@ function evaluateFor(loop: ForExpression & { readonly at: Place }, scope: Scope)
       if (name === undefined) list.push(value);
       else groups.set(name, [value]);
     } else if (loop.grouped) group.push(value);
-    else refuse((key as Expression).at, `key "${name}" comes twice; write "..." after the value to group`);
+    else refuse((key as Expression).at, `duplicate key "${name}"; write "..." after the value to group by key`);
   }
   if (key === undefined) return list;
   return Object.fromEntries([...groups].map(([name, values]) => [name, loop.grouped ? values : (values[0] ?? null)]));

@@ -21,7 +21,7 @@ export function parseExpression(cursor: Cursor): Expression {
     if (!cursor.continues("?")) return condition;
     cursor.take();
     const yes = parseExpression(cursor);
-    cursor.expect(":", 'between the two values of a "? :" choice');
+    cursor.expect(":", "between the two results of a conditional expression");
     return { kind: "conditional", condition, yes, no: parseExpression(cursor), at };
   });
 }

@@ -52,7 +52,7 @@ export function bodyOfObject(expression: Expression, json = false): Body {
   if (expression.kind !== "object") throw errorAt(expression.at, "expected an object");
   const attributes = new Map<string, Attribute>();
   for (const { key, value } of expression.entries) {
-    if (key.kind !== "literal") throw errorAt(key.at, "a computed key cannot name an option");
+    if (key.kind !== "literal") throw errorAt(key.at, "an option name must be a literal, not an expression");
     // JSON has no comments; a member of this name is one.
     if (json && key.value === "//") continue;
     addAttribute(attributes, { name: String(key.value), value, at: key.at });
@@ -109,7 +109,7 @@ function parseBlock(cursor: Cursor, type: string, at: Place): Block {
 
 function literalString(cursor: Cursor): string {
   const written = parseQuoted(cursor);
-  if (written.kind !== "literal") throw errorAt(written.at, "a name cannot be a template");
+  if (written.kind !== "literal") throw errorAt(written.at, "a name or label cannot contain interpolation");
   return String(written.value);
 }
 

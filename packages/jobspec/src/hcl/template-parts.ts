@@ -70,7 +70,7 @@ class Builder {
       else if (segment.directive.word === "for")
         parts.push({ ...forHead(segment.directive), body: this.parts(["endfor"]).parts });
       else if (closers.includes(segment.directive.word)) return { parts, closer: segment.directive.word };
-      else throw errorAt(segment.at, `"%{ ${segment.directive.word} }" without its beginning`);
+      else throw errorAt(segment.at, `"%{ ${segment.directive.word} }" has no matching opening directive`);
     }
   }
 

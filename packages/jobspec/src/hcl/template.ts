@@ -95,7 +95,10 @@ function readEscape(cursor: Cursor, at: number): { text: string; end: number } {
   const found = unicode.exec(text);
   const point = found === null ? Number.NaN : Number.parseInt(found[1] ?? found[2] ?? "", 16);
   if (found === null || point > 0x10ffff) {
-    throw errorAt(cursor.place(at), 'unknown escape; known are \\n \\r \\t \\" \\\\ \\uXXXX \\UXXXXXXXX');
+    throw errorAt(
+      cursor.place(at),
+      'invalid escape sequence; expected one of \\n \\r \\t \\" \\\\ \\uXXXX \\UXXXXXXXX',
+    );
   }
   return { text: String.fromCodePoint(point), end: at + found[0].length };
 }
@@ -141,6 +144,6 @@ function readDirective(cursor: Cursor): Directive {
     case "endfor":
       return { word };
     default:
-      throw errorAt(at, `unknown template directive "${word}"; known are if, else, endif, for, endfor`);
+      throw errorAt(at, `unknown template directive "${word}"; expected if, else, endif, for or endfor`);
   }
 }

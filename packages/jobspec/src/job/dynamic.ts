@@ -28,24 +28,24 @@ export function expandBlocks(body: Body, scope: Scope): ScopedBlock[] {
 function expand(block: Body["blocks"][number], scope: Scope): ScopedBlock[] {
   const [type] = block.labels;
   if (type === undefined || block.labels.length > 1) {
-    throw errorAt(block.at, 'block "dynamic" takes 1 label: the type of the blocks to make');
+    throw errorAt(block.at, 'block "dynamic" takes 1 label: the type of the blocks to generate');
   }
   const reader = new BodyReader(block.body);
   const each = reader.attribute("for_each");
   const iterator = reader.attribute("iterator")?.value;
   const labels = reader.attribute("labels");
   const [content, another] = reader.blocks("content");
-  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not known in a dynamic block`);
+  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not expected in a dynamic block`);
   if (each === undefined) throw errorAt(block.at, 'a dynamic block needs "for_each"');
   if (content === undefined || another !== undefined) {
-    throw errorAt(block.at, 'a dynamic block needs one block "content"');
+    throw errorAt(block.at, 'a dynamic block needs exactly one "content" block');
   }
   const name = iterator === undefined ? type : nameOf(iterator, block.body.json);
   const pairs = pairsOf(jobValue(each.value, scope), each.value.at);
   return pairs.map(([key, value]) => {
     const inner: Scope = { ...scope, variables: new Map([...scope.variables, [name, { key, value }]]) };
     const given = labels === undefined ? [] : jobValue(labels.value, inner);
-    if (!isList(given)) throw errorAt((labels as { at: Place }).at, "labels are a list of strings");
+    if (!isList(given)) throw errorAt((labels as { at: Place }).at, "labels must be a list of strings");
     return { type, labels: given.map(toText), body: content.body, at: block.at, scope: inner };
   });
 }
@@ -53,7 +53,7 @@ function expand(block: Body["blocks"][number], scope: Scope): ScopedBlock[] {
 function nameOf(iterator: Expression, json = false): string {
   if (iterator.kind === "variable") return iterator.name;
   if (json && iterator.kind === "literal" && typeof iterator.value === "string") return iterator.value;
-  throw errorAt(iterator.at, "an iterator is a name, without quotes");
+  throw errorAt(iterator.at, "iterator must be a name without quotes");
 }
 
 function pairsOf(value: Value, at: Place): readonly (readonly [Value, Value])[] {

@@ -16,7 +16,7 @@ export function withLocals(file: Body, scope: Scope): Scope {
       if (attributes.has(attribute.name)) throw errorAt(attribute.at, `local "${attribute.name}" is set twice`);
       attributes.set(attribute.name, attribute);
     }
-    for (const { at } of body.blocks) throw errorAt(at, "locals are options only: name = value");
+    for (const { at } of body.blocks) throw errorAt(at, "a locals block can contain only assignments: name = value");
   }
   // Filled while it is in use: a copy for each of ten thousand locals would hold fifty million values.
   const values: { [name: string]: Value } = {};
@@ -56,7 +56,8 @@ function* inOrder(attributes: ReadonlyMap<string, Attribute>): Generator<string>
 
 /** Names that follow `local.` anywhere in an expression. */
 function* localsIn(expression: Expression): Generator<string> {
-  if (isLocals(expression)) throw errorAt(expression.at, "a local cannot use all of them; name one: local.name");
+  if (isLocals(expression))
+    throw errorAt(expression.at, 'a local cannot refer to "local" as a whole; use local.<name>');
   if (expression.kind === "traversal" && isLocals(expression.target)) {
     for (const step of expression.steps)
       yield* step.kind === "attribute" ? [] : expressionsOfStep(step).flatMap((it) => [...localsIn(it)]);

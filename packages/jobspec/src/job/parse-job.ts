@@ -71,7 +71,7 @@ const NOT_HERE: ReadonlyMap<string, HclFunction> = new Map(
       () => {
         throw new SteppeError(
           "invalid",
-          "reads files, which parsing by the API does not; give the content as a variable",
+          "file system functions are disabled when the API parses a job; pass the value as a variable",
         );
       },
     ],

@@ -13,7 +13,10 @@ export function typeOf(expression: Expression, scope: Scope): Convert {
   if (expression.kind === "variable") {
     const convert = own(PRIMITIVES, expression.name);
     if (convert !== undefined) return convert;
-    throw errorAt(expression.at, `unknown type "${expression.name}"; one of ${Object.keys(PRIMITIVES).join(", ")}`);
+    throw errorAt(
+      expression.at,
+      `unknown type "${expression.name}"; expected one of ${Object.keys(PRIMITIVES).join(", ")}`,
+    );
   }
   // As a job file in JSON has it.
   if (expression.kind === "literal" && typeof expression.value === "string") {
@@ -35,7 +38,7 @@ export function typeOf(expression: Expression, scope: Scope): Convert {
     case "object":
       return objectOf(argument, scope);
     default:
-      throw errorAt(expression.at, `unknown type "${expression.name}"; one of list, set, map, tuple, object`);
+      throw errorAt(expression.at, `unknown type "${expression.name}"; expected one of list, set, map, tuple, object`);
   }
 }
 
@@ -118,7 +121,7 @@ function memberOf(expression: Expression, scope: Scope): Member {
     return { convert: typeOf(expression, scope), absent: undefined };
   }
   const [type, fallback] = expression.args;
-  if (type === undefined) throw errorAt(expression.at, "optional takes a type, and may take a default");
+  if (type === undefined) throw errorAt(expression.at, "optional takes a type and an optional default value");
   const convert = typeOf(type, scope);
   return { convert, absent: fallback === undefined ? null : convert(evaluate(fallback, scope)) };
 }

@@ -39,7 +39,7 @@ export function variableValues(file: Body, given: GivenVariables, scope: Scope):
 
 /** `variables { a = 1 }` as `variable "a" { default = 1 }`. */
 function eachByItself({ body }: ReadBlock): ReadBlock[] {
-  for (const { at } of body.blocks) throw errorAt(at, "a variables block has options only: name = default");
+  for (const { at } of body.blocks) throw errorAt(at, "a variables block can contain only assignments: name = default");
   return [...body.attributes.values()].map(({ name, value, at }) => {
     const attributes = new Map([["default", { name: "default", value, at }]]);
     return { labels: [name], body: { at, attributes, blocks: [] }, at };
@@ -50,7 +50,7 @@ function assignments(files: readonly Source[]): ReadonlyMap<string, Attribute> {
   const assigned = new Map<string, Attribute>();
   for (const { text, filename } of files) {
     const { blocks, attributes } = parseHcl(text, filename);
-    for (const block of blocks) throw errorAt(block.at, "a variables file has assignments only: name = value");
+    for (const block of blocks) throw errorAt(block.at, "a variables file can contain only assignments: name = value");
     for (const [name, attribute] of attributes) assigned.set(name, attribute);
   }
   return assigned;
@@ -82,7 +82,7 @@ function valueOfVariable(
   const nullable = reader.attribute("nullable")?.value;
   for (const option of ["description", "sensitive"]) reader.attribute(option);
   const validations = reader.blocks("validation");
-  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not known in a variable block`);
+  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not expected in a variable block`);
   const source = given ?? fallback;
   if (source === undefined && text === undefined) {
     const how = "A used variable must be set or have a default value";

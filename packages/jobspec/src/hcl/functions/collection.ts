@@ -45,7 +45,7 @@ export const COLLECTION_FUNCTIONS: FunctionTable = {
   slice: taking(3, 3, (list = null, start = null, end = null) => {
     const [items, from, to] = [toList(list), toInteger(start), toInteger(end)];
     if (from < 0 || to < from || to > items.length)
-      return refuse(`from ${from} to ${to} is outside the list of ${items.length}`);
+      return refuse(`range ${from} to ${to} is invalid for a list of length ${items.length}`);
     return items.slice(from, to);
   }),
   range: taking(1, 3, range),
@@ -86,7 +86,8 @@ export const COLLECTION_FUNCTIONS: FunctionTable = {
   setproduct: taking(2, MANY, (...sets) => product(sets.map(toList))),
   zipmap: taking(2, 2, (names = null, values = null) => {
     const [keys, items] = [toList(names), toList(values)];
-    if (keys.length !== items.length) return refuse(`${keys.length} keys and ${items.length} values`);
+    if (keys.length !== items.length)
+      return refuse(`the lists must have the same length, got ${keys.length} keys and ${items.length} values`);
     return Object.fromEntries(keys.map((key, i) => [toText(key), items[i] ?? null]));
   }),
   transpose: taking(1, 1, (map = null) => {
@@ -119,9 +120,10 @@ function range(first: Value = null, second?: Value, third?: Value): Value {
   const start = second === undefined ? 0 : toNumber(first);
   const limit = toNumber(second ?? first);
   const step = third === undefined ? (limit < start ? -1 : 1) : toNumber(third);
-  if (step === 0 || (limit - start) * step < 0) return refuse("the step does not lead from the start to the limit");
+  if (step === 0 || (limit - start) * step < 0)
+    return refuse("the step must be positive for an ascending range and negative for a descending one");
   const length = Math.ceil((limit - start) / step);
-  if (length > RANGE_LENGTH_MAX) return refuse(`more than ${RANGE_LENGTH_MAX} items`);
+  if (length > RANGE_LENGTH_MAX) return refuse(`the result would have more than ${RANGE_LENGTH_MAX} items`);
   return Array.from({ length }, (_, i) => start + i * step);
 }
 
@@ -130,7 +132,7 @@ const PRODUCT_MAX = 1_000_000;
 
 function product(sets: readonly (readonly Value[])[]): Value {
   const rows = sets.reduce((count, set) => count * set.length, 1);
-  if (rows * sets.length > PRODUCT_MAX) return refuse(`more than ${PRODUCT_MAX} items`);
+  if (rows * sets.length > PRODUCT_MAX) return refuse(`the result would have more than ${PRODUCT_MAX} items`);
   // The last set goes round fastest.
   const periods = sets.map((_, i) => sets.slice(i + 1).reduce((count, set) => count * set.length, 1));
   return Array.from({ length: rows }, (_, row) =>
@@ -151,6 +153,7 @@ function csv(text: string): Value {
     else if (end !== "," && field.lastIndex < text.length) rows.push([]);
   }
   const [names = [], ...records] = rows;
-  if (records.some((record) => record.length !== names.length)) return refuse("a row of another length than the first");
+  if (records.some((record) => record.length !== names.length))
+    return refuse("every row must have as many fields as the header row");
   return records.map((record) => Object.fromEntries(names.map((name, i) => [name, record[i] ?? ""])));
 }

@@ -75,9 +75,9 @@ describe("functions, with what they cannot take, say so", () => {
     ['timeadd("x", "1h")', "expected a time such as 2006-01-02T15:04:05Z"],
     ['yamldecode("a: [1")', "yamldecode: malformed YAML: "],
     ['yamldecode("a: *b")', "yamldecode: malformed YAML: "],
-    ['yamldecode("a: 1\\nb: 2\\na: 3")', 'malformed YAML: key "a" comes twice'],
+    ['yamldecode("a: 1\\nb: 2\\na: 3")', 'malformed YAML: duplicate key "a"'],
     [`yamldecode("${"a".repeat(200_000)}")`, "more than 128 KiB of YAML in one file"],
-    ['yamldecode("a: .inf")', "a value of a kind that job files do not have"],
+    ['yamldecode("a: .inf")', "unsupported YAML value; expected a string, finite number"],
     [`yamldecode("${"[".repeat(300)}${"]".repeat(300)}")`, "nested more than 200 levels deep"],
   ])("%.60s", (source, text) => expect(errorOf(source)).toContain(text));
 

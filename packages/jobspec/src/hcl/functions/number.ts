@@ -35,5 +35,5 @@ function isDigitOf(radix: number): (digit: string) => boolean {
 }
 
 function finite(n: number): number {
-  return Number.isFinite(n) ? n : refuse("the result is no finite number");
+  return Number.isFinite(n) ? n : refuse("the result is not a finite number");
 }

@@ -53,7 +53,7 @@ export const TEXT_FUNCTIONS: FunctionTable = {
   formatlist: taking(1, MANY, (pattern = null, ...args) => {
     const lengths = args.filter(isList).map((list) => list.length);
     const length = lengths[0] ?? 1;
-    if (lengths.some((it) => it !== length)) return refuse("lists of different lengths");
+    if (lengths.some((it) => it !== length)) return refuse("all lists must have the same length");
     checkLength(length * toText(pattern).length);
     return Array.from({ length }, (_, i) => {
       const row = args.map((arg): Value => (isList(arg) ? (arg[i] ?? null) : arg));
@@ -63,7 +63,7 @@ export const TEXT_FUNCTIONS: FunctionTable = {
   regex: taking(2, 2, (pattern = null, text = null) => {
     const compiled = regexpOf(pattern);
     const [first] = compiled.find(toText(text), 1);
-    return first === undefined ? refuse("the expression does not match") : captures(first, compiled.names);
+    return first === undefined ? refuse("the pattern does not match the string") : captures(first, compiled.names);
   }),
   regexall: taking(2, 2, (pattern = null, text = null) => {
     const compiled = regexpOf(pattern);
@@ -113,7 +113,7 @@ function format(pattern: string, args: readonly Value[]): string {
     (_, flags: string, width: string, precision: string, verb: string) => {
       if (verb === "%") return "%";
       const value = args[used++];
-      if (value === undefined) return refuse(`the format asks for ${used} values, got ${args.length}`);
+      if (value === undefined) return refuse(`the format needs at least ${used} values, got ${args.length}`);
       const digits = precision === undefined ? undefined : Math.min(Number(precision), 100);
       const formatted = pad(formatVerb(verb, value, digits, flags), flags, Math.min(Number(width), 10_000), verb);
       length += formatted.length;

@@ -52,7 +52,7 @@ function refuseRepeatedKeys(document: ReturnType<typeof parseDocument>): void {
       const seen = new Set<unknown>();
       for (const { key } of isMap(map) ? map.items : []) {
         if (!isScalar(key)) continue;
-        if (seen.has(key.value)) refuse(`malformed YAML: key ${JSON.stringify(key.value)} comes twice`);
+        if (seen.has(key.value)) refuse(`malformed YAML: duplicate key ${JSON.stringify(key.value)}`);
         seen.add(key.value);
       }
     },
@@ -79,6 +79,7 @@ function plain(value: unknown, depth: number): Value {
   if (typeof value === "number" && Number.isFinite(value)) return value;
   const given = value as Value;
   if (isList(given)) return given.map((item) => plain(item, depth + 1));
-  if (!isObject(given)) return refuse("a value of a kind that job files do not have");
+  if (!isObject(given))
+    return refuse("unsupported YAML value; expected a string, finite number, bool, null, list or map");
   return Object.fromEntries(sortedKeys(given).map((key) => [key, plain(own(given, key), depth + 1)]));
 }
