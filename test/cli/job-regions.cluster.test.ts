@@ -105,7 +105,7 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
       /^Write queued, not applied yet/,
     );
     expect((await steppe("job stop -region eu -queue 10m local system")).match(/Queued Write ID/g)).toHaveLength(2);
-    expect(await steppe("job stop -queue 25h web")).toContain("up to 24h");
+    expect(await steppe("job stop -queue 25h web")).toContain("at most 24h");
     expect(await steppe("status system")).toMatch(/eu: queued write .*jobs.deregister/);
     await call("PUT", at("us", "jobs"), { Job: service("moving", inRegions("us", "eu")) });
     expect(await steppe("job revert -detach moving 0")).toMatch(/Job Warnings:.*reverted in region "us" alone/s);
