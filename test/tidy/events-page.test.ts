@@ -11,7 +11,7 @@ const FILES = ["derive-events.ts", "event-types.ts", "failover-events.ts"];
 const OTHER_NAMES = [
   ...["AclPolicy", "AclToken", "AclRole", "AclAuthMethod", "AclBindingRule", "AuthMethod"],
   ...["JobFailover", "RegionRecord", "VariableMetadata"],
-  ...["Topic", "Type", "Index", "Unreachable", "Failed", "Draining", "Upserted", "Deleted"],
+  ...["Kind", "Topic", "Type", "Index", "Unreachable", "Failed", "Draining", "Upserted", "Deleted"],
 ];
 
 function namesInCode(): Set<string> {
