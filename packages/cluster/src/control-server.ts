@@ -24,8 +24,9 @@ export interface ControlServer {
 /** Listens before there is a cluster, so that its agents can be told the address. */
 export async function openControls(port = 0): Promise<ControlServer> {
   const serving = Promise.withResolvers<{ readonly controls: Controls; readonly down: () => void }>();
-  // The request of a ledger writer lasts as long as a chaos run.
-  const server = createServer({ requestTimeout: 0 }, (request, response) => {
+  // The request of a ledger writer lasts as long as a chaos run. Idle connections stay open: a request that is sent just
+  // as the server closes one would fail, and an operation is not safe to repeat.
+  const server = createServer({ requestTimeout: 0, keepAliveTimeout: 0 }, (request, response) => {
     const answered = serving.promise.then(({ controls, down }) => answer(controls, down, request, response));
     answered.catch((error: unknown) => {
       if (response.headersSent) response.destroy();
