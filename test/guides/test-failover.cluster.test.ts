@@ -1,0 +1,16 @@
+import { test } from "vitest";
+import { follow, readPage } from "./page.ts";
+import { Terminal } from "./terminal.ts";
+
+/** Measured times, and how many writes a run made. */
+function mask(output: string): string {
+  return output
+    .replace(/^ *\d+\.\ds {2}/gm, "<time>  ")
+    .replace(/\b(outage|at|down for|after) [\d.]+m?s\b/g, "$1 <time>")
+    .replace(/\([\d.]+ms\)/g, "(<time>)")
+    .replace(/of \d+ acknowledged/g, "of <some> acknowledged");
+}
+
+test("docs/test-failover.md", { timeout: 480_000 }, async () => {
+  await follow(readPage("docs/test-failover.md"), await Terminal.open(), { mask });
+});
