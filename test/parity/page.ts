@@ -25,9 +25,11 @@ export function compatibilityPage(): string {
   });
   return `# Compatibility
 
-Steppe serves the HTTP API of Nomad 2.0.5, and describes it at \`/v1/openapi.json\`. This page lists the differences. It is
-generated from the list that the [parity tests](../test/parity/README.md) use; ✓ marks a difference that they observe
-against Nomad ${NOMAD_VERSION}.
+Steppe implements the HTTP API of Nomad 2.0.5, and publishes its own routes and schemas at \`/v1/openapi.json\`. This page
+lists the known differences. [Move from Nomad](coming-from-nomad.md) covers the differences in operation and in the CLI.
+
+The page is generated from the list that the [parity tests](testing.md) use. ✓ marks a difference that those tests confirm
+against a running Nomad ${NOMAD_VERSION}.
 
 ## Intended differences
 
@@ -35,21 +37,22 @@ ${intended.join("\n\n")}
 
 ## Known faults and gaps
 
-These are not intended, so do not rely on them.
+These differences are not intended and may be fixed, so do not rely on them.
 
 ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
 
 ## Also worth knowing
 
-- A page token names the next item, so whatever stays in a list is listed exactly once. See also the
-  [limits](operations.md#limits).
-- Quotas, Sentinel, the licence and recommendations answer \`Nomad Enterprise only endpoint\`.
-- Only its holder and management tokens learn the ID of a variable's lock.
-- A drain ends unfinished batch allocations at its deadline, for good. Register the job again to rerun them, or move them
-  first by \`alloc stop\`.
-- Plans of periodic and parameterized jobs show one launch.
-- System jobs update by deployments: \`canary\` is a percentage of nodes, and \`stagger\` has no effect.
-- Services are listed while they run, failing or not, unless a lookup [asks for passing ones](traffic.md).
+- A pagination token identifies the next item, not a position. An item that exists for the whole time you page through a list
+  is returned exactly once. See also the [limits](operations.md#limits).
+- The quota, Sentinel, license and recommendation routes respond with \`Nomad Enterprise only endpoint\`.
+- The ID of a variable's lock is shown only to the lock's holder and to management tokens.
+- When a node drain reaches its deadline, unfinished batch allocations are stopped and not rescheduled. To rerun them, register
+  the job again. To move them instead, run \`steppe alloc stop\` before the deadline.
+- The plan of a periodic or parameterized job shows the placements of a single launch.
+- System jobs are updated through deployments. \`canary\` is a percentage of the nodes, and \`stagger\` has no effect.
+- A service instance is listed as long as it runs, even if its checks fail, unless the lookup
+  [asks for passing instances](traffic.md).
 `;
 }
 
