@@ -67,9 +67,9 @@ function comparable(text: string): string {
   return settled(text)
     .replace(/\d+\.\d+ s\b/g, "<time>")
     .replace(/ The longest gap between acknowledgements was <time>\./g, "")
-    .replace(/running, leads/g, "running")
-    .replace(/nothing of \d+/g, "nothing of <some>")
-    .replace(/All \d+ running/g, "All <some> running")
+    .replace(/running, leader/g, "running")
+    .replace(/none of \d+/g, "none of <some>")
+    .replace(/All \d+ allocations/g, "All <some> allocations")
     .replace(/(Index":|NextToken: )\d+/g, "$1<index>")
     .replace(/^(\S+ .*<address>|\S+ .* -) +\d+$/gm, "$1  <pid>")
     .trim();
