@@ -28,7 +28,9 @@ export function readPage(name: string): string {
 
 /** A function that puts free ports in the place of these, which may be taken on the machine that runs the test. */
 export async function movePorts(ports: readonly number[]): Promise<(text: string) => string> {
-  const moved = new Map(await Promise.all(ports.map(async (port) => [`${port}`, `${await freePort()}`] as const)));
+  const moved = new Map<string, string>(
+    await Promise.all(ports.map(async (port) => [`${port}`, `${await freePort()}`] as const)),
+  );
   return (text) => text.replace(/\b\d+\b/g, (number) => moved.get(number) ?? number);
 }
 
