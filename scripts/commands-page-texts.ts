@@ -44,7 +44,7 @@ export const EXIT_CODES: string = `| code | meaning |
 | 0 | Success. With \`-queue\`, also a write that was queued and is not applied yet. |
 | 1 | An error, such as invalid usage, an unreachable agent, a rejected request or a failed deployment. |
 | 2 | A command that monitors an evaluation, such as \`job run\`, could not place an allocation. |
-| 127 | Unknown command. An unknown subcommand of \`operator\`, \`tls\` or \`cluster\` exits with 1. |
+| 127 | Unknown command. A missing or unknown subcommand of \`operator\`, \`tls\` or \`cluster\` exits with 1. |
 | 130 | An agent or a worker received a second signal while shutting down. |
 
 Some commands define their own codes, which their descriptions list: [\`job plan\`](#job-plan),

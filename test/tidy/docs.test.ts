@@ -34,7 +34,7 @@ test.each(pages.filter((page) => page.endsWith(".md")).map((page) => [relative(R
   const named = [...readFileSync(page, "utf8").matchAll(/(?:`|^|^\$ )steppe((?: [a-z][a-z-]*)+)/gm)];
   const isGroup = (words: string) => words === "help" || Object.keys(COMMANDS).some((it) => it.startsWith(`${words} `));
   const unknown = named
-    .map(([, words = ""]) => words.trim())
+    .map(([, words = ""]) => words.trim().replace(/^help /, ""))
     .filter((it) => !findCommand(it.split(" ")) && !isGroup(it));
   expect(unknown).toEqual([]);
 });

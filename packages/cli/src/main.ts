@@ -10,7 +10,7 @@ async function main(args: CommandLine): Promise<number> {
   const asksHelp = args[0] === "help" || (args[0] !== undefined && HELP_FLAGS.includes(args[0]));
   const words = asksHelp ? args.slice(1) : args;
   const found = findCommand(VERSION_FLAGS.includes(words[0] ?? "") ? ["version"] : words);
-  if (found === undefined) return await listCommands(words);
+  if (found === undefined) return await listCommands(words, asksHelp);
   const { name, load, rest } = found;
   const command = await load();
   // What follows a command to run beside a task is that command's.
@@ -30,20 +30,23 @@ async function main(args: CommandLine): Promise<number> {
 }
 
 /** For a command line that names no command: the subcommands of the group that it names, such as `job`, or the overview. */
-async function listCommands(args: CommandLine): Promise<number> {
+async function listCommands(args: CommandLine, asksHelp: boolean): Promise<number> {
   const { groupHelp, longestGroup, overview } = await import("./command-list.ts");
   const words = args.filter((arg) => !HELP_FLAGS.includes(arg));
   // The help flag stood between the words of a command, as in `job -h run`.
   if (findCommand(words) !== undefined) return await main(["help", ...words]);
   const group = longestGroup(words);
   const list = `${group.length === 0 ? overview() : groupHelp(group.join(" "))}\n`;
-  if (group.length === words.length) {
+  // The released exit codes: a usage error in these two groups, and the shell's "not found" in the others.
+  const failure = ["operator", "tls"].includes(group[0] ?? "") ? 1 : 127;
+  const isGroup = group.length === words.length;
+  if (isGroup && (asksHelp || words.length < args.length || (words.length <= 1 && failure === 127))) {
     process.stdout.write(list);
     return 0;
   }
-  process.stderr.write(`steppe: unknown command ${JSON.stringify(words.join(" "))}\n\n${list}`);
-  // Scripts get the code of a usage error for these two groups, and the shell's "not found" for the others.
-  return ["operator", "tls"].includes(group[0] ?? "") ? 1 : 127;
+  const name = JSON.stringify(words.join(" "));
+  process.stderr.write(`steppe: ${isGroup ? `${name} needs a subcommand` : `unknown command ${name}`}\n\n${list}`);
+  return failure;
 }
 
 /** Exiting would drop what a slow reader has not taken yet. A reader that has gone ends the wait. */
