@@ -23,6 +23,7 @@ const WEB = jobFile({
   group: 'network {\nport "http" {}\n}\nservice {\nprovider = "nomad"\nport = "http"\n}\nscaling { max = 3 }',
   task: templateBlock("local/key", '{{ with nomadVar "nomad/jobs/web" }}{{ .key }}{{ end }}'),
 });
+const TRAINER = jobFile({ id: "trainer", job: 'node_pool = "gpu"', task: "identity { env = true }" });
 const JOBS = [
   WEB,
   jobFile({
@@ -32,7 +33,7 @@ const JOBS = [
     driver: "qemu",
     config: 'image_path = "a"',
   }),
-  jobFile({ id: "trainer", job: 'node_pool = "gpu"' }),
+  TRAINER,
   jobFile({
     id: "store",
     group:
@@ -125,6 +126,15 @@ test("with -apply a job runs here, with its variable and its source", async () =
   });
   expect(await target.api("GET", "job/web/submission?namespace=prod&version=0")).toMatchObject({ Source: WEB });
   expect(await target.api("GET", "acl/role/name/team")).toMatchObject({ Policies: [{ Name: "dev" }] });
+});
+
+test("running the unchanged job file after the import replaces no allocation", async () => {
+  for (const JobHCL of [WEB, TRAINER]) {
+    const Job = await target.api("PUT", "jobs/parse", { JobHCL, Canonicalize: true });
+    const { Diff } = await target.api("PUT", `job/${Job.ID}/plan?namespace=${Job.Namespace}`, { Job, Diff: true });
+    expect(Diff.ID).toBe(Job.ID);
+    expect(JSON.stringify(Diff)).not.toMatch(/create\/destroy|Identity/);
+  }
 });
 
 test("repeated, it changes nothing", async () => {

@@ -27,6 +27,7 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
     .catch(ignoreStatus(404));
   const here = await target.call("GET /v1/job/{id}", { id }).catch(ignoreStatus(404));
   const Job = { ...there, Region: "", VersionTag: null };
+  dropImplicitIdentities(Job);
   const { plan, notes } = await planOf(Job, target);
   const body = { Job, Submission, EnforceIndex: true, JobModifyIndex: here?.JobModifyIndex ?? 0 };
   const write = () => target.call("PUT /v1/job/{id}", { id, body });
@@ -40,6 +41,19 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
     notes: [`in ${[...parts.map(({ Name }) => Name), ...groups].join(", ")}`, ...notes],
     write,
   };
+}
+
+/**
+ * Nomad gives each task that it stores a default identity with its own audience, and Steppe does not. If that were
+ * imported, running the unchanged job file afterwards would replace every allocation.
+ */
+function dropImplicitIdentities(job: Job): void {
+  for (const task of (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? [])) {
+    const { Identity } = task;
+    if (Identity?.Audience?.join() !== "nomadproject.io") continue;
+    const isInFile = Identity.Env || Identity.File || Identity.TTL || Identity.ChangeMode;
+    Object.assign(task, { Identity: isInFile ? { ...Identity, Audience: null } : null });
+  }
 }
 
 /** Before the import, the job's namespace and node pool may not exist here: the default ones stand in for them. */
