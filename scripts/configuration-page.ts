@@ -240,7 +240,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.host_network.NAME.reserved_ports": "Ports on these addresses that are not available to jobs.",
 
   "worker.enabled": [
-    "Run a worker process, which only schedules. Requires a `nats` block, and cannot be combined with `server.enabled`.",
+    "Marks a configuration for `steppe worker`, a process that only schedules; `steppe agent` does not start one. Requires a `nats` block, and cannot be combined with `server.enabled`.",
     "false",
   ],
 

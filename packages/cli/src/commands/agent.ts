@@ -96,7 +96,11 @@ export const agent = command({
       );
     }
     const read = () => loadConfig(flags.config, overridesOf(flags));
-    return await runAgent(await read(), read);
+    const loaded = await read();
+    if (!loaded.config.server.enabled && !loaded.config.client.enabled) {
+      throw new UsageError("the configuration enables only a worker: run it with `steppe worker -config PATH`");
+    }
+    return await runAgent(loaded, read);
   },
 });
 
