@@ -25,6 +25,7 @@ import { read } from "./read.ts";
 import { register } from "./register.ts";
 import { markdown, type Scenario } from "./scenario.ts";
 import { scheduler } from "./scheduler.ts";
+import { sizing } from "./sizing.ts";
 import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak.ts";
 import { start } from "./start.ts";
@@ -48,6 +49,7 @@ const SCENARIOS: readonly Scenario[] = [
   packing,
   packingServer,
   memory,
+  sizing,
   snapshot,
   pauses,
   access,

@@ -11,7 +11,7 @@ export const page: Scenario = {
     await Promise.all(stage.cluster.regions.map((region) => registerBatchJobs(region, 10_000)));
     const { tookMs } = await rounds(ROUNDS, async () => {
       await using tab = await stage.open("us");
-      await tab.getByText("in reach").first().waitFor();
+      await tab.getByText("reachable", { exact: true }).first().waitFor();
       const began = performance.now();
       await showJobs(tab);
       return { tookMs: performance.now() - began };
