@@ -75,8 +75,8 @@ test("a server with another key, or of another region, is named and stays outsid
   await Promise.all([one, other, foreign].map((it) => it.launch()));
   await logged(
     one,
-    `1 of 3 servers (server.bootstrap_expect) are connected: ${other.gossip} answers but has not joined ` +
-      `(names must differ, and all servers need the same server.encrypt); ${foreign.gossip} is of region eu`,
+    `1 of 3 servers (server.bootstrap_expect) are connected: ${other.gossip} responds but has not joined ` +
+      `(server names must be unique, and all servers need the same server.encrypt); ${foreign.gossip} belongs to region eu`,
   );
 
   const file = join(one.dataDir, "server/nats/nats-server.conf");

@@ -64,7 +64,7 @@ test("nats-server hands over before a stop, is started again, and ends with its 
 
   await leader.stop();
   expect(isRunning(leader.natsPid)).toBe(false);
-  const handedOver = leader.process.lines.find(({ msg }) => msg === "handed over the leadership of the log");
+  const handedOver = leader.process.lines.find(({ msg }) => msg === "transferred leadership of the log");
   expect([`${one.name}.global`, `${other.name}.global`], JSON.stringify(leader.process.lines.slice(-8))).toContain(
     handedOver?.leader,
   );

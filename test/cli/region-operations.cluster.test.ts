@@ -77,7 +77,7 @@ describe("three regions with access control", { tags: ["slow"], timeout: 120_000
 
   test.each([undefined, { MaxParallel: 1 }])("a plan tries each loss, with the strategy %j", async (strategy) => {
     const { Failover, Warnings } = await plan(web({ us: 4, eu: 3, ap: 2 }, strategy), developer);
-    const short = "if ap is lost, eu takes 1, no region has room for 1 of its 2 instances";
+    const short = "if ap is lost, eu takes 1, no region has capacity for 1 of its 2 allocations";
     expect(Failover).toEqual(["if us is lost, eu takes 1, ap takes 3", "if eu is lost, ap takes 3", short]);
     expect(Warnings).toContain(short);
   });
@@ -140,6 +140,6 @@ describe("three regions with access control", { tags: ["slow"], timeout: 120_000
     expect(await steppe("region remove eu", operator)).toContain("Removed");
     const { Warnings } = await plan(web());
     expect(Warnings).toContain("no region of this name is known");
-    expect(Warnings).toContain("of two regions neither is a majority");
+    expect(Warnings).toContain("failover is not automatic with two regions");
   });
 });

@@ -79,7 +79,7 @@ describe("an agent's log, host and members, through every server", () => {
     for (const server of through) {
       for (const { http, query } of asked) {
         const reload = () => call("PUT", `${http}/v1/agent/reload`);
-        expect(await logLine(server, `&${query}`, /\[INFO\] +configuration read again/, reload)).toBeTruthy();
+        expect(await logLine(server, `&${query}`, /\[INFO\] +configuration reloaded/, reload)).toBeTruthy();
       }
     }
   });

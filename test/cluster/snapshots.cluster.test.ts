@@ -68,7 +68,9 @@ test.each([
     expect(refused.status).toBe(400);
     await expectJobs(first, ["kept", "dropped"]);
 
-    expect(await steppe("operator", "snapshot", "restore", "-address", first.http, file)).toContain("goes on at index");
+    expect(await steppe("operator", "snapshot", "restore", "-address", first.http, file)).toContain(
+      "continues at index",
+    );
     // Whoever waited is told, by the change or by 503, to ask again.
     expect([200, 503]).toContain((await waiting).status);
     for (const server of region.servers) expect(await expectJobs(server, ["kept"])).toBeGreaterThan(last);
@@ -120,7 +122,7 @@ test("snapshot saved and restored through a server of another region (2 regions)
   const refused = steppe("operator", "snapshot", "restore", "-address", near.http, file);
   await expect(refused).rejects.toThrow("the snapshot belongs to region eu, not us");
   expect(await steppe("operator", "snapshot", "restore", "-address", near.http, "-region", "eu", file)).toContain(
-    "the region goes on at index",
+    "the region continues at index",
   );
   expect(await expectJobs(far, ["kept"])).toBeGreaterThan(last);
   // What is saved right after is the file that was made of it, and says of which region it is.

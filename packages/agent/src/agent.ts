@@ -134,15 +134,12 @@ export async function startAgent(
     running.copies?.reload();
     // Its failure, as over a bad certificate, must not keep the rest from counting.
     await replication?.nats?.reload(fresh?.managedNats?.join).catch((err: unknown) => {
-      logger.error({ err }, "nats-server keeps its old configuration");
+      logger.error({ err }, "cannot reload nats-server; it keeps its previous configuration");
     });
     if (fresh === undefined) return;
     for (const listener of listeners) listener(fresh.http);
     setLevel(log, fresh.logLevel);
-    logger.info(
-      { logLevel: fresh.logLevel, files: "http headers, cors, limits, log level" },
-      "configuration read again",
-    );
+    logger.info({ logLevel: fresh.logLevel, files: "http headers, cors, limits, log level" }, "configuration reloaded");
   };
   const startedNs = clock.wallNs();
   const parts = { config, channels, rpcTls, clock, random, logger, tap, startedNs, early: {} };
@@ -342,7 +339,7 @@ function httpNeeds(running: Running): HttpNeeds {
 /** Members and regions are known to servers only. */
 function serving({ config, keeper }: Running): Server {
   if (!config.server.enabled)
-    throw new SteppeError("refused", "this agent is no server; ask a server for members and regions");
+    throw new SteppeError("refused", "this agent is not a server; ask a server for members and regions");
   return started(keeper?.server);
 }
 

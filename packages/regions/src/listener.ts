@@ -83,7 +83,7 @@ function createSecureServer(
     take(socket);
   });
   server.on("tlsClientError", (error, socket) => {
-    logger.warn({ from: socket.remoteAddress, reason: error.message }, "refused a connection without proper TLS");
+    logger.warn({ from: socket.remoteAddress, reason: error.message }, "rejected a connection: TLS handshake failed");
   });
   tls.onReplace((material) => server.setSecureContext({ ...material, minVersion }));
   return server;

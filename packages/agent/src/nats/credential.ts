@@ -73,7 +73,9 @@ async function loopbackKey(): Promise<string> {
     return await readFile(path, "utf8");
   } catch (cause) {
     const remedy = "set server.encrypt to a key from `steppe operator gossip keyring generate` instead";
-    throw new Error(`cannot keep the servers' key in ${path} (${(cause as Error).message}): ${remedy}`, { cause });
+    throw new Error(`cannot store the servers' shared key in ${path} (${(cause as Error).message}): ${remedy}`, {
+      cause,
+    });
   }
 }
 

@@ -51,7 +51,7 @@ export async function startManagedNats(needs: ManagedNatsNeeds): Promise<Managed
   await makePrivateFolder(createFiles(), folder, logger);
   const credential = await openCredential({ region, tls: config.tls, managed, folder });
   if (credential.trust !== undefined) {
-    logger.warn({}, "whoever holds a join address can join this region: set server.encrypt, or enable TLS for rpc");
+    logger.warn({}, "servers are authenticated only by their join address: set server.encrypt, or enable tls.rpc");
   }
   const settings: NodeSettings = {
     name: `${config.name}.${region}`,
@@ -144,12 +144,12 @@ export class ManagedNats {
       // The log first: that comparison needs the cluster to have a leader.
       const leader = await stepDownFromLog(connection, settings.region);
       if (leader !== undefined) {
-        logger.info({ leader }, "handed over the leadership of the log");
+        logger.info({ leader }, "transferred leadership of the log");
         await write();
       }
       await stepDownFromCluster(this.#system);
     } catch (err) {
-      logger.warn({ err }, "NATS's leadership was not handed over; the other nodes may have to hold an election");
+      logger.warn({ err }, "cannot transfer NATS leadership; the other nodes may have to hold an election");
     }
     await connection?.close();
   }
@@ -235,9 +235,9 @@ function missingText(
   if (live >= expected) return undefined;
   const reasons = [...seen].map(
     ([address, it]) =>
-      `${address} ${it.kind === "peer" ? `answers but has not joined (names must differ, and ${advice})` : it.why}`,
+      `${address} ${it.kind === "peer" ? `responds but has not joined (server names must be unique, and ${advice})` : it.why}`,
   );
-  const why = reasons.join("; ") || "retry_join names no other";
+  const why = reasons.join("; ") || "retry_join lists no other server";
   return `${live} of ${expected} servers (server.bootstrap_expect) are connected: ${why}`;
 }
 

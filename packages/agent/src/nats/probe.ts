@@ -36,7 +36,10 @@ async function byCertificate(target: Target, name: string | undefined, signal: A
     await once(socket, "secureConnect", { signal });
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined || (name !== undefined && certificate.checkHost(name) === undefined)) {
-      return { kind: "stranger", why: "has the certificate of another region, or another kind of credential" };
+      return {
+        kind: "stranger",
+        why: "presents a certificate for another region, or uses a different kind of credential",
+      };
     }
     return { kind: "peer", certificate: certificate.toString() };
   } finally {
@@ -49,5 +52,7 @@ async function byGreeting(target: Target, region: string, signal: AbortSignal): 
   const greeting = String(await once(socket, "data", { signal }).finally(() => socket.destroy()));
   if (!greeting.startsWith("INFO ")) return { kind: "stranger", why: "is not a server's gossip port" };
   const { cluster } = JSON.parse(greeting.slice("INFO ".length).split("\r\n", 1)[0] ?? "") as { cluster?: string };
-  return cluster === region ? { kind: "peer", certificate: "" } : { kind: "stranger", why: `is of region ${cluster}` };
+  return cluster === region
+    ? { kind: "peer", certificate: "" }
+    : { kind: "stranger", why: `belongs to region ${cluster}` };
 }

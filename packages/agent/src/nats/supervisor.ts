@@ -83,7 +83,7 @@ export class Supervisor {
       const how = await this.#process?.ended;
       this.#isReady = false;
       if (signal.aborted) return;
-      logger.error({ how }, "nats-server ended; starting it again");
+      logger.error({ how }, "nats-server exited; restarting it");
       await pause(clock, Math.max(0, startedMs + RESTART_MS - clock.monotonicMs()), signal);
       await retry(clock, signal, again, (err) => {
         logger.error({ err }, "nats-server cannot start; trying again");

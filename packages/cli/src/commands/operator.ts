@@ -45,7 +45,7 @@ export const restore = apiCommand({
     if (file === undefined) throw new UsageError("FILE is required");
     await inspectSnapshot(file);
     const { Index, Warnings } = await api.call("PUT /v1/operator/snapshot", { upload: createReadStream(file) });
-    process.stdout.write(`restored ${file}; the region goes on at index ${Index}\n`);
+    process.stdout.write(`restored ${file}; the region continues at index ${Index}\n`);
     if (Warnings !== undefined) process.stderr.write(`Warning: ${Warnings}\n`);
     return 0;
   },

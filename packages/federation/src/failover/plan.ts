@@ -50,7 +50,7 @@ export async function planFailover(job: Job, askRegion: AskRoom): Promise<Failov
     );
     const short = taken.reduce((left, [, share]) => left - share, count);
     const outcome = taken.flatMap(([name, share]) => (share === 0 ? [] : `${name} takes ${share}`));
-    if (short > 0) outcome.push(`no region has room for ${short} of its ${count} instances`);
+    if (short > 0) outcome.push(`no region has capacity for ${short} of its ${count} allocations`);
     const line = `if ${lost} is lost, ${outcome.join(", ")}`;
     Failover.push(line);
     if (short > 0) Warnings.push(line);

@@ -71,6 +71,6 @@ export function failoverWarnings(job: Job, view: StateView, members: readonly Me
   if (known.length !== 2) return warnings;
   return [
     ...warnings,
-    "of two regions neither is a majority: work leaves an unreachable one only by `steppe region fail`",
+    "failover is not automatic with two regions, because neither is a majority: use `steppe region fail` when one is unreachable",
   ];
 }

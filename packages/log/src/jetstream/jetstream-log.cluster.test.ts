@@ -130,7 +130,7 @@ describe("JetStream log under faults (1 server)", () => {
     };
     await expect(fill()).rejects.toMatchObject({
       outcome: "refused",
-      obstacle: "NATS has no room for the region's log (insufficient resources)",
+      obstacle: "NATS storage for the region's log is full (insufficient resources)",
     });
     expect(await log.lastIndex()).toBeGreaterThan(0);
   });
@@ -216,7 +216,7 @@ describe("JetStream log under faults (1 server)", () => {
     await manager.streams.delete("STEPPE_eu");
     await manager.streams.add(config);
     await end;
-    await expect(log.append(payload(4))).rejects.toThrow("the log went back");
+    await expect(log.append(payload(4))).rejects.toThrow("the log index went backwards");
   });
 
   test("tail: a record in the middle is gone, stops with a gap that names it", async () => {

@@ -198,7 +198,7 @@ class JetStreamLog implements RegionLog {
     this.#watch.start();
     await tailStream(context, after, deliver, stop, seen);
     if (signal.aborted) return;
-    if (replaced.aborted) throw new LogGapError("the region follows another log now");
+    if (replaced.aborted) throw new LogGapError("the region has switched to a different log");
     throw new Error("the log is closed");
   }
 
@@ -305,9 +305,9 @@ class JetStreamLog implements RegionLog {
   #acknowledged(stream: string, index: number, before: number): number {
     const { stream: expected } = this.#names;
     if (stream !== expected)
-      throw new AppendError("unknown", `stream ${stream} took the record instead of ${expected}`);
+      throw new AppendError("unknown", `stream ${stream} stored the entry instead of ${expected}`);
     if (index <= before) {
-      const text = `the log went back: index ${index} was given to a record sent after ${before} had come up`;
+      const text = `the log index went backwards: a new entry got index ${index} after index ${before} had been seen`;
       this.#options.logger.error({ stream, index, before }, text);
       throw new AppendError("unknown", text);
     }
@@ -319,7 +319,7 @@ class JetStreamLog implements RegionLog {
 function appendError(error: unknown): AppendError {
   const text = error instanceof Error ? error.message : String(error);
   const isFull = error instanceof JetStreamRefusal && NO_ROOM.has(error.code);
-  const obstacle = isFull ? `NATS has no room for the region's log (${text})` : undefined;
+  const obstacle = isFull ? `NATS storage for the region's log is full (${text})` : undefined;
   return new AppendError(certainlyNotStored(error) ? "refused" : "unknown", text, { cause: error, obstacle });
 }
 

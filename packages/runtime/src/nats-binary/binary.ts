@@ -39,7 +39,7 @@ export async function provideNatsServer(
   options: DownloadOptions & { readonly clustered?: boolean } = {},
 ): Promise<NatsBinary> {
   const chosen = process.env.NATS_SERVER;
-  if (chosen === "") return { reason: "NATS_SERVER is empty, which turns nats-server off." };
+  if (chosen === "") return { reason: "NATS_SERVER is empty, which disables nats-server." };
   if (chosen !== undefined) {
     // Parts run in folders of their own, where a relative path would lead elsewhere.
     return await inspect(chosen.includes("/") ? resolve(chosen) : chosen).catch((error: unknown) => {
