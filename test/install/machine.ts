@@ -6,11 +6,10 @@ import { delimiter, join } from "node:path";
 
 export const ROOT = join(import.meta.dirname, "../..");
 
-/** The first two commands of the README. */
+/** The README's commands that pack and install the package. */
 export const README_INSTALL = readFileSync(join(ROOT, "README.md"), "utf8")
   .split("\n")
-  .filter((line) => line.startsWith("npm "))
-  .slice(0, 2)
+  .filter((line) => /^npm (pack|install) /.test(line))
   .join("\n")
   .replace("/path/to/checkout", "../checkout");
 
