@@ -73,6 +73,26 @@ test("output of a task of another region, and a terminal beside it", async () =>
   await page.context().close();
 });
 
+test("logs are followed while they grow, until the user scrolls up", async () => {
+  const page = await stage.open("us", "#/jobs/hello@default/logs?region=eu");
+  const log = page.getByRole("log");
+  await log.getByRole("link").first().waitFor();
+  await log.evaluate(async (box) => {
+    box.append("\n".repeat(200));
+    box.dispatchEvent(new Event("scroll"));
+    await new Promise(requestAnimationFrame);
+  });
+  expect(await page.getByRole("button", { name: /^Follow/ }).textContent()).toBe("Following");
+  await log.evaluate((box) => {
+    for (const top of [box.scrollHeight, 0]) {
+      box.scrollTop = top;
+      box.dispatchEvent(new Event("scroll"));
+    }
+  });
+  await page.getByRole("button", { name: "Follow", exact: true }).waitFor();
+  await page.close();
+});
+
 /** Copies are made at low priority, so they lag on a busy machine. */
 async function copiedFromEu(job: string): Promise<void> {
   await until(`us has copied the allocations of ${job}`, async () => {

@@ -71,7 +71,7 @@ export function Evaluations() {
                 <td>
                   <Badge status={it.Status} />
                 </td>
-                <td>{it.TriggeredBy}</td>
+                <td class="nowrap">{it.TriggeredBy}</td>
                 <td>
                   <Ago ns={it.ModifyTime} />
                 </td>

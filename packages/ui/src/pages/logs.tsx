@@ -1,7 +1,7 @@
 // Output of tasks: followed, searched, downloaded, of several allocations together.
 import { useSignal } from "@preact/signals";
 import { readLines } from "@steppe/api-client";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { address, choose, type JobName, to } from "../address.ts";
 import { colourPieces } from "../ansi.ts";
 import { api } from "../api/request.ts";
@@ -127,11 +127,17 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
   }, [type, region]);
   const wanted = search.value.toLowerCase();
   const shown = wanted === "" ? lines.value : lines.value.filter(({ text }) => text.toLowerCase().includes(wanted));
-  useEffect(() => {
-    if (isFollowing.value) box.current?.scrollTo(0, box.current.scrollHeight);
+  const lastTop = useRef(0);
+  useLayoutEffect(() => {
+    if (!isFollowing.value || box.current === null) return;
+    box.current.scrollTo(0, box.current.scrollHeight);
+    lastTop.current = box.current.scrollTop;
   }, [shown, isFollowing.value]);
+  // Only scrolling up stops following: the event of our own scrolling can arrive after the content has grown again.
   const onScroll = ({ currentTarget: it }: { readonly currentTarget: HTMLElement }) => {
-    isFollowing.value = it.scrollHeight - it.scrollTop - it.clientHeight < 40;
+    if (it.scrollHeight - it.scrollTop - it.clientHeight < 40) isFollowing.value = true;
+    else if (it.scrollTop < lastTop.current) isFollowing.value = false;
+    lastTop.current = it.scrollTop;
   };
   return (
     <section class="card logs" aria-label="Logs">

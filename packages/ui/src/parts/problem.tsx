@@ -20,7 +20,7 @@ export function Problem({ of: { value, error }, what }: { readonly of: Loaded<un
 
 export function reasonOf(error: Error): string {
   if (!(error instanceof ApiError)) return error.message;
-  if (error.status === 403) return `${error.message}: this requires an ACL token that permits it.`;
+  if (error.status === 403) return `${error.message}. Use an ACL token with the required permission.`;
   if (error.message === "No path to region") return "The region is unreachable from this server.";
   return error.message;
 }

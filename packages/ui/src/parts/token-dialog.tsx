@@ -18,10 +18,8 @@ export function TokenDialog() {
     <dialog ref={dialog} onClose={() => (refused.value = undefined)} aria-labelledby="token-title">
       <form onSubmit={submit}>
         <h2 id="token-title">ACL token required</h2>
-        <p>
-          {why}
-          {token.value !== "" && ": the current token does not permit this request."}
-        </p>
+        <p>{token.value === "" ? "The request was denied:" : "The request was denied with the current token:"}</p>
+        <p class="problem">{why}</p>
         <label>
           Secret ID
           <input name="secret" type="password" autocomplete="off" spellcheck={false} required />

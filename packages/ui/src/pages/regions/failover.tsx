@@ -4,6 +4,8 @@ import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
 import { durationText } from "../../parts/times.tsx";
 
+const NO_BREAK_SPACE = "\u00a0";
+
 const MEANINGS: ReadonlyMap<string, string> = new Map([
   ["draining", "Jobs with failover are moving to other regions."],
   ["drained", "All jobs with failover have moved to other regions."],
@@ -20,7 +22,9 @@ interface FailoverProps {
 /** A region's failover status, and the operator's command that applies to it. */
 export function Failover({ status, reload }: FailoverProps) {
   const { Name, Status, Problem, Votes } = status;
-  const votes = Votes?.map(({ Region, For }) => `${Region} (${durationText(For / 1e6)})`).join(", ");
+  const votes = Votes?.map(({ Region, For }) =>
+    `${Region} (${durationText(For / 1e6)})`.replaceAll(" ", NO_BREAK_SPACE),
+  ).join(", ");
   const command = commandFor(status);
   return (
     <>
