@@ -26,6 +26,8 @@ export interface OpenedStream {
 
 /** Between two attempts while the NATS cluster is still coming up. */
 const RETRY_MS = 200;
+/** A worker waits without limit, so it has to say what for. */
+const REMIND_MS = 5000;
 
 /**
  * The region's stream, made when it is absent. Any number of servers may do this at once. A
@@ -39,6 +41,7 @@ export async function openStream(
   options: StreamOptions,
 ): Promise<OpenedStream> {
   const deadline = clock.monotonicMs() + options.openTimeoutMs;
+  let remindAt = clock.monotonicMs() + REMIND_MS;
   for (;;) {
     try {
       const { stream, state } = await findOrCreate(requests, manager, options);
@@ -48,7 +51,10 @@ export async function openStream(
       if (error instanceof ReplicasError) throw error;
       if (error instanceof BadStreamError || clock.monotonicMs() >= deadline)
         throw explain(error, options.names.stream);
-      logger.debug({ err: error }, "the stream is not there yet");
+      if (clock.monotonicMs() >= remindAt) {
+        logger.warn({ reason: explain(error, options.names.stream).message }, "waiting for the region's log");
+        remindAt = clock.monotonicMs() + REMIND_MS;
+      }
       await clock.after(RETRY_MS);
     }
   }
