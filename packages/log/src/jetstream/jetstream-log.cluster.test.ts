@@ -20,7 +20,7 @@ import {
   range,
   readAll,
 } from "../testing/log-contract.ts";
-import { type NatsCluster, type NatsServer, startNats, startNatsCluster } from "../testing/nats-server.ts";
+import { freePort, type NatsCluster, type NatsServer, startNats, startNatsCluster } from "../testing/nats-server.ts";
 import { poll } from "../testing/poll.ts";
 import { type JetStreamLogOptions, openJetStreamLog } from "./jetstream-log.ts";
 import { connectNats } from "./nats-connection.ts";
@@ -259,6 +259,15 @@ describe("JetStream log under faults (1 server)", () => {
     const again = await open({ base: 7 });
     onTestFinished(() => again.close());
     expect(await endOf(again)).toBe(500);
+  });
+
+  test("open: a worker that waits for the servers' stream, says so", async () => {
+    const { connection } = await alone();
+    const warned = recordingLogger();
+    const options = { connection, region: "late", replicas: 1, clock };
+    const waiting = openJetStreamLog({ ...options, logger: warned, create: false, openTimeoutMs: 60_000 });
+    await expect.poll(() => JSON.stringify(warned.lines)).toContain("stream not found");
+    for (const log of [await openJetStreamLog({ ...options, logger }), await waiting]) await log.close();
   });
 
   test("open: another number of replicas than configured, is left and warned of", async () => {
@@ -528,5 +537,42 @@ describe("NATS connection", () => {
     await expect(wrong).rejects.toThrow(/cannot reach NATS at .*Authorization/i);
     const right = await connectNats({ servers: [server.url], user: "steppe", pass: "right", name: "test", logger });
     await right.close();
+  });
+
+  test("the password is wrong on nodes that advertise each other, rejects instead of trying for ever", async () => {
+    const ports = [await freePort(), await freePort(), await freePort()];
+    const routes = ports.map((port) => `nats://127.0.0.1:${port}`);
+    const args = ["--user", "steppe", "--pass", "right"];
+    const nodes = await Promise.all(
+      ports.map((port, n) => startNats({ name: `n${n}`, cluster: { name: "guarded", port, routes }, args })),
+    );
+    for (const node of nodes) onTestFinished(() => node[Symbol.asyncDispose]());
+    const options = { servers: nodes.map(({ url }) => url), user: "steppe", name: "test", logger };
+    await using right = await connectNats({ ...options, pass: "right" });
+    await expect.poll(() => right.info?.connect_urls?.length).toBe(3);
+
+    await expect(connectNats({ ...options, pass: "wrong" })).rejects.toThrow(/cannot reach NATS at .*Authorization/i);
+  });
+
+  test("the password is refused for a while after it has worked, keeps trying", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "steppe-password-"));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    const file = join(folder, "nats.conf");
+    const demand = (password: string) => writeFile(file, `authorization { user: steppe, password: ${password} }`);
+    await demand("right");
+    await using server = await startNats({ args: ["-c", file] });
+    const options = { servers: [server.url], user: "steppe", pass: "right", name: "test", logger };
+    await using connection = await connectNats(options);
+    const restartWith = async (password: string) => {
+      await server.kill();
+      await demand(password);
+      await server.restart();
+    };
+
+    await restartWith("other");
+    await expect.poll(() => server.output().split("authentication error").length).toBeGreaterThan(4);
+    await restartWith("right");
+
+    await expect.poll(() => connection.rtt()).toBeTypeOf("number");
   });
 });

@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises";
+import type { NatsConnectionImpl } from "@nats-io/nats-core/internal";
 import {
   type ConnectionOptions,
   connect,
@@ -49,6 +50,7 @@ export async function connectNats(options: NatsOptions): Promise<NatsConnection>
     try {
       const connection = await connect(settings);
       keepAll(connection, options.servers);
+      outlastRefusals(connection);
       report(connection, options.logger);
       return connection;
     } catch (error) {
@@ -67,6 +69,14 @@ function keepAll(connection: NatsConnection, given: readonly string[]): void {
   const known = connection.getServers().map(({ listen }) => listen);
   const forgotten = given.filter((url) => !known.includes(addressOf(url)));
   if (forgotten.length > 0) connection.setServers([...known, ...forgotten]);
+}
+
+/**
+ * A password may be changed on the servers one by one. The option cannot be set from the start: the nodes of a cluster
+ * advertise each other before they refuse, so with a wrong password `connect` would go from one to the next for ever.
+ */
+function outlastRefusals(connection: NatsConnection): void {
+  (connection as NatsConnectionImpl).options.ignoreAuthErrorAbort = true;
 }
 
 function addressOf(url: string): string {
@@ -95,8 +105,6 @@ async function connectionOptions(options: NatsOptions): Promise<ConnectionOption
     pingInterval: DEFAULTS.pingIntervalMs,
     maxPingOut: DEFAULTS.pingsOut,
     maxReconnectAttempts: -1,
-    // A password may be changed on the servers one by one.
-    ignoreAuthErrorAbort: true,
     reconnectDelayHandler: () =>
       DEFAULTS.reconnectMinMs + Math.random() * (DEFAULTS.reconnectMaxMs - DEFAULTS.reconnectMinMs),
     ignoreClusterUpdates: false,
