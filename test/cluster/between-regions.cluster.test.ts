@@ -48,7 +48,7 @@ async function followEvents(): Promise<(text: string) => Promise<string>> {
 test("after a cut, writes arrive in order, a refused job holds up nothing, and no event is lost", async () => {
   await call("PUT", us("namespace/shop"), { Name: "shop" });
   const refused = await register(us("jobs"), "refused", "1", { ...BOTH, Namespace: "shop" });
-  expect(refused.body.Warnings).toMatch(/region "eu" refused to take the job.*shop/);
+  expect(refused.body.Warnings).toMatch(/region "eu" refused to accept the job.*shop/);
   await register(eu("jobs"), "earlier", "1");
   const openedBefore = await followEvents();
   await openedBefore('{"Region":"eu"}');

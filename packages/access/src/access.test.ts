@@ -80,6 +80,7 @@ test("a refusal names what is missing, and ends as clients expect", () => {
   expect(() => accessBy().require("namespace", "web", "submit-job", "register-job")).toThrow(
     'missing submit-job or register-job in namespace "web": Permission denied',
   );
+  expect(() => accessBy().require("node", "", "read")).toThrow("missing node:read: Permission denied");
 });
 
 test.each([

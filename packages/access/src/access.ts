@@ -94,7 +94,7 @@ export class Access {
 
   /** Throws `permission-denied`, and says what is missing, unless one of the capabilities is there. */
   require(scope: Scope, name: string, ...anyOf: readonly string[]): undefined {
-    if (!this.allows(scope, name, ...anyOf)) throw denied(`missing ${anyOf.join(" or ")} ${placeOf(scope, name)}`);
+    if (!this.allows(scope, name, ...anyOf)) throw denied(`missing ${describeRights(scope, name, anyOf)}`);
   }
 
   /** For what a server does in another region, or shows of one, on the caller's behalf. */
@@ -151,11 +151,9 @@ function lettersOf(pattern: string): number {
   return pattern.replaceAll("*", "").length;
 }
 
-function placeOf(scope: Scope, name: string): string {
-  if (scope === "variables") {
-    const [namespace = "", path = ""] = name.split("\0");
-    return `on the variable ${quote(path)} in namespace ${quote(namespace)}`;
-  }
-  const words = scope.replace("_", " ");
-  return name === "" ? `in ${words}` : `in ${words} ${quote(name)}`;
+function describeRights(scope: Scope, name: string, anyOf: readonly string[]): string {
+  if (name === "") return anyOf.map((it) => `${scope}:${it}`).join(" or ");
+  if (scope !== "variables") return `${anyOf.join(" or ")} in ${scope.replace("_", " ")} ${quote(name)}`;
+  const [namespace = "", path = ""] = name.split("\0");
+  return `${anyOf.join(" or ")} on the variable ${quote(path)} in namespace ${quote(namespace)}`;
 }

@@ -225,7 +225,7 @@ describe("JetStream log under faults (1 server)", () => {
     const manager = await jetstreamManager(connection);
     await manager.streams.deleteMessage("STEPPE_eu", 3);
     const tail = log.tail(0, () => undefined, new AbortController().signal);
-    await expect(tail).rejects.toThrow("records 3 to 3 are missing");
+    await expect(tail).rejects.toThrow("entries 3 to 3 are missing");
   });
 
   test("silence: grows while the server is paused, and ends with it", async () => {

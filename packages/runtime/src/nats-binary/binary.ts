@@ -4,7 +4,6 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { delimiter, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { isAtLeast } from "@steppe/model";
 import { cacheFolder } from "../user-folders.ts";
 import { unpackPackage } from "./apt.ts";
 import { type DownloadOptions, downloadRelease, releaseName } from "./release.ts";
@@ -76,7 +75,7 @@ export async function downloadNatsServer(options: DownloadOptions): Promise<Nats
 
 /** A warning if this version should not run on several nodes. */
 export function natsClusterWarning({ path, version }: FoundNats): string | undefined {
-  if (isAtLeast(version, MIN_CLUSTERED_VERSION)) return undefined;
+  if (version.localeCompare(MIN_CLUSTERED_VERSION, "en", { numeric: true }) >= 0) return undefined;
   const risk = `Three NATS nodes need ${MIN_CLUSTERED_VERSION} or later, or they can disagree after all were killed`;
   return `${path} is nats-server ${version}. ${risk}. Set NATS_SERVER to a newer one.`;
 }
