@@ -102,17 +102,19 @@ export class ListCall<Response> extends ReadCall {
 
   /**
    * As `read`, where `page` filters, orders and pages as declared. Callers that ask the same of the same state share one
-   * result, so `find` may look at nothing but the state, the request and the caller's rights.
+   * result, so `find` may look at nothing but the state, the request and the caller's rights. `tables`: all that it
+   * reads, where that is known.
    */
   async list(
     key: WatchKey,
     find: (view: StateView, page: Pager) => Found<Page<RowOf<Response>>>,
+    tables?: readonly TableName[],
   ): Promise<ListResponse<Response>> {
     const { name, rows, paging } = this.#method;
     const page = createPager(this.query, paging, this.view);
     const results = resultsByMethod(this.view).get(name) ?? new FoundOnce();
     resultsByMethod(this.view).set(name, results);
-    const shared = results.of({ ...this.#request, Query: this.query }, this, (view) => find(view, page));
+    const shared = results.of({ ...this.#request, Query: this.query }, this, (view) => find(view, page), tables);
     const { value, meta } = await this.reader.read(this.query, this, key, shared);
     const listed = { [rows]: value.items } as Pick<Response, RowsField<Response>>;
     return { ...listed, Meta: { ...meta, NextToken: value.next } };

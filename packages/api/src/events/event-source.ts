@@ -7,7 +7,7 @@ import { deriveEvents } from "./derive-events.ts";
 import { ReadLimiter } from "./read-limiter.ts";
 import { replayEvents } from "./replay-events.ts";
 
-/** Changed things that are kept at hand: a few megabytes, and minutes of a busy region. */
+/** Changed things that are kept at hand: about 25 MB, and minutes of a busy region. */
 const EVENTS_KEPT = 16_384;
 
 /** Readers of what is no longer at hand, at a time: each has a second state. The others wait. */

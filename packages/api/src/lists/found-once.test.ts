@@ -1,6 +1,6 @@
 // Thousands may wait for one list, and a change of it wakes them all. Catches: the list found, and then written, for each.
 import { QueryOptions } from "@steppe/proto";
-import { State, type StateView } from "@steppe/state";
+import { State, type StateView, type TableName } from "@steppe/state";
 import { expect, test } from "vitest";
 import { FoundOnce } from "./found-once.ts";
 
@@ -28,4 +28,15 @@ test("another question, or another's rights: found for itself", () => {
   const [reader, other] = [{}, {}];
   expect([ask(view, {}, reader), ask(view, { Prefix: "a" }, reader), ask(view, {}, other)]).toEqual([1, 2, 3]);
   expect(ask(view, { Prefix: "a" }, reader)).toBe(2);
+});
+
+test("a list of known tables: found again only when one of them has changed", () => {
+  const [once, view] = [new FoundOnce(), new State()];
+  let found = 0;
+  const find = once.of({ Query: undefined }, {}, () => ({ changedAt: 1, index: 1, value: ++found }), ["jobs"]);
+  const after = (table: TableName, index: number) => {
+    view.indexes.change(table, index);
+    return find(Object.assign(view, { index })).value;
+  };
+  expect([after("jobs", 1), after("nodes", 2), after("jobs", 3)]).toEqual([1, 1, 2]);
 });

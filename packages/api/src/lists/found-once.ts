@@ -1,6 +1,6 @@
 import type { Call } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import type { StateView } from "@steppe/state";
+import type { StateView, TableName } from "@steppe/state";
 import type { Found } from "@steppe/watch";
 
 type Find<T> = (view: StateView) => Found<T>;
@@ -16,16 +16,21 @@ export class FoundOnce {
   readonly #found = new Map<string, { readonly access: Call["access"]; readonly found: Found<unknown> }>();
   #at = 0;
 
-  /** `find`, run once for each state. It may look at nothing but the state, the request and what the caller may do. */
+  /**
+   * `find`, run once for each state. It may look at nothing but the state, the request and what the caller may do. If it
+   * reads only the `tables` given, its answer also outlasts entries that change none of them, such as lease renewals.
+   */
   of<T>(
     request: { readonly Query: QueryOptions | undefined },
     { access }: Pick<Call, "access">,
     find: Find<T>,
+    tables?: readonly TableName[],
   ): Find<T> {
     const asked = JSON.stringify({ ...request, Query: { ...request.Query, ...WAITING } });
     return (view) => {
-      if (this.#at !== view.index) this.#found.clear();
-      this.#at = view.index;
+      const at = tables === undefined ? view.index : Math.max(...tables.map((it) => view.indexes.changedAt(it)));
+      if (this.#at !== at) this.#found.clear();
+      this.#at = at;
       const known = this.#found.get(asked);
       // The rights of a token may have changed since a call that waits was let in.
       if (known !== undefined && known.access === access) return known.found as Found<T>;

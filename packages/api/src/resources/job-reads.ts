@@ -231,8 +231,12 @@ export function listJobs(
   const isListed = inNamespace(call.query, call, "list-jobs");
   const where = ({ job }: JobView) => isListed(job.Namespace) && isWanted(job);
   const row = (job: JobView) => new JobRow(job, withMeta);
-  return call.list({ kind: "table", id: "summaries" }, (view, page) =>
-    foundIn(view, ["jobs", "summaries"], page(jobsInOrder(view).of(view), { where, seen: jobOf, row, isSorted: true })),
+  const tables = ["jobs", "summaries"] as const;
+  return call.list(
+    { kind: "table", id: "summaries" },
+    (view, page) =>
+      foundIn(view, tables, page(jobsInOrder(view).of(view), { where, seen: jobOf, row, isSorted: true })),
+    tables,
   );
 }
 

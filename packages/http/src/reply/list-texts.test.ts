@@ -54,3 +54,16 @@ test("text that is kept for nobody else, is made piece by piece for each reply",
   const again = lists.open(values, toJson, undefined);
   expect(again.isShared).toBe(true);
 });
+
+test("many replies that need a piece of their own at once, make only a slice's worth before others are served", async () => {
+  let nowMs = 0;
+  const lists = new ListTexts({ monotonicMs: () => nowMs, wallNs: () => 0, after: () => new Promise(() => {}) });
+  const slowly = (some: readonly number[]) => {
+    nowMs += 4;
+    return JSON.stringify(some);
+  };
+  const pieces = Array.from({ length: 100 }, (_, n) => lists.piece(lists.open([n], slowly, undefined), 0));
+  await turn();
+  expect(nowMs).toBe(12);
+  expect(String((await Promise.all(pieces))[99])).toBe("[99");
+});

@@ -51,6 +51,15 @@ export class ListTexts {
     text.end();
   }
 
+  /**
+   * The n-th piece of a text. One that does not exist yet is made in its turn: hundreds of slow clients may become ready
+   * at once, and where they share no text each needs a piece of its own.
+   */
+  async piece(text: ListText, n: number): Promise<Buffer | undefined> {
+    if (!text.has(n)) await this.turn();
+    return await text.at(n);
+  }
+
   /** Runs `write` when there is time for it. Resolves when the client has taken what was written. */
   async send(write: () => void | Promise<void>): Promise<void> {
     await this.turn();
@@ -119,6 +128,10 @@ class ListText {
     this.isShared = isShared;
     this.#pieces = pieces;
     this.#packer = encoding && new Packer(encoding);
+  }
+
+  has(n: number): boolean {
+    return this.#made[n] !== undefined;
   }
 
   /** The n-th piece; undefined at the end. Each reader takes one after the other. */

@@ -74,7 +74,7 @@ async function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lis
     const text = lists.open(rows, toJson, encoding);
     try {
       for (let n = 0; !body.destroyed; n++) {
-        const piece = await text.at(n);
+        const piece = await lists.piece(text, n);
         if (piece === undefined) break;
         await lists.send(() => write(body, piece));
       }
