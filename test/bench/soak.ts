@@ -86,6 +86,8 @@ function settings(token: string, joined: readonly Machine[]): string {
       join                 = ${JSON.stringify(joined.map(rpcAddress))}
       min_heartbeat_ttl    = "5s"
       heartbeat_grace      = "5s"
+      # By default, nodes that leave as the leader changes stay ready for five minutes, and deployments wait for them.
+      failover_heartbeat_ttl = "15s"
       snapshot_age         = "${Math.ceil(GARBAGE_SECONDS / 2)}s"
       job_gc_interval      = "${Math.ceil(GARBAGE_SECONDS / 6)}s"
       ${thresholds.map((kind) => `${kind}_gc_threshold = "${GARBAGE_SECONDS}s"`).join("\n")}
