@@ -3,6 +3,7 @@ import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { commandsPage } from "../../scripts/commands-page.ts";
 import { ENVIRONMENT } from "../../scripts/commands-page-texts.ts";
+import { unpadded } from "./table-rows.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -10,8 +11,6 @@ const ROOT = resolve(import.meta.dirname, "../..");
 test("docs/commands.md matches the declarations of the commands (npm run docs writes it)", {
   timeout: 120_000,
 }, async () => {
-  // The formatter pads the columns of tables.
-  const unpadded = (page: string) => page.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---");
   expect(unpadded(readFileSync(join(ROOT, "docs/commands.md"), "utf8"))).toBe(unpadded(await commandsPage()));
 });
 

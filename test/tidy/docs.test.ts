@@ -4,6 +4,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { COMMANDS, findCommand } from "../../packages/cli/src/commands.ts";
 import { configurationPage } from "../../scripts/configuration-page.ts";
+import { unpadded } from "./table-rows.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const pages = [join(ROOT, "README.md"), ...readdirSync(join(ROOT, "docs")).map((name) => join(ROOT, "docs", name))];
@@ -40,7 +41,5 @@ test.each(pages.filter((page) => page.endsWith(".md")).map((page) => [relative(R
 });
 
 test("docs/configuration.md has every option of the agent's files (npm run docs writes it)", () => {
-  // The formatter pads the columns of tables.
-  const unpadded = (page: string) => page.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---");
   expect(unpadded(readFileSync(join(ROOT, "docs/configuration.md"), "utf8"))).toBe(unpadded(configurationPage()));
 });

@@ -10,6 +10,7 @@ import type { HostStats } from "../../packages/client/src/requests/host-stats.ts
 import type { AllocRunner } from "../../packages/client/src/runner/alloc-runner.ts";
 import { SECTIONS } from "../../scripts/metrics-list.ts";
 import { metricsPage } from "../../scripts/metrics-page.ts";
+import { unpadded } from "./table-rows.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -45,8 +46,6 @@ async function gaugesOfNode(): Promise<NodeGauge[]> {
 }
 
 test("docs/metrics.md is up to date (npm run docs writes it)", () => {
-  // The formatter pads the columns of tables.
-  const unpadded = (page: string) => page.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---");
   expect(unpadded(readFileSync(join(ROOT, "docs/metrics.md"), "utf8"))).toBe(unpadded(metricsPage()));
 });
 

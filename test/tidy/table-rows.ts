@@ -10,3 +10,8 @@ export function tableRows(page: string, heading: string): string[][] {
   const cellsOf = (row: string) => row.replaceAll("`", "").split("|").slice(1, -1);
   return rows.map((row) => cellsOf(row).map((cell) => cell.trim()));
 }
+
+/** Without the padding that the formatter gives the columns of tables. */
+export function unpadded(page: string): string {
+  return page.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---");
+}
