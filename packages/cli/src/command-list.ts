@@ -1,6 +1,6 @@
 // The lists of commands: the overview of `steppe help`, and the subcommands of a group such as `job`. No command is loaded.
 import { COMMANDS, SHORT_FORMS } from "./commands.ts";
-import { wrap } from "./help.ts";
+import { WIDTH, wrap } from "./help.ts";
 
 /** Every top-level command, under the heading that the overview and the reference list it under. */
 export const CATEGORIES: Readonly<Record<string, readonly string[]>> = {
@@ -115,7 +115,7 @@ export function groupHelp(group: string): string {
     "Subcommands:",
     ...names.map((name) => row(name, widest(names), summaryOf(`${group} ${name}`))),
     "",
-    ...(short.length === 0 ? [] : wrap(`Short forms that directly follow "steppe": ${short.join(", ")}.`, 80)),
+    ...(short.length === 0 ? [] : wrap(`Short forms that directly follow "steppe": ${short.join(", ")}.`, WIDTH)),
     `Run "steppe help ${group} <subcommand>" for details.`,
   ].join("\n");
 }

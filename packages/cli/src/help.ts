@@ -2,7 +2,7 @@ import type { Command } from "./command.ts";
 import type { Flag } from "./command-line.ts";
 
 /** The width of a standard terminal. */
-const WIDTH = 80;
+export const WIDTH = 80;
 const COLUMN = 25;
 
 type NamedFlag = readonly [name: string, flag: Flag];

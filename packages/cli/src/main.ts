@@ -4,6 +4,8 @@ import { findCommand } from "./commands.ts";
 
 const HELP_FLAGS = ["-h", "-help", "--help"];
 const VERSION_FLAGS = ["-v", "-version", "--version"];
+/** As released, a missing or unknown subcommand of these is a usage error (1), and not the shell's "not found" (127). */
+const STRICT_GROUPS = ["operator", "tls"];
 
 async function main(args: CommandLine): Promise<number> {
   if (process.env.COMP_LINE !== undefined) return await (await import("./complete.ts")).complete(process.env.COMP_LINE);
@@ -37,16 +39,17 @@ async function listCommands(args: CommandLine, asksHelp: boolean): Promise<numbe
   if (findCommand(words) !== undefined) return await main(["help", ...words]);
   const group = longestGroup(words);
   const list = `${group.length === 0 ? overview() : groupHelp(group.join(" "))}\n`;
-  // The released exit codes: a usage error in these two groups, and the shell's "not found" in the others.
-  const failure = ["operator", "tls"].includes(group[0] ?? "") ? 1 : 127;
   const isGroup = group.length === words.length;
-  if (isGroup && (asksHelp || words.length < args.length || (words.length <= 1 && failure === 127))) {
+  const isStrict = STRICT_GROUPS.includes(group[0] ?? "");
+  const wantsHelp = asksHelp || args.some((arg) => HELP_FLAGS.includes(arg));
+  const needsSubcommand = isStrict || group.length > 1;
+  if (isGroup && (wantsHelp || !needsSubcommand)) {
     process.stdout.write(list);
     return 0;
   }
   const name = JSON.stringify(words.join(" "));
   process.stderr.write(`steppe: ${isGroup ? `${name} needs a subcommand` : `unknown command ${name}`}\n\n${list}`);
-  return failure;
+  return isStrict ? 1 : 127;
 }
 
 /** Exiting would drop what a slow reader has not taken yet. A reader that has gone ends the wait. */
