@@ -228,13 +228,47 @@ test("agent: cut off for longer than a group allows, stops its allocations and n
   await assign(cautious, [assignedTo(cautious, 0)]);
   await assign(longRunning(), [assignedTo(longRunning(), 1)]);
   expect(agent.stats()).toMatchObject({ running: 2, terminal: 0 });
-  server.intercept = () => {
-    throw new Error("unreachable");
-  };
+  cutOff();
   await clock.advance(20_000);
   expect(agent.stats()).toMatchObject({ running: 2, terminal: 0 });
   await clock.advance(30_000);
   expect(agent.stats()).toMatchObject({ running: 1, terminal: 1 });
+});
+
+function stoppingAfter(StopOnClientAfter: number): Job {
+  const Disconnect = { LostAfter: undefined, StopOnClientAfter, Replace: true, Reconcile: "best_score" };
+  return jobOf([{ Config: { run_for: "1h" } }], {}, { Disconnect });
+}
+
+function cutOff(): void {
+  server.intercept = () => {
+    throw new Error("unreachable");
+  };
+}
+
+test.each([
+  { name: "0s, never stops the allocation", ns: 0, runningWhenCutOff: 1 },
+  { name: "shorter than the time between heartbeats, stops it only once cut off", ns: 1e9, runningWhenCutOff: 0 },
+])("agent: stop_on_client_after $name", async ({ ns, runningWhenCutOff }) => {
+  const agent = await startAgent();
+  await assignOne(stoppingAfter(ns));
+  await clock.advance(60_000);
+  expect(agent.stats().running).toBe(1);
+  cutOff();
+  await clock.advance(60_000);
+  expect(agent.stats().running).toBe(runningWhenCutOff);
+});
+
+test("agent: restarted while cut off, still stops what its group does not allow to run on", async () => {
+  const first = await startAgent();
+  await assignOne(stoppingAfter(30e9));
+  await first.stop();
+  cutOff();
+  void startAgent();
+  const second = agents[1] as NodeAgent;
+  await vi.waitFor(() => expect(second.stats().running).toBe(1));
+  await clock.advance(60_000);
+  expect(second.stats()).toMatchObject({ running: 0, terminal: 1 });
 });
 
 function loseServerData({ ID }: AssignedAllocation): void {

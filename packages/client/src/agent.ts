@@ -242,8 +242,9 @@ class Agent implements NodeAgent {
       },
       seenIndex,
     );
+    // Before it registers: an agent that restarts while it is cut off cannot.
+    void this.#stopWhenCutOff(this.#session);
     await this.#session.start();
-    void this.#stopWhenCutOff();
     void this.#collectPeriodically();
     void this.#requests.run();
     const { allocDir, diskLimits } = this.#config;
@@ -257,11 +258,13 @@ class Agent implements NodeAgent {
   }
 
   /** Some groups would rather not run than run beside the replacement that the servers place meanwhile. */
-  async #stopWhenCutOff(): Promise<void> {
+  async #stopWhenCutOff(session: NodeSession): Promise<void> {
     const { clock, logger } = this.#parts;
     while (!this.#stopped) {
       await pause(clock, CUT_OFF_CHECK_MS, this.#closing.signal);
-      const silentMs = this.#session?.silentMs ?? 0;
+      const { silentMs, isHeartbeatOverdue } = session;
+      // A connected node is silent too, from one heartbeat to the next.
+      if (!isHeartbeatOverdue) continue;
       for (const runner of this.#stopped ? [] : this.#runners.values()) {
         if (runner.terminal || silentMs < runner.stopAfterMs) continue;
         logger.warn(

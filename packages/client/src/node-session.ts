@@ -36,6 +36,8 @@ const RETRY = { baseMs: 250, maxMs: 15_000 };
 const STREAM_RETRY = { baseMs: 100, maxMs: 5_000 };
 /** A server that tells no TTL. */
 const TTL_MS = 10_000;
+/** Ample for a server that is well. */
+const HEARTBEAT_ROUND_TRIP_MS = 1_000;
 
 export class NodeSession {
   readonly #parts: NodeSessionParts;
@@ -62,6 +64,11 @@ export class NodeSession {
   /** Since a server last answered. */
   get silentMs(): number {
     return this.#parts.clock.monotonicMs() - this.#heardMs;
+  }
+
+  /** The next heartbeat should have been answered by now. */
+  get isHeartbeatOverdue(): boolean {
+    return this.silentMs > this.#ttlMs / 2 + HEARTBEAT_ROUND_TRIP_MS;
   }
 
   get ttlMs(): number {

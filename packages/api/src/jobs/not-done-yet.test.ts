@@ -14,6 +14,7 @@ function warnings(task: DeepPartial<Task>, group: DeepPartial<TaskGroup> = {}): 
 test("warnings: a job that asks for nothing special, has none", () => {
   expect(atOnce(notDoneYet(mockJob(), has))).toEqual([]);
   expect(warnings({ Config: { command: "date", args: [] }, Services: [{ Name: "s", Provider: "nomad" }] })).toEqual([]);
+  expect(warnings({}, { Disconnect: { StopOnClientAfter: 60e9 } })).toEqual([]);
 });
 
 test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
@@ -25,7 +26,6 @@ test.each<[string, DeepPartial<Task>, DeepPartial<TaskGroup>?]>([
   ["schedule", { Schedule: { Cron: { Start: "0 0 8 * * *", End: "0 18" } } }],
   ["selinux_label", { VolumeMounts: [{ Volume: "v", Destination: "/v", SELinuxLabel: "z" }] }],
   ["numa", { Resources: { NUMA: { Affinity: "require" } } }],
-  ["stop_on_client_after", {}, { Disconnect: { StopOnClientAfter: 60e9 } }],
   ["sticky volume", {}, { Volumes: { v: { Name: "v", Type: "host", Source: "v", Sticky: true } } }],
   ["hostname", {}, { Networks: [{ Hostname: "h" }] }],
   ["CSI", {}, { Volumes: { v: { Name: "v", Type: "csi", Source: "v" } } }],

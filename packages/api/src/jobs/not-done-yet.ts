@@ -24,10 +24,6 @@ const OF_GROUPS: readonly Row<TaskGroup>[] = [
     "connect is ignored: no sidecar proxy is started",
   ],
   [
-    ({ Disconnect }) => Disconnect?.StopOnClientAfter !== undefined,
-    "stop_on_client_after is ignored: tasks keep running while their node is disconnected",
-  ],
-  [
     ({ Volumes }) => Object.values(Volumes).some(({ Sticky }) => Sticky),
     "a sticky volume is reused only until the last allocation that used it is garbage collected",
   ],

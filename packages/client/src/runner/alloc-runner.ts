@@ -247,9 +247,9 @@ export class AllocRunner {
     this.#assigned = { ...this.#assigned, NoShutdownDelay: true };
   }
 
-  /** How long its node may be cut off before it is to be stopped, milliseconds. */
+  /** How long its node may be cut off before it is to be stopped, milliseconds. As in Nomad, "0s" means never. */
   get stopAfterMs(): number {
-    return (this.#group.Disconnect?.StopOnClientAfter ?? Number.POSITIVE_INFINITY) / 1e6;
+    return (this.#group.Disconnect?.StopOnClientAfter || Number.POSITIVE_INFINITY) / 1e6;
   }
 
   /** Resolves once every task is dead. */

@@ -24,7 +24,7 @@ export function awaitingReplacement({ disconnect, unknown }: Sorted): Allocation
 
 /** A lost one that its node stops by itself after a time; only then is it replaced. */
 export function isStoppedAtLeisure(lost: AllocationView): boolean {
-  return disconnectOf(lost)?.StopOnClientAfter !== undefined;
+  return (disconnectOf(lost)?.StopOnClientAfter ?? 0) > 0;
 }
 
 /** Those that count, running or not; nothing else may have their names. */
