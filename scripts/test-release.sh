@@ -18,7 +18,7 @@ attempt npm run sim -- --seeds 300 --first "$STEPPE_SEED"
 attempt npm run sim -- --failover --seeds 200 --first "$STEPPE_SEED"
 attempt vitest run --project release
 attempt scripts/isolated.sh npm run test:slow
-for release in 5c748c9 cb24cca; do
+for release in 5c748c9 cb24cca 3dc1b24a; do
   attempt scripts/isolated.sh npm run test:upgrade -- --from $release
 done
 exit $failed

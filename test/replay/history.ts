@@ -15,10 +15,11 @@ import {
   SchedulerConfiguration,
   TaskState,
 } from "@steppe/proto";
-import { type AllocationView, defaultSchedulerConfiguration } from "@steppe/state";
+import { type AllocationView, defaultSchedulerConfiguration, LOG_VERSION } from "@steppe/state";
 import { ACCESS_STEPS } from "./access-commands.ts";
 import { laterSteps } from "./later-commands.ts";
 import { Recorder } from "./recorder.ts";
+import { versionedSteps } from "./versioned-commands.ts";
 
 const NODES = 24;
 const JOBS = 14;
@@ -26,6 +27,7 @@ const JOBS = 14;
 /** So many random steps; `snapshotEvery` of them, about, are followed by a snapshot. */
 export function history(seed: number, steps: number, snapshotEvery: number): Recorder {
   const it = new Recorder(seed);
+  it.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
   for (let i = 0; i < 6; i++) registerNode(it, i);
   let due = snapshotEvery;
   for (let step = 1; step <= steps; step++) {
@@ -93,6 +95,7 @@ const STEPS: readonly Act[] = [
   pass,
   ...laterSteps(lease),
   ...ACCESS_STEPS,
+  ...versionedSteps(lease),
 ];
 
 function repeat(times: number, act: Act): Act[] {

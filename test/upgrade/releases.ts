@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 
-export const RELEASES = ["5c748c9", "cb24cca"] as const;
+export const RELEASES = ["5c748c9", "cb24cca", "3dc1b24a"] as const;
 
 const ROOT = join(import.meta.dirname, "../..");
 export const CURRENT = join(ROOT, "bin/steppe");

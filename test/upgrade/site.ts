@@ -1,10 +1,21 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { freePort } from "@steppe/log/internal";
+import { Machines } from "../kit/machines.ts";
 import { Process } from "../kit/process.ts";
 
 export const WAIT_MS = 90_000;
+const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
+
+/** Servers that run their own NATS. At each start, `commandOf` says which version the server of that name is. */
+export function machinesOf(commandOf: (name: string) => string): Machines {
+  return new Machines((file) => {
+    const name = basename(file, ".hcl");
+    const env = { NODE_COMPILE_CACHE, XDG_STATE_HOME: dirname(file) };
+    return new Process(name, commandOf(name), ["agent", "-log-json", "-config", file], { env });
+  });
+}
 
 /** Agents and workers of any version. Each name keeps its data folder and ports from one start to the next. */
 export class Site implements AsyncDisposable {
@@ -36,8 +47,7 @@ export class Site implements AsyncDisposable {
     const addresses = { bind_addr: "127.0.0.1", ports, advertise: { rpc: this.rpc(name) } };
     const common = { name, data_dir: join(this.folder, name), log_json: true };
     writeFileSync(file, JSON.stringify({ ...common, ...addresses, ...config }));
-    const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, "../../.cache/compile") };
-    const started = new Process(name, steppe, [role, "-config", file], { env });
+    const started = new Process(name, steppe, [role, "-config", file], { env: { NODE_COMPILE_CACHE } });
     this.#processes.set(name, started);
     return started;
   }

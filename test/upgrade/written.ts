@@ -38,6 +38,14 @@ export async function write(http: string, name: string, acl: boolean): Promise<W
   return { ...written, [`acl/policy/${name}`]: policy, [`acl/token/${AccessorID}`]: { SecretID, Policies } };
 }
 
+/** A dynamic host volume, on the region's only node. */
+export async function createVolume(http: string, Name: string): Promise<Written> {
+  const RequestedCapabilities = [{ AccessMode: "single-node-writer", AttachmentMode: "file-system" }];
+  const asked = { Name, PluginID: "mkdir", RequestedCapabilities };
+  const { Volume } = await api(http, "volume/host/create", { Volume: asked });
+  return { [`volume/host/${Volume.ID}`]: { ...asked, State: "ready" } };
+}
+
 /** Waits for an answer to each read; a wrong answer fails at once. */
 export async function readBack(http: string, written: Written): Promise<void> {
   for (const [path, expected] of Object.entries(written)) {
