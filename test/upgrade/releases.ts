@@ -3,8 +3,17 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { LOG_VERSION } from "@steppe/state";
 
-export const RELEASES = ["5c748c9", "cb24cca", "3dc1b24a"] as const;
+/** The newest log version that each release reads. */
+export const LOG_VERSIONS = { "5c748c9": 1, cb24cca: 4, "3dc1b24a": 7 } as const;
+type Release = keyof typeof LOG_VERSIONS;
+export const RELEASES = Object.keys(LOG_VERSIONS) as readonly Release[];
+
+/** Whether an upgrade from the release ends with a raise of the log version. */
+export function isOnOlderLog(release: Release): boolean {
+  return LOG_VERSIONS[release] < LOG_VERSION;
+}
 
 const ROOT = join(import.meta.dirname, "../..");
 export const CURRENT = join(ROOT, "bin/steppe");

@@ -6,9 +6,9 @@ import { SNAPSHOT_FORMAT } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { eventually } from "../kit/api.ts";
 import type { Process } from "../kit/process.ts";
-import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, isOnOlderLog, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
-import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, write } from "./written.ts";
+import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, type Written, write } from "./written.ts";
 
 const RAISED = "raised the log version";
 
@@ -31,6 +31,19 @@ async function expectExit(process: Process, reason: string): Promise<void> {
 describe.each(RELEASES)("from %s", (release) => {
   const old = releaseCommand(release);
   const acl = release !== "5c748c9";
+  // Without a raise there is nothing to wait for, and the release goes on reading what this version writes.
+  const raises = isOnOlderLog(release);
+  const loggedIfRaising: typeof logged = raises ? logged : async () => undefined;
+
+  /** The release exits on the upgraded region's data, or else serves all of it. */
+  async function startOld(site: Site, name: string, config: object, written: Written, reason: string): Promise<void> {
+    // A release that knows of log versions names the one that is too new.
+    const refusal = LOG_VERSIONS[release] >= 5 ? "this version reads" : reason;
+    if (raises) return await expectExit(await site.spawn(name, old, config), refusal);
+    await site.start(name, old, config);
+    await readBack(site.http(name), written);
+    await site.stop(name);
+  }
 
   async function fill(http: string) {
     if (acl) await bootstrap(http);
@@ -45,9 +58,9 @@ describe.each(RELEASES)("from %s", (release) => {
     const config = { server: { enabled: true }, ...(acl && { acl: { enabled: true } }) };
     await site.start("a", old, config);
     const written = await fill(site.http("a"));
-    await logged(RAISED, await site.start("a", CURRENT, config));
+    await loggedIfRaising(RAISED, await site.start("a", CURRENT, config));
     Object.assign(written, await write(site.http("a"), "upgraded", acl));
-    await expectExit(await site.spawn("a", old, config), "this version");
+    await startOld(site, "a", config, written, "this version");
     await site.start("a", CURRENT, config);
     await readBack(site.http("a"), written);
   });
@@ -71,20 +84,20 @@ describe.each(RELEASES)("from %s", (release) => {
 
     // The old version starts from a snapshot of the new one.
     await site.stop("b");
-    await logged("before raising the log version", newA);
+    await loggedIfRaising("before raising the log version", newA);
     await saveSnapshot(a);
     rmSync(join(site.folder, "b"), { recursive: true });
     await site.start("b", old, config);
     await readBack(b, written);
 
     const newB = await site.start("b", CURRENT, config);
-    await logged('"waitsFor":"workers"', newA, newB);
+    await loggedIfRaising('"waitsFor":"workers"', newA, newB);
     Object.assign(written, await write(b, "old-worker", acl));
     await untilRunning(a, "old-worker");
     expect(worker.isOver).toBe(false);
 
     await site.start("worker", CURRENT, { nats: config.nats }, "worker");
-    await logged(RAISED, newA, newB);
+    await loggedIfRaising(RAISED, newA, newB);
     await untilKeys(a);
     await site.start("node", CURRENT, node);
     Object.assign(written, await write(a, "upgraded", acl));
@@ -94,7 +107,7 @@ describe.each(RELEASES)("from %s", (release) => {
     expect(JSON.stringify([newA.lines, newB.lines])).not.toContain("state digest");
   });
 
-  test.concurrent("an old server that returns midway stops, and loses nothing", async () => {
+  test.concurrent("an old server that returns midway stops if it must, and loses nothing", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const config = serverOn(nats, acl);
@@ -102,12 +115,12 @@ describe.each(RELEASES)("from %s", (release) => {
     await site.start("b", old, config);
     const written = await fill(site.http("b"));
     await site.stop("b");
-    await logged(RAISED, await site.start("a", CURRENT, config));
+    await loggedIfRaising(RAISED, await site.start("a", CURRENT, config));
     Object.assign(written, await write(site.http("a"), "midway", acl));
 
-    await expectExit(await site.spawn("b", old, config), "this version does not know");
+    await startOld(site, "b", config, written, "this version does not know");
     await saveSnapshot(site.http("a"));
-    await expectExit(await site.spawn("empty", old, config), `snapshot has format ${SNAPSHOT_FORMAT}`);
+    await startOld(site, "empty", config, written, `snapshot has format ${SNAPSHOT_FORMAT}`);
 
     const b = await site.start("b", CURRENT, config);
     await readBack(site.http("b"), written);
@@ -119,7 +132,7 @@ describe.each(RELEASES)("from %s", (release) => {
   });
 });
 
-describe("with both releases", () => {
+describe("with 5c748c9 and cb24cca", () => {
   const [first, second] = [releaseCommand("5c748c9"), releaseCommand("cb24cca")];
 
   test.concurrent("snapshots that 5c748c9 made without the variables are replaced", async () => {
