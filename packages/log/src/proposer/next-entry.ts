@@ -2,14 +2,14 @@
  * Decides what goes into the next entry of the log, and when. Pure. An entry costs the same however few commands are in
  * it, so commands are gathered while others are under way.
  */
+import { type Conflicts, EntryConflicts } from "./conflicts.ts";
 import { entrySizeOf, framedSizeOf } from "./entry-bytes.ts";
 import type { CommandKind } from "./proposals.ts";
 
 /** A command that waits. */
 export interface Queued {
   readonly bytes: Uint8Array;
-  /** What it sets that others compare and set by index; see `conflictKeyOf`. */
-  readonly conflictKey: string | undefined;
+  readonly conflicts: Conflicts;
   /** It may wait for others to go with; see `isDeferrable`. */
   readonly deferrable: boolean;
 }
@@ -60,49 +60,18 @@ export function nextEntryMs({ queue, nowMs, sentMs, senders, ahead }: Standing, 
   return sentMs + options.gatherMs;
 }
 
-/** How many commands from the front of the queue go into it: one at least, and no two with the same conflict key. */
+/** How many commands from the front of the queue go into it: one at least, and no two that conflict. */
 export function nextEntryLength(queue: readonly Queued[], payloadMax: number, commandsMax: number): number {
-  const conflictKeys = new Set<string>();
+  const taken = new EntryConflicts();
   let size = 0;
   let count = 0;
-  for (const { bytes, conflictKey } of queue) {
+  for (const { bytes, conflicts } of queue) {
     size += count === 0 ? entrySizeOf(bytes) : framedSizeOf(bytes);
     if (count > 0 && (size > payloadMax || count === commandsMax)) break;
-    if (conflictKey !== undefined) {
-      if (conflictKeys.has(conflictKey)) break;
-      conflictKeys.add(conflictKey);
-    }
+    if (!taken.tryAdd(conflicts)) break;
     count++;
   }
   return count;
-}
-
-/**
- * What a command sets that other commands may compare and set by index; undefined when it sets no
- * such thing. All commands of an entry share its index, so two that set the same thing must not
- * share an entry: their versions would have the same index, and who compares it could overwrite
- * one that it never saw.
- */
-export function conflictKeyOf(kind: CommandKind): string | undefined {
-  switch (kind.$case) {
-    case "RegisterJob":
-      return jobKey(kind.value.Job?.Namespace ?? "", kind.value.Job?.ID ?? "");
-    case "DeregisterJob":
-    case "RevertJob":
-    case "ScaleJob":
-      return jobKey(kind.value.Namespace, kind.value.JobID);
-    case "WriteVariable":
-      return `variable\0${kind.value.Variable?.Namespace}\0${kind.value.Variable?.Path}`;
-    case "SetSchedulerConfiguration":
-    case "SetAutopilotConfiguration":
-      return kind.$case;
-    default:
-      return undefined;
-  }
-}
-
-function jobKey(namespace: string, id: string): string {
-  return `job\0${namespace}\0${id}`;
 }
 
 /**

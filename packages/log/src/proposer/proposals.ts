@@ -16,6 +16,7 @@
  */
 import { type Clock, SteppeError } from "@steppe/model";
 import type { Command, Outcome } from "@steppe/proto";
+import type { Conflicts } from "./conflicts.ts";
 import { DeadlineAlarm } from "./deadline-alarm.ts";
 
 export type CommandKind = NonNullable<Command["Kind"]>;
@@ -39,8 +40,7 @@ export interface Proposal {
   readonly isNamed: boolean;
   /** The encoded command; let go with the proposal. */
   bytes: Uint8Array;
-  /** What it sets that others compare and set by index. */
-  readonly conflictKey: string | undefined;
+  readonly conflicts: Conflicts;
   /** It may wait for others to go with. */
   readonly deferrable: boolean;
   /** Its entry ends with the version marker. */
@@ -80,13 +80,13 @@ export class Proposals {
   }
 
   add(given: Omit<Proposal, "callers" | "state" | "place">): Proposal {
-    const { requestId, isNamed, bytes, conflictKey, deferrable, marked } = given;
+    const { requestId, isNamed, bytes, conflicts, deferrable, marked } = given;
     const place = this.#count++;
     const proposal: Proposal = {
       requestId,
       isNamed,
       bytes,
-      conflictKey,
+      conflicts,
       deferrable,
       marked,
       callers: [],

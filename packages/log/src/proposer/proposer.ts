@@ -25,16 +25,10 @@ import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model
 import type { Outcome } from "@steppe/proto";
 import type { Applied, Applier } from "../applier/applier.ts";
 import { AppendError, PayloadTooLargeError, type ReplicatedLog, SILENCE_MAX_MS } from "../log.ts";
+import { conflictsOf } from "./conflicts.ts";
 import { DeadlineAlarm } from "./deadline-alarm.ts";
 import { cutCommand, encodeCommand, encodeEntry, entrySizeOf } from "./entry-bytes.ts";
-import {
-  type Ahead,
-  conflictKeyOf,
-  type EntryOptions,
-  isDeferrable,
-  nextEntryLength,
-  nextEntryMs,
-} from "./next-entry.ts";
+import { type Ahead, type EntryOptions, isDeferrable, nextEntryLength, nextEntryMs } from "./next-entry.ts";
 import { type Batch, type CommandKind, noQuorum, type Proposal, Proposals } from "./proposals.ts";
 import { needsVersionMarker, VERSION_MARKER } from "./version-marker.ts";
 
@@ -218,7 +212,7 @@ class LogProposer implements Proposer {
       requestId,
       isNamed: name !== undefined,
       bytes,
-      conflictKey: conflictKeyOf(kind),
+      conflicts: conflictsOf(kind),
       deferrable: isDeferrable(kind),
       marked: needsVersionMarker(kind, rememberLong),
     });
