@@ -1,6 +1,6 @@
 import type { Json } from "../../kit/api.ts";
-import { jobFile, ON_FIRST_NODE, QUICK_UPDATE } from "../job-file.ts";
-import type { Scenarios } from "../scenario.ts";
+import { jobFile, ON_FIRST_NODE, QUICK_UPDATE, taskBlock } from "../job-file.ts";
+import type { Scenario, Scenarios } from "../scenario.ts";
 import type { Session } from "../session.ts";
 
 function ended(s: Session, version: number, region = "east"): Promise<Json> {
@@ -10,6 +10,21 @@ function ended(s: Session, version: number, region = "east"): Promise<Json> {
 
 const SYSTEM = { type: "system", job: QUICK_UPDATE };
 const CHANGED = 'env { RELEASE = "second" }';
+
+/** A failed task waits for its restart for longer than the main task needs to count as healthy. */
+function poststart(script: string): Scenario {
+  const group = `update { min_healthy_time = "2s" }
+    restart {\nattempts = 1\ndelay = "3s"\nmode = "fail"\n}
+    ${taskBlock("after", script, 'lifecycle { hook = "poststart" }')}`;
+  return async (s) => {
+    await s.register(jobFile({ group }));
+    const [{ DeploymentStatus }] = await s.until(
+      "/v1/job/app/allocations",
+      (it) => typeof it[0]?.DeploymentStatus?.Healthy === "boolean",
+    );
+    s.observe("healthy", DeploymentStatus.Healthy);
+  };
+}
 
 export const scenarios: Scenarios = {
   async "system-defaults"(s) {
@@ -52,6 +67,10 @@ export const scenarios: Scenarios = {
     const isReverted = (it: Json) => it.JobVersion === 2 && it.ClientStatus === "running";
     await s.until("/v1/job/app/allocations", (it) => it.filter(isReverted).length === 2);
   },
+
+  "poststart-fails": poststart("exit 1"),
+  "poststart-succeeds": poststart("true"),
+  "poststart-runs-on": poststart("exec sleep 600"),
 
   async "system-multiregion"(s) {
     const job = `${QUICK_UPDATE}\nmultiregion {\nstrategy { max_parallel = 1 }\nregion "east" {}\nregion "west" {}\n}`;

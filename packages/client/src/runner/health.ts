@@ -1,6 +1,6 @@
 // Whether an allocation counts as healthy in a rollout. Pure; once decided it stays.
 import { formatDuration, hasDeployments } from "@steppe/model";
-import type { TaskGroup, TaskState } from "@steppe/proto";
+import type { Task, TaskGroup, TaskState } from "@steppe/proto";
 import type { CheckStanding } from "../checks/allocation-checks.ts";
 
 export interface HealthRules {
@@ -45,11 +45,11 @@ export function decideHealth(
   const all = [...states.values()];
   if (all.some((task) => task.State === "dead" && task.Failed)) return { kind: "unhealthy" };
   const leftMs = sinceMs + rules.deadlineMs - now.monotonicMs;
-  const lasting = group.Tasks.filter((task) => isLasting(task.Lifecycle)).map((task) => states.get(task.Name));
-  if (lasting.some((task) => task?.State === "dead")) return { kind: "unhealthy" };
+  const counted = countedTasks(group, states).map((task) => states.get(task.Name));
+  if (counted.some((task) => task?.State === "dead")) return { kind: "unhealthy" };
   const passing = rules.usesChecks ? checks.map((check) => check.passingSinceNs) : [];
-  if (lasting.every((task) => task?.State === "running") && !passing.includes(undefined)) {
-    const starts = lasting.map((task) => task?.StartedAt ?? 0);
+  if (counted.every((task) => task?.State === "running") && !passing.includes(undefined)) {
+    const starts = counted.map((task) => task?.StartedAt ?? 0);
     const wellSinceNs = Math.max(...starts, ...passing.map((sinceNs) => sinceNs ?? 0));
     const wellMs = (now.wallNs - wellSinceNs) / 1e6;
     if (wellMs >= rules.minHealthyMs) return { kind: "healthy" };
@@ -67,11 +67,11 @@ export function unhealthyReasons(
   wallNs: number,
 ): Map<string, string> {
   const failing = rules.usesChecks ? checks.filter(({ passingSinceNs }) => passingSinceNs === undefined) : [];
-  const lasting = group.Tasks.filter((task) => isLasting(task.Lifecycle));
+  const counted = countedTasks(group, states);
   const reasons = group.Tasks.map(({ Name }): [string, string] => {
     const state = states.get(Name);
     if (state?.State === "dead" && state.Failed) return [Name, "Unhealthy because of failed task"];
-    if (!lasting.some((task) => task.Name === Name)) return [Name, ""];
+    if (!counted.some((task) => task.Name === Name)) return [Name, ""];
     const services = failing.filter(({ task }) => task === "" || task === Name).map(({ service }) => service);
     return [Name, reasonOf(rules, state, [...new Set(services)], wallNs)];
   });
@@ -94,7 +94,19 @@ function reasonOf(
   return failing.length === 0 ? "" : `Services not healthy by deadline: ${failing.join(", ")}`;
 }
 
-/** Main tasks and sidecars; tasks that run to their end, before or after, do not count. */
+/**
+ * The tasks that must be running. As in Nomad, a prestart or poststart task is one of them until it has succeeded: while
+ * it waits for a restart, it may still fail the allocation.
+ */
+function countedTasks(group: TaskGroup, states: ReadonlyMap<string, TaskState>): Task[] {
+  return group.Tasks.filter(({ Name, Lifecycle }) => {
+    const state = states.get(Name);
+    const hasSucceeded = state?.State === "dead" && !state.Failed;
+    return isLasting(Lifecycle) || (Lifecycle?.Hook !== "poststop" && !hasSucceeded);
+  });
+}
+
+/** Main tasks and sidecars, as against tasks that run to their end. */
 export function isLasting(lifecycle: { readonly Hook: string; readonly Sidecar: boolean } | undefined): boolean {
   return lifecycle === undefined || lifecycle.Hook === "" || (lifecycle.Hook !== "poststop" && lifecycle.Sidecar);
 }
