@@ -121,3 +121,81 @@ describe("a job in three regions", () => {
     }
   });
 });
+
+describe("jobs of one ID that have nothing to do with each other", () => {
+  async function register(n: number, id: string, names: readonly string[] = []): Promise<void> {
+    const Multiregion = names.length > 0 ? { Regions: names.map((Name) => ({ Name })) } : undefined;
+    const Job = mockTaskJob(id, { count: 0, job: { Multiregion, Periodic: { Spec: "0 0 1 1 *" } }, type: "batch" });
+    expect((await call("PUT", `${http(n)}/v1/jobs`, { Job })).status).toBe(200);
+  }
+
+  const purge = (n: number, id: string) => call("DELETE", `${http(n)}/v1/job/${id}?global=true&purge=true`);
+
+  async function regionsWith(id: string): Promise<string[]> {
+    const answers = await Promise.all(NAMES.map((_, n) => call("GET", `${http(n)}/v1/job/${id}`)));
+    return NAMES.filter((_, n) => answers[n]?.status === 200 && !answers[n].body.Stop);
+  }
+
+  test.each([
+    { other: "an ordinary job", id: "ordinary", names: [] },
+    { other: "a multiregion job of other regions", id: "apart", names: ["asia"] },
+  ])("a global purge spares $other, also when it is repeated", async ({ id, names }) => {
+    await register(2, id, names);
+    await register(0, id, ["us", "eu"]);
+    for (const n of [0, 0, 1]) {
+      expect((await purge(n, id)).body.Warnings).toBeUndefined();
+      expect(await regionsWith(id)).toEqual(["asia"]);
+    }
+  });
+
+  test("a global purge spares an ordinary job that replaced a copy, but not the copy in a region that was dropped", async () => {
+    await register(0, "replaced", NAMES);
+    await register(0, "replaced", ["us", "eu"]);
+    await register(1, "replaced");
+    await purge(0, "replaced");
+    expect(await regionsWith("replaced")).toEqual(["eu"]);
+  });
+
+  test("a global purge of an ordinary job stays in its region, and says so", async () => {
+    await register(0, "local");
+    await register(1, "local");
+    await register(2, "local", ["asia"]);
+    expect((await purge(0, "local")).body.Warnings).toContain('stopped in region "us" only');
+    expect(await regionsWith("local")).toEqual(["eu", "asia"]);
+  });
+
+  test("a global purge through a region without the job reaches its copies only", async () => {
+    await register(0, "remote", ["us"]);
+    await register(1, "remote");
+    await purge(2, "remote");
+    expect(await regionsWith("remote")).toEqual(["eu"]);
+  });
+});
+
+describe("concurrent writes, so that a check-index names one version", () => {
+  const EIGHT = Array.from({ length: 8 }, (_, n) => String(n));
+  const expectDistinct = (indexes: readonly number[]) => expect([...new Set(indexes)]).toEqual(indexes);
+
+  test("each registration and global stop of a multiregion job has its own index", async () => {
+    const url = `${http(0)}/v1/job/raced`;
+    for (const round of EIGHT.slice(0, 3)) {
+      const writes = EIGHT.map((n) => call("PUT", url, job("raced", round + n)));
+      const answers = await Promise.all([...writes, call("DELETE", `${url}?global=true`)]);
+      expectDistinct(answers.map(({ body }) => body.JobModifyIndex));
+    }
+  });
+
+  test("a variable's lock has another index than the write before it", async () => {
+    await Promise.all(
+      EIGHT.map(async (n) => {
+        const url = `${http(0)}/v1/var/raced/${n}`;
+        const answers = await Promise.all([
+          call("PUT", url, { Items: { by: "writer" } }),
+          call("PUT", `${url}?lock-acquire`, { Items: { by: "holder" }, Lock: {} }),
+        ]);
+        expect(answers[1].status).toBe(200);
+        expectDistinct(answers.filter(({ status }) => status === 200).map(({ body }) => body.ModifyIndex));
+      }),
+    );
+  });
+});

@@ -311,6 +311,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
+      subject: "an allocation that its node stops, as with `stop_on_client_after`",
+      steppe: "is replaced when the node reports it, even if the node was never marked down; sysbatch jobs excepted",
+      nomad: "is replaced if the node was marked down",
+      reason: "A short outage of the servers must not end a service or cut a batch job short.",
+      evidence: [],
+    },
+    {
       subject: "periodic jobs and daylight saving time",
       steppe:
         "no launch at a time that the clocks skip; one launch at a time that occurs twice, unless the schedule repeats within the hour",

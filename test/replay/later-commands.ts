@@ -203,7 +203,7 @@ function copies(it: Recorder, Term: number): void {
     const Deregister = DeregisterJob.create({ Namespace: "default", JobID });
     it.run({
       $case: "StopCopy",
-      value: { Deregister, Rollout, First, Owed: Owed && { ...Owed, Job: undefined, Purge: true } },
+      value: { Deregister, Rollout, First, Owed: Owed && { ...Owed, Job: undefined, Purge: true }, Region: "global" },
     });
   }
   const owed = it.pick([...it.state.owed.byJob.values()]);

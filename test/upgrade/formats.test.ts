@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("7: 95197840a7bd");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("8: b3f5a1efeef6");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("4: 5dca2770793a");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("5: c28647899b89");
 });
 
 test("snapshot files", async () => {

@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { wasStoppedByNode } from "@steppe/model";
 import type { AssignedAllocation, Job } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -257,6 +258,23 @@ test.each([
   cutOff();
   await clock.advance(60_000);
   expect(agent.stats().running).toBe(runningWhenCutOff);
+});
+
+test("agent: says that it stopped an allocation by itself, unless the servers asked for it", async () => {
+  const agent = await startAgent();
+  const job = longRunning();
+  const [asked, wanted] = [assignedTo(job, 0), assignedTo(job, 1)];
+  await assign(job, [asked, wanted]);
+  await assign(job, [{ ...asked, DesiredStatus: "stop", AllocModifyIndex: asked.AllocModifyIndex + 1 }]);
+  await Promise.all([agent.stop({ drain: true }), clock.advance(5000)]);
+  const ends = [asked, wanted].map(({ ID }) => {
+    const { ClientStatus = "", TaskStates: TaskForms = {} } = server.updates.get(ID) ?? {};
+    return [ClientStatus, wasStoppedByNode({ ClientStatus, TaskForms })];
+  });
+  expect(ends).toEqual([
+    ["complete", false],
+    ["complete", true],
+  ]);
 });
 
 test("agent: restarted while cut off, still stops what its group does not allow to run on", async () => {

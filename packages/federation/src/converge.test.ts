@@ -1,6 +1,6 @@
 import { mockJob } from "@steppe/model/internal";
 import { DeregisterJob, MultiregionRegion, OwedCopies, RegisterJob } from "@steppe/proto";
-import { decodeSnapshot, encodeSnapshot, type JobView, type StateView } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, type JobView, LOG_VERSION, type StateView, tableDigests } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { lackedBy, localDifferences, rolloutsOf } from "./converge.ts";
@@ -9,9 +9,9 @@ const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
 const NOW = 1.8e18;
 const names = { Namespace: "default", JobID: "web" };
 
-function region() {
+function region(Version = 6) {
   const ledger = new Ledger();
-  ledger.run({ $case: "RaiseLogVersion", value: { Version: 6 } });
+  ledger.run({ $case: "RaiseLogVersion", value: { Version } });
   const { state } = ledger;
   const register = (Rollout: number, Priority = 50, First = false) => {
     const job = () => mockJob({ ID: "web", Priority, Multiregion: { Strategy: undefined, Regions } });
@@ -22,10 +22,10 @@ function region() {
     });
   };
   const Deregister = DeregisterJob.create({ ...names, Purge: true });
-  const purgeEverywhere = (Rollout: number) =>
+  const purgeEverywhere = (Rollout: number, JobRegions: string[] = [], Region = "us") =>
     ledger.run({
       $case: "StopCopy",
-      value: { Deregister, Rollout, First: false, Owed: OwedCopies.create(Deregister) },
+      value: { Deregister, Rollout, First: false, Owed: OwedCopies.create({ ...Deregister, JobRegions }), Region },
     });
   const purgeHere = () => ledger.run({ $case: "DeregisterJob", value: Deregister });
   const lacked = (name: string, other: { state: StateView }) =>
@@ -47,6 +47,33 @@ test("a global purge outlasts an older update that arrives later, and goes only 
   expect(us.lacked("eu", eu)).toEqual([]);
   for (const it of [us, eu]) it.register(NOW - 1e9);
   expect([us.state.jobs.byKey.size, us.lacked("eu", eu)]).toEqual([0, [NOW]]);
+});
+
+test("a global purge is not passed on to a region that the purged job did not name", () => {
+  const [ap, eu] = [region(LOG_VERSION), region(LOG_VERSION)];
+  eu.register(NOW - 1e9);
+  ap.purgeEverywhere(NOW, ["ap", "sa"], "ap");
+  expect([ap.lacked("eu", eu), ap.lacked("sa", eu)]).toEqual([[], [NOW]]);
+});
+
+test("a global purge shuts out a late registration only in the regions of the purged job", () => {
+  const jobsAfter = (purgedIn: string[]) => {
+    const us = region(LOG_VERSION);
+    us.purgeEverywhere(NOW, purgedIn);
+    us.register(NOW - 1e9);
+    return us.state.jobs.byKey.size;
+  };
+  expect([jobsAfter(["us", "eu"]), jobsAfter(["ap", "sa"])]).toEqual([0, 1]);
+});
+
+test("below log version 8, a global purge does what older replicas do, which skip its regions", () => {
+  const digests = [[], ["ap"]].map((JobRegions) => {
+    const us = region(7);
+    us.register(NOW - 1e9);
+    us.purgeEverywhere(NOW, JobRegions);
+    return [us.state.digest.value, tableDigests(us.state)];
+  });
+  expect(digests[1]).toEqual(digests[0]);
 });
 
 test("multiregion jobs are indexed from their registration to their purge, in a snapshot too", () => {

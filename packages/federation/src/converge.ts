@@ -4,7 +4,7 @@
 import { hash } from "node:crypto";
 import { pause, regionsOf, specChanged } from "@steppe/model";
 import type { Job, OwedCopies, RolloutsResponse } from "@steppe/proto";
-import { type JobView, jobKey, type StateView } from "@steppe/state";
+import { type JobView, jobKey, type StateView, stopCovers } from "@steppe/state";
 import type { FailoverNeeds } from "./failover/loop.ts";
 
 const COMPARE_EVERY_MS = 5_000;
@@ -59,7 +59,8 @@ export function lackedBy(region: string, { Rollouts }: RolloutsResponse, view: S
     const change = Write.Job && entry && localChange(entry);
     if (change === "stopped" || change === "reverted or changed") return [];
     // A stop goes only where the multiregion job is. Elsewhere, a job of that ID is somebody else's.
-    const isConcerned = Write.Job === undefined ? there.has(key) : regionsOf(Write.Job).includes(region);
+    const isConcerned =
+      Write.Job === undefined ? there.has(key) && stopCovers(Write, region) : regionsOf(Write.Job).includes(region);
     return isConcerned && !view.owed.byJob.get(key)?.Regions.includes(region) ? Write : [];
   });
 }

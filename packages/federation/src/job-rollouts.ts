@@ -1,24 +1,24 @@
 import { handOut, isBehindQueuedWrite, isRefusal, type RouteTo } from "@steppe/control";
-import { type Call, copyFor, namesRegions, regionsOf, SteppeError } from "@steppe/model";
+import { type Call, copyFor, isRegionalCopy, namesRegions, regionsOf, SteppeError } from "@steppe/model";
 import {
   type DeregisterJob,
   type Job,
-  type JobRegisterResponse,
+  JobRegisterResponse,
   type Outcome,
   OwedCopies,
   type RegisterJob,
   type WriteOptions,
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
-import { FAILOVER_LOG_VERSION, type StateView } from "@steppe/state";
+import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION, type StateView } from "@steppe/state";
 
 /** How far another region may let the answer to a registration wait. */
 const HAND_OUT_MS = 2_500;
 
-/** A write here, and what other regions did not take yet, in words. */
+/** A write here, and warnings about the regions that it has not reached. */
 interface Written {
   readonly outcome: Outcome;
-  readonly late: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Jobs that name their regions, seen from one of them. */
@@ -30,7 +30,7 @@ export interface JobRollouts {
    * at once and for a short time. With those that do not take it the leader goes on. `named`: as it was given.
    */
   register(write: WriteOptions | undefined, call: Call, own: RegisterJob, named: Job): Promise<Written>;
-  /** Stops the job here and, in the same way, in other regions. */
+  /** Stops the job here and, in the same way, its copies in other regions. */
   stop(write: WriteOptions | undefined, call: Call, own: DeregisterJob, regions: readonly string[]): Promise<Written>;
   /** Stops it here because another region says so. */
   takeStop(write: WriteOptions | undefined, call: Call, owed: OwedCopies | undefined): Promise<JobRegisterResponse>;
@@ -71,6 +71,12 @@ export function createJobRollouts(
     return warnings.flatMap((it) => it ?? []);
   }
 
+  /** Until the log version is raised, `apply` takes an ordinary job for a copy, so no global stop may reach it. */
+  function mustSpare({ Namespace, JobID }: DeregisterJob): boolean {
+    const job = view.jobs.get(Namespace, JobID)?.job;
+    return view.logVersion < STOP_REGIONS_LOG_VERSION && job !== undefined && !isRegionalCopy(job);
+  }
+
   return {
     here(job) {
       if (!namesRegions(job)) return job;
@@ -87,23 +93,36 @@ export function createJobRollouts(
       const Owed = OwedCopies.create({ Namespace, JobID, Regions, Job: named, EvalPriority });
       const value = { Register, Rollout: writer.wallNs(), First: true, Owed };
       const outcome = await writer.write(write, call, { $case: "RegisterCopy", value });
-      return { outcome, late: await handOutAll(Owed, outcome.Rollout, call) };
+      return { outcome, warnings: await handOutAll(Owed, outcome.Rollout, call) };
     },
 
     async stop(write, call, Deregister, regions) {
       const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay } = Deregister;
       const fields = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
       const Owed = OwedCopies.create({ ...fields, Regions: [...regions] });
-      const value = { Deregister, Rollout: writer.wallNs(), First: true, Owed };
-      const outcome = await writer.write(write, call, { $case: "StopCopy", value });
-      return { outcome, late: await handOutAll(Owed, outcome.Rollout, call) };
+      const value = { Deregister, Rollout: writer.wallNs(), First: true, Owed, Region: region };
+      const outcome = await writer.write(
+        write,
+        call,
+        mustSpare(Deregister) ? { $case: "DeregisterJob", value: Deregister } : { $case: "StopCopy", value },
+      );
+      if (outcome.Rollout === 0) {
+        return {
+          outcome,
+          warnings: [`the job is not a multiregion job, so it was stopped in region "${region}" only`],
+        };
+      }
+      // The state has added the job's regions. It has no such record once the stop was delivered or superseded.
+      const owed = view.owed.get(Namespace, JobID);
+      return { outcome, warnings: owed?.Rollout === outcome.Rollout ? await handOutAll(owed, owed.Rollout, call) : [] };
     },
 
     async takeStop(write, call, owed) {
       if (owed === undefined || owed.JobID === "") throw new SteppeError("invalid", "missing job ID");
       const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay, Rollout } = owed;
       const Deregister = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
-      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, owed) };
+      if (mustSpare(Deregister)) return JobRegisterResponse.create();
+      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, owed), Region: region };
       return await writer.write(write, call, { $case: "StopCopy", value });
     },
   };

@@ -46,7 +46,7 @@ export { fromJson, listToJson, toJson } from "./json.ts";
 export { JsonNumber, parseJson } from "./json-numbers.ts";
 export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions } from "./known-regions.ts";
 export { multiError } from "./multi-error.ts";
-export { copyFor, countIn, namesRegions, regionsOf } from "./multiregion.ts";
+export { copyFor, countIn, isRegionalCopy, namesRegions, regionsOf } from "./multiregion.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
 export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./order.ts";
 export {
@@ -92,8 +92,10 @@ export {
   NODE_ELIGIBILITIES,
   type NodeEligibility,
   ranSuccessfully,
+  STOPPED_BY_NODE,
   TRIGGERS,
   type Trigger,
+  wasStoppedByNode,
 } from "./status.ts";
 export { atOnce, type Steps } from "./steps.ts";
 export { isKnownTarget, isUniqueTarget, type NodeTargets, resolveTarget } from "./targets.ts";

@@ -6,6 +6,11 @@ export function namesRegions({ Multiregion }: Pick<Job, "Multiregion">): boolean
   return (Multiregion?.Regions.length ?? 0) > 0;
 }
 
+/** Whether the job is a region's copy of a multiregion job. A launch inherits the block, but belongs to one region. */
+export function isRegionalCopy(job: Job): boolean {
+  return namesRegions(job) && job.ParentID === "";
+}
+
 /** The names of its regions, in the job's order, which is the order of its rollouts. */
 export function regionsOf({ Multiregion }: Pick<Job, "Multiregion">): string[] {
   return (Multiregion?.Regions ?? []).map(({ Name }) => Name);

@@ -77,6 +77,20 @@ export function isActiveDeployment(deployment: { readonly Status: string }): boo
   return ["initializing", "running", "paused", "blocked", "unblocking", "pending"].includes(deployment.Status);
 }
 
+/** The kill reason of tasks whose node stops them although the servers want them to run. Servers match this text. */
+export const STOPPED_BY_NODE = "Stopped by the node agent, which was cut off from the servers or shut down";
+
+/** Its tasks did not end by themselves, so `complete` does not mean that their work is done. */
+export function wasStoppedByNode(allocation: {
+  readonly ClientStatus: string;
+  readonly TaskForms: Readonly<Record<string, TaskState>>;
+}): boolean {
+  // Both events: an agent that restarts in the middle of the kill lets the task run on.
+  const wasKilled = ({ Events }: TaskState) =>
+    Events.some(({ KillReason }) => KillReason === STOPPED_BY_NODE) && Events.some(({ Type }) => Type === "Killed");
+  return allocation.ClientStatus === "complete" && Object.values(allocation.TaskForms).some(wasKilled);
+}
+
 /** Every task ended well. False when the node has not reported any task yet. */
 export function ranSuccessfully(allocation: { readonly TaskStates: Readonly<Record<string, TaskState>> }): boolean {
   const states = Object.values(allocation.TaskStates);

@@ -4,6 +4,7 @@ export { runningDescription } from "./commands/deployments.ts";
 export { DigestMismatchError } from "./commands/lease.ts";
 export { isOver, KEY_REUSED } from "./commands/queued-writes.ts";
 export { missingPlace, transitionConflict } from "./commands/register-job.ts";
+export { stopCovers } from "./commands/rollouts.ts";
 export { blanks } from "./commands/root-keys.ts";
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
@@ -15,6 +16,7 @@ export {
   HOST_VOLUMES_LOG_VERSION,
   LOG_VERSION,
   SCALING_INDEX_LOG_VERSION,
+  STOP_REGIONS_LOG_VERSION,
 } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";

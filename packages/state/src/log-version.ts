@@ -6,7 +6,7 @@ import { done, type Step } from "./step.ts";
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/upgrades.md lists the versions.
  */
-export const LOG_VERSION = 7;
+export const LOG_VERSION = 8;
 
 /** Added failover, and the registrations of multiregion jobs. */
 export const FAILOVER_LOG_VERSION = 6;
@@ -18,6 +18,10 @@ export const HOST_VOLUMES_LOG_VERSION = 7;
 export const SCALING_INDEX_LOG_VERSION = 7;
 /** Added who registered a job or drained a node, a job's source in derived versions, and a scheduler setting. */
 export const AUTHORS_LOG_VERSION = 7;
+/** Added `OwedCopies.JobRegions`: a global stop spares other jobs of the same ID. */
+export const STOP_REGIONS_LOG_VERSION = 8;
+/** An allocation that its node stopped gets an evaluation, and a usable node makes none for sysbatch jobs. */
+export const NODE_EVALUATIONS_LOG_VERSION = 8;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -70,7 +70,7 @@ export const jobRegistration = {
       };
       if (!namesRegions(job)) return withWarnings(await call.write("RegisterJob", Register), warnings);
       const named = { ...specified(given), Namespace: job.Namespace, SubmittedBy: "" };
-      const { outcome, late } = await rollouts.register(Write, call, Register, named);
+      const { outcome, warnings: late } = await rollouts.register(Write, call, Register, named);
       return withWarnings(outcome, [...warnings, ...late, ...(await participationWarnings(job, call, region))]);
     },
   },
@@ -178,8 +178,8 @@ export const jobRegistration = {
       if (JobID === "") throw new SteppeError("refused", "missing job ID for deregistering");
       const value = { Namespace: call.namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
       if (!Global || Regions.length === 0) return await call.write("DeregisterJob", value);
-      const { outcome, late } = await rollouts.stop(Write, call, value, Regions);
-      return withWarnings(outcome, [...late]);
+      const { outcome, warnings } = await rollouts.stop(Write, call, value, Regions);
+      return withWarnings(outcome, [...warnings]);
     },
   },
 } satisfies Partial<Methods<"jobs">>;

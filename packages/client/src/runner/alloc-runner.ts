@@ -5,7 +5,7 @@
 // 3. What is needed to take the allocation up again is on disk before `report` is called. If the disk refuses it, a
 //    new allocation fails; one that runs goes on, and is written as soon as it can be.
 
-import { coreSpeed, own, SteppeError, setOwn } from "@steppe/model";
+import { coreSpeed, own, STOPPED_BY_NODE, SteppeError, setOwn } from "@steppe/model";
 import {
   AllocationUpdate,
   AllocNetworkStatus,
@@ -258,7 +258,8 @@ export class AllocRunner {
       this.#beginToStop();
       this.#stopAsked.resolve();
       this.#stopped.abort();
-      void this.#killInOrder();
+      const isWanted = this.#assigned.DesiredStatus === "run";
+      void this.#killInOrder(isWanted ? happen.killedBecause(STOPPED_BY_NODE) : undefined);
     }
     await this.ended;
   }

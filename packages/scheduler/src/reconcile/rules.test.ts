@@ -72,6 +72,22 @@ const STORIES: Readonly<Record<string, () => void>> = {
     expect(after?.PreviousAllocation).toBe(before.ID);
     expect(after?.RescheduleTracker?.Events).toHaveLength(1);
   },
+  "stopped by its node, and not replaced yet": () => {
+    for (const make of [mockJob, mockBatchJob]) {
+      const { world, job } = running(make, setPolicy(noRetry));
+      const before = first(world, job);
+      world.raiseLogVersion();
+      world.reportStoppedByNode(before);
+      world.settle();
+      expect(world.live(job).find(({ NameIndex }) => NameIndex === 0)?.PreviousAllocation).toBe(before.ID);
+    }
+  },
+  "stopped by its node before": () => {
+    const { world, job } = running(mockBatchJob);
+    world.reportStoppedByNode(first(world, job));
+    for (let n = 0; n < 2; n++) world.process(world.evaluate(job));
+    expect([world.names(job), world.allocations(job).length]).toEqual([["work[0]", "work[1]", "work[2]"], 4]);
+  },
   "told to stop": () => {
     const { world, job } = running(mockJob);
     world.process(world.deregister(job));

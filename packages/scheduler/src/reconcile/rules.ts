@@ -1,4 +1,4 @@
-import { ALLOCATION_DESCRIPTIONS, ranSuccessfully, SECOND } from "@steppe/model";
+import { ALLOCATION_DESCRIPTIONS, ranSuccessfully, SECOND, wasStoppedByNode } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 import type { AllocationView } from "@steppe/state";
 import { Case, type GroupCase } from "./case.ts";
@@ -11,7 +11,7 @@ import { isCanary, isCanarying, isCanaryOf } from "./rollout.ts";
  * - `done`: a batch allocation that did its work; counted, and its name stays taken
  * - `spent`: failed, and not to be replaced; counted, since the group would otherwise try for ever
  * - `wait`: failed, to be replaced later; counted until then
- * - `replace`: failed, to be replaced now
+ * - `replace`: failed or stopped by its node, to be replaced now
  * - `lost`: its node is down; to be replaced
  * - `stop`: nobody wants it
  * - `disconnect`: its node has gone without a word, and it may run on there
@@ -51,6 +51,8 @@ export const RULES: readonly Rule[] = [
   ["told to stop", (it) => it.isTold, "ignore"],
   ["ended, and no longer wanted", (it) => it.allocation.clientTerminal && !it.wanted, "ignore"],
   ["ended, batch, of an older version: a new version starts again", isOldBatch, "ignore"],
+  ["stopped by its node, and not replaced yet", isInterrupted, "replace"],
+  ["stopped by its node before", (it) => wasStoppedByNode(it.allocation), "ignore"],
   ["complete, batch: never again in this version", (it) => isComplete(it) && it.isBatch, "done"],
   ["complete, service: should not have ended", isComplete, "ignore"],
   ["lost before", (it) => it.allocation.ClientStatus === "lost", "ignore"],
@@ -91,6 +93,10 @@ export function isDown(node: Node | undefined): boolean {
 
 function isComplete(it: Case): boolean {
   return it.allocation.ClientStatus === "complete";
+}
+
+function isInterrupted(it: Case): boolean {
+  return wasStoppedByNode(it.allocation) && it.allocation.NextAllocation === "" && !isLeftCanary(it);
 }
 
 /** Whether or not there is room elsewhere, as in Nomad. One that a user stopped is placed again. */

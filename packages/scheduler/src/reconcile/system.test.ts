@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: targets of constraints
 import { mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
-import type { Job } from "@steppe/proto";
+import { type Job, UpdateNodeDrain } from "@steppe/proto";
+import type { AllocationView } from "@steppe/state";
 import { describe, expect, it } from "vitest";
 import { World } from "../testing/world.ts";
 
@@ -101,6 +102,45 @@ describe("system jobs", () => {
     world.process(world.deregister(filler));
     world.unblock();
     expect(nodesOf(world, job)).toEqual(["node-0", "node-1"]);
+  });
+
+  it.each([
+    ["system", mockSystemJob, ["node-0"]],
+    ["sysbatch", sysbatch, []],
+  ])("%s: after its node has stopped it, runs again or not by its type", (_, make, nodes) => {
+    const { world, job } = running(make, 1);
+    world.raiseLogVersion();
+    for (const allocation of world.live(job)) world.reportStoppedByNode(allocation);
+    world.settle();
+    expect(nodesOf(world, job)).toEqual(nodes);
+  });
+
+  it("sysbatch: finished, is evaluated for no change of a node", () => {
+    const { world, job } = running(sysbatch);
+    const NodeID = mockNode({}, 0).ID;
+    world.raiseLogVersion();
+    for (const allocation of world.live(job)) world.report(allocation, "complete");
+    world.addNodes(mockNode({}, 3), mockNode({ Meta: { rack: "moved" } }, 0));
+    for (const status of ["down", "ready"]) world.setStatus(NodeID, status);
+    for (const eligibility of ["ineligible", "eligible"]) world.setEligibility(NodeID, eligibility);
+    world.drain(NodeID);
+    world.run({ $case: "UpdateNodeDrain", value: UpdateNodeDrain.create({ NodeID, MarkEligible: true }) });
+    world.run({ $case: "EvaluateNode", value: { NodeID } });
+    expect(world.due()).toEqual([]);
+  });
+
+  it.each<[string, (world: World, allocation: AllocationView) => void]>([
+    ["fails", (world, allocation) => world.report(allocation, "failed")],
+    ["is lost", (world, { NodeID }) => world.setStatus(NodeID, "down")],
+    ["is drained", (world, allocation) => world.migrate(allocation)],
+  ])("sysbatch: an allocation %s, a node that joined later gets none until a user asks", (_, happen) => {
+    const { world, job } = running(sysbatch);
+    world.addNodes(mockNode({}, 3));
+    happen(world, world.live(job)[0] as AllocationView);
+    world.settle();
+    expect(nodesOf(world, job)).not.toContain("node-3");
+    world.process(world.evaluate(job));
+    expect(nodesOf(world, job)).toContain("node-3");
   });
 
   it("sysbatch: once a node and version", () => {

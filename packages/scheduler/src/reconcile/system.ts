@@ -1,5 +1,5 @@
 import type { Steps } from "@steppe/model";
-import type { AllocMetric } from "@steppe/proto";
+import type { AllocMetric, Evaluation } from "@steppe/proto";
 import { type AllocationView, askOf } from "@steppe/state";
 import type { Claimant } from "../claims/claimant.ts";
 import { scheduleTimeouts } from "../follow-ups.ts";
@@ -31,12 +31,29 @@ export function* scheduleSystem(pass: Pass): Steps<void> {
     const rules = pass.distinct.of(group.Name);
     for (const slot of served) rules.add(slot);
   }
+  const launchIndex = launchIndexOf(pass, updates);
   for (const group of compared.values()) {
-    if (!group.isHeld) place(pass, group);
+    if (!group.isHeld) place(pass, group, launchIndex);
     yield;
   }
   rollOut(pass, rollout, [...compared.values()]);
   completeRollout(pass, rollout, [...compared.values()]);
+}
+
+/**
+ * Nodes that joined after this index get no allocation. A sysbatch job runs on the nodes that were there when it was
+ * launched, or when a user last ran or evaluated it. Other evaluations, such as that of a failed allocation, do not
+ * spread it.
+ */
+function launchIndexOf({ job, jobView, view, evaluation }: Pass, updates: Updates): number {
+  const isAsked = (it: Evaluation | undefined): it is Evaluation => it?.TriggeredBy === "job-register";
+  if (job.Type !== "sysbatch" || isAsked(evaluation)) return Number.POSITIVE_INFINITY;
+  // It has not begun, as when it waited for its region's turn.
+  if (![...jobView.allocations].some((it) => updates.isCurrent(it))) return Number.POSITIVE_INFINITY;
+  const evaluations = [...(view.evaluations.ofJob(job.Namespace, job.ID)?.ids ?? [])].map((id) =>
+    view.evaluations.get(id),
+  );
+  return evaluations.filter(isAsked).reduce((index, it) => Math.max(index, it.CreateIndex), job.JobModifyIndex);
 }
 
 function roll(pass: Pass, on: GroupOnNodes): void {
@@ -105,13 +122,16 @@ function keep(pass: Pass, allocation: AllocationView, on: GroupOnNodes, updates:
   on.served.add(slot);
 }
 
-function place(pass: Pass, on: GroupOnNodes): void {
+function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
   const { group } = on;
   const candidates = pass.candidates(group);
   const rules = pass.distinct.of(group.Name);
   const ask = askOf(group);
   const claimant = pass.claimant(group);
-  const open = candidates.slots.filter((slot) => !on.served.has(slot) && (on.replaced.has(slot) || rules.allows(slot)));
+  const isNew = (slot: number) => (pass.view.nodes.nodes[slot]?.CreateIndex ?? 0) > launchIndex;
+  const open = candidates.slots.filter(
+    (slot) => !on.served.has(slot) && (on.replaced.has(slot) || (rules.allows(slot) && !isNew(slot))),
+  );
   on.open = open.length;
   if (open.length === 0) return;
   pass.beginGroups();

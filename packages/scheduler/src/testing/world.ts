@@ -1,4 +1,4 @@
-import { type Random, SECOND } from "@steppe/model";
+import { type Random, SECOND, STOPPED_BY_NODE } from "@steppe/model";
 import {
   ClaimLease,
   type Command,
@@ -10,10 +10,10 @@ import {
   type Node,
   type Outcome,
   type Plan,
-  type TaskState,
+  TaskState,
 } from "@steppe/proto";
 import { seededRandom } from "@steppe/runtime/internal";
-import { type AllocationView, apply, isOpen, State } from "@steppe/state";
+import { type AllocationView, apply, isOpen, LOG_VERSION, State } from "@steppe/state";
 import { VerdictCache } from "../feasible/verdict-cache.ts";
 import { schedule } from "../schedule.ts";
 
@@ -38,6 +38,10 @@ export class World {
     const entry = Entry.create({ Time: this.now, Commands: [{ IDSeed: this.random.bytes(16), Kind: kind }] });
     const { outcomes } = apply(this.state, this.state.index + 1, Entry.decode(Entry.encode(entry).finish()));
     return outcomes[0] as Outcome;
+  }
+
+  raiseLogVersion(): void {
+    this.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
   }
 
   addNodes(...nodes: Node[]): void {
@@ -108,6 +112,12 @@ export class World {
     const DeploymentStatus = healthy === undefined ? undefined : health;
     const value = { Updates: [{ ...update, DeploymentStatus, DeploymentID }] };
     this.run({ $case: "UpdateAllocations", value });
+  }
+
+  /** As a node does that has stopped the allocation by itself. */
+  reportStoppedByNode(allocation: AllocationView): void {
+    const Events = [{ Type: "Killing", KillReason: STOPPED_BY_NODE }, { Type: "Killed" }];
+    this.report(allocation, "complete", { task: TaskState.create({ State: "dead", Events }) });
   }
 
   /** The newest deployment of a job. */

@@ -1,4 +1,5 @@
 import type { Evaluation, Node } from "@steppe/proto";
+import { NODE_EVALUATIONS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -33,11 +34,14 @@ export class NodeEvaluations {
     return this;
   }
 
-  /** System jobs may have to run on nodes that became usable. */
+  /** System jobs may have to run on nodes that became usable. As in Nomad, sysbatch jobs do not. */
   systemJobs(nodes: readonly Node[]): this {
     const [node] = nodes;
     if (node === undefined) return this;
-    for (const job of this.#state.jobs.system) this.#evaluate(job, node);
+    const { jobs, logVersion } = this.#state;
+    for (const job of jobs.system) {
+      if (job.job.Type === "system" || logVersion < NODE_EVALUATIONS_LOG_VERSION) this.#evaluate(job, node);
+    }
     return this;
   }
 

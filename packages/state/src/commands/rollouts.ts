@@ -1,9 +1,9 @@
 // Rollouts of jobs that name their regions. Each region writes to its own log only: what others are to
 // get is owed here until they have it.
-import { DAY } from "@steppe/model";
-import type { Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
+import { DAY, isRegionalCopy, regionsOf } from "@steppe/model";
+import type { DeregisterJob, Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
 import { jobKey } from "../changes.ts";
-import { FAILOVER_LOG_VERSION } from "../log-version.ts";
+import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { deregisterJob } from "./deregister-job.ts";
@@ -36,22 +36,56 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   return { ...outcome, Rollout };
 }
 
+/**
+ * A global stop goes to every region, since one that the job no longer names may still run it. There it may meet another
+ * job of the same ID: an ordinary one, or one that shares no region with the stopped job. That job is left alone.
+ */
 export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
-  const { Deregister } = command;
+  const { Deregister, First, Region } = command;
   if (Deregister === undefined) return refuse(step, "invalid", "missing job ID for deregistering");
   const { Namespace, JobID } = Deregister;
   const Rollout = numberOf(state, command, Deregister);
-  if (!command.First && newestSeen(state, Namespace, JobID) >= Rollout) return done(step);
-  const outcome = deregisterJob(state, step, Deregister);
-  if (outcome.Refusal !== undefined) return outcome;
-  const job = state.jobs.get(Namespace, JobID);
+  if (!First && newestSeen(state, Namespace, JobID) >= Rollout) return done(step);
+  const stopHere = () => stopAs(state, step, Deregister, Rollout);
+  const recorded = (outcome: Outcome, JobRegions: string[]): Outcome => {
+    state.digest.number(Rollout);
+    owe(state, command.Owed && { ...command.Owed, JobRegions }, Rollout);
+    return { ...outcome, Rollout };
+  };
+  if (state.logVersion < STOP_REGIONS_LOG_VERSION) return recorded(stopHere(), []);
+
+  const job = state.jobs.get(Namespace, JobID)?.job;
+  const regionsHere = job !== undefined && isRegionalCopy(job) ? regionsOf(job) : [];
+  if (First) {
+    if (regionsHere.length > 0) return recorded(stopHere(), regionsHere);
+    if (job !== undefined) return deregisterJob(state, step, Deregister);
+    return recorded(done(step), regionsOfPurged(state, Deregister, Region));
+  }
+  const JobRegions = command.Owed?.JobRegions ?? [];
+  if (regionsHere.some((name) => stopCovers({ JobRegions }, name))) return recorded(stopHere(), JobRegions);
+  // A registration may still be on its way to a region of the job. Elsewhere, the record would shut out another job's.
+  return stopCovers({ JobRegions }, Region) ? recorded(done(step), JobRegions) : done(step);
+}
+
+/** Whether the stopped job names the region, or may. */
+export function stopCovers({ JobRegions }: Pick<OwedCopies, "JobRegions">, region: string): boolean {
+  return JobRegions.length === 0 || JobRegions.includes(region);
+}
+
+function stopAs(state: State, step: Step, command: DeregisterJob, rollout: number): Outcome {
+  const outcome = deregisterJob(state, step, command);
+  const job = state.jobs.get(command.Namespace, command.JobID);
   if (job !== undefined) {
-    job.rollout = Rollout;
+    job.rollout = rollout;
     state.jobs.classify(job);
   }
-  state.digest.number(Rollout);
-  owe(state, command.Owed, Rollout);
-  return { ...outcome, Rollout };
+  return outcome;
+}
+
+/** What is known of the regions of a job that is not here: nothing, if it never was. */
+function regionsOfPurged(state: State, { Namespace, JobID }: DeregisterJob, region: string): string[] {
+  const registration = state.registrations.get(jobKey(Namespace, JobID));
+  return registration === undefined ? [] : (registration.Write?.JobRegions ?? [region]);
 }
 
 /** A user's comes later than all before, whatever the clocks of the regions say. */

@@ -1,6 +1,6 @@
-import { reportedIds } from "@steppe/model";
+import { reportedIds, wasStoppedByNode } from "@steppe/model";
 import type { AllocationUpdate, Outcome, ReportAllocations, StopAllocation, UpdateAllocations } from "@steppe/proto";
-import { CHECKS_LOG_VERSION } from "../log-version.ts";
+import { CHECKS_LOG_VERSION, NODE_EVALUATIONS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -76,6 +76,15 @@ class Followed {
     // One evaluation looks at both; what came back is more than that something failed.
     if (before === "unknown" && status !== "unknown") this.#triggers.set(job, "reconnect");
     else if (status === "failed" && !this.#triggers.has(job)) this.#triggers.set(job, "alloc-failure");
+    else if (before !== status && this.#mustRunAgain(allocation) && !this.#triggers.has(job)) {
+      this.#triggers.set(job, "alloc-stop");
+    }
+  }
+
+  /** A sysbatch job runs once on a node, however that ends. */
+  #mustRunAgain(allocation: AllocationState): boolean {
+    const isKnown = this.#state.logVersion >= NODE_EVALUATIONS_LOG_VERSION;
+    return isKnown && allocation.Job.Type !== "sysbatch" && wasStoppedByNode(allocation);
   }
 
   settle(): void {

@@ -153,7 +153,7 @@ export class JobState {
 
 export class JobTable {
   readonly byKey: Map<JobKey, JobState> = new Map();
-  /** System and sysbatch jobs: what a new node may have to run. */
+  /** System and sysbatch jobs that are not stopped. */
   readonly system: Set<JobState> = new Set();
   readonly periodic: Set<JobState> = new Set();
   /** Those with a `rollout`, stopped ones too. Every other region asks about them twice a second. */
