@@ -45,6 +45,7 @@ type Rule = readonly [name: string, holds: (it: SystemCase) => boolean, bucket: 
 /** System and sysbatch. The first rule that holds decides. */
 const SYSTEM_RULES: readonly Rule[] = [
   ["told to stop, but a sysbatch task of this version ended well first", isDoneThoughTold, "settled"],
+  ["lost, sysbatch: it may have done its work unseen", isLostOnce, "settled"],
   ["told to stop", ({ allocation }) => allocation.DesiredStatus !== "run", "ignore"],
   ["ended, sysbatch: once a node and version", hasEndedOnce, "settled"],
   ["failed, and its own failure is what is looked at: restarts are up to the node", isOwnFailure, "settled"],
@@ -70,6 +71,10 @@ function isDoneThoughTold(it: SystemCase): boolean {
   const { allocation, updates } = it;
   const done = allocation.ClientStatus === "complete" && ranSuccessfully({ TaskStates: allocation.TaskForms });
   return allocation.DesiredStatus !== "run" && isOnce(it) && done && updates.isCurrent(allocation);
+}
+
+function isLostOnce(it: SystemCase): boolean {
+  return isOnce(it) && it.allocation.ClientStatus === "lost" && it.updates.isCurrent(it.allocation);
 }
 
 function hasEndedOnce(it: SystemCase): boolean {

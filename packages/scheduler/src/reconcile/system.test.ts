@@ -143,6 +143,16 @@ describe("system jobs", () => {
     expect(nodesOf(world, job)).toContain("node-3");
   });
 
+  it("sysbatch: lost, does not run again when its node is back", () => {
+    const { world, job } = running(sysbatch);
+    for (const status of ["down", "ready"]) {
+      world.setStatus(mockNode({}, 0).ID, status);
+      world.settle();
+    }
+    world.process(world.evaluate(job));
+    expect(nodesOf(world, job)).toEqual(["node-1", "node-2"]);
+  });
+
   it("sysbatch: once a node and version", () => {
     const { world, job } = running(sysbatch);
     for (const allocation of world.live(job)) world.report(allocation, "complete");
