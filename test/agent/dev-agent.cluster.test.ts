@@ -5,10 +5,12 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { SEED_JOB } from "@steppe/model/internal";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { Process } from "../kit/process.ts";
 import { type Agent, startAgent, startSteppe } from "../kit/steppe.ts";
+import { CURRENT } from "../upgrade/releases.ts";
 
 const SEED_ID = "binstore-storagelocker";
 const allRunning = (list: Json[]) => list.length > 0 && list.every((it) => it.ClientStatus === "running");
@@ -182,6 +184,18 @@ describe("dev agent", () => {
     expect(new Set(body.map((child) => child.ID)).size).toBe(body.length);
     await call("DELETE", `${url}?purge=true`);
   }, 40_000);
+
+  test("the web UI, is served by the bundle and by the checkout's command", async () => {
+    const checkout = new Process("checkout", CURRENT, ["agent", "-dev", "-log-json", "-http-port=0", "-rpc-port=0"]);
+    onTestFinished(() => checkout.stop());
+    const { http } = await checkout.line(({ msg }) => msg === "agent started", 60_000);
+    for (const address of [agent.http, `http://${http}`]) {
+      expect(await call("GET", `${address}/ui/`)).toMatchObject({
+        status: 200,
+        text: expect.stringContaining("<script"),
+      });
+    }
+  });
 
   test("a second agent on the same port, ends with a clear error", async () => {
     const port = new URL(agent.http).port;

@@ -5,5 +5,5 @@ import { join } from "node:path";
 export function pageFolder(): string {
   const here = import.meta.dirname;
   const joined = join(here, "ui");
-  return existsSync(joined) ? joined : join(here, "../../../ui/dist");
+  return existsSync(joined) ? joined : join(here, "../../ui/dist");
 }
