@@ -10,12 +10,15 @@ import { warmUp } from "./warm-up.ts";
 
 /**
  * Runs an agent until SIGINT, SIGTERM or until it cannot go on. Resolves with the exit code. `read`: reads the
- * configuration again.
+ * configuration, now and at each reload.
  */
-export async function runAgent(
-  { config, warnings, files }: LoadedConfig,
-  read: () => Promise<LoadedConfig>,
-): Promise<number> {
+export async function runAgent(read: () => Promise<LoadedConfig>): Promise<number> {
+  // The files may change right after they were read.
+  let owesReload = false;
+  process.once("SIGHUP", () => {
+    owesReload = true;
+  });
+  const { config, warnings, files } = await read();
   const logger = await createLogger(config.logLevel, config.logJson);
   for (const warning of warnings) logger.warn(warning);
   logger.info(
@@ -35,7 +38,7 @@ export async function runAgent(
   };
   const started = start();
   // A server may wait long for the others; a reload meanwhile takes effect once it serves.
-  onHangup(logger, async () => await (await started).reload());
+  onHangup(logger, async () => await (await started).reload(), owesReload);
   const agent = await Promise.race([started, signalled]);
   if (typeof agent === "string") {
     // It waits for its region's log and serves nothing, so there is nothing to give back.

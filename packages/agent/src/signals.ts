@@ -1,11 +1,13 @@
 import type { Logger } from "@steppe/model";
 
-/** SIGHUP: what was configured by files is read again. Without this, the signal would end the process. */
-export function onHangup(logger: Logger, reload: () => Promise<void>): void {
-  process.on("SIGHUP", (signal) => {
-    logger.info({ signal }, "reloading");
+/** SIGHUP: what was configured by files is read again. `isOwed`: the signal came before there was a logger. */
+export function onHangup(logger: Logger, reload: () => Promise<void>, isOwed = false): void {
+  const take = (): void => {
+    logger.info({ signal: "SIGHUP" }, "reloading");
     reload().catch((err: unknown) => logger.error({ err }, "reloading failed"));
-  });
+  };
+  process.on("SIGHUP", take);
+  if (isOwed) take();
 }
 
 /** Resolves at the first SIGINT or SIGTERM. A second one ends the process at once. */

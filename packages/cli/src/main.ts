@@ -6,8 +6,11 @@ const HELP_FLAGS = ["-h", "-help", "--help"];
 const VERSION_FLAGS = ["-v", "-version", "--version"];
 /** As released, a missing or unknown subcommand of these is a usage error (1), and not the shell's "not found" (127). */
 const STRICT_GROUPS = ["operator", "tls"];
+/** To these, SIGHUP means "reload". While they load there is nothing to reload, but the signal would end the process. */
+const RELOADING_COMMANDS = ["agent", "worker"];
 
 async function main(args: CommandLine): Promise<number> {
+  if (RELOADING_COMMANDS.includes(args[0] ?? "")) process.on("SIGHUP", () => undefined);
   if (process.env.COMP_LINE !== undefined) return await (await import("./complete.ts")).complete(process.env.COMP_LINE);
   const asksHelp = args[0] === "help" || (args[0] !== undefined && HELP_FLAGS.includes(args[0]));
   const words = asksHelp ? args.slice(1) : args;

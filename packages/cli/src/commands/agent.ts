@@ -47,8 +47,8 @@ function text(placeholder: string): (description: string) => Flag {
 
 const FLAGS = {
   dev: flag.switch(
-    `Development mode: run a server, a worker and a node agent in one process on 127.0.0.1. State is not persisted
-    unless -data-dir is set.`,
+    `Development mode: run a server, a worker and a node agent in one process on 127.0.0.1, which is also the
+    address that tasks get. State is not persisted unless -data-dir is set.`,
   ),
   config: flag.list(
     "PATH",
@@ -95,12 +95,11 @@ export const agent = command({
         "one of -dev, -config, -server or -client is required; -server and -client also need -data-dir",
       );
     }
-    const read = () => loadConfig(flags.config, overridesOf(flags));
-    const loaded = await read();
-    if (!loaded.config.server.enabled && !loaded.config.client.enabled) {
+    return await runAgent(async () => {
+      const loaded = await loadConfig(flags.config, overridesOf(flags));
+      if (loaded.config.server.enabled || loaded.config.client.enabled) return loaded;
       throw new UsageError("the configuration enables only a worker: run it with `steppe worker -config PATH`");
-    }
-    return await runAgent(loaded, read);
+    });
   },
 });
 
