@@ -32,8 +32,13 @@ export async function readVariable(args: readonly string[], namespace: string): 
       continue;
     }
     const [key, value] = await readItem(source);
-    if (value === "") items.delete(key);
-    else items.set(key, value);
+    if (value === "") {
+      // As in Nomad. But the cause is often a shell variable that was not set.
+      process.stderr.write(`Warning: item ${JSON.stringify(key)} has an empty value, and is omitted\n`);
+      items.delete(key);
+    } else {
+      items.set(key, value);
+    }
   }
   const Path = (path ?? file?.Path ?? "").replace(/^\/+|\/+$/g, "");
   if (Path === "") throw new UsageError("PATH is required, either as an argument or in the file");

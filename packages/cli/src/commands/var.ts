@@ -21,7 +21,7 @@ export const put = apiCommand({
   an existing variable requires -check-index, -force, or its current modify index in the file.
 
   A VALUE of @FILE is read from that file, and a VALUE of - from standard input. Write \\@ for a value that starts
-  with @. An empty VALUE omits the item.`,
+  with @. An empty VALUE omits the item, with a warning.`,
   flags: {
     "check-index": flag.number("N", "Proceed only if the variable's modify index is N."),
     force: flag.switch("Overwrite the variable regardless of its modify index."),
