@@ -68,7 +68,7 @@ services:
     image: *nats-image
     build:
       context: nats
-      args: { NATS_IMAGE: "${NATS_IMAGE:-nats:2.12-alpine}" }
+      args: { NATS_IMAGE: "${NATS_IMAGE:-nats:2.15-alpine}" }
     entrypoint: [nats-server, --version]
     network_mode: none
     cap_drop: [ALL]

@@ -1,5 +1,5 @@
 # A region's nats-server, configured by start.sh and run as a non-root user. Build context: deploy/nats.
-ARG NATS_IMAGE=nats:2.12-alpine
+ARG NATS_IMAGE=nats:2.15-alpine
 FROM ${NATS_IMAGE}
 COPY start.sh /etc/nats/start.sh
 # A new volume takes its owner from here.

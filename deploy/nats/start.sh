@@ -26,6 +26,13 @@ case "$(nats-server --version)" in
   *) sync="sync_interval: always" ;;
 esac
 
+# Close a dead route within seconds, and dial it again. By default NATS pings it only every 30 s, so writes would resume
+# long after the network. Versions that are too old for three nodes may not have the settings.
+case "$(nats-server --version)" in
+  *v2.[0-9].* | *v2.10.[0-9] | *v2.10.1[0-9] | *v2.10.2[0-2]) pings="" ;;
+  *) pings='ping_interval: "1s", ping_max: 5,' ;;
+esac
+
 # Only this region's servers and workers may connect, identified by the names in their certificates.
 tls="" ; users="" ; route_tls="" ; scheme="nats"
 if [ "${STEPPE_TLS:-on}" != off ]; then
@@ -43,15 +50,16 @@ if [ "$nodes" -gt 1 ]; then
   for route in ${ROUTES:-$direct}; do routes="$routes \"nats://$route\","; done
   advertise=""
   [ -z "${ROUTE_ADVERTISE:-}" ] || advertise="advertise: \"$ROUTE_ADVERTISE\","
-  cluster="cluster { name: \"$REGION\", listen: \"0.0.0.0:6222\", $advertise routes: [$routes], $route_tls }"
+  cluster="cluster { name: \"$REGION\", listen: \"0.0.0.0:6222\", $advertise $pings routes: [$routes], $route_tls }"
 fi
 
+# max_file_store is in effect no limit. Without it, NATS derives one from the space that is free at its start.
 cat >/tmp/nats.conf <<CONF
 server_name: "$name"
 listen: "0.0.0.0:4222"
 client_advertise: "${CLIENT_ADVERTISE:-$name:4222}"
 http: "127.0.0.1:8222"
-jetstream { store_dir: /data, max_memory_store: 64MB, max_file_store: 8GB
+jetstream { store_dir: /data, max_memory_store: 64MB, max_file_store: 1024TB
 $sync
 }
 $tls

@@ -7,7 +7,7 @@ set -euo pipefail
 docker info --format '{{.DriverStatus}}' | grep -q io.containerd.snapshotter
 node_modules/steppe/deploy/local-base/build.sh >&2
 docker tag steppe-local/node node:26-slim
-docker tag steppe-local/nats nats:2.12-alpine
+docker tag steppe-local/nats nats:2.15-alpine
 docker rmi steppe:dev steppe-nats:dev steppe-local/build >&2
 docker builder prune --all --force >/dev/null
 

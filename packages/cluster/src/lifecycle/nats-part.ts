@@ -1,6 +1,7 @@
-import { chmod } from "node:fs/promises";
+import { chmod, writeFile } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { join } from "node:path";
+import { inspectNatsServer, natsClusterWarning } from "@steppe/runtime/nats-binary";
 import type { LogLine } from "../log-line.ts";
 import type { Door } from "../network/network.ts";
 import { readLine } from "../network/read-line.ts";
@@ -18,10 +19,16 @@ export interface NatsPlace {
   readonly cluster: { readonly door: Door; readonly all: readonly Door[] } | undefined;
 }
 
+/** No limit. Without the option, NATS derives one from the space that is free at its start, and keeps it. */
+const JETSTREAM = { max_file_store: 2 ** 50 };
+/** A dead route is closed and dialled again within seconds. By default NATS pings it only every 30 s. */
+const ROUTE_PINGS = { ping_interval: "1s", ping_max: 5 };
+
 /** A nats-server with JetStream. Its ports are the system's choice, which it tells. */
 export function natsPart(binary: string, { id, region, folder, env, door, cluster }: NatsPlace): ProcessOptions {
   const name = id.replace("/", "-");
-  const args = ["-a", "127.0.0.1", "-p", "-1", "-js", "-sd", join(folder, "data"), "-n", name];
+  const file = join(folder, "nats-server.conf");
+  const args = ["-c", file, "-a", "127.0.0.1", "-p", "-1", "-js", "-sd", join(folder, "data"), "-n", name];
   const openings = [{ door, portOf: portAfter("Listening for client connections on ") }];
   if (cluster !== undefined) {
     openings.push({ door: cluster.door, portOf: portAfter("Listening for route connections on ") });
@@ -41,6 +48,9 @@ export function natsPart(binary: string, { id, region, folder, env, door, cluste
     async args() {
       // The log holds tokens, and the modes that nats-server gives its files depend on its version.
       await chmod(folder, 0o700);
+      // A version that is too old for a cluster may refuse these options.
+      const pings = cluster !== undefined && natsClusterWarning(await inspectNatsServer(binary)) === undefined;
+      await writeFile(file, JSON.stringify({ jetstream: JETSTREAM, ...(pings && { cluster: ROUTE_PINGS }) }, null, 2));
       return args;
     },
     isReady: ({ msg }) => msg.endsWith("Server is ready"),

@@ -50,6 +50,7 @@ export async function connectNats(options: NatsOptions): Promise<NatsConnection>
     try {
       const connection = await connect(settings);
       keepAll(connection, options.servers);
+      keepDiscovered(connection);
       outlastRefusals(connection);
       report(connection, options.logger);
       return connection;
@@ -69,6 +70,21 @@ function keepAll(connection: NatsConnection, given: readonly string[]): void {
   const known = connection.getServers().map(({ listen }) => listen);
   const forgotten = given.filter((url) => !known.includes(addressOf(url)));
   if (forgotten.length > 0) connection.setServers([...known, ...forgotten]);
+}
+
+/**
+ * The client also forgets each server that its node stops telling of. A node that is cut off from the others does that as
+ * soon as it closes its routes, which is just when the client needs them. Servers that are set explicitly stay.
+ */
+async function keepDiscovered(connection: NatsConnection): Promise<void> {
+  const keep = (): void => {
+    if (!connection.getServers().some(({ gossiped }) => gossiped)) return;
+    // Only a discovered server is given the host name that its certificate is checked against.
+    (connection as NatsConnectionImpl).protocol.servers.updateTLSName();
+    connection.setServers(connection.getServers().map(({ listen }) => listen));
+  };
+  keep();
+  for await (const { type } of connection.status()) if (type === "update") keep();
 }
 
 /**

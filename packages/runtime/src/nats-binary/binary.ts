@@ -41,13 +41,13 @@ export async function provideNatsServer(
   if (chosen === "") return { reason: "NATS_SERVER is empty, which disables nats-server." };
   if (chosen !== undefined) {
     // Parts run in folders of their own, where a relative path would lead elsewhere.
-    return await inspect(chosen.includes("/") ? resolve(chosen) : chosen).catch((error: unknown) => {
+    return await inspectNatsServer(chosen.includes("/") ? resolve(chosen) : chosen).catch((error: unknown) => {
       throw new Error(`NATS_SERVER=${chosen} cannot be used: ${reasonOf(error)}. Correct it or unset it.`);
     });
   }
   for (const path of installedPaths()) {
     try {
-      const found = await inspect(path);
+      const found = await inspectNatsServer(path);
       if (!options.clustered || natsClusterWarning(found) === undefined) return found;
       options.onProgress?.(`Skipping ${path}: ${found.version} is older than ${MIN_CLUSTERED_VERSION}.`);
     } catch (error) {
@@ -99,7 +99,8 @@ function downloadFolder(): string {
   return resolve(cacheFolder(), "nats/bin");
 }
 
-async function inspect(path: string): Promise<FoundNats> {
+/** Rejects unless the program is a nats-server that runs. */
+export async function inspectNatsServer(path: string): Promise<FoundNats> {
   const { stdout } = await run(path, ["--version"], { timeout: 30_000 });
   const version = /^nats-server: v(\d+\.\d+\.\d+)/m.exec(stdout)?.[1];
   if (version === undefined) throw new Error("--version does not print a version of nats-server");
@@ -111,7 +112,7 @@ async function install(source: Source, options: DownloadOptions): Promise<FoundN
   await mkdir(downloadFolder(), { recursive: true });
   const work = await mkdtemp(join(downloadFolder(), "new-"));
   try {
-    const { path: unpacked, version } = await inspect(await source(work, options));
+    const { path: unpacked, version } = await inspectNatsServer(await source(work, options));
     const path = join(downloadFolder(), "nats-server");
     await rename(unpacked, path);
     options.onProgress?.(`Saved nats-server ${version} as ${path}.`);
