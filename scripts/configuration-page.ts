@@ -181,8 +181,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.disk_total_mb": ["Disk capacity of the node, in MB.", "detected"],
   "client.disk_free_mb": "Used as the node's disk capacity, in MB, if `disk_total_mb` is unset.",
   "client.network_interface": [
-    "Network interface whose addresses are assigned to tasks.",
-    "the interface of the default route",
+    "Network interface whose address is assigned to tasks: its name, or one of its IPv4 addresses.",
+    "the interface of the default route; `-dev` on loopback: 127.0.0.1",
   ],
   "client.max_kill_timeout": ["Upper limit for the `kill_timeout` of tasks.", time(client.maxKillTimeoutMs)],
   "client.min_dynamic_port": ["Lowest dynamic port.", `${client.dynamicPortMin}`],

@@ -18,6 +18,12 @@ attempt npm run sim -- --seeds 300 --first "$STEPPE_SEED"
 attempt npm run sim -- --failover --seeds 200 --first "$STEPPE_SEED"
 attempt vitest run --project release
 attempt scripts/isolated.sh npm run test:slow
+# What a newcomer runs, on a machine that has a network.
+on_loopback() { attempt scripts/isolated.sh scripts/loopback-only.sh "$@"; }
+on_loopback npm test
+on_loopback npm run demo
+on_loopback vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
+  test/guides test/cli/pages test/agent/examples examples/testing
 for release in 5c748c9 cb24cca 3dc1b24a; do
   attempt scripts/isolated.sh npm run test:upgrade -- --from $release
 done

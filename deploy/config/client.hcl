@@ -1,4 +1,5 @@
-# Configuration shared by all node agents. raw_exec runs tasks as this container's user.
+# Configuration shared by the node agents' containers. raw_exec runs tasks as the container's unprivileged user.
+# Not for a real machine: there raw_exec gives every job the whole host, so set enabled = false.
 data_dir  = "/data"
 bind_addr = "0.0.0.0"
 client {

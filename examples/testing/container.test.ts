@@ -6,10 +6,19 @@
 import { GenericContainer, Wait } from "testcontainers";
 import { expect, onTestFinished, test } from "vitest";
 
+/** Docker publishes ports on all interfaces by default, and whoever reaches this agent can run commands in it. */
+class LoopbackContainer extends GenericContainer {
+  withLoopbackPort(port: number): this {
+    this.withExposedPorts(port);
+    this.hostConfig.PortBindings[`${port}/tcp`] = [{ HostIp: "127.0.0.1", HostPort: "0" }];
+    return this;
+  }
+}
+
 test("a job is registered in a container of its own", async () => {
-  const container = await new GenericContainer("steppe:dev")
+  const container = await new LoopbackContainer("steppe:dev")
     .withCommand(["agent", "-dev", "-bind", "0.0.0.0"])
-    .withExposedPorts(4646)
+    .withLoopbackPort(4646)
     .withWaitStrategy(Wait.forHttp("/v1/agent/health", 4646))
     .start();
   onTestFinished(async () => {

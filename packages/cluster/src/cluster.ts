@@ -36,6 +36,8 @@ export interface ClusterState {
   readonly nats: string;
   /** @internal HTTP ports that the user chose. */
   readonly fixedPorts: readonly number[];
+  /** @internal The option of that name; null if it was not given. Missing in the state of releases without it. */
+  readonly networkInterface?: string | null;
 }
 
 /** A server that is cut off would wait in vain to hand over. */
@@ -90,7 +92,9 @@ export class Cluster extends Regions<ProcessNetwork> {
    * running parts also keep running.
    */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
-    const cluster = new Cluster({ ...options, folder, acl: state.acl });
+    // Stored allocations have their ports on the address that the nodes had: without the field, the default route's.
+    const { acl, networkInterface = "" } = state;
+    const cluster = new Cluster({ ...options, folder, acl, networkInterface: networkInterface ?? undefined });
     try {
       // An interrupted restore leaves processes that the state does not name.
       if (!options.adopt) await killParts(cluster.folder);
@@ -120,7 +124,8 @@ export class Cluster extends Regions<ProcessNetwork> {
       parts: this.#processes.filter(({ region }) => region === name).map(({ saved }) => saved),
     }));
     const acl = this.#options.acl === true;
-    return { regions, acl, token: this.token, nats: this.#nats, fixedPorts: this.#fixedPorts };
+    const networkInterface = this.#options.networkInterface ?? null;
+    return { regions, acl, token: this.token, nats: this.#nats, fixedPorts: this.#fixedPorts, networkInterface };
   }
 
   /** Adds a region to the running cluster, and resolves with it when the cluster is ready. */

@@ -9,6 +9,7 @@ export { demoJob } from "./demo/jobs.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export { defaultFolder } from "./folders.ts";
 export * from "./holder/index.ts";
+export { checkNetworkInterface } from "./lifecycle/options.ts";
 export { OPERATION_KINDS, OPERATIONS } from "./operations.ts";
 export { type Parameter, VALUE_TYPES } from "./parameters.ts";
 export { formatOperation, parseOperation } from "./read-operation.ts";

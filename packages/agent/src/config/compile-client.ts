@@ -11,6 +11,7 @@ type ClientOptions = NonNullable<FileOptions["client"]>;
 export interface ClientContext {
   readonly enabled: boolean;
   readonly dev: boolean;
+  readonly bindAddr: string;
   readonly dataDir: string;
   readonly options: ClientConfig["options"];
   readonly drivers: ClientConfig["drivers"];
@@ -20,6 +21,8 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
   const base = DEFAULTS.client;
   const size = (name: "cpu_total_compute" | "memory_total_mb" | "disk_total_mb" | "disk_free_mb") =>
     checks.atLeast(`client.${name}`, options[name] ?? 0, 0);
+  // Tasks of `-dev` stay on loopback for as long as the agent does.
+  const usualInterface = context.dev && /^(127\.|::1$|localhost$)/.test(context.bindAddr) ? DEV_DEFAULTS.bindAddr : "";
   return {
     enabled: context.enabled,
     servers: joinAddresses(options as JoinOptions, "client", checks),
@@ -35,7 +38,7 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
     memoryTotalMb: size("memory_total_mb"),
     diskTotalMb: size("disk_total_mb"),
     diskFreeMb: size("disk_free_mb"),
-    networkInterface: checks.rendered("client.network_interface", options.network_interface ?? ""),
+    networkInterface: checks.rendered("client.network_interface", options.network_interface ?? usualInterface),
     maxKillTimeoutMs: checks.durationMs(
       "client.max_kill_timeout",
       options.max_kill_timeout ?? base.maxKillTimeoutMs,

@@ -62,7 +62,14 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     server,
     client: compileClient(
       options.client ?? {},
-      { enabled: dev || (options.client?.enabled ?? false), dev, dataDir, options: clientOptions, drivers },
+      {
+        enabled: dev || (options.client?.enabled ?? false),
+        dev,
+        bindAddr: addresses.bindAddr,
+        dataDir,
+        options: clientOptions,
+        drivers,
+      },
       checks,
     ),
     worker: { enabled: options.worker?.enabled ?? false },

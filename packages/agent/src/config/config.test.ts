@@ -259,6 +259,16 @@ describe("agent configuration", () => {
     expect(warnings).toEqual([]);
   });
 
+  test.each([
+    ["", true, "127.0.0.1"],
+    ['bind_addr = "localhost"', true, "127.0.0.1"],
+    ['bind_addr = "0.0.0.0"', true, ""],
+    ['client { network_interface = "eth0" }', true, "eth0"],
+    [`${MINIMAL}\nbind_addr = "127.0.0.1"`, false, ""],
+  ])("the interface of tasks: %j, with -dev %s, is %j", (text, dev, expected) => {
+    expect(compile(text, { dev }).config.client.networkInterface).toBe(expected);
+  });
+
   test("-dev with a file that turns parts off: runs them, as Nomad does", () => {
     const { config } = compile("server { enabled = false }\nclient { enabled = false }", { dev: true });
     expect([config.server.enabled, config.client.enabled]).toEqual([true, true]);

@@ -114,13 +114,17 @@ function defaultDevice(): string | undefined {
   return routes.find(([, destination]) => destination === "00000000")?.[0];
 }
 
-/** An address that others can reach, else the loopback. */
+/** An address that others can reach, else the loopback. `wanted`: an interface's name, or one of its IPv4 addresses. */
 function networkOf(wanted: string): Machine["network"] {
   const first = defaultDevice();
   const all = Object.entries(os.networkInterfaces())
-    .filter(([device]) => (wanted === "" ? device === first || !CONTAINER_BRIDGE.test(device) : device === wanted))
     .sort(([a], [b]) => Number(b === first) - Number(a === first))
-    .flatMap(([device, addresses]) => (addresses ?? []).map((address) => ({ device, ...address })));
+    .flatMap(([device, addresses]) => (addresses ?? []).map((address) => ({ device, ...address })))
+    .filter(({ device, address, family }) =>
+      wanted === ""
+        ? device === first || !CONTAINER_BRIDGE.test(device)
+        : device === wanted || (family === "IPv4" && address === wanted),
+    );
   if (wanted !== "" && all.length === 0) {
     throw new SteppeError(
       "invalid",

@@ -60,6 +60,11 @@ const DISK_SIZE_MB_MIN = 16;
 
 /** Throws for options that cannot work. */
 export function planCluster(options: ContainerOptions, env: NodeJS.ProcessEnv): { plan: Plan; warnings: string[] } {
+  if (options.networkInterface !== undefined) {
+    throw new Error(
+      "networkInterface does not apply to containers, whose tasks get the address of their node's container",
+    );
+  }
   const warnings = checkOptions(options, ["dockerJobs", "diskSizeMb", "image", "tls"]);
   const regions = (options.regions ?? DEFAULT_REGIONS).map((it) => (typeof it === "string" ? { name: it } : it));
   checkNames(regions.map(({ name }) => name));

@@ -6,7 +6,7 @@ import type { ApiDoor } from "../api-proxy/api-proxy.ts";
 import type { LogLine } from "../log-line.ts";
 import type { Door } from "../network/network.ts";
 import type { Role } from "../part.ts";
-import { configuredHttp } from "./http-address.ts";
+import { configuredHttp, usualInterface } from "./http-address.ts";
 import type { HttpTarget, ProcessOptions } from "./process-part.ts";
 
 /** Agent options, with the names and structure of a JSON configuration file. */
@@ -34,6 +34,8 @@ export interface AgentContext {
   /** Workers inside of each server. */
   readonly schedulers: number;
   readonly controls: string | undefined;
+  /** As in `ClusterOptions`. Empty: the interface of the default route. */
+  readonly networkInterface: string | undefined;
   /** Laid over the rest. */
   readonly more: AgentConfig;
 }
@@ -72,7 +74,8 @@ function httpTarget({ msg, host, port, tls }: LogLine): HttpTarget | undefined {
   return msg === "HTTP listens" ? { host: String(host), port: Number(port), isTls: tls === true } : undefined;
 }
 
-function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more }: AgentContext): AgentConfig {
+function configOf(place: AgentPlace, context: AgentContext): AgentConfig {
+  const { nats, servers, schedulers, controls, more, networkInterface = usualInterface(more) } = context;
   const { id, region, role, folder, api, door } = place;
   if (/^(warn|err|error|off|silent)$/i.test(String(more.log_level))) {
     throw new Error(
@@ -96,9 +99,11 @@ function configOf(place: AgentPlace, { nats, servers, schedulers, controls, more
     role === "client" || nats.length === 0
       ? {}
       : { nats: { servers: nats.map((address) => `nats://${address}`), replicas: nats.length } };
+  // For servers too, since `more` may have one run tasks.
+  const client = { network_interface: networkInterface };
   const roles = {
-    server: { server: { enabled: true, num_schedulers: schedulers, join: servers } },
-    client: { client: { enabled: true, servers } },
+    server: { server: { enabled: true, num_schedulers: schedulers, join: servers }, client },
+    client: { client: { ...client, enabled: true, servers } },
     worker: {},
   };
   const config = overlaid({ ...common, ...log, ...roles[role] }, more);

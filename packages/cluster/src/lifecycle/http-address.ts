@@ -15,6 +15,11 @@ export function configuredHttp({ bind_addr, addresses, ports }: AgentConfig): {
   return { host, port: Number.isInteger(port) && port > 0 && port < 65_536 ? port : undefined };
 }
 
+/** The `client.network_interface` that keeps tasks on loopback, unless the user's configuration takes the agent off it. */
+export function usualInterface(config: AgentConfig): string {
+  return /^(127\.|::1$|localhost$)/.test(configuredHttp(config).host) ? LOOPBACK : "";
+}
+
 /** For a listener on all addresses, the one that an agent would advertise. */
 export function urlOf(host: string, port: number): string {
   const reachable = host === "0.0.0.0" || host === "::" ? privateAddress() : host;

@@ -1,4 +1,5 @@
 // The options that both kinds of cluster take.
+import { networkInterfaces } from "node:os";
 import type { Role } from "../part.ts";
 import type { AgentConfig } from "./agent-part.ts";
 
@@ -31,6 +32,11 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
    * Enables and bootstraps access control. `cluster.token` is then a management token for all regions. Default: false.
    */
   readonly acl?: boolean | undefined;
+  /**
+   * The network interface whose address tasks get: its name, or one of its IPv4 addresses. Only for `Cluster`. Default:
+   * `127.0.0.1`, or the interface of the default route for an agent that `config` makes listen beyond loopback.
+   */
+  readonly networkInterface?: string | undefined;
   /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
   readonly folder?: string | undefined;
   /**
@@ -71,7 +77,19 @@ export const DEFAULT_REGIONS: readonly string[] = ["us", "eu", "ap"];
 
 const COUNTS = ["servers", "workers", "clients", "natsNodes"] as const;
 const REGION_KEYS = ["name", ...COUNTS, "httpPort"];
-const KEYS = ["regions", ...COUNTS, "acl", "folder", "logFolder", "controls", "config", "env", "signal", "onProgress"];
+const KEYS = [
+  "regions",
+  ...COUNTS,
+  "acl",
+  "networkInterface",
+  "folder",
+  "logFolder",
+  "controls",
+  "config",
+  "env",
+  "signal",
+  "onProgress",
+];
 
 /** Throws for a value that cannot work. Returns a warning for each unknown option. */
 export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): string[] {
@@ -79,6 +97,7 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
   if (!["boolean", "undefined"].includes(typeof options.acl)) {
     throw new Error("acl must be true or false: set other ACL options with config");
   }
+  if (options.networkInterface !== undefined) checkNetworkInterface(options.networkInterface);
   if (!Array.isArray(options.regions ?? [])) throw new Error('regions must be a list, such as ["us", "eu"]');
   return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...checkRegions(options.regions ?? [])];
 }
@@ -97,6 +116,18 @@ export function checkRegions(regions: readonly (string | RegionOptions)[], exist
     checkCounts(region);
     return unknownKeys(region, REGION_KEYS, `region ${name}`);
   });
+}
+
+/** Throws unless it names an interface of this machine that has an IPv4 address, or is such an address. */
+export function checkNetworkInterface(wanted: string): void {
+  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
+    addresses.filter(({ family }) => family === "IPv4").map(({ address }) => ({ name, address })),
+  );
+  if (all.some(({ name, address }) => wanted === name || wanted === address)) return;
+  const choices = all.map(({ name, address }) => `${name} (${address})`).join(", ");
+  throw new Error(
+    `this machine has no network interface ${JSON.stringify(wanted)} with an IPv4 address: choose from ${choices}`,
+  );
 }
 
 function checkCounts(options: Partial<RegionOptions>): void {

@@ -70,6 +70,7 @@ function contextOf({ cluster, options }: Site, region: Region, part: PartName): 
     servers: (part.role === "server" ? regions : [region]).flatMap(({ servers }) => servers.map(({ rpc }) => rpc)),
     schedulers: region.schedules ? 1 : 0,
     controls: options.controls,
+    networkInterface: options.networkInterface,
     more: overlaid(acl, options.config?.(part) ?? {}),
   };
 }

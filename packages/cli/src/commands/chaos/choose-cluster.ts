@@ -27,7 +27,7 @@ const USUAL_ADDRESS = /(localhost|127\.0\.0\.1):[4-6]6[4-6]6\b/;
 export async function chooseCluster(plan: Plan, flags: ChaosFlags, tell: Tell): Promise<Runner> {
   const folder = resolve(flags.dir ?? defaultFolder());
   const running = await findRunning(folder, flags);
-  if (running === undefined) return onNewCluster(plan, flags.dir && folder, tell);
+  if (running === undefined) return onNewCluster(plan, flags, flags.dir && folder, tell);
   const given = givenUpFlags(flags).join(", ");
   if (given !== "") {
     throw new UsageError(
@@ -37,7 +37,7 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, tell: Tell): 
   const differences = shapeDifferences(plan.cluster, layoutOf(running).shape);
   if (differences.length > 0 && flags.dir === undefined) {
     tell(`Not using the running cluster, because it does not match the scenario: ${differences.join("; ")}`);
-    return onNewCluster(plan, undefined, tell);
+    return onNewCluster(plan, flags, undefined, tell);
   }
   const checked = await checkPlan(running, plan);
   return (options) => {
@@ -59,10 +59,11 @@ async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteT
 }
 
 /** Without a folder it gets a temporary one, so that runs do not collide with each other or with a stopped cluster. */
-function onNewCluster(plan: Plan, folder: string | undefined, tell: Tell): Runner {
+function onNewCluster(plan: Plan, given: ChaosFlags, folder: string | undefined, tell: Tell): Runner {
   const { image, docker } = plan.cluster;
   const httpPort = USUAL_ADDRESS.test(JSON.stringify([plan.probes, plan.jobs])) ? USUAL_HTTP_PORT : 0;
-  const flags = upFlagsOf({ httpPort, ...plan.cluster });
+  // The interface belongs to the machine, so it is no part of a scenario.
+  const flags = { ...upFlagsOf({ httpPort, ...plan.cluster }), "network-interface": given["network-interface"] };
   checkUpFlags(flags);
   if (image !== undefined && !docker)
     throw new Error("the scenario sets image, which requires docker = true or -docker");

@@ -3,7 +3,7 @@ import { clusterCommand, JSON_FLAGS } from "./arguments.ts";
 import { print } from "./print.ts";
 
 /** The controls answer every local user, so the token comes from the state file, which only its owner can read. */
-type Status = ClusterStatus & { readonly token: string | undefined };
+export type Status = ClusterStatus & { readonly token: string | undefined };
 
 const BROKEN = 3;
 const HEAD = ["Part", "State", "HTTP API", "PID"];

@@ -10,6 +10,9 @@ test.each([
   ["-docker -disk-size big", "such as 256MB"],
   ["-http-port 70000", "from 0 to 65535"],
   ["-nats-nodes 2", "0, 1 or 3"],
+  ["-network-interface none0", /no network interface "none0" .*: choose from .*\(127\.0\.0\.1\)/],
+  ["-network-interface ::1", "with an IPv4 address"],
+  ["-network-interface 127.0.0.1 -docker", "cannot be used with -docker"],
   ["-regions us,us", "unique names"],
 ])("%s is refused", (line, message) => {
   expect(() => checkUpFlags(flags(line))).toThrow(message);

@@ -5,6 +5,7 @@ import {
   Cluster,
   type ClusterOptions,
   ContainerCluster,
+  checkNetworkInterface,
   DEFAULT_REGIONS,
   type Regions,
 } from "@steppe/cluster";
@@ -26,6 +27,10 @@ export const UP_FLAGS = {
     "NATS nodes per region: 0, 1 or 3. With 0, each region has one server on its embedded log. Default: 1.",
   ),
   "http-port": httpPortFlag(HTTP_PORT),
+  "network-interface": flag.text(
+    "NAME|IP",
+    "Network interface whose address tasks get, by its name or that address. Not with -docker. Default: 127.0.0.1.",
+  ),
   acl: flag.toggle("Enable access control, with one management token for all regions."),
   docker: flag.toggle("Run each part in a Docker container, with mutual TLS between them."),
   "docker-jobs": flag.toggle("With -docker: allow jobs to run containers on this machine's Docker engine."),
@@ -51,7 +56,7 @@ export function start(flags: UpFlags, more: ClusterOptions = {}): Promise<AnyClu
   return ContainerCluster.start({ ...options, dockerJobs: flags["docker-jobs"], diskSizeMb: diskSizeMb(flags) });
 }
 
-/** Throws `UsageError` unless the flags describe a cluster. */
+/** Throws unless the flags describe a cluster. */
 export function checkUpFlags(flags: UpFlags): ClusterOptions {
   if (flags["docker-jobs"] && !flags.docker) {
     throw new UsageError(
@@ -59,6 +64,14 @@ export function checkUpFlags(flags: UpFlags): ClusterOptions {
     );
   }
   if (diskSizeMb(flags) !== undefined && !flags.docker) throw new UsageError("-disk-size requires -docker");
+  const networkInterface = flags["network-interface"];
+  if (networkInterface !== undefined) {
+    if (flags.docker)
+      throw new UsageError(
+        "-network-interface cannot be used with -docker, where tasks get the address of their node's container",
+      );
+    checkNetworkInterface(networkInterface);
+  }
   const natsNodes = ([0, 1, 3] as const).find((count) => count === flags["nats-nodes"]);
   if (natsNodes !== flags["nats-nodes"])
     throw new UsageError(`-nats-nodes must be 0, 1 or 3, got ${flags["nats-nodes"]}`);
@@ -69,6 +82,7 @@ export function checkUpFlags(flags: UpFlags): ClusterOptions {
     clients: inRange("clients", flags.clients, 0, 9),
     natsNodes,
     acl: flags.acl,
+    networkInterface,
   };
 }
 
@@ -87,6 +101,7 @@ export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
     clients: String(region?.clients.length),
     "nats-nodes": String(region?.nats.length),
     "http-port": String(HTTP_PORT),
+    ...(!flags.docker && { "network-interface": "127.0.0.1" }),
     acl: "false",
     docker: "false",
     "docker-jobs": "false",

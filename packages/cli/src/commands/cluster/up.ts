@@ -1,9 +1,11 @@
 import { constants } from "node:os";
-import { findControls, hold, NoCluster, readState, startHolder, takeDown } from "@steppe/cluster";
+import { tokenHeader } from "@steppe/api-client";
+import { findControls, hold, NoCluster, readState, request, startHolder, takeDown } from "@steppe/cluster";
+import type { NodeListStub } from "@steppe/proto";
 import { flag } from "../../flag.ts";
 import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
 import { print } from "./print.ts";
-import { describeStatus, statusOf } from "./status.ts";
+import { describeStatus, type Status, statusOf } from "./status.ts";
 import { checkUpFlags, conflicts, settingsOf, start, UP_FLAGS, type UpFlags } from "./up-flags.ts";
 
 const FLAGS = {
@@ -43,7 +45,10 @@ export const up = clusterCommand({
     }
     const ready = `Ready after ${seconds()} s. Stop the cluster with \`steppe cluster down\`.`;
     const now = await statusOf(folder);
-    return print(flags, now, [...describeStatus(now), "", ready]);
+    const taskAddresses = await taskAddressesOf(now);
+    const noun = taskAddresses.length === 1 ? "address" : "addresses";
+    const tasks = taskAddresses.length === 0 ? [] : [`Tasks get the ${noun} ${taskAddresses.join(", ")}.`];
+    return print(flags, { ...now, taskAddresses }, [...describeStatus(now), "", ...tasks, ready]);
   },
 });
 
@@ -59,6 +64,21 @@ export const holder = clusterCommand({
     return 0;
   },
 });
+
+/** As the nodes have registered them. A region that does not answer is left out: the cluster is up all the same. */
+async function taskAddressesOf({ regions, token }: Status): Promise<string[]> {
+  const headers = tokenHeader(token);
+  const ofRegions = regions.map(async ({ parts }) => {
+    const server = parts.find(({ role }) => role === "server");
+    if (server === undefined) return [];
+    const url = `${server.http}/v1/nodes?resources=true`;
+    const answer = await request<NodeListStub[]>("GET", url, undefined, { headers }).catch(() => undefined);
+    return answer?.status === 200
+      ? answer.body.flatMap(({ NodeResources }) => NodeResources?.Networks[0]?.IP ?? [])
+      : [];
+  });
+  return [...new Set((await Promise.all(ofRegions)).flat())];
+}
 
 async function refuseExisting(folder: string, flags: UpFlags): Promise<void> {
   if (await findControls(folder).catch(unlessNoCluster)) {
