@@ -83,9 +83,21 @@ export class DynamicVolumes {
     if (action === "register" && !(isAbsolute(HostPath) && existsSync(HostPath))) {
       throw new Error(`host_path ${quote(HostPath)} must be an absolute path that exists on the node`);
     }
-    const made = action === "create" ? await this.#pluginOf(volume).create(volume) : {};
+    const isCreated = action === "create";
+    const made = { ...volume, ...(isCreated && (await this.#pluginOf(volume).create(volume))) };
     this.#broken.delete(ID);
-    this.#store([...others, { volume: { ...volume, ...made }, isCreated: action === "create" }]);
+    try {
+      this.#store([...others, { volume: made, isCreated }]);
+    } catch (error) {
+      // Without a record, nobody could delete it.
+      if (isCreated && before === undefined)
+        await this.#pluginOf(made)
+          .delete(made)
+          .catch((err: unknown) =>
+            this.#logger.error({ volume: ID, err }, "failed to delete a host volume that could not be recorded"),
+          );
+      throw error;
+    }
   }
 
   #pluginOf({ PluginID }: HostVolume): VolumePlugin {

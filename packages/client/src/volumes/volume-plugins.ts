@@ -1,6 +1,6 @@
 // What makes and removes dynamic host volumes: the built-in `mkdir`, or a program of the operator's, called as Nomad does.
 import { execFile } from "node:child_process";
-import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { quote } from "@steppe/model";
@@ -23,6 +23,8 @@ export interface VolumeFolders {
 
 const FINGERPRINT_TIMEOUT_MS = 5000;
 const OPERATION_TIMEOUT_MS = 60_000;
+/** The next one is -1 to chown(2). */
+const ID_MAX = 2 ** 32 - 2;
 const FINGERPRINT = is.object({ version: is.name });
 const CREATED = is.object({ path: is.string, bytes: is.optional(is.count) });
 
@@ -50,11 +52,17 @@ function mkdirPlugin(volumesDir: string): VolumePlugin {
       if (unknown !== undefined) throw new Error(`unknown mkdir parameter: ${quote(unknown)}`);
       if (!/^0?[0-7]{3}$/.test(mode)) throw new Error(`mode must be octal, such as "0755", not ${quote(mode)}`);
       if (![uid, gid].every((it) => /^(-1|\d+)$/.test(it))) throw new Error("uid and gid must be numbers");
+      if ([uid, gid].some((it) => Number(it) > ID_MAX)) throw new Error(`uid and gid must be at most ${ID_MAX}`);
       const HostPath = join(volumesDir, ID);
       // Its users may have changed owner and mode since.
-      if (mkdirSync(HostPath, { recursive: true }) !== undefined) {
+      if (mkdirSync(HostPath, { recursive: true }) === undefined) return { HostPath, CapacityBytes: 0 };
+      try {
         chmodSync(HostPath, Number.parseInt(mode, 8));
         chownSync(HostPath, Number(uid), Number(gid));
+      } catch (error) {
+        // A second attempt would take it for a finished volume.
+        rmdirSync(HostPath);
+        throw error;
       }
       return { HostPath, CapacityBytes: 0 };
     },

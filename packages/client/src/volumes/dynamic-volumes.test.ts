@@ -1,0 +1,48 @@
+import { randomUUID } from "node:crypto";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { HostVolume, Node } from "@steppe/proto";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { silent } from "../testing/fixtures.ts";
+import { DynamicVolumes } from "./dynamic-volumes.ts";
+
+let dir: string;
+let volumesDir: string;
+let volumes: DynamicVolumes;
+
+beforeEach(async () => {
+  dir = mkdtempSync(join(tmpdir(), "steppe-dynamic-"));
+  volumesDir = join(dir, "volumes");
+  mkdirSync(volumesDir);
+  volumes = new DynamicVolumes(Node.create(), dir, { volumesDir, pluginDir: join(dir, "plugins") }, silent);
+  await volumes.restore();
+});
+afterEach(() => rmSync(dir, { recursive: true }));
+
+function create(Parameters: Record<string, string> = {}, ID: string = randomUUID()): Promise<void> {
+  return volumes.change("create", HostVolume.create({ ID, Name: ID, PluginID: "mkdir", Parameters }));
+}
+
+test.each(["uid", "gid"])("a %s that no system has is refused, and no directory is left", async (name) => {
+  await expect(create({ [name]: "99999999999" })).rejects.toThrow("uid and gid must be at most 4294967294");
+  expect(readdirSync(volumesDir)).toEqual([]);
+});
+
+test("an owner that the agent may not give: no directory is left", { tags: ["system"] }, async () => {
+  for (const path of [dir, volumesDir]) chmodSync(path, 0o777);
+  process.seteuid?.(65_534);
+  const refusal = await create({ uid: "1" })
+    .catch(String)
+    .finally(() => process.seteuid?.(0));
+  expect([refusal, readdirSync(volumesDir)]).toEqual([expect.stringContaining("EPERM"), []]);
+});
+
+test("a record that cannot be written: a new volume is deleted, and one that existed is kept", async () => {
+  const kept = randomUUID();
+  await create({}, kept);
+  mkdirSync(join(dir, "host-volumes.json.new"));
+  await expect(create()).rejects.toThrow("cannot create volume");
+  await expect(create({}, kept)).rejects.toThrow("cannot create volume");
+  expect(readdirSync(volumesDir)).toEqual([kept]);
+});
