@@ -19,6 +19,7 @@ import { LogAppender, type LogFiles } from "./log-files.ts";
 //
 // - dd counts reads, however short. Blocks shrink with the room that is left, so that one dd serves hundreds of reads
 //   and still cannot overshoot.
+// - Without `conv=notrunc`, uutils' dd cuts its output at its own offset, which is 0 until it has appended a byte.
 // - A new file gets its first byte in the writer's own directory and is then moved into place. That keeps the old file
 //   until there is more output, and never follows a link that a task has put there.
 // - Output that cannot be written (a full disk) is dropped, so that the task does not hang.
@@ -26,7 +27,7 @@ export const LOG_WRITER_SCRIPT = `own=$1 name=$2 n=$3 files=$4 limit=$5
 ${recordGroupScript("$own/")}
 set -f
 copy() {
-  report=$(exec dd bs="$1" count="$2" 2>&1 >&3)
+  report=$(exec dd bs="$1" count="$2" conv=notrunc 2>&1 >&3)
   status=$?
   case $report in "0+0 records in"*) true >"$own/done"; exit 0 ;; esac
   return $status
