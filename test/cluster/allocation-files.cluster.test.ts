@@ -10,6 +10,7 @@ import { Cluster } from "@steppe/cluster";
 import { removeTree, unmountSecrets } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
+import { HostFolder } from "../kit/host-folder.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 import { startAgent } from "../kit/steppe.ts";
 
@@ -100,6 +101,39 @@ test("a user's folder that is linked or mounted in an allocation is not moved, o
   await call("GET", api(`client/allocation/${id}/gc`));
   expect(existsSync(join(allocDir(id), "task"))).toBe(false);
   expect([readFileSync(join(mine, "file"), "utf8"), statSync(mine).mode & 0o777]).toEqual(["mine", 0o700]);
+});
+
+test("a task that puts a link in place of any directory gets nothing written, mounted or read behind it", async () => {
+  const host = new HostFolder(join(dir, "host"), ["task.stdout.0"]);
+  const untouched = host.state();
+  const cases: [driver: string, replaced: string, DestPath: string][] = [
+    ["raw_exec", ".supervisor", "local/t"],
+    ["raw_exec", "task", "local/t"],
+    ["raw_exec", "alloc", "alloc/t"],
+    ["raw_exec", "alloc/logs", "local/t"],
+    ["mock_driver", "alloc/logs", "local/t"],
+    ["exec", "task", "secrets/t"],
+    ["exec", "task/secrets", "local/t"],
+  ];
+  const play = async ([driver, replaced, DestPath]: (typeof cases)[number], n: number) => {
+    const swap = `cd ..; mkdir -p task; mv ${replaced} moved; ln -s "${host.path}" ${replaced}`;
+    const group = { ...NO_RESTART, ReschedulePolicy: { Attempts: 0 } };
+    const job = shellJob(`swap-${n}`, swap, { type: "batch", group });
+    const [task] = job.TaskGroups[0].Tasks;
+    const Config = driver === "mock_driver" ? { stdout_string: "x" } : { command: "/bin/echo" };
+    job.TaskGroups[0].Tasks = [
+      { ...task, Name: "first", Lifecycle: { Hook: "prestart" } },
+      { ...task, Driver: driver, Config, Identity: { File: true }, Templates: [{ EmbeddedTmpl: "x", DestPath }] },
+    ];
+    const id = await run(job, replaced === ".supervisor" ? "complete" : "failed");
+    expect(await output(id)).not.toContain("of the host");
+    await until(async () => {
+      await call("GET", api(`client/allocation/${id}/gc`));
+      expect([allocDir(id), allocDir(`.supervisor/${id}`)].filter(existsSync)).toEqual([]);
+    });
+  };
+  await Promise.all(cases.map(play));
+  expect(host.state()).toEqual(untouched);
 });
 
 test("secrets are on a tmpfs that outlasts the agent, is filled again after a reboot, and goes with the task", async () => {

@@ -6,6 +6,8 @@ import { SEED_JOB } from "@steppe/model/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../kit/api.ts";
+import { HostFolder } from "../kit/host-folder.ts";
+import { mockTaskJob } from "../kit/jobs.ts";
 import { type Agent, startAgent } from "../kit/steppe.ts";
 import { findEngine } from "./engine.ts";
 import {
@@ -76,6 +78,24 @@ test("a container with a whole core runs on the one that its allocation has, and
   const [core] = AllocatedResources.Tasks.task.Cpu.ReservedCores;
   const look = "grep Cpus_allowed_list /proc/self/status; echo $NOMAD_CPU_CORES";
   expect(docker("exec", ...containers(), "sh", "-c", look)).toBe(`Cpus_allowed_list:\t${core}\n${core}`);
+});
+
+test("a container that mounts its allocation's directory cannot lead the agent out of it", async () => {
+  const host = new HostFolder(join(folder, "host"));
+  const untouched = host.state();
+  const script = `echo ran; rm -rf /up/.supervisor; ln -s ${host.path} /up/.supervisor; exit 1`;
+  const config = { image: IMAGE, network_mode: "none", command: "sh", args: ["-c", script], volumes: ["..:/up"] };
+  const group = { RestartPolicy: { Attempts: 1, Delay: 1e6, Mode: "fail" }, ReschedulePolicy: { Attempts: 0 } };
+  await call("PUT", `${agent.http}/v1/jobs`, {
+    Job: mockTaskJob("up", { type: "batch", driver: "docker", config, group }),
+  });
+  const { body } = await watchUntil(
+    `${agent.http}/v1/job/up/allocations`,
+    ([it]) => it?.ClientStatus === "failed",
+    60_000,
+  );
+  const logs = await call("GET", `${agent.http}/v1/client/fs/logs/${body[0].ID}?task=task&type=stdout&plain=true`);
+  expect([logs.text, host.state()]).toEqual(["ran\nran\n", untouched]);
 });
 
 async function survivesKill(count: number): Promise<void> {

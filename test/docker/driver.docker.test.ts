@@ -1,6 +1,6 @@
 // Tasks as containers of a real engine. Each wait is for a container to do something.
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -14,7 +14,8 @@ import {
   type TaskHandle,
 } from "@steppe/client/internal";
 import { createClock } from "@steppe/runtime";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { HostFolder } from "../kit/host-folder.ts";
 import { findEngine } from "./engine.ts";
 import { type Registry, startRegistry } from "./registry.ts";
 import { importSmallImage } from "./small-image.ts";
@@ -87,6 +88,51 @@ test("docker: output, environment, directories and exit code", async () => {
     expect.stringContaining("err\ntouch: /alloc/logs/no: Read-only"),
   ]);
   expect(readFileSync(join(dir, "t/local/f"), "utf8")).toBe("x\n");
+});
+
+test("docker: sources that another task swaps for links during the start are mounted as they were checked", async () => {
+  const host = new HostFolder(`${dir}-host`);
+  onTestFinished(() => rmSync(host.path, { recursive: true }));
+  const sources = ["alloc/volume", "alloc/mount", "t/local"].map((name) => join(dir, name));
+  for (const source of sources) {
+    mkdirSync(source, { recursive: true });
+    writeFileSync(join(source, "file"), "own\n");
+  }
+  writeFileSync(join(dir, "alloc/single"), "single\n");
+  const secrets = join(dir, "t/secrets");
+  // As systemd has all mounts: unmounting a copy of this one would unmount it, too.
+  execFileSync("sh", [
+    "-ec",
+    'mount --bind "$0" "$0"; mount --make-shared "$0"; mount -t tmpfs none "$1"',
+    dir,
+    secrets,
+  ]);
+  writeFileSync(join(secrets, "file"), "secret\n");
+  const driver = driverWith();
+  const post = driver.engine.post.bind(driver.engine);
+  vi.spyOn(driver.engine, "post").mockImplementation((path, call) => {
+    for (const source of path.endsWith("/start") ? sources : []) {
+      renameSync(source, `${source}.moved`);
+      symlinkSync(host.path, source);
+    }
+    return post(path, call);
+  });
+  const config = {
+    command: "cat",
+    args: ["/volume/file", "/mount/file", "/local/file", "/single", "/task/secrets/file"],
+    volumes: ["../alloc/volume:/volume", "../alloc/single:/single:ro", ".:/task", "../alloc/missing:/missing"],
+    mount: [{ type: "bind", source: "../alloc/mount", target: "/mount" }],
+  };
+  try {
+    await (await start(contextFor(config, { hasSiblings: true }), driver)).exited;
+    expect(output()).toBe("own\nown\nown\nsingle\nsecret\n");
+    const mounts = readFileSync("/proc/self/mounts", "utf8")
+      .split("\n")
+      .map((line) => line.split(" ")[1]);
+    expect(mounts.filter((path) => path?.startsWith(`${dir}/`))).toEqual([secrets]);
+  } finally {
+    execFileSync("umount", ["-l", dir]);
+  }
 });
 
 test("docker: output of a terminal, with a logging driver that keeps nothing", async () => {

@@ -109,7 +109,11 @@ describe.each(["docker", "podman"])("%s", (driver) => {
       "echo $GREETING; cat /etc/app.conf; head -c 100000 /dev/zero | tr '\\0' x; echo; echo oops >&2; exit 3";
     const task = `env { GREETING = "hello" }\n${templateBlock("local/app.conf", "configured\n")}`;
     const config = 'volumes = ["local/app.conf:/etc/app.conf"]';
-    const allocation = await runJob(agent.http, job("batch", script, { type: "batch", task, config }), "failed");
+    // With a second task, the agent mounts the container's directories for the engine.
+    const group =
+      'task "first" {\ndriver = "mock_driver"\nlifecycle { hook = "prestart" }\nlogs { disabled = true }\n}';
+    const allocation = await runJob(agent.http, job("batch", script, { type: "batch", task, config, group }), "failed");
+    expect(JSON.stringify(agent.process.lines)).not.toContain("cannot protect");
     expect(allocation.TaskStates.main.Events).toContainEqual(
       expect.objectContaining({ Type: "Terminated", ExitCode: 3 }),
     );

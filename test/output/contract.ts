@@ -80,6 +80,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
     return {
       id,
       root,
+      own: join(dir, "data/alloc/.supervisor", id),
       logs,
       give,
       ended: () => reaches("dead"),
@@ -137,7 +138,8 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
       for (const task of [...steady, ...bursts]) task.give("away");
       for (const task of [...steady, ...bursts]) await task.made("written");
       // The noise, and two log files or five of a container's spool.
-      for (const task of bursts) await until(() => expect(treeBytes(task.root)).toBeLessThan(7 * MIB));
+      for (const { root, own } of bursts)
+        await until(() => expect(treeBytes(root) + treeBytes(own)).toBeLessThan(7 * MIB));
     } finally {
       await start();
     }
@@ -159,7 +161,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
   test("the log writers take under 2 MB, and the task and its output survive their death", async () => {
     for (const task of await run("echo one; await go; echo two; await end; echo three")) {
       await until(() => task.has(bytes("one\n")));
-      const own = join(task.root, ".supervisor");
+      const { own } = task;
       const writers = readdirSync(own, { recursive: true, encoding: "utf8" })
         .filter((path) => path.endsWith("/pid"))
         .map((path) => Number.parseInt(readFileSync(join(own, path), "utf8"), 10));

@@ -1,8 +1,21 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import {
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { writeInside } from "./inside-dir.ts";
+import { makeExecutableInside, pinInside, readInside, writeInside } from "./inside-dir.ts";
 
 let root: string;
 let outside: string;
@@ -44,4 +57,43 @@ test("file that is a link to one outside, replaced and not followed", () => {
   writeInside(root, join(root, "file"), "mine", { mode: 0o644 });
   expect(readFileSync(join(outside, "file"), "utf8")).toBe("theirs");
   expect(readFileSync(join(root, "file"), "utf8")).toBe("mine");
+});
+
+test("root that is itself a link, refused", () => {
+  const task = join(root, "task");
+  symlinkSync(outside, task);
+  writeFileSync(join(outside, "file"), "theirs");
+  expect(() => writeInside(task, join(task, "a/file"), "x", { mode: 0o644 })).toThrow("escapes");
+  expect(() => readInside(task, join(task, "file"), 100)).toThrow("escapes");
+  expect(readdirSync(outside)).toEqual(["file"]);
+});
+
+test("links that end inside are followed, however they are written; a loop ends", () => {
+  mkdirSync(join(root, "task"));
+  writeFileSync(join(root, "task/file"), "own");
+  // The data directory is behind a link.
+  symlinkSync(root, join(outside, "data"));
+  const task = join(outside, "data/task");
+  const targets = { back: "../task/file", written: join(task, "file"), real: join(root, "task/file"), loop: "loop" };
+  for (const [name, target] of Object.entries(targets)) symlinkSync(target, join(task, name));
+  for (const name of ["back", "written", "real"]) expect(String(readInside(task, join(task, name), 9))).toBe("own");
+  expect(() => readInside(task, join(task, "loop"), 9)).toThrow("too many levels");
+});
+
+test("FIFO, and hard link to a private file: neither read nor made executable", () => {
+  writeFileSync(join(outside, "file"), "theirs", { mode: 0o600 });
+  linkSync(join(outside, "file"), join(root, "hard"));
+  execFileSync("mkfifo", [join(root, "fifo")]);
+  expect(() => readInside(root, join(root, "hard"), 100)).toThrow("has other hard links");
+  expect(() => readInside(root, join(root, "fifo"), 100)).toThrow("is not a file");
+  for (const name of ["hard", "fifo"]) expect(makeExecutableInside(root, join(root, name))).toBe(false);
+  expect(statSync(join(outside, "file")).mode & 0o777).toBe(0o600);
+});
+
+test("folder that is swapped for a link after the check, still the one that was checked", { tags: ["system"] }, () => {
+  using folder = pinInside(root, join(root, "a/b"), { create: true });
+  renameSync(join(root, "a/b"), join(root, "moved"));
+  symlinkSync(outside, join(root, "a/b"));
+  writeFileSync(folder.entry("file"), "");
+  expect([readdirSync(join(root, "moved")), readdirSync(outside)]).toEqual([["file"], []]);
 });

@@ -43,6 +43,8 @@ beforeAll(async () => {
     tar -C tree -Pcf up.tar --transform 's,^,../,' run.sh
     git init -q -b main work && cd work && git config user.email t@example.com && git config user.name t
     echo one > file && mkdir sub && echo sub > sub/x && git add . && git commit -qm one && git tag v1
+    git checkout -qb chain && mkdir -p a/b/c/d && ln -s ../../../.. a/b/c/d/top && ln -s a/b/c/d/top/../../local out
+    git add . && git commit -qm chain && git checkout -q main
     echo two > file && git commit -qam two && cd .. && git clone -q --bare work repo.git
   `);
   // A small archive by hand, since no tool for them is certain to be here: two stored files.
@@ -146,6 +148,7 @@ test.each<[string, string, Partial<ArtifactRequest>, string]>([
   ["of too many files", "/a.tar.gz", { limits: { ...LIMITS, filesMax: 2 } }, "contains more than 2 files"],
   ["zip of too many files", "/a.zip", { limits: { ...LIMITS, filesMax: 1 } }, "contains more than 1 files"],
   ["that is no archive", "/tree/sub/data", { options: { archive: "tar.gz" } }, "incorrect header check"],
+  ["with links that lead out together", "/git/repo.git", { options: { ref: "chain" } }, "a path outside it: out"],
   ["without a branch", "/git/repo.git", { options: { ref: "none" } }, 'has no ref "none"'],
 ])("artifact %s: refused, and nothing of it is left", async (_, path, fields, expected) => {
   await expect(get(path, fields)).rejects.toThrow(expected);

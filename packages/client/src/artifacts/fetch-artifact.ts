@@ -1,12 +1,12 @@
 // One artifact, from its source to its place. Runs in a process of its own.
 import { chownSync, existsSync, globSync, lstatSync, mkdirSync, readdirSync, realpathSync, renameSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { isInside } from "../inside-dir.ts";
+import { isInside, Pinned } from "../inside-dir.ts";
 import type { TaskPath } from "../task-path.ts";
 import { clone } from "./git-source.ts";
 import { download } from "./http-source.ts";
 import type { Limits } from "./limits.ts";
-import { moveInto, refuseLinksOutside } from "./place.ts";
+import { entriesBelow, moveInto, refuseLinksOutside } from "./place.ts";
 import { readSource, uncompressedName } from "./source.ts";
 import { unpack } from "./unpack.ts";
 
@@ -31,13 +31,14 @@ export async function fetchArtifact(request: ArtifactRequest): Promise<void> {
   const folder = await fetchInto(fetched, request);
   refuseLinksOutside(folder);
   if (owner !== undefined) chownAll(folder, owner);
-  if (mode !== "file") return moveInto(folder, destination.root, destination.path);
+  using source = new Pinned(folder);
+  if (mode !== "file") return moveInto(source, destination.root, destination.path);
   const [only, ...more] = readdirSync(folder);
   if (only === undefined || more.length > 0 || !lstatSync(join(folder, only)).isFile()) {
     throw new Error('mode is "file", but the source is not a single file');
   }
   renameSync(join(folder, only), join(folder, basename(destination.path)));
-  moveInto(folder, destination.root, dirname(destination.path));
+  moveInto(source, destination.root, dirname(destination.path));
 }
 
 /** Resolves with the folder that holds what is wanted, and nothing else. */
@@ -63,7 +64,7 @@ async function fetchInto(fetched: string, request: ArtifactRequest): Promise<str
   if (others.length > 0) throw new Error(`subdirectory ${JSON.stringify(source.folder)} matches more than one path`);
   // A link on the way, or a pattern such as `{..,a}`, may lead out.
   const folder = join(fetched, found);
-  if (existsSync(folder) && !isInside(realpathSync(fetched), realpathSync(folder))) {
+  if (existsSync(folder) && !isInside(realpathSync.native(fetched), realpathSync.native(folder))) {
     throw new Error(`subdirectory ${JSON.stringify(source.folder)} escapes the artifact`);
   }
   if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder;
@@ -71,7 +72,7 @@ async function fetchInto(fetched: string, request: ArtifactRequest): Promise<str
 }
 
 function chownAll(path: string, { uid, gid }: { readonly uid: number; readonly gid: number }): void {
-  for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {
+  for (const entry of entriesBelow(path)) {
     if (!entry.isSymbolicLink()) chownSync(join(entry.parentPath, entry.name), uid, gid);
   }
 }

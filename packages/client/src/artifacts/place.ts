@@ -1,46 +1,74 @@
 // What was fetched, from the folder that nobody sees to where the task finds it.
-import { cpSync, lstatSync, readdirSync, readlinkSync, renameSync, type Stats } from "node:fs";
+import {
+  chmodSync,
+  constants,
+  copyFileSync,
+  type Dirent,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  readlinkSync,
+  realpathSync,
+  renameSync,
+  symlinkSync,
+} from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
-import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { isInside, withFolder } from "../inside-dir.ts";
+import { removeFilesSync } from "@steppe/runtime/remove-tree";
+import { isInside, type Pinned, pinInside } from "../inside-dir.ts";
 
-/** Throws when a link below `folder` leads out of it: the agent, or another task, could follow it. */
+/** Node's own recursive listing follows links. */
+export function* entriesBelow(folder: string): Generator<Dirent> {
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    yield entry;
+    if (entry.isDirectory()) yield* entriesBelow(join(folder, entry.name));
+  }
+}
+
+/** Throws when a link below `folder` leads out of it: another task could follow it. */
 export function refuseLinksOutside(folder: string): void {
-  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+  for (const entry of entriesBelow(folder)) {
     if (!entry.isSymbolicLink()) continue;
     const path = join(entry.parentPath, entry.name);
     const target = readlinkSync(path);
-    if (isAbsolute(target) || !isInside(folder, resolve(entry.parentPath, target))) {
+    const looksInside = !isAbsolute(target) && isInside(folder, resolve(entry.parentPath, target));
+    // After another link, `..` leads elsewhere than it reads. Only the native call knows that.
+    if (!looksInside || (existsSync(path) && !isInside(realpathSync.native(folder), realpathSync.native(path)))) {
       throw new Error(`artifact contains a link to a path outside it: ${path.slice(folder.length + 1)}`);
     }
   }
 }
 
 /** Moves all in `from` into the folder `to` below `root`. Files of the same name are replaced, folders joined. */
-export function moveInto(from: string, root: string, to: string): void {
-  withFolder(root, to, (folder) => {
-    for (const { name } of readdirSync(from, { withFileTypes: true })) {
-      const [source, target] = [join(from, name), join(folder, name)];
-      if (lstatSync(source).isDirectory() && infoOf(target)?.isDirectory() === true) {
-        moveInto(source, root, join(to, name));
-        continue;
-      }
-      removeTreeSync(target);
-      move(source, target);
+export function moveInto(from: Pinned, root: string, to: string): void {
+  using folder = pinInside(root, to, { create: true });
+  moveEntries(from, folder);
+}
+
+function moveEntries(from: Pinned, to: Pinned): void {
+  if (!to.info.isDirectory()) throw new Error(`${to.path} is not a directory`);
+  for (const name of readdirSync(from.handle)) {
+    using source = from.child(name);
+    if (source.info.isDirectory() && lstatSync(to.entry(name), { throwIfNoEntry: false })?.isDirectory() === true) {
+      using target = to.child(name);
+      moveEntries(source, target);
+      continue;
     }
-  });
-}
-
-function infoOf(path: string): Stats | undefined {
-  return lstatSync(path, { throwIfNoEntry: false });
-}
-
-function move(from: string, to: string): void {
-  try {
-    renameSync(from, to);
-  } catch (error) {
-    // Some of a task's directories may be in memory.
-    if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
-    cpSync(from, to, { recursive: true, verbatimSymlinks: true });
+    removeFilesSync(to.entry(name));
+    try {
+      renameSync(from.entry(name), to.entry(name));
+    } catch (error) {
+      // Some of a task's directories may be in memory.
+      if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
+      if (source.info.isSymbolicLink()) symlinkSync(readlinkSync(from.entry(name)), to.entry(name));
+      else copy(source, to, name);
+    }
   }
+}
+
+function copy(source: Pinned, to: Pinned, name: string): void {
+  if (source.info.isFile()) copyFileSync(source.handle, to.entry(name), constants.COPYFILE_EXCL);
+  if (!source.info.isDirectory()) return;
+  using target = to.ensure(name);
+  moveEntries(source, target);
+  chmodSync(target.handle, source.info.mode);
 }

@@ -57,6 +57,9 @@ export interface Mount {
   readonly propagation: string;
 }
 
+/** In an allocation's directory: where earlier releases had `supervisorDir`. */
+export const FORMER_SUPERVISOR = ".supervisor";
+
 export interface TaskContext {
   readonly allocId: string;
   readonly taskName: string;
@@ -67,8 +70,10 @@ export interface TaskContext {
   /** `<alloc dir>/<alloc id>/alloc`. */
   readonly sharedDir: string;
   readonly logsDir: string;
-  /** The agent's own files about the task, outside what the task is told of. */
+  /** The agent's own files about the task, where no task can write. The three above are used through inside-dir.ts. */
   readonly supervisorDir: string;
+  /** Other tasks may change the allocation's directories while this one starts. */
+  readonly hasSiblings: boolean;
   readonly env: Readonly<Record<string, string>>;
   /** The environment and the node's facts, for `${…}`. */
   readonly variables: Readonly<Record<string, string>>;

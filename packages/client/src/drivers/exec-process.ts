@@ -1,10 +1,12 @@
 // A command run beside a task, in its directory and with its environment.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { pinInside } from "../inside-dir.ts";
 import type { ExecProcess, TaskContext } from "./driver.ts";
 import { startOnTerminal } from "./terminal.ts";
 
 export function execProcess(context: TaskContext, command: string, args: readonly string[], tty: boolean): ExecProcess {
-  const options = { cwd: context.taskDir, env: context.env, detached: true } as const;
+  using taskDir = pinInside(context.taskDir, context.taskDir);
+  const options = { cwd: taskDir.handle, env: context.env, detached: true } as const;
   if (!tty) return { ...followed(spawn(command, args, options)), resize: () => undefined };
   const terminal = startOnTerminal(command, args, options);
   return { ...followed(terminal.child), resize: terminal.resize };

@@ -29,6 +29,6 @@ export function removeGroupRecord(record: string): void {
   try {
     for (const extension of ["mark", "fifo"]) rmSync(`${record}.${extension}`, { force: true });
   } catch {
-    // It goes with the allocation's directory.
+    // It goes with the allocation's other files.
   }
 }

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -54,6 +54,15 @@ test("mock driver: stdout_string, repeated", async () => {
   await start({ run_for: "1h", stdout_string: "x", stdout_repeat: 2, stdout_repeat_duration: "1s" });
   await clock.advance(5000);
   expect(readFileSync(join(dir, "t.stdout.0"), "utf8")).toBe("xxx");
+});
+
+test("mock driver: output is dropped while another task has removed the log directory", async () => {
+  await start({ run_for: "1h", stdout_string: "x", stdout_repeat: 2, stdout_repeat_duration: "1s" });
+  rmSync(dir, { recursive: true });
+  await clock.advance(1000);
+  mkdirSync(dir);
+  await clock.advance(1000);
+  expect(readFileSync(join(dir, "t.stdout.0"), "utf8")).toBe("x");
 });
 
 test("mock driver: recovered, runs for what is left", async () => {

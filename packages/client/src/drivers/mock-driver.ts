@@ -137,7 +137,11 @@ function repeat(clock: Clock, context: TaskContext, stream: LogStream, output: M
   const next = (left: number) => {
     if (left === 0) return;
     after(clock, output.everyMs, signal, () => {
-      append(context, stream, output.text);
+      try {
+        append(context, stream, output.text);
+      } catch {
+        // Another task has removed or replaced the log directory. As with other drivers, the output is dropped.
+      }
       next(left - 1);
     });
   };

@@ -62,6 +62,14 @@ export function descendant(pid: number, depth: number): number | undefined {
   return child === undefined || depth === 1 ? child : descendant(child, depth - 1);
 }
 
+/** The status of a child that has ended but is not collected yet, as wait(2) gives it. */
+export function uncollectedStatus(parent: number): number | undefined {
+  const child = firstChild(parent);
+  const stat = child === undefined ? undefined : readProcessStat(child);
+  // The first thread is a zombie as soon as it has ended, even while others run.
+  return stat?.state === "Z" && stat.threads === 1 ? stat.exitStatus : undefined;
+}
+
 function firstChild(pid: number): number | undefined {
   try {
     const [first = ""] = readFileSync(`/proc/${pid}/task/${pid}/children`, "latin1").split(" ");

@@ -6,17 +6,25 @@
 // the whole group. The shell survives those that it can trap, and passes none on as ignored, because handlers (unlike
 // ignored signals) are reset by exec.
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, mkdirSync, rmSync } from "node:fs";
 import { constants as osConstants } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type Clock, type Logger, pause } from "@steppe/model";
-import { DriverError, type ExitResult, type HandleState, type TaskContext, type TaskHandle } from "./driver.ts";
+import { pinInside, readInside } from "../inside-dir.ts";
+import {
+  DriverError,
+  type ExitResult,
+  FORMER_SUPERVISOR,
+  type HandleState,
+  type TaskContext,
+  type TaskHandle,
+} from "./driver.ts";
 import { recordGroupScript, removeGroupRecord } from "./group-record.ts";
 import { groupUsage } from "./group-usage.ts";
 import { copyTruncate } from "./output/copy-truncate.ts";
 import { LOG_STREAMS, taskLog } from "./output/log-files.ts";
 import { OutputPipes } from "./output/output-pipes.ts";
-import { identityOf, isOurs, isRunning, signalCommand, signalGroup } from "./process-table.ts";
+import { identityOf, isOurs, isRunning, signalCommand, signalGroup, uncollectedStatus } from "./process-table.ts";
 
 /** Only there do tasks inherit the mark of group-record.ts. Elsewhere they get descriptors 0 to 2, as in Nomad. */
 const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
@@ -37,6 +45,7 @@ const SIGNAL_BASE = 128;
 /** How often a task of an earlier life of the agent, no child of this one, is looked at. */
 const POLL_MS = 250;
 const LOG_CHECK_MS = 1000;
+const EXIT_BYTES_MAX = 16;
 
 export interface ProcessContext {
   readonly clock: Clock;
@@ -54,7 +63,7 @@ export async function startProcess(
   processContext: ProcessContext,
   context: TaskContext,
   command: readonly string[],
-  { workDir = context.taskDir, depth = 1 }: ProcessOptions = {},
+  { workDir, depth = 1 }: ProcessOptions = {},
 ): Promise<TaskHandle> {
   const exitFile = exitFileOf(context);
   mkdirSync(context.supervisorDir, { recursive: true });
@@ -70,14 +79,18 @@ export async function startProcess(
 export function recoverProcess(
   processContext: ProcessContext,
   context: TaskContext,
-  state: HandleState,
+  stored: HandleState,
 ): TaskHandle | undefined {
-  const seen = lookFor(state);
-  if (seen === "unknown") return undefined;
+  const state = relocated(context, stored);
+  if (!isRunning(state) && readExit(context, state) === undefined) return undefined;
   const gone = new AbortController();
-  const exited =
-    seen === "running" ? exitByPolling(processContext.clock, state, gone.signal) : Promise.resolve(readExit(state));
+  const exited = exitByPolling(processContext.clock, context, state, gone.signal).then(exitResult);
   return handle(processContext, context, state, exited, () => gone.abort());
+}
+
+/** An earlier release stored a path in the allocation's directory (see runner/former-supervisor.ts). */
+function relocated({ supervisorDir }: TaskContext, state: HandleState): HandleState {
+  return state.record === undefined ? state : { ...state, record: join(supervisorDir, basename(String(state.record))) };
 }
 
 /** In the network that the group's tasks share. */
@@ -93,13 +106,14 @@ async function spawnSupervised(
   context: TaskContext,
   exitFile: string,
   command: readonly string[],
-  workDir: string,
+  workDir: string | undefined,
 ): Promise<ChildProcess> {
   let pipeEnds: number[] = [];
   try {
     if (!context.logs.disabled) pipeEnds = await new OutputPipes(context).open();
+    using taskDir = pinInside(context.taskDir, context.taskDir);
     const child = spawn("/bin/sh", ["-c", SUPERVISOR, "steppe-task", exitFile, ...command], {
-      cwd: workDir,
+      cwd: workDir ?? taskDir.handle,
       env: context.env,
       detached: true,
       stdio: context.logs.disabled ? "ignore" : ["ignore", ...pipeEnds],
@@ -114,7 +128,6 @@ async function spawnSupervised(
   }
 }
 
-/** Outside the task's own directory. */
 function exitFileOf(context: TaskContext): string {
   return join(context.supervisorDir, `${context.taskName}.${context.attempt}.exit`);
 }
@@ -124,7 +137,7 @@ function exitOfChild(child: ChildProcess, exitFile: string): Promise<ExitResult>
     child.once("exit", (code, signal) => {
       if (signal === null) return resolve(exitResult(code ?? 0));
       // The shell itself was killed, with the group or after it had written the status.
-      const written = readExitFile(exitFile);
+      const written = readExitFile(dirname(exitFile), exitFile);
       resolve(exitResult(written ?? SIGNAL_BASE + osConstants.signals[signal]));
     });
   });
@@ -136,35 +149,42 @@ function exitResult(code: number): ExitResult {
   return { exitCode: code, signal, message: "" };
 }
 
-function readExitFile(path: string): number | undefined {
+function readExitFile(root: string, path: string): number | undefined {
   try {
-    const code = Number.parseInt(readFileSync(path, "latin1"), 10);
+    const code = Number.parseInt(readInside(root, path, EXIT_BYTES_MAX).toString(), 10);
     return Number.isNaN(code) ? undefined : code;
   } catch {
     return undefined;
   }
 }
 
-function readExit(state: HandleState): ExitResult {
-  const code = readExitFile(String(state.exitFile));
-  // No status: the supervisor was killed along with the group.
-  return exitResult(code ?? SIGNAL_BASE + osConstants.signals.SIGKILL);
+/** The supervisor of an earlier release wrote to the allocation's directory. */
+function readExit({ supervisorDir, taskDir }: TaskContext, state: HandleState): number | undefined {
+  const name = basename(String(state.exitFile));
+  const root = dirname(taskDir);
+  const code = readExitFile(supervisorDir, join(supervisorDir, name));
+  return code ?? (isFormer(state) ? readExitFile(root, join(root, FORMER_SUPERVISOR, name)) : undefined);
 }
 
-function lookFor(state: HandleState): "running" | "ended" | "unknown" {
-  if (isRunning(state)) return "running";
-  return readExitFile(String(state.exitFile)) === undefined ? "unknown" : "ended";
+function isFormer({ exitFile }: HandleState): boolean {
+  return basename(dirname(String(exitFile))) === FORMER_SUPERVISOR;
 }
 
-async function exitByPolling(clock: Clock, state: HandleState, signal: AbortSignal): Promise<ExitResult> {
+/** Never resolves once the signal aborts. */
+async function exitByPolling(
+  clock: Clock,
+  context: TaskContext,
+  state: HandleState,
+  signal: AbortSignal,
+): Promise<number> {
   while (isRunning(state)) {
-    const stopped = await clock.after(POLL_MS, signal).then(
-      () => false,
-      () => true,
-    );
-    if (stopped) return new Promise(() => {});
+    // Its supervisor may have been stopped at the upgrade.
+    const status = isFormer(state) ? uncollectedStatus(Number(state.pid)) : undefined;
+    if (status !== undefined) return (status & 0x7f) === 0 ? status >> 8 : SIGNAL_BASE + (status & 0x7f);
+    if (!(await pause(clock, POLL_MS, signal))) return new Promise(() => {});
   }
-  return readExit(state);
+  // No status: the supervisor was killed along with the group.
+  return readExit(context, state) ?? SIGNAL_BASE + osConstants.signals.SIGKILL;
 }
 
 function handle(
@@ -220,16 +240,14 @@ async function maintainLogs(
   pipes: OutputPipes | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  for (;;) {
-    await pause(processContext.clock, LOG_CHECK_MS, signal);
-    if (signal.aborted) return;
+  do {
     try {
       if (pipes !== undefined) await pipes.startMissingWriters();
       else for (const stream of LOG_STREAMS) copyTruncate(taskLog(context, stream));
     } catch (error) {
       warnOfLogs(processContext, context, error);
     }
-  }
+  } while (await pause(processContext.clock, LOG_CHECK_MS, signal));
 }
 
 function warnOfLogs({ logger }: ProcessContext, { allocId, taskName }: TaskContext, error: unknown): void {

@@ -1,9 +1,12 @@
 // Files of an allocation: listed, described, read and followed.
 
-import type { Stats } from "node:fs";
-import { type FileHandle, lstat, open, readdir, stat } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { closeSync, read, type Stats } from "node:fs";
+import { lstat, readdir } from "node:fs/promises";
+import { basename, join, resolve } from "node:path";
+import { promisify } from "node:util";
 import { type Clock, formatTime, pause, SteppeError } from "@steppe/model";
+import { FORMER_SUPERVISOR } from "../drivers/driver.ts";
+import type { Pinned } from "../inside-dir.ts";
 import { resolveInside } from "./alloc-paths.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
@@ -13,23 +16,25 @@ const CHUNK_BYTES = 64 * 1024;
 const POLL_MS = 200;
 
 export async function listFiles(root: string, path: string): Promise<object[]> {
-  const folder = resolveInside(root, path);
-  const names = await named(path, "open", () => readdir(folder));
+  using folder = resolveInside(root, path) ?? missing("open", path, "refused");
+  const names = await readdir(folder.handle).catch((cause: NodeJS.ErrnoException) => {
+    const reason = cause.code === "ENOTDIR" ? "not a directory" : cause.code;
+    throw new SteppeError("refused", `open ${path}: ${reason}`, { cause });
+  });
   const files: object[] = [];
   for (const name of names.sort()) {
-    if (join(folder, name) === join(root, ".supervisor")) continue;
+    if (name === FORMER_SUPERVISOR && folder.path === resolve(root)) continue;
     // A file may go while the folder is read.
-    const info = await lstat(join(folder, name)).catch(() => undefined);
+    const info = await lstat(folder.entry(name)).catch(() => undefined);
     if (info !== undefined) files.push(fileInfo(name, info));
   }
   return files;
 }
 
 export async function describeFile(root: string, path: string): Promise<object> {
-  const file = resolveInside(root, path);
-  const info = await named(path, "stat", () => stat(file), "not-found");
-  if (!info.isFile()) return fileInfo(basename(file), info);
-  return { ...fileInfo(basename(file), info), ContentType: await contentType(file) };
+  using file = resolveInside(root, path) ?? missing("stat", path, "not-found");
+  const info = fileInfo(basename(join(root, path)), file.info);
+  return file.isReadable ? { ...info, ContentType: await contentType(file) } : info;
 }
 
 function fileInfo(name: string, info: Stats): object {
@@ -49,14 +54,9 @@ function modeText(info: Stats): string {
   return kind + bits.join("");
 }
 
-async function contentType(file: string): Promise<string> {
-  const handle = await open(file);
-  try {
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(512), 0, 512, 0);
-    return buffer.subarray(0, bytesRead).includes(0) ? "application/octet-stream" : "text/plain; charset=utf-8";
-  } finally {
-    await handle.close();
-  }
+async function contentType(file: Pinned): Promise<string> {
+  for await (const head of chunks(file, 0, 512)) if (head.includes(0)) return "application/octet-stream";
+  return "text/plain; charset=utf-8";
 }
 
 /** `limit` 0: to the end. */
@@ -67,37 +67,45 @@ export async function* readFile(
   limit: number,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void> {
-  const file = await openFile(root, path);
+  using file = pinFile(root, path) ?? missing("stat", path, "invalid");
   const end = limit > 0 ? offset + limit : Number.POSITIVE_INFINITY;
   yield* chunks(file, offset, end, signal);
 }
 
-async function openFile(root: string, path: string): Promise<string> {
+/** Undefined if there is none. */
+function pinFile(root: string, path: string): Pinned | undefined {
   const file = resolveInside(root, path);
-  const info = await named(path, "stat", () => stat(file), "invalid");
-  if (info.isDirectory()) throw new SteppeError("invalid", `file ${JSON.stringify(path)} is a directory`);
+  if (file === undefined || file.isReadable) return file;
+  file[Symbol.dispose]();
+  const shown = JSON.stringify(path);
+  if (file.info.isDirectory()) throw new SteppeError("invalid", `file ${shown} is a directory`);
   // A task may make a device of the host's disk, which the agent could read.
-  if (!info.isFile()) throw new SteppeError("invalid", `${JSON.stringify(path)} is not a regular file`);
-  return file;
+  if (!file.info.isFile()) throw new SteppeError("invalid", `${shown} is not a regular file`);
+  throw new SteppeError("invalid", `${shown} has other hard links, and is not readable by all users`);
 }
 
-async function* chunks(file: string, from: number, to: number, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
-  const handle = await open(file);
+async function* chunks(file: Pinned, from: number, to: number, signal?: AbortSignal): AsyncGenerator<Buffer, void> {
+  const fd = file.open();
   try {
-    for (let at = from; at < to && !signal.aborted; ) {
-      const chunk = await readChunk(handle, at, Math.min(CHUNK_BYTES, to - at));
-      if (chunk.length === 0) return;
-      at += chunk.length;
-      yield chunk;
-    }
+    yield* readChunks(fd, from, to, signal);
   } finally {
-    await handle.close();
+    closeSync(fd);
   }
 }
 
-async function readChunk(handle: FileHandle, at: number, length: number): Promise<Uint8Array> {
-  const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(length), 0, length, at);
-  return buffer.subarray(0, bytesRead);
+export async function* readChunks(
+  fd: number,
+  from: number,
+  to: number,
+  signal?: AbortSignal,
+): AsyncGenerator<Buffer, void> {
+  for (let at = from; at < to && !signal?.aborted; ) {
+    const length = Math.min(CHUNK_BYTES, to - at);
+    const { buffer, bytesRead } = await promisify(read)(fd, Buffer.allocUnsafe(length), 0, length, at);
+    if (bytesRead === 0) return;
+    at += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
 }
 
 export interface StreamOptions {
@@ -116,14 +124,13 @@ export async function* streamFile(
   clock: Clock,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void> {
-  const file = await openFile(root, path);
-  const size = (await stat(file)).size;
+  const size = sizeOf(root, path);
   const offset = options.fromEnd ? Math.max(0, size - options.offset) : options.offset;
-  yield* new FrameWriter(clock, options.plain).write(follow(file, path, offset, options.follow, clock, signal), signal);
+  yield* new FrameWriter(clock, options.plain).write(follow(root, path, offset, options.follow, clock, signal), signal);
 }
 
 async function* follow(
-  file: string,
+  root: string,
   name: string,
   from: number,
   goesOn: boolean,
@@ -132,12 +139,13 @@ async function* follow(
 ): AsyncGenerator<Frame, void> {
   let at = from;
   while (!signal.aborted) {
-    const size = await sizeOf(file);
-    if (size === undefined) {
+    // Checked at each poll: a task may have put something else in its place.
+    using file = pinFile(root, name);
+    if (file === undefined) {
       yield { File: name, Offset: at, Data: NONE, FileEvent: "file deleted" };
       return;
     }
-    if (size < at) {
+    if (file.info.size < at) {
       at = 0;
       yield { File: name, Offset: 0, Data: NONE, FileEvent: "file truncated" };
     }
@@ -152,22 +160,12 @@ async function* follow(
 
 const NONE = new Uint8Array(0);
 
-async function sizeOf(file: string): Promise<number | undefined> {
-  return (await stat(file).catch(() => undefined))?.size;
+function sizeOf(root: string, path: string): number {
+  using file = pinFile(root, path) ?? missing("stat", path, "invalid");
+  return file.info.size;
 }
 
-/** Failures of the system in its own words, about the path as it was asked for. */
-async function named<T>(
-  path: string,
-  action: string,
-  attempt: () => Promise<T>,
-  code: "refused" | "invalid" | "not-found" = "refused",
-): Promise<T> {
-  try {
-    return await attempt();
-  } catch (error) {
-    const { code: reason } = error as NodeJS.ErrnoException;
-    const text = reason === "ENOENT" ? "no such file or directory" : reason === "ENOTDIR" ? "not a directory" : reason;
-    throw new SteppeError(code, `${action} ${path}: ${text ?? String(error)}`, { cause: error });
-  }
+/** In the system's own words, about the path as it was asked for. */
+function missing(action: string, path: string, code: "refused" | "invalid" | "not-found"): never {
+  throw new SteppeError(code, `${action} ${path}: no such file or directory`);
 }

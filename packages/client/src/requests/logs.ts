@@ -1,12 +1,11 @@
 // The output of a task as one text, over all the files that it was rotated into.
-import { type FileHandle, open, stat } from "node:fs/promises";
+import { closeSync } from "node:fs";
 import { type Clock, pause } from "@steppe/model";
-import { type LogName, logNumbers, logPath, PLAIN_FILE } from "../drivers/output/log-files.ts";
+import { type LogName, logNumbers, pinLog } from "../drivers/output/log-files.ts";
 import type { LogSource } from "../runner/task-requests.ts";
-import type { StreamOptions } from "./files.ts";
+import { readChunks, type StreamOptions } from "./files.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
-const CHUNK_BYTES = 64 * 1024;
 const POLL_MS = 200;
 
 export async function* streamLogs(
@@ -25,20 +24,20 @@ async function* follow(
   signal: AbortSignal,
 ): AsyncGenerator<Frame, void> {
   const log = { dir: source.logsDir, name: `${source.task}.${source.stream}` };
-  let { number, at } = await placeOf(log, offset, fromEnd);
+  let { number, at } = placeOf(log, offset, fromEnd);
   // Stays open between polls: a rotation may delete the file before its last bytes are read.
-  let file: FileHandle | undefined;
+  let file: number | undefined;
   try {
     while (!signal.aborted) {
       // Asked before the files are read: what is written after that is read, too.
       const ended = source.ended();
       for (const n of [number, ...logNumbers(log).filter((it) => it > number)]) {
         if (n > number) {
-          await file?.close();
+          if (file !== undefined) closeSync(file);
           [file, number, at] = [undefined, n, 0];
         }
-        file = await reopen(logPath(log, n), file);
-        for await (const Data of file === undefined ? [] : chunksFrom(file, at, signal)) {
+        file = reopen(log, n, file);
+        for await (const Data of file === undefined ? [] : readChunks(file, at, Number.POSITIVE_INFINITY, signal)) {
           yield { File: `alloc/logs/${log.name}.${n}`, Offset: at, Data, FileEvent: "" };
           at += Data.length;
         }
@@ -47,28 +46,27 @@ async function* follow(
       await pause(clock, POLL_MS, signal);
     }
   } finally {
-    await file?.close();
+    if (file !== undefined) closeSync(file);
   }
 }
 
 /** Prefers the file that has the name now, since copy-and-truncate rotation puts a copy there. */
-async function reopen(path: string, held: FileHandle | undefined): Promise<FileHandle | undefined> {
-  const named = await open(path, PLAIN_FILE).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT" || error.code === "ELOOP") return undefined;
-    throw error;
-  });
-  if (named !== undefined) await held?.close();
+function reopen(log: LogName, number: number, held: number | undefined): number | undefined {
+  using file = pinLog(log, number);
+  const named = file?.open();
+  if (named !== undefined && held !== undefined) closeSync(held);
   return named ?? held;
 }
 
 /** Where to begin: the file and the place in it. */
-async function placeOf(log: LogName, offset: number, fromEnd: boolean): Promise<{ number: number; at: number }> {
+function placeOf(log: LogName, offset: number, fromEnd: boolean): { number: number; at: number } {
   const numbers = logNumbers(log);
   // As in Nomad, whose `alloc logs -f` asks so: the newest file, whole.
   if (fromEnd && offset === 0) return { number: numbers.at(-1) ?? 0, at: 0 };
-  const sizes = await Promise.all(
-    numbers.map(async (n) => (await stat(logPath(log, n)).catch(() => undefined))?.size ?? 0),
-  );
+  const sizes = numbers.map((n) => {
+    using file = pinLog(log, n);
+    return file?.info.size ?? 0;
+  });
   const total = sizes.reduce((sum, size) => sum + size, 0);
   let left = fromEnd ? Math.max(0, total - offset) : offset;
   for (const [i, number] of numbers.entries()) {
@@ -77,13 +75,4 @@ async function placeOf(log: LogName, offset: number, fromEnd: boolean): Promise<
     left -= size;
   }
   return { number: 0, at: 0 };
-}
-
-async function* chunksFrom(file: FileHandle, from: number, signal: AbortSignal): AsyncGenerator<Buffer, void> {
-  for (let at = from; !signal.aborted; ) {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, at);
-    if (bytesRead === 0) return;
-    yield buffer.subarray(0, bytesRead);
-    at += bytesRead;
-  }
 }

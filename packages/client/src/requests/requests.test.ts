@@ -1,4 +1,5 @@
-import { appendFile, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { execFileSync } from "node:child_process";
+import { appendFile, link, mkdir, mkdtemp, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
@@ -31,7 +32,8 @@ async function textOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
 
 describe("paths", () => {
   test.each(["/", "", "alloc", "/alloc/logs/", "alloc/../task/local", "./alloc"])("%j, is inside", (path) => {
-    expect(resolveInside(root, path).startsWith(root)).toBe(true);
+    using found = resolveInside(root, path);
+    expect(found?.path.startsWith(root)).toBe(true);
   });
 
   test.each(["..", "../x", "/../etc/passwd", "alloc/../../x"])("%j, leads out and is refused", (path) => {
@@ -46,7 +48,8 @@ describe("paths", () => {
     await symlink(join(root, "alloc/text"), join(root, "task/local/inside"));
     await symlink("/etc/passwd", join(root, "task/local/outside"));
     await symlink(join(root, "task/secrets"), join(root, "task/local/hidden"));
-    expect(resolveInside(root, "task/local/inside")).toContain("inside");
+    using found = resolveInside(root, "task/local/inside");
+    expect(found?.path).toBe(join(root, "alloc/text"));
     expect(() => resolveInside(root, "task/local/outside")).toThrow("Path escapes");
     expect(() => resolveInside(root, "task/local/hidden")).toThrow("prohibited");
   });
@@ -92,6 +95,19 @@ describe("files", () => {
     }
     expect(frames.at(-1)).toMatchObject({ FileEvent: "file deleted" });
   });
+
+  test("followed: a link that takes the file's place is checked like the first", async () => {
+    await writeFile(join(root, "task/secrets/token"), "longer than the text, and secret");
+    const follow = async () => {
+      for await (const piece of streamFile(root, "alloc/text", { ...PLAIN, follow: true }, clock, signal())) {
+        if (piece.length === 0) continue;
+        expect(String(piece)).toBe("0123456789");
+        await symlink("../task/secrets/token", join(root, "alloc/link"));
+        await rename(join(root, "alloc/link"), join(root, "alloc/text"));
+      }
+    };
+    await expect(follow()).rejects.toThrow("prohibited");
+  });
 });
 
 describe("logs", () => {
@@ -110,6 +126,20 @@ describe("logs", () => {
     expect(await read({ fromEnd: true, offset: 5 })).toBe("bbccc");
     expect(await read({ fromEnd: true, offset: 0 })).toBe("ccc");
     expect(await read({ offset: 100 })).toBe("");
+  });
+
+  test("a device, a FIFO and links with a log file's name are passed over", { tags: ["system"] }, async () => {
+    const path = (n: number) => join(root, `alloc/logs/t.stdout.${n}`);
+    await writeFile(join(root, "task/secrets/token"), "secret", { mode: 0o600 });
+    await link(join(root, "task/secrets/token"), path(0));
+    await symlink("../text", path(1));
+    execFileSync("mkfifo", [path(2)]);
+    // /dev/zero.
+    execFileSync("mknod", [path(3), "c", "1", "5"]);
+    await write(4, "own");
+    for await (const piece of streamLogs(source(true), PLAIN, clock, signal()))
+      expect(["", "own"]).toContain(String(piece));
+    expect(await textOf(streamLogs(source(true), { ...PLAIN, offset: 1 }, clock, signal()))).toBe("wn");
   });
 
   test("followed through a rotation, nothing is lost or told twice; ends with its task", async () => {

@@ -28,6 +28,7 @@ import { AllocationDir } from "./allocation-files.ts";
 import { AllocationServices, type ServiceOwner, type ServicesParts } from "./allocation-services.ts";
 import type { AllocationSnapshot, AllocationStore } from "./allocation-store.ts";
 import { type ClientStatus, clientStatus } from "./client-status.ts";
+import { adoptFormerSupervisor } from "./former-supervisor.ts";
 import { HealthJudge } from "./health-judge.ts";
 import { type KillCause, killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
 import { RUN_TOO_LONG, RunLimit } from "./run-limit.ts";
@@ -183,11 +184,17 @@ export class AllocRunner {
     const { Sticky = false, Migrate = false } = this.#group.EphemeralDisk ?? {};
     if (id === "" || !(Migrate || (Sticky && previousRoot !== undefined))) return undefined;
     for (const task of this.#group.Tasks) this.#buildDir(task);
-    const place = { root: this.root, tasks: this.#group.Tasks.map(({ Name }) => Name) };
-    return takeDisk(previous, place, reads.clientCalls, AbortSignal.any([this.#stopped.signal, this.#closing.signal]));
+    const place = {
+      root: this.root,
+      scratchDir: this.#dir.supervisor,
+      tasks: this.#group.Tasks.map(({ Name }) => Name),
+    };
+    const signal = AbortSignal.any([this.#stopped.signal, this.#closing.signal]);
+    return takeDisk(previous, place, reads.clientCalls, signal);
   }
 
   async resume(snapshot: AllocationSnapshot): Promise<void> {
+    adoptFormerSupervisor(this.#place, this.#parts.logger);
     this.#storedJob = this.#job;
     this.#health.restore(snapshot.deployment);
     this.#services.checks.failing = snapshot.failingChecks;
@@ -332,6 +339,7 @@ export class AllocRunner {
     });
     if (mounts.length > 0)
       this.#parts.logger.warn({ mounts }, "mounts in the allocation's directory were left in place");
+    await removeTree(this.#dir.supervisor);
     this.#isRemoved = true;
     this.#parts.store.remove(this.id);
   }

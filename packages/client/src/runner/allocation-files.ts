@@ -1,7 +1,8 @@
 // Where an allocation keeps its files.
-import { closeSync, constants, fchmodSync, fchownSync, lstatSync, mkdirSync, openSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Filesystem } from "../drivers/driver.ts";
+import { Pinned } from "../inside-dir.ts";
 import { userNamed } from "../users.ts";
 
 export interface TaskRights {
@@ -15,9 +16,15 @@ export interface TaskRights {
 /** Of one allocation: `alloc/` is shared by its tasks, beside it one directory a task. */
 export class AllocationDir {
   readonly root: string;
+  /**
+   * The agent's own files about the tasks. Not below `root`, which a container may mount, but on the same file system:
+   * downloads are moved from here.
+   */
+  readonly supervisor: string;
 
   constructor(allocDir: string, allocId: string) {
     this.root = join(allocDir, allocId);
+    this.supervisor = join(allocDir, ".supervisor", allocId);
   }
 
   get shared(): string {
@@ -26,10 +33,6 @@ export class AllocationDir {
 
   get logs(): string {
     return join(this.shared, "logs");
-  }
-
-  get supervisor(): string {
-    return join(this.root, ".supervisor");
   }
 
   task(name: string): string {
@@ -41,29 +44,32 @@ export class AllocationDir {
    * them by the engine, so that no other user of the host needs to see them.
    */
   build(task: string, { filesystem, user, isOpen }: TaskRights): void {
-    makeDir(this.root, isOpen ? 0o711 : 0o700);
-    makeDir(this.shared, 0o755);
-    makeDir(this.logs, 0o755);
-    for (const dir of ["data", "tmp"]) makeDir(join(this.shared, dir), 0o777);
-    makeDir(this.supervisor, 0o700);
-    makeDir(this.task(task), filesystem === "image" ? 0o700 : 0o755);
+    mkdirSync(this.root, { recursive: true });
+    chmodSync(this.root, isOpen ? 0o711 : 0o700);
+    mkdirSync(this.supervisor, { recursive: true, mode: 0o700 });
+    using root = new Pinned(this.root);
+    makeDir(root, "alloc", { mode: 0o755, children: { logs: { mode: 0o755 }, data: OPEN, tmp: OPEN } });
     const owner = filesystem === "host" && user !== "" ? userNamed(user) : undefined;
-    for (const dir of ["local", "tmp", "secrets"]) {
-      const path = join(this.task(task), dir);
-      makeDir(path, filesystem !== "host" ? 0o777 : dir === "secrets" ? 0o700 : 0o755, owner);
-    }
+    const own = (mode: number): Layout => (filesystem === "host" ? { mode, owner } : OPEN);
+    const children = { local: own(0o755), tmp: own(0o755), secrets: own(0o700) };
+    makeDir(root, task, { mode: filesystem === "image" ? 0o700 : 0o755, children });
   }
 }
 
+interface Layout {
+  readonly mode: number;
+  readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
+  readonly children?: Readonly<Record<string, Layout>>;
+}
+
+const OPEN: Layout = { mode: 0o777 };
+
 /** The process's umask has no say. A task may have put a link in the directory's place; its target is left alone. */
-function makeDir(path: string, mode: number, owner?: { readonly uid: number; readonly gid: number }): void {
-  if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return;
-  mkdirSync(path, { recursive: true });
-  const dir = openSync(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
-  try {
-    fchmodSync(dir, mode);
-    if (owner !== undefined) fchownSync(dir, owner.uid, owner.gid);
-  } finally {
-    closeSync(dir);
-  }
+function makeDir(parent: Pinned, name: string, { mode, owner, children = {} }: Layout): void {
+  using dir = parent.ensure(name);
+  if (dir.info.isSymbolicLink()) return;
+  if (!dir.info.isDirectory()) throw new Error(`${dir.path} is not a directory`);
+  chmodSync(dir.handle, mode);
+  if (owner !== undefined) chownSync(dir.handle, owner.uid, owner.gid);
+  for (const [child, layout] of Object.entries(children)) makeDir(dir, child, layout);
 }

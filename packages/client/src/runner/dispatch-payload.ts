@@ -1,7 +1,7 @@
 // The payload that a parameterized job was dispatched with, as a file of the task.
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { Job, Task } from "@steppe/proto";
-import { writeInside } from "../inside-dir.ts";
+import { EscapeError, isInside, writeInside } from "../inside-dir.ts";
 import type { PrestartStep } from "../task/prestart.ts";
 
 /** `local` is the task's own directory for its files. */
@@ -12,7 +12,9 @@ export function dispatchPayloadStep(job: Job, task: Task, local: string): Presta
     run: async ({ recovered }) => {
       const file = task.DispatchPayload?.File ?? "";
       if (!written && !recovered && file !== "" && job.Payload.length > 0) {
-        writeInside(local, join(local, file), job.Payload, { mode: 0o777 });
+        const path = join(local, file);
+        if (!isInside(local, path)) throw new EscapeError(path);
+        writeInside(dirname(local), path, job.Payload, { mode: 0o777 });
       }
       written = true;
       return {};

@@ -1,21 +1,16 @@
 // Mounts a tmpfs on a task's `secrets/` before anything is written there, and one on `private/`, where the agent keeps
 // its own copy of a Vault token. The mounts outlive the agent, like the task; they go when the allocation ends.
-import { execFile } from "node:child_process";
-import { existsSync, lstatSync, mkdirSync, readdirSync, realpathSync, writeFileSync } from "node:fs";
-import { readFile, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import { promisify } from "node:util";
+import { existsSync, readdirSync, realpathSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Logger } from "@steppe/model";
 import type { Task } from "@steppe/proto";
-import { SECRETS_MOUNT, unmountSecrets } from "@steppe/runtime/remove-tree";
 import type { Filesystem } from "../drivers/driver.ts";
-import { isInside } from "../inside-dir.ts";
+import { isInside, Pinned, unlessMissing } from "../inside-dir.ts";
+import { engineSeesMount, mountTmpfs, mountTool, PINNED, seesMount } from "../mounts.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 
-const run = promisify(execFile);
 /** As in Nomad. */
 const DEFAULT_SIZE_MB = 1;
-const ENGINES = ["dockerd", "containerd", "podman"];
 
 export class SecretsStep implements PrestartStep {
   readonly name = "secrets";
@@ -39,20 +34,23 @@ export class SecretsStep implements PrestartStep {
   async run({ context, recovered }: PrestartRequest): Promise<Additions> {
     if (this.#hasRun) return {};
     this.#hasRun = true;
-    const secrets = join(context.taskDir, "secrets");
     const marker = join(context.supervisorDir, `${context.taskName}.tmpfs`);
     const hadTmpfs = existsSync(marker);
     // A task that started with the directory on disk would not see a mount, nor the secrets renewed in it.
-    if ((recovered && !hadTmpfs) || !isEmptyOnDisk(secrets)) return {};
-    if (hadTmpfs) this.#emptied = secrets;
+    if (recovered && !hadTmpfs) return {};
+    using taskDir = new Pinned(context.taskDir);
+    if (!taskDir.info.isDirectory()) return {};
+    using secrets = taskDir.ensure("secrets", 0o700);
+    if (!isEmptyOnDisk(secrets, taskDir)) return {};
+    if (hadTmpfs) this.#emptied = secrets.path;
     try {
       await mountTmpfs(secrets, this.#task.Resources?.SecretsMB || DEFAULT_SIZE_MB);
-      await this.#checkVisible(realpathSync(secrets));
-      const own = join(context.taskDir, "private");
-      if (this.#task.Vault !== undefined && isEmptyOnDisk(own)) await mountTmpfs(own, DEFAULT_SIZE_MB);
+      await this.#checkVisible(realpathSync(secrets.path));
+      using own = this.#task.Vault === undefined ? undefined : taskDir.ensure("private", 0o700);
+      if (own !== undefined && isEmptyOnDisk(own, taskDir)) await mountTmpfs(own, DEFAULT_SIZE_MB);
       writeFileSync(marker, "");
     } catch (error) {
-      await unmountSecrets(context.taskDir);
+      for (const name of ["secrets", "private"]) await unmount(taskDir, name);
       const reason = (error as Error).message;
       this.#logger.warn({ task: context.taskName, reason }, "the task's secrets are on disk, not on a tmpfs");
     }
@@ -71,34 +69,12 @@ export class SecretsStep implements PrestartStep {
   }
 }
 
-/** A mount would hide files that are already there, and would follow a link. */
-function isEmptyOnDisk(path: string): boolean {
-  const info = lstatSync(path, { throwIfNoEntry: false });
-  if (info === undefined) return true;
-  return info.isDirectory() && info.dev === lstatSync(dirname(path)).dev && readdirSync(path).length === 0;
+/** A mount would hide files that are already there. */
+function isEmptyOnDisk({ info, handle }: Pinned, parent: Pinned): boolean {
+  return info.isDirectory() && info.dev === parent.info.dev && readdirSync(handle).length === 0;
 }
 
-async function mountTmpfs(path: string, sizeMb: number): Promise<void> {
-  mkdirSync(path, { recursive: true, mode: 0o700 });
-  const { mode, uid, gid } = lstatSync(path);
-  const options = `noexec,nosuid,nodev,size=${sizeMb}m,mode=${(mode & 0o777).toString(8)},uid=${uid},gid=${gid}`;
-  const mount = (all: string) => run("mount", ["-t", "tmpfs", "-o", all, SECRETS_MOUNT, path]);
-  // noswap needs Linux 6.4.
-  await mount(`${options},noswap`).catch(() => mount(options));
-}
-
-/** Which process is behind the engine's socket is unknown, so every engine that has the path must see the mount. */
-async function engineSeesMount(path: string): Promise<boolean> {
-  const answers: (boolean | undefined)[] = [];
-  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
-    const command = await readFile(`/proc/${pid}/comm`, "utf8").catch(() => "");
-    if (ENGINES.includes(command.trim())) answers.push(await seesMount(pid, path));
-  }
-  return answers.includes(true) && !answers.includes(false);
-}
-
-/** Undefined when the process does not have the path at all, or cannot be inspected. */
-async function seesMount(pid: string, path: string): Promise<boolean | undefined> {
-  const seen = await stat(`/proc/${pid}/root${path}`).catch(() => undefined);
-  return seen && seen.dev === lstatSync(path).dev;
+async function unmount(parent: Pinned, name: string): Promise<void> {
+  using dir = unlessMissing(() => parent.child(name));
+  if (dir?.info.isDirectory() && dir.info.dev !== parent.info.dev) await mountTool("umount", ["-l", PINNED], dir);
 }

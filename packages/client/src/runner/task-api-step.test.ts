@@ -1,4 +1,14 @@
-import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -52,4 +62,17 @@ test("task API: secrets that lead out of the task's directory, the task runs wit
   symlinkSync(relative(taskDir, elsewhere), join(taskDir, "secrets"));
   expect(await start(taskDir)).toEqual({});
   expect(told).toEqual([expect.stringMatching(/^Failed to create the Task API socket api\.sock: .*secrets/)]);
+});
+
+test("task API: closing it removes its own socket, and no file of another directory", {
+  tags: ["system"],
+}, async () => {
+  await start(dir);
+  mkdirSync(join(dir, "other"));
+  writeFileSync(join(dir, "other/api.sock"), "");
+  // They take whichever descriptors are free by now.
+  const others = Array.from({ length: 20 }, () => openSync(join(dir, "other"), "r"));
+  step.close();
+  for (const fd of others) closeSync(fd);
+  expect(["secrets", "other"].filter((name) => existsSync(join(dir, name, "api.sock")))).toEqual(["other"]);
 });

@@ -1,10 +1,10 @@
 // The agent's HTTP API as a socket among the task's secrets: a task needs neither an address nor a certificate for it.
 import { once } from "node:events";
-import { rmSync } from "node:fs";
+import { unlinkSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import type { Logger } from "@steppe/model";
-import { withFolder } from "../inside-dir.ts";
+import { pinInside, unlessMissing } from "../inside-dir.ts";
 import * as happen from "../task/events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 
@@ -27,7 +27,7 @@ export class TaskApiStep implements PrestartStep {
   /** A task that has no use for the API runs without it, too. */
   async run({ context, note }: PrestartRequest): Promise<Additions> {
     try {
-      this.#server ??= await listen(join(context.taskDir, "secrets", NAME), context.taskDir, this.#serve);
+      this.#server ??= await listen(context.taskDir, this.#serve);
     } catch (error) {
       this.#logger.warn({ err: error, task: context.taskName }, "failed to create the Task API socket");
       note(happen.hookMessage(`Failed to create the Task API socket ${NAME}: ${(error as Error).message}`));
@@ -42,20 +42,27 @@ export class TaskApiStep implements PrestartStep {
   }
 }
 
-async function listen(path: string, root: string, serve: ServeTask): Promise<Server> {
-  const server = createServer(serve);
-  // By the folder's short name: that of a socket may have 107 bytes.
-  withFolder(root, dirname(path), (folder) => {
-    const socket = join(folder, NAME);
-    rmSync(socket, { force: true });
-    // Whoever gets to the folder may connect. Rights that are given afterwards might go to what a task put in its place.
-    const umask = process.umask(0);
-    try {
-      server.listen(socket);
-    } finally {
-      process.umask(umask);
-    }
-  });
-  await once(server, "listening");
-  return server;
+async function listen(taskDir: string, serve: ServeTask): Promise<Server> {
+  // Pinned until the server closes, which unlinks the socket by this name. It is short, too: a socket's may have 107 bytes.
+  const folder = pinInside(taskDir, join(taskDir, "secrets"), { create: true });
+  const server = createServer(serve).once("close", () => folder[Symbol.dispose]());
+  try {
+    unlessMissing(() => unlinkSync(folder.entry(NAME)));
+    listenForAll(server, folder.entry(NAME));
+    await once(server, "listening");
+    return server;
+  } catch (error) {
+    server.close();
+    throw error;
+  }
+}
+
+/** Whoever gets to the folder may connect. Rights that are given afterwards might go to what a task put in its place. */
+function listenForAll(server: Server, path: string): void {
+  const umask = process.umask(0);
+  try {
+    server.listen(path);
+  } finally {
+    process.umask(umask);
+  }
 }

@@ -57,6 +57,7 @@ export function taskContext(
     sharedDir: dir.shared,
     logsDir: dir.logs,
     supervisorDir: dir.supervisor,
+    hasSiblings: place.group.Tasks.length > 1,
     env,
     variables,
     mounts: additions.mounts,

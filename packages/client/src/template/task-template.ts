@@ -1,11 +1,10 @@
 // One `template` block of a task: its text, made again from what is known, and its file.
-import { existsSync } from "node:fs";
 import type { Clock } from "@steppe/model";
 import type { Template as TemplateBlock } from "@steppe/proto";
 import { bytesOf, parseTemplate, type Template, TemplateError, textOfBytes } from "@steppe/template";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import type { TaskContext } from "../drivers/driver.ts";
-import { readInside, writeInside } from "../inside-dir.ts";
+import { readInside, unlessMissing, writeInside } from "../inside-dir.ts";
 import type { Query } from "../query.ts";
 import { type TaskPath, taskPath } from "../task-path.ts";
 import type { SecretQueries } from "../vault/secret-queries.ts";
@@ -145,7 +144,7 @@ function readText({ root, path }: TaskPath, bytesMax = FILE_BYTES_MAX): string {
 
 /** Undefined while there is none: another template or task may still write it. */
 function readIfRendered(file: TaskPath): string | undefined {
-  return existsSync(file.path) ? readText(file) : undefined;
+  return unlessMissing(() => readText(file));
 }
 
 function fileQuery(name: string, file: TaskPath, clock: Clock): Query<string | undefined> {

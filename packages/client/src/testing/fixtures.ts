@@ -15,6 +15,7 @@ export function contextOf(dir: string, fields: Partial<TaskContext>): TaskContex
     sharedDir: dir,
     logsDir: dir,
     supervisorDir: dir,
+    hasSiblings: false,
     mounts: [],
     env: {},
     variables: {},

@@ -1,11 +1,11 @@
 // A task's token of Vault: got before it starts, kept alive for as long as it is there, and replaced when it ends.
-import { existsSync, mkdirSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { backoffMs, type Clock, type Logger, type Random, retry } from "@steppe/model";
 import type { Vault } from "@steppe/proto";
 import type { TaskContext } from "../drivers/driver.ts";
 import { readIfThere } from "../durable-files.ts";
-import { readInside, writeInside } from "../inside-dir.ts";
+import { pinInside, readInside, unlessMissing, writeInside } from "../inside-dir.ts";
 import { ApiError } from "../json-api.ts";
 import * as happen from "../task/events.ts";
 import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
@@ -81,7 +81,8 @@ export class VaultStep implements PrestartStep, VaultAccess {
     const role = vault.Role || this.api.config.role;
     const made =
       identity === undefined ? await this.#child(context, role) : await this.api.login(await identity(), role);
-    mkdirSync(dirname(keptIn(context)), { recursive: true, mode: 0o700 });
+    using taskDir = pinInside(context.taskDir, context.taskDir);
+    using _private = taskDir.ensure("private", 0o700);
     writeInside(context.taskDir, keptIn(context), JSON.stringify(made), { mode: 0o600 });
     rmSync(formerlyKeptIn(context), { force: true });
     if (!vault.DisableFile)
@@ -152,10 +153,9 @@ const formerlyKeptIn = ({ supervisorDir, taskName }: TaskContext): string =>
   join(supervisorDir, `${taskName}.vault-token`);
 
 function recoveredToken(context: TaskContext): VaultToken | undefined {
-  const path = keptIn(context);
-  const text = existsSync(path)
-    ? readInside(context.taskDir, path, KEPT_BYTES_MAX).toString()
-    : readIfThere(formerlyKeptIn(context));
+  const text =
+    unlessMissing(() => readInside(context.taskDir, keptIn(context), KEPT_BYTES_MAX).toString()) ??
+    readIfThere(formerlyKeptIn(context));
   if (text === undefined) return undefined;
   const kept = JSON.parse(text) as VaultToken;
   return { ...kept, leaseMs: Math.min(kept.leaseMs, RECOVERED_LEASE_MS) };

@@ -1,16 +1,22 @@
 // What an allocation with a sticky disk takes over of the one that it replaces: `alloc/data`, and `local` of each task.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { mkdtempSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
 import type { RegionServices } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { moveInto } from "../artifacts/place.ts";
+import { EscapeError, pinInside } from "../inside-dir.ts";
 
 export interface DiskPlace {
   /** The allocation's directory. */
   readonly root: string;
   readonly tasks: readonly string[];
+}
+
+export interface NewDisk extends DiskPlace {
+  /** On the same file system, where no task can write. */
+  readonly scratchDir: string;
 }
 
 export interface PreviousDisk {
@@ -26,7 +32,7 @@ export interface PreviousDisk {
 /** Resolves with why it could not be had, in words for the user: the allocation then starts with an empty one. */
 export async function takeDisk(
   previous: PreviousDisk,
-  to: DiskPlace,
+  to: NewDisk,
   calls: RegionServices["clientCalls"],
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -41,15 +47,24 @@ export async function takeDisk(
 
 /** Not those that a task replaced with a link: the files behind it are not the allocation's to move. */
 function keptFolders({ root, tasks }: DiskPlace): string[] {
-  const isOwn = (folder: string): boolean =>
-    existsSync(join(root, folder)) && realpathSync(join(root, folder)) === join(realpathSync(root), folder);
+  const isOwn = (folder: string): boolean => {
+    try {
+      using found = pinInside(root, join(root, folder));
+      return found.info.isDirectory() && found.path === resolve(root, folder);
+    } catch (error) {
+      if (error instanceof EscapeError || ["ENOENT", "ENOTDIR"].includes((error as NodeJS.ErrnoException).code ?? ""))
+        return false;
+      throw error;
+    }
+  };
   return ["alloc/data", ...tasks.map((task) => `${task}/local`)].filter(isOwn);
 }
 
 /** From an allocation of the same node, which has ended. */
 function moveDisk(from: string, to: DiskPlace): void {
   for (const folder of keptFolders({ root: from, tasks: to.tasks })) {
-    moveInto(join(from, folder), to.root, join(to.root, folder));
+    using source = pinInside(from, join(from, folder));
+    moveInto(source, to.root, join(to.root, folder));
   }
 }
 
@@ -71,7 +86,7 @@ export async function* packDisk(place: DiskPlace): AsyncGenerator<Uint8Array, vo
 /** From an allocation of another node, which is asked for it and answers when the allocation has ended. */
 async function fetchDisk(
   { id: AllocID, callId: CallID, token }: PreviousDisk,
-  to: DiskPlace,
+  to: NewDisk,
   calls: RegionServices["clientCalls"],
   signal: AbortSignal,
 ): Promise<void> {
@@ -80,7 +95,7 @@ async function fetchDisk(
     { ...request, Query: QueryOptions.create({ AuthToken: token }), NodeID: "", Local: false },
     { signal, timeoutMs: CONNECT_MS },
   );
-  const scratch = mkdtempSync(join(to.root, ".supervisor/disk-"));
+  const scratch = mkdtempSync(join(to.scratchDir, "disk-"));
   const tar = spawn("tar", ["-C", scratch, "-xpf", "-"], { stdio: ["pipe", "ignore", "ignore"] });
   const ended = closeOf(tar);
   try {

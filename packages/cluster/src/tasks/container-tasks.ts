@@ -4,8 +4,9 @@ import { dockerLines, dockerLinesSync, TaskContainers } from "./task-containers.
 
 /** Its value is the name of the agent's container. */
 const AGENT_LABEL = "steppe.agent_container";
-/** A supervisor's first argument is the file for its task's exit status. */
-const SUPERVISOR = /^(\d+)\s+(\d+)\s.*? steppe-task .*?\/([0-9a-f-]{36})\/\.supervisor\/(.+?)\.\d+\.exit /;
+/** A supervisor's first argument is the file for its task's exit status. Earlier releases have the ID before `.supervisor`. */
+const SUPERVISOR =
+  /^(\d+)\s+(\d+)\s.*? steppe-task .*?\/(?:\.supervisor\/([0-9a-f-]{36})|([0-9a-f-]{36})\/\.supervisor)\/(.+?)\.\d+\.exit /;
 
 /** `kill`, `freeze` and `thaw` act on docker tasks only: processes share the fate of the node's container. */
 export class ContainerNodeTasks extends TaskContainers {
@@ -29,7 +30,8 @@ export class ContainerNodeTasks extends TaskContainers {
       throw error;
     });
     return lines.flatMap((line) => {
-      const [, instance, group, allocation = "", task = ""] = SUPERVISOR.exec(line) ?? [];
+      const [, instance, group, id, formerId, task = ""] = SUPERVISOR.exec(line) ?? [];
+      const allocation = id ?? formerId ?? "";
       return instance !== undefined && instance === group ? [{ allocation, task, instance, state }] : [];
     });
   }

@@ -9,9 +9,9 @@ import { NodeTasks } from "./node-tasks.ts";
 import { readWithTools } from "./process-table.ts";
 
 /** A group leader that has made its records in a new data directory, and has then run `then`. */
-async function leader(then = ":") {
+async function leader(then = ":", records = "alloc/.supervisor/a1") {
   const dataDir = mkdtempSync(join(tmpdir(), "steppe tasks "));
-  const cwd = join(dataDir, "alloc/a1/.supervisor");
+  const cwd = join(dataDir, records);
   mkdirSync(cwd, { recursive: true });
   const script = `r=web.v2.0.exit.$$; mkfifo $r.fifo; exec 8<>$r.fifo 9>>$r.mark; ${then}; echo; exec cat`;
   const child = spawn("sh", ["-c", script], { cwd, detached: true });
@@ -34,6 +34,13 @@ test("a process that only has a recorded PID is left alone, and so is another no
     child.stdin.end();
     expect(await once(child, "exit")).toEqual([0, null]);
   }
+});
+
+test("records in an allocation's own directory count only if an earlier release runs it", async () => {
+  const { dataDir } = await leader(":", "alloc/a1/.supervisor");
+  expect(await new NodeTasks(dataDir).list()).toMatchObject([{ allocation: "a1", task: "web.v2" }]);
+  mkdirSync(join(dataDir, "alloc/.supervisor/a1"), { recursive: true });
+  expect(await new NodeTasks(dataDir).list()).toEqual([]);
 });
 
 test("tasks are listed, frozen and killed without /proc, and their secrets are unmounted", {
@@ -61,6 +68,6 @@ test("ps and lsof show a process's parent, group and mark", { tags: ["system"] }
   expect(readWithTools().find(({ pid }) => pid === child.pid)).toMatchObject({
     parent: process.pid,
     group: child.pid,
-    mark: join(dataDir, `alloc/a1/.supervisor/web.v2.0.exit.${child.pid}.mark`),
+    mark: join(dataDir, `alloc/.supervisor/a1/web.v2.0.exit.${child.pid}.mark`),
   });
 });

@@ -11,12 +11,19 @@ export interface ProcessGroup {
   readonly task: string | undefined;
 }
 
+const SUPERVISOR = ".supervisor";
 const RECORD = /^(?:(.+)\.\d+\.exit\.)?(\d+)\.fifo$/s;
 const WRITER_DIR = /\.(writer|spool)$/;
 
 /** Only groups whose leader is alive, so that no ID can be a reused one. */
 export function liveGroups(allocDir: string): ProcessGroup[] {
-  return namesIn(allocDir).flatMap((allocation) => groupsIn(join(allocDir, allocation, ".supervisor"), allocation));
+  const current = namesIn(join(allocDir, SUPERVISOR));
+  // Earlier releases kept the records where a container can forge them, so those count only for their own allocations.
+  const former = namesIn(allocDir).filter((name) => !current.includes(name));
+  return [
+    ...current.flatMap((allocation) => groupsIn(join(allocDir, SUPERVISOR, allocation), allocation)),
+    ...former.flatMap((allocation) => groupsIn(join(allocDir, allocation, SUPERVISOR), allocation)),
+  ];
 }
 
 function groupsIn(dir: string, allocation: string): ProcessGroup[] {

@@ -14,6 +14,8 @@ beforeAll(() => {
   root = mkdtempSync(join(tmpdir(), "steppe-container-"));
   mkdirSync(join(root, "t/local"), { recursive: true });
   symlinkSync("/", join(root, "t/local/out"));
+  symlinkSync("../..", join(root, "t/local/up"));
+  symlinkSync("/no/such/path", join(root, "t/local/dangling"));
 });
 afterAll(() => rmSync(root, { recursive: true }));
 
@@ -65,6 +67,8 @@ test.each([
   [{ volumes: ["/etc:/host"] }, 'volumes are not enabled; cannot mount host path: "/etc:/host"'],
   [{ volumes: ["../../x:/x"] }, 'volumes are not enabled; cannot mount host path: "../../x:/x"'],
   [{ volumes: ["local/out/etc:/x"] }, 'volumes are not enabled; cannot mount host path: "local/out/etc:/x"'],
+  [{ volumes: ["local/up:/x"] }, 'volumes are not enabled; cannot mount host path: "local/up:/x"'],
+  [{ volumes: ["local/dangling:/x"] }, 'volumes are not enabled; cannot mount host path: "local/dangling:/x"'],
   [{ mounts: [{ type: "volume", source: "v", target: "/v" }] }, 'volumes are not enabled; cannot mount volume: "v"'],
   [{ privileged: true }, "Docker privileged mode is disabled on this Nomad agent"],
   [{ cap_add: ["chown", "sys_admin"] }, "driver does not allow the following capabilities: sys_admin"],

@@ -1,6 +1,8 @@
 // What the engine is asked to run for a task: its options, held against what the agent allows.
 import { readFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { quote } from "@steppe/model";
+import { isInside, readInside } from "../../inside-dir.ts";
 import { DriverError, type TaskContext } from "../driver.ts";
 import { capability, DEFAULT_CAPS, type DockerOptions } from "./plugin-options.ts";
 import { type PortBindings, publishedPorts } from "./published-ports.ts";
@@ -107,7 +109,7 @@ function hostConfigOf(
     StorageOpt: task.storage_opt,
     Sysctls: task.sysctl,
     Ulimits: Object.entries(task.ulimit ?? {}).map(([name, limits]) => ulimit(name, limits)),
-    SecurityOpt: task.security_opt?.map(securityOption),
+    SecurityOpt: task.security_opt?.map((option) => securityOption(context, option)),
     ShmSize: task.shm_size,
     ReadonlyRootfs: task.readonly_rootfs ?? false,
     VolumeDriver: task.volume_driver,
@@ -240,11 +242,13 @@ function ulimit(name: string, limits: string): object {
 }
 
 /** The engine wants a profile's text where users name its file. */
-function securityOption(option: string): string {
+function securityOption({ taskDir }: TaskContext, option: string): string {
   const path = /^seccomp[=:](.+)$/.exec(option)?.[1];
   if (path === undefined || path === "unconfined") return option;
   try {
-    return `seccomp=${JSON.stringify(JSON.parse(readFileSync(path, "utf8")))}`;
+    const root = dirname(taskDir);
+    const profile = isInside(root, path) ? readInside(root, path, MIB) : readFileSync(path);
+    return `seccomp=${JSON.stringify(JSON.parse(profile.toString()))}`;
   } catch (error) {
     throw new DriverError(`opening seccomp profile (${path}) failed: ${(error as Error).message}`, false);
   }

@@ -29,6 +29,7 @@ import { watchEngine } from "./health.ts";
 import { Images } from "./images.ts";
 import { addressOf, type ContainerFacts, DockerNetworks } from "./networks.ts";
 import { ContainerOutput } from "./output.ts";
+import { withPinnedSources } from "./pinned-sources.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import { type ContainerTask, TASK_OPTIONS } from "./task-options.ts";
 
@@ -84,12 +85,17 @@ export class DockerDriver implements Driver {
     this.#images.use(image, user);
     try {
       prepareOwnDirectories(context);
-      const { options, machine } = this.#parts;
+      const { options, machine, logger } = this.#parts;
       const mounts = [...nameMounts(context, task), ...context.mounts];
       const body = containerOf({ ...context, mounts }, task, { options, ...machine });
       // Podman would resolve a short name in another way than its pull did.
-      const container = await this.#create(context, task, task.podman ? { ...body, Image: image } : body);
-      await this.#launch(container, this.#output(context, container, task.tty ?? false));
+      const wanted: object = task.podman ? { ...body, Image: image } : body;
+      const parts = { volumesEnabled: options.volumes.enabled, logger };
+      const container = await withPinnedSources(context, wanted, parts, async (pinned) => {
+        const created = await this.#create(context, task, pinned);
+        await this.#launch(created, this.#output(context, created, task.tty ?? false));
+        return created;
+      });
       await this.#host.relays?.open(container);
       return this.#handle(context, {
         container,

@@ -3,10 +3,10 @@
 // 1. Tasks that want the same image at the same time wait for one pull.
 // 2. An image is removed only when no task has used it for the delay, and only under the names that this agent
 //    brought to the engine: what someone built or tagged on the machine could not be had again.
-import { createReadStream, realpathSync } from "node:fs";
+import { createReadStream } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Clock, type Logger, quote } from "@steppe/model";
-import { isInside } from "../../inside-dir.ts";
+import { openInside } from "../../inside-dir.ts";
 import { DriverError, type StartRequest, type TaskContext } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import { type DockerOptions, durationMs } from "./plugin-options.ts";
@@ -133,9 +133,8 @@ export class Images {
     const path = join(taskDir, "local", archive);
     let reply: string;
     try {
-      if (!isInside(realpathSync(dirname(taskDir)), realpathSync(path)))
-        throw new Error("the path escapes the allocation's directory");
-      reply = await this.#engine.upload("/images/load", createReadStream(path));
+      const content = createReadStream(path, { fd: openInside(dirname(taskDir), path) });
+      reply = await this.#engine.upload("/images/load", content).finally(() => content.destroy());
     } catch (error) {
       throw new DriverError(`unable to load image archive: ${(error as Error).message}`, false, { cause: error });
     }

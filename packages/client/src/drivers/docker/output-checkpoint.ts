@@ -49,7 +49,7 @@ export class CheckpointedLog {
       this.#log.close();
       throw error;
     }
-    if (saved === undefined) return;
+    if (saved === undefined || this.#log.hasSkipped) return;
     const beyond = (this.#log.number - saved.number) * files.fileBytesMax + this.#log.size - saved.size;
     this.#skipBytes = Math.max(0, beyond);
   }

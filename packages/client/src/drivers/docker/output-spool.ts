@@ -1,9 +1,9 @@
 // One attached stream of a container, as the engine sent it. A log writer fills the spool whether or not an agent
 // runs; the agent strips the frame headers, which a shell cannot do, and deletes what it has copied.
-import { closeSync, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
+import { closeSync, type FSWatcher, readSync, watch } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { pause } from "@steppe/model";
-import { type LogFiles, logNumbers, logPath, removeLogsBefore } from "../output/log-files.ts";
+import { type LogFiles, logNumbers, pinLog, removeLogsBefore } from "../output/log-files.ts";
 import type { LogWriter } from "../output/log-writer.ts";
 import { HEAD_BYTES } from "./frames.ts";
 import type { OutputSource } from "./output.ts";
@@ -54,9 +54,9 @@ export async function copySpool(
 function copyNext({ tty, logger, container }: OutputSource, spool: LogFiles, log: CheckpointedLog): boolean {
   const { offset, frameLeft } = log.cursor as SpoolCursor;
   const number = Math.floor(offset / SEGMENT_BYTES);
-  let bytes = readRange(logPath(spool, number), offset % SEGMENT_BYTES, SEGMENT_BYTES);
+  let bytes = readRange(spool, number, offset % SEGMENT_BYTES, SEGMENT_BYTES);
   if (bytes.length < HEAD_BYTES && offset + bytes.length === (number + 1) * SEGMENT_BYTES) {
-    bytes = Buffer.concat([bytes, readRange(logPath(spool, number + 1), 0, HEAD_BYTES)]);
+    bytes = Buffer.concat([bytes, readRange(spool, number + 1, 0, HEAD_BYTES)]);
   }
   const { pieces, used, left } = tty ? { pieces: [bytes], used: bytes.length, left: 0 } : unframe(bytes, frameLeft);
   if (used > 0) {
@@ -92,12 +92,13 @@ function unframe(bytes: Buffer, frameLeft: number): { pieces: Buffer[]; used: nu
 }
 
 /** At most `length` bytes; a negative `from` counts from the end. Empty if the file is gone. */
-export function readRange(path: string, from: number, length: number): Buffer {
-  const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+export function readRange(files: LogFiles, number: number, from: number, length: number): Buffer {
+  using file = pinLog(files, number);
+  const size = file?.info.size ?? 0;
   const start = from < 0 ? Math.max(0, size + from) : from;
   const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, size - start)));
-  if (bytes.length === 0) return bytes;
-  const fd = openSync(path, "r");
+  if (file === undefined || bytes.length === 0) return bytes;
+  const fd = file.open();
   try {
     return bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, start));
   } finally {

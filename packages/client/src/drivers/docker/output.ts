@@ -160,7 +160,7 @@ export class ContainerOutput {
     let tail: Buffer | undefined;
     const isRepeat = (timeNs: bigint, data: Buffer) => {
       if (timeNs > overlapEndNs) return false;
-      tail ??= readRange(logPath(files, logNumbers(files).at(-1) ?? 0), -OVERLAP_BYTES, OVERLAP_BYTES);
+      tail ??= readRange(files, logNumbers(files).at(-1) ?? 0, -OVERLAP_BYTES, OVERLAP_BYTES);
       return tail.includes(data);
     };
     for (let isFirst = true; ; isFirst = false) {

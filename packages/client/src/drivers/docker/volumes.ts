@@ -1,12 +1,18 @@
 // What of the host a container sees: its own directories, and what the task and the agent agree on.
-import { realpathSync } from "node:fs";
-import { dirname, isAbsolute, join, normalize } from "node:path";
+import { isAbsolute, join, normalize, resolve } from "node:path";
 import { own, quote } from "@steppe/model";
-import { isInside } from "../../inside-dir.ts";
+import { EscapeError, type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
 import { DriverError, type TaskContext } from "../driver.ts";
 import { OWN_ROOT } from "../environment.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import type { DockerMount, DockerTask } from "./task-options.ts";
+
+interface SourceOptions {
+  /** In the error. */
+  readonly shown?: string;
+  /** A missing source becomes a directory, as the engine would make it. */
+  readonly create?: boolean;
+}
 
 const PROPAGATION: Readonly<Record<string, string>> = {
   private: "rprivate",
@@ -80,22 +86,26 @@ function mountOf(context: TaskContext, mount: DockerMount, { volumes }: DockerOp
 }
 
 /** Relative ones begin in the task's directory. Those outside the allocation's, also by a link that a task made, need the agent's leave. */
-function hostPath({ taskDir }: TaskContext, path: string, anywhere: boolean, shown: string): string {
-  const full = normalize(isAbsolute(path) ? path : join(taskDir, path));
+function hostPath(context: TaskContext, path: string, anywhere: boolean, shown: string): string {
+  const full = normalize(isAbsolute(path) ? path : join(context.taskDir, path));
   if (anywhere) return full;
-  const root = dirname(taskDir);
-  if (!isInside(root, full) || !isInside(realpathSync(root), realPath(full))) {
-    throw new DriverError(`volumes are not enabled; cannot mount host path: ${quote(shown)}`, false);
-  }
+  using _checked = unlessMissing(() => pinSource(context, full, { shown }));
   return full;
 }
 
-/** Of a path whose end may be missing. */
-function realPath(path: string): string {
+/** Only a job that names the allocation's directory gets it. A link to it would hide that from former-supervisor.ts. */
+export function pinSource(
+  { taskDir }: TaskContext,
+  path: string,
+  { shown = path, create = false }: SourceOptions,
+): Pinned {
+  const root = resolve(taskDir, "..");
   try {
-    return realpathSync(path);
+    const source = pinInside(root, path, { create });
+    if (source.path !== root || resolve(path) === root) return source;
+    source[Symbol.dispose]();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return join(realPath(dirname(path)), path.slice(dirname(path).length + 1));
+    if (!(error instanceof EscapeError)) throw error;
   }
+  throw new DriverError(`volumes are not enabled; cannot mount host path: ${quote(shown)}`, false);
 }

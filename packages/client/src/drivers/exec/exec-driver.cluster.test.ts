@@ -1,5 +1,5 @@
 // Real processes in namespaces of their own, which only root can make.
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
@@ -69,6 +69,30 @@ describe("exec", { tags: ["system"] }, () => {
     // The command itself, and env(1) which starts it.
     expect(told).toHaveLength(2);
     await expect(sh("id", { user: "root" })).rejects.toThrow('user "root" is not allowed');
+  });
+
+  // The driver has checked the directories by the time `start` returns, and has mounted nothing yet.
+  test.each([
+    ["t/local", "was replaced while the task started"],
+    ["t/tmp", "was replaced while the task started"],
+    ["t/dev", "cannot mount /dev"],
+  ])("%s is swapped for a link while the task starts: it does not run", async (name, reason) => {
+    mkdirSync(join(dir, "host"));
+    const starting = sh("touch /local/ran /tmp/ran");
+    renameSync(join(dir, name), join(dir, "moved"));
+    symlinkSync(name === "t/dev" ? "/host/usr" : join(dir, "host"), join(dir, name));
+    expect(await (await starting).exited).toMatchObject({ exitCode: 1 });
+    expect(readFileSync(join(dir, "alloc/logs/t.stderr.0"), "utf8")).toContain(reason);
+    expect(readdirSync(join(dir, "host"))).toEqual([]);
+  });
+
+  test("a volume's destination is not created behind a link through the host's processes", async () => {
+    for (const name of ["host", "volume"]) mkdirSync(join(dir, name));
+    symlinkSync(`/proc/${process.pid}/root${dir}/host`, join(dir, "t/data"));
+    const mounts = [{ hostPath: join(dir, "volume"), taskPath: "/data/db", readOnly: false, propagation: "private" }];
+    const handle = await sh("", { mounts, config: { command: "true", pid_mode: "host" } });
+    expect(await handle.exited).toMatchObject({ exitCode: 1 });
+    expect(readdirSync(join(dir, "host"))).toEqual([]);
   });
 
   test("killed by its memory limit, and says so", async () => {

@@ -19,7 +19,7 @@ import {
 } from "../driver.ts";
 import { execProcess } from "../exec-process.ts";
 import { resolverMounts } from "../name-files.ts";
-import { prepareOwnDirectories } from "../own-directories.ts";
+import { pinOwnDirectory, prepareOwnDirectories } from "../own-directories.ts";
 import { descendant } from "../process-table.ts";
 import { type Options, readOptions } from "../read-options.ts";
 import { type ProcessContext, recoverProcess, startProcess } from "../supervised-process.ts";
@@ -85,9 +85,10 @@ export class ExecDriver implements Driver {
       isPrivate(`${kind}_mode`, options[`${kind}_mode`] || this.#plugin[`default_${kind}_mode`]) ? `--${kind}` : [],
     );
     prepareOwnDirectories(context);
-    chownSync(context.taskDir, account.uid, account.gid);
+    using taskDir = pinOwnDirectory(context, context.taskDir);
+    chownSync(taskDir.handle, account.uid, account.gid);
     // The task may change its user. Its root stays closed only where others can get to it on the host.
-    if ((statSync(dirname(context.taskDir)).mode & 0o001) === 0) chmodSync(context.taskDir, 0o755);
+    if ((statSync(dirname(context.taskDir)).mode & 0o001) === 0) chmodSync(taskDir.handle, 0o755);
     const groups = taskGroups(context);
     const mounts = [...resolverMounts(context), ...context.mounts];
     const line = inGroups(groups, [

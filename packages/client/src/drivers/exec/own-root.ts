@@ -6,12 +6,14 @@
 //
 //   stage/host      the host's paths, and the task's environment; `/.host` in the task's root
 //   stage/task      the task's directory, with everything mounted in it
-//   stage/mounts/N  volumes, until they are attached
+//   stage/own/NAME  its other directories, until they are attached
+//   stage/mounts/N  volumes, likewise
 //   stage/enter     becomes the task's user in its root, and runs its arguments
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Account } from "../../users.ts";
 import type { TaskContext } from "../driver.ts";
+import { pinOwnDirectory } from "../own-directories.ts";
 import { isShellName, shellQuote } from "../shell.ts";
 import { HOST_PATHS, HOST_VIEW, hiddenFrom, hostLinkAt, prepareTaskRoot } from "./task-root.ts";
 
@@ -31,21 +33,28 @@ const READ_ONLY_PROC = ["sys", "sysrq-trigger", "irq", "bus", "fs"];
 
 /**
  * Starts as root in fresh namespaces. It stays as the first process: the kernel spares that from signals that it does not
- * handle, and a command is to end by them. Arguments: the stage, each volume's destination, `--`, and the command.
+ * handle, and a command is to end by them. Arguments: the stage, the inodes that its own directories must have, a source in
+ * the stage and a destination for each mount, `--`, and the command.
  *
- * A task may swap a destination for a link at any moment, so each is opened, checked, and mounted by its descriptor.
+ * Another task may swap any path in the allocation for a link at any moment. So the table mounts only onto the stage, and
+ * what it mounted is compared with what the agent saw. Destinations in the task's root come when the host is out of
+ * reach: each is opened, checked, and mounted by its descriptor. A missing one is created without the capabilities
+ * that a link through /proc/PID/root would need.
  */
 const FIRST_PROCESS = `set -eu
+fail() { echo "$1" >&2; exit 1; }
 mount --all --no-mtab --fstab "$1/fstab"
-cd "$1"; shift
+cd "$1"
+[ "$(stat -c %d:%i task own/*)" = "$2" ] || fail "a directory of the task was replaced while the task started"
+shift 2
 pivot_root . old; umount --no-mtab -l /old
-n=0
 while [ "$1" != -- ]; do
-  if [ -d /mounts/$n ]; then mkdir -p "/task$1"; else mkdir -p "/task\${1%/*}"; [ -e "/task$1" ] || : >"/task$1"; fi
-  exec 7<"/task$1"
-  case $(readlink /proc/self/fd/7) in /task/*) ;; *) echo "cannot mount $1: a symbolic link points outside the task directory" >&2; exit 1 ;; esac
-  mount --no-mtab --no-canonicalize --bind /mounts/$n /proc/self/fd/7
-  n=$((n + 1)); shift
+  [ -e "/task$2" ] || setpriv --inh-caps=-all --bounding-set=-all,+dac_override -- sh -ec \\
+    'if [ -d "$0" ]; then mkdir -p "$1"; else mkdir -p "\${1%/*}"; : >>"$1"; fi' "$1" "/task$2"
+  exec 7<"/task$2"
+  case $(readlink /proc/self/fd/7) in /task/*) ;; *) fail "cannot mount $2: a symbolic link points outside the task directory" ;; esac
+  mount --no-mtab --no-canonicalize --rbind "$1" /proc/self/fd/7
+  shift 2
 done
 shift
 mount --no-mtab --rbind /task /
@@ -69,27 +78,29 @@ export function prepareRoot(context: TaskContext, identity: Identity): string[] 
   const stage = new Stage(join(context.supervisorDir, `${context.taskName}.root`));
   const destinations = context.mounts.map(({ taskPath }) => join("/", taskPath));
   addHost(stage, identity.account);
-  addTask(stage, context, prepareTaskRoot(context.taskDir, destinations));
+  const inodes = addTask(stage, context, destinations);
   addKernel(stage);
   for (const [n, { hostPath, readOnly }] of context.mounts.entries()) {
     if (statSync(hostPath).isDirectory()) stage.folder(`mounts/${n}`);
     else stage.file(`mounts/${n}`);
     stage.mount(hostPath, `mounts/${n}`, `bind,nodev,nosuid,${readOnly ? "ro" : "rw"}`);
+    stage.attach(`mounts/${n}`, destinations[n] as string);
   }
   stage.file("host/environment", environmentScript({ ...identity.account.env, ...context.env }));
   stage.file("enter", enterScript(identity));
   stage.file("fstab", stage.fstab);
-  return ["/bin/sh", "-c", FIRST_PROCESS, "steppe-task", stage.at(""), ...destinations, "--"];
+  return ["/bin/sh", "-c", FIRST_PROCESS, "steppe-task", stage.at(""), inodes.join("\n"), ...stage.attachments, "--"];
 }
 
 class Stage {
   fstab = "";
+  readonly attachments: string[] = [];
   readonly #root: string;
 
   constructor(root: string) {
     this.#root = root;
     rmSync(root, { recursive: true, force: true });
-    for (const name of ["old", "task", "empty"]) this.folder(name);
+    for (const name of ["old", "empty"]) this.folder(name);
     this.mount(root, "", "bind,nodev,ro");
   }
 
@@ -120,6 +131,11 @@ class Stage {
       text.replace(/[ \t\r\n\\]/g, (it) => `\\${it.charCodeAt(0).toString(8).padStart(3, "0")}`);
     this.fstab += `${escaped(source)} ${escaped(this.at(path))} ${type} ${options}\n`;
   }
+
+  /** Mounts a path of the stage, with all mounts below it, in the task's root. */
+  attach(path: string, destination: string): void {
+    this.attachments.push(`/${path}`, destination);
+  }
 }
 
 function addHost(stage: Stage, account: Account): void {
@@ -138,36 +154,48 @@ function addHost(stage: Stage, account: Account): void {
   }
 }
 
-/** `wholePaths`: those of the host's that the task sees as they are. */
-function addTask(stage: Stage, { taskDir, sharedDir }: TaskContext, wholePaths: readonly string[]): void {
-  const writable = "bind,nodev,nosuid";
-  stage.mount(taskDir, "task", writable);
-  stage.mount(sharedDir, "task/alloc", writable);
-  // As mount points they cannot be replaced with links.
-  for (const name of ["local", "secrets", "tmp"]) stage.mount(join(taskDir, name), `task/${name}`, writable);
-  stage.mount(stage.at("empty"), "task/private", "bind");
-  stage.mount(stage.at("host"), `task${HOST_VIEW}`, "rbind");
-  for (const path of wholePaths) stage.mount(stage.at(`host${path}`), `task${path}`, "rbind");
+/** `destinations`: of its volumes. Returns the inodes of `task` and of each directory in `own`, in alphabetical order. */
+function addTask(stage: Stage, context: TaskContext, destinations: readonly string[]): string[] {
+  const mount = (source: string, path: string): string => {
+    using dir = pinOwnDirectory(context, source);
+    stage.folder(path);
+    stage.mount(source, path, "bind,nodev,nosuid");
+    const { dev, ino } = statSync(dir.handle, { bigint: true });
+    return `${dev}:${ino}`;
+  };
+  const inodes = [mount(context.taskDir, "task")];
+  // As mount points, the task cannot replace them with links.
+  for (const name of ["alloc", "local", "secrets", "tmp"]) {
+    inodes.push(mount(name === "alloc" ? context.sharedDir : join(context.taskDir, name), `own/${name}`));
+    stage.attach(`own/${name}`, `/${name}`);
+  }
+  stage.attach("empty", "/private");
+  stage.attach("host", HOST_VIEW);
+  using taskDir = pinOwnDirectory(context, context.taskDir);
+  for (const path of prepareTaskRoot(taskDir, destinations)) stage.attach(`host${path}`, path);
+  return inodes;
 }
 
 function addKernel(stage: Stage): void {
   const inert = "nodev,nosuid,noexec";
-  stage.mount("proc", "task/proc", inert, "proc");
+  for (const name of ["proc", "sys", "dev"]) {
+    stage.folder(name);
+    stage.attach(name, `/${name}`);
+  }
+  stage.mount("proc", "proc", inert, "proc");
   for (const name of READ_ONLY_PROC.filter((it) => existsSync(`/proc/${it}`))) {
-    stage.mount(stage.at(`task/proc/${name}`), `task/proc/${name}`, `bind,ro,${inert}`);
+    stage.mount(stage.at(`proc/${name}`), `proc/${name}`, `bind,ro,${inert}`);
   }
-  stage.mount("sysfs", "task/sys", `ro,${inert}`, "sysfs");
-  if (existsSync("/sys/firmware")) stage.mount(stage.at("empty"), "task/sys/firmware", "bind");
-  for (const name of ["pts", "shm"]) stage.folder(`devices/${name}`);
-  for (const [name, target] of Object.entries(DEVICE_LINKS)) stage.link(`devices/${name}`, target);
-  stage.mount(stage.at("devices"), "task/dev", "bind");
+  stage.mount("sysfs", "sys", `ro,${inert}`, "sysfs");
+  if (existsSync("/sys/firmware")) stage.mount(stage.at("empty"), "sys/firmware", "bind");
+  for (const name of ["pts", "shm"]) stage.folder(`dev/${name}`);
+  for (const [name, target] of Object.entries(DEVICE_LINKS)) stage.link(`dev/${name}`, target);
   for (const name of DEVICES) {
-    stage.file(`devices/${name}`);
-    stage.mount(`/dev/${name}`, `task/dev/${name}`, "bind");
+    stage.file(`dev/${name}`);
+    stage.mount(`/dev/${name}`, `dev/${name}`, "bind");
   }
-  stage.mount("devpts", "task/dev/pts", "newinstance,ptmxmode=0666,mode=0620,nosuid,noexec", "devpts");
-  stage.mount("shm", "task/dev/shm", "mode=1777,size=64m,nodev,nosuid", "tmpfs");
-  for (const name of ["dev", "proc"]) stage.link(name, `task/${name}`);
+  stage.mount("devpts", "dev/pts", "newinstance,ptmxmode=0666,mode=0620,nosuid,noexec", "devpts");
+  stage.mount("shm", "dev/shm", "mode=1777,size=64m,nodev,nosuid", "tmpfs");
 }
 
 /** `/..` is the mount on top of the stage. The capabilities are ambient, or the change of user would clear them. */

@@ -1,8 +1,10 @@
 // How the host's programs come into a task's directory. Nomad copies them there; here they are mounted, read-only.
 // Where the task has files of its own below such a path, as with a template for `etc/app.conf`, its folder stays, and
 // gets a link for each of the host's entries. That keeps files that are rendered later visible.
-import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync, symlinkSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { chmodSync, existsSync, lstatSync, readdirSync, readlinkSync, symlinkSync, unlinkSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { removeFilesSync } from "@steppe/runtime/remove-tree";
+import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
 import type { Account } from "../../users.ts";
 
 /** What of the host a task sees, as Nomad has it. */
@@ -24,23 +26,25 @@ export const HOST_VIEW = "/.host";
 const MOUNT_POINTS = ["/alloc", "/dev", "/private", "/proc", "/sys", HOST_VIEW];
 
 /** While the task does not run. `destinations`: of its volumes. Returns the host's paths that are to be mounted whole. */
-export function prepareTaskRoot(taskDir: string, destinations: readonly string[]): string[] {
-  for (const path of MOUNT_POINTS) makeFolder(taskDir, path);
+export function prepareTaskRoot(taskDir: Pinned, destinations: readonly string[]): string[] {
+  const make = (path: string): void => makeFolder(taskDir, path.split("/").filter(Boolean));
+  for (const path of MOUNT_POINTS) make(path);
   return HOST_PATHS.filter((path) => {
     if (!existsSync(path)) return false;
-    const own = join(taskDir, path);
-    makeFolder(taskDir, dirname(path));
+    make(dirname(path));
     const below = destinations.filter((it) => `${it}/`.startsWith(`${path}/`));
-    for (const destination of below) makeFolder(taskDir, destination === path ? path : dirname(destination));
-    if (isFolder(own) && (below.length > 0 || readdirSync(own).length > 0)) {
-      linkHostEntries(taskDir, path, below);
+    for (const destination of below) make(destination === path ? path : dirname(destination));
+    using parent = pinInside(taskDir.path, join(taskDir.path, dirname(path)));
+    using own = unlessMissing(() => parent.child(basename(path)));
+    if (own?.info.isDirectory() && (below.length > 0 || readdirSync(own.handle).length > 0)) {
+      linkHostEntries(own, path, below);
       return false;
     }
     const target = hostLinkAt(path);
-    if (target === undefined) makeFolder(taskDir, path);
+    if (target === undefined) make(path);
     else {
-      rmSync(own, { recursive: true, force: true });
-      symlinkSync(target, own);
+      removeFilesSync(parent.entry(basename(path)));
+      symlinkSync(target, parent.entry(basename(path)));
     }
     return target === undefined;
   });
@@ -51,30 +55,27 @@ export function hostLinkAt(path: string): string | undefined {
   return lstatSync(path).isSymbolicLink() ? readlinkSync(path) : undefined;
 }
 
-function linkHostEntries(taskDir: string, folder: string, destinations: readonly string[]): void {
+/** `own` is the task's directory in place of the host's `folder`. */
+function linkHostEntries(own: Pinned, folder: string, destinations: readonly string[]): void {
   for (const name of readdirSync(folder)) {
     const path = join(folder, name);
-    const own = lstatSync(join(taskDir, path), { throwIfNoEntry: false });
+    using found = unlessMissing(() => own.child(name));
     if (destinations.includes(path)) {
-      if (own?.isSymbolicLink()) rmSync(join(taskDir, path));
-    } else if (own === undefined) symlinkSync(`${HOST_VIEW}${path}`, join(taskDir, path));
-    else if (own.isDirectory() && existsSync(`${path}/`)) linkHostEntries(taskDir, path, destinations);
+      if (found?.info.isSymbolicLink()) unlinkSync(own.entry(name));
+    } else if (found === undefined) symlinkSync(`${HOST_VIEW}${path}`, own.entry(name));
+    else if (found.info.isDirectory() && existsSync(`${path}/`)) linkHostEntries(found, path, destinations);
   }
 }
 
-/** In place of any link on the way, which root would follow on the host. */
-function makeFolder(taskDir: string, path: string): void {
-  if (path === "/") return;
-  makeFolder(taskDir, dirname(path));
-  const own = join(taskDir, path);
-  if (isFolder(own)) return;
-  rmSync(own, { force: true });
-  mkdirSync(own);
-  chmodSync(own, 0o755);
-}
-
-function isFolder(path: string): boolean {
-  return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+/** In place of any link on the way, which means something else in the task's root than on the host. */
+function makeFolder(parent: Pinned, [name, ...rest]: readonly string[]): void {
+  if (name === undefined) return;
+  const before = lstatSync(parent.entry(name), { throwIfNoEntry: false });
+  if (before?.isDirectory() === false) unlinkSync(parent.entry(name));
+  using folder = parent.ensure(name);
+  if (!folder.info.isDirectory()) throw new Error(`${folder.path} is not a directory`);
+  if (!before?.isDirectory()) chmodSync(folder.handle, 0o755);
+  makeFolder(folder, rest);
 }
 
 /** What the user may not read below a folder. A task's capabilities would open it, and with it the agent's keys. */

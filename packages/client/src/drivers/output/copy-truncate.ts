@@ -2,8 +2,8 @@
 //
 // The content is copied away, then the file is emptied under the writer (which appends). Bytes written between the
 // last read and the truncation are lost; both are synchronous calls in a row, so that is microseconds of output.
-import { closeSync, constants, ftruncateSync, lstatSync, openSync, readSync, renameSync, writeSync } from "node:fs";
-import { type LogFiles, logNumbers, logPath, PLAIN_FILE, removeLogsBefore } from "./log-files.ts";
+import { closeSync, constants, ftruncateSync, openSync, readSync, renameSync, writeSync } from "node:fs";
+import { type LogFiles, logNumbers, pinLogDir, removeLogsBefore } from "./log-files.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
@@ -11,16 +11,21 @@ const CHUNK_BYTES = 1 << 20;
 export function copyTruncate(files: LogFiles): void {
   const newest = logNumbers(files).at(-1);
   if (newest === undefined) return;
-  const info = lstatSync(logPath(files, newest));
-  if (!info.isFile() || info.size < files.fileBytesMax) return;
-  // The writer's file moves on to the next number; its content so far stays under the old one.
-  renameSync(logPath(files, newest), logPath(files, newest + 1));
-  moveContent(logPath(files, newest + 1), logPath(files, newest));
+  using dir = pinLogDir(files);
+  using file = dir.child(`${files.name}.${newest}`);
+  if (!file.isWritable || file.info.size < files.fileBytesMax) return;
+  const source = file.open(constants.O_RDWR);
+  try {
+    // The writer's file moves on to the next number; its content so far stays under the old one.
+    renameSync(dir.entry(`${files.name}.${newest}`), dir.entry(`${files.name}.${newest + 1}`));
+    moveContent(source, dir.entry(`${files.name}.${newest}`));
+  } finally {
+    closeSync(source);
+  }
   removeLogsBefore(files, newest + 2 - files.filesMax);
 }
 
-function moveContent(from: string, to: string): void {
-  const source = openSync(from, constants.O_RDWR | PLAIN_FILE);
+function moveContent(source: number, to: string): void {
   const target = openSync(to, "wx");
   try {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
@@ -28,7 +33,6 @@ function moveContent(from: string, to: string): void {
       writeSync(target, chunk, 0, read);
     ftruncateSync(source, 0);
   } finally {
-    closeSync(source);
     closeSync(target);
   }
 }

@@ -2,8 +2,10 @@
 //
 // 1. Only the file with the highest number grows. A file is complete once a later one exists.
 // 2. A file is filled to exactly the size limit, and the next one is created only when there is a byte for it.
-import { closeSync, constants, fstatSync, lstatSync, openSync, readdirSync, rmSync, writeSync } from "node:fs";
-import { join } from "node:path";
+// 3. Tasks can write to the directory. A link, a FIFO or a device that has a log file's name is passed over.
+import { closeSync, constants, fstatSync, openSync, readdirSync, unlinkSync, writeSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
 import type { TaskContext } from "../driver.ts";
 
 export const LOG_STREAMS = ["stdout", "stderr"] as const;
@@ -19,9 +21,6 @@ export interface LogFiles extends LogName {
   readonly fileBytesMax: number;
 }
 
-/** A task with access to the log directory may put a link or a FIFO where a log file should be. */
-export const PLAIN_FILE: number = constants.O_NOFOLLOW | constants.O_NONBLOCK;
-
 export function taskLog({ logsDir, taskName, logs }: TaskContext, stream: LogStream): LogFiles {
   const { filesMax, fileBytesMax } = logs;
   return { dir: logsDir, name: `${taskName}.${stream}`, filesMax, fileBytesMax };
@@ -31,36 +30,65 @@ export function logPath({ dir, name }: LogName, number: number): string {
   return join(dir, `${name}.${number}`);
 }
 
+export function pinLogDir({ dir }: LogName): Pinned {
+  return pinInside(dirname(dir), dir);
+}
+
 /** Ascending; none if the directory is gone. */
-export function logNumbers({ dir, name }: LogName): number[] {
-  try {
-    return readdirSync(dir)
-      .filter((file) => file.startsWith(`${name}.`) && /^(0|[1-9]\d{0,14})$/.test(file.slice(name.length + 1)))
-      .map((file) => Number(file.slice(name.length + 1)))
-      .sort((a, b) => a - b);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-    throw error;
-  }
+export function logNumbers(log: LogName): number[] {
+  using dir = unlessMissing(() => pinLogDir(log));
+  return dir === undefined ? [] : numbersIn(dir, log.name);
+}
+
+function numbersIn(dir: Pinned, name: string): number[] {
+  return readdirSync(dir.handle)
+    .filter((file) => file.startsWith(`${name}.`) && /^(0|[1-9]\d{0,14})$/.test(file.slice(name.length + 1)))
+    .map((file) => Number(file.slice(name.length + 1)))
+    .sort((a, b) => a - b);
+}
+
+/** Undefined if it is missing, or not a file that the agent may read. */
+export function pinLog(log: LogName, number: number): Pinned | undefined {
+  using dir = unlessMissing(() => pinLogDir(log));
+  const file = dir && unlessMissing(() => dir.child(`${log.name}.${number}`));
+  if (file?.isReadable) return file;
+  file?.[Symbol.dispose]();
+  return undefined;
 }
 
 /** Deletes the files with a lower number. */
-export function removeLogsBefore(files: LogName, number: number): void {
-  for (const n of logNumbers(files)) if (n < number) rmSync(logPath(files, n), { force: true });
+export function removeLogsBefore(log: LogName, number: number): void {
+  using dir = pinLogDir(log);
+  removeBefore(dir, log.name, number);
+}
+
+function removeBefore(dir: Pinned, name: string, number: number): void {
+  for (const n of numbersIn(dir, name).filter((it) => it < number)) {
+    using file = unlessMissing(() => dir.child(`${name}.${n}`));
+    if (file?.info.isDirectory() === false) unlessMissing(() => unlinkSync(dir.entry(`${name}.${n}`)));
+  }
 }
 
 /** The newest file, open for appending. */
 export class LogAppender {
   readonly #files: LogFiles;
+  readonly dir: Pinned;
+  /** The newest file was one to pass over, so this one does not continue it. */
+  readonly hasSkipped: boolean;
   fd: number;
   number: number;
 
   constructor(files: LogFiles) {
-    const newest = logNumbers(files).at(-1) ?? 0;
-    const isUsable = lstatSync(logPath(files, newest), { throwIfNoEntry: false })?.isFile() ?? true;
     this.#files = files;
-    this.number = isUsable ? newest : newest + 1;
-    this.fd = this.#open(this.number);
+    this.dir = pinLogDir(files);
+    try {
+      const newest = numbersIn(this.dir, files.name).at(-1) ?? 0;
+      [this.number, this.fd] = this.#open(newest);
+      this.hasSkipped = this.number > newest;
+    } catch (error) {
+      this.dir[Symbol.dispose]();
+      throw error;
+    }
   }
 
   /** Bytes in the newest file, up to the limit. */
@@ -78,19 +106,26 @@ export class LogAppender {
 
   close(): void {
     closeSync(this.fd);
+    this.dir[Symbol.dispose]();
   }
 
   #rotate(): void {
-    const next = this.#open(this.number + 1);
-    this.close();
-    this.fd = next;
-    this.number += 1;
+    const full = this.fd;
+    [this.number, this.fd] = this.#open(this.number + 1);
+    closeSync(full);
   }
 
-  #open(number: number): number {
-    const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | PLAIN_FILE;
-    const fd = openSync(logPath(this.#files, number), flags);
-    removeLogsBefore(this.#files, number + 1 - this.#files.filesMax);
-    return fd;
+  /** The first usable file from that number on. */
+  #open(from: number): [number: number, fd: number] {
+    const { name, filesMax } = this.#files;
+    const flags = constants.O_WRONLY | constants.O_APPEND;
+    for (let number = from; ; number += 1) {
+      using found = unlessMissing(() => this.dir.child(`${name}.${number}`));
+      if (found?.isWritable === false) continue;
+      const path = this.dir.entry(`${name}.${number}`);
+      const fd = found?.open(flags) ?? openSync(path, flags | constants.O_CREAT | constants.O_EXCL);
+      removeBefore(this.dir, name, number + 1 - filesMax);
+      return [number, fd];
+    }
   }
 }

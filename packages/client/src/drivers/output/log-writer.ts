@@ -70,7 +70,7 @@ export class LogWriter {
       const args = [this.dir, files.name, newest.number, files.filesMax, files.fileBytesMax].map(String);
       // In a session of its own: signals for the task or the agent must not reach it.
       const child = spawn("/bin/sh", ["-c", LOG_WRITER_SCRIPT, "steppe-log", ...args], {
-        cwd: files.dir,
+        cwd: newest.dir.handle,
         env: TOOL_ENV,
         detached: true,
         stdio: [input, "ignore", "ignore", newest.fd],

@@ -1,0 +1,109 @@
+// The engine resolves the source of a bind mount when the container starts, long after the agent has checked it. By then
+// another task of the allocation may have swapped it for a link to any path of the host.
+//
+// So the agent mounts what it has checked where no task can write, and names that to the engine. These mounts last only
+// until the container has its own.
+import { mkdirSync, readdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Logger } from "@steppe/model";
+import { removeTree, unmountSecrets } from "@steppe/runtime/remove-tree";
+import { isInside, Pinned, unlessMissing } from "../../inside-dir.ts";
+import { engineSeesMount, mountTmpfs, mountTool, PINNED } from "../../mounts.ts";
+import type { TaskContext } from "../driver.ts";
+import { ownDirectories, pinOwnDirectory } from "../own-directories.ts";
+import type { CreateRequest } from "./agent-container.ts";
+import { pinSource } from "./volumes.ts";
+
+export interface PinParts {
+  /** Jobs may mount any path of the host, so their own sources are left as they are. */
+  readonly volumesEnabled: boolean;
+  readonly logger: Logger;
+}
+
+/** `start` creates and starts the container of the request that it is given. */
+export async function withPinnedSources(
+  context: TaskContext,
+  request: CreateRequest,
+  parts: PinParts,
+  start: (request: CreateRequest) => Promise<string>,
+): Promise<string> {
+  if (!context.hasSiblings) return start(request);
+  const stage = new SourceStage(context, parts);
+  if (!(await stage.open())) return start(request);
+  try {
+    const Binds: string[] = [];
+    for (const bind of request.HostConfig?.Binds ?? []) {
+      const [source = "", ...rest] = bind.split(":");
+      Binds.push([await stage.add(source, true), ...rest].join(":"));
+    }
+    const Mounts = [...(request.HostConfig?.Mounts ?? [])];
+    for (const [n, mount] of Mounts.entries()) {
+      if (mount.Type === "bind") Mounts[n] = { ...mount, Source: await stage.add(mount.Source ?? "", false) };
+    }
+    return await start({ ...request, HostConfig: { ...request.HostConfig, Binds, Mounts } });
+  } finally {
+    // A container that runs must get its handle.
+    await stage.close().catch((err: unknown) => parts.logger.warn({ err }, "failed to unmount a container's sources"));
+  }
+}
+
+/** A tmpfs with a mount for each source. If the agent is killed, it goes like that of a task's secrets. */
+class SourceStage {
+  readonly #context: TaskContext;
+  readonly #parts: PinParts;
+  readonly #dir: string;
+  readonly #sources: string[] = [];
+
+  constructor(context: TaskContext, parts: PinParts) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#dir = join(context.supervisorDir, `${context.taskName}.mounts`);
+  }
+
+  /** False where the agent cannot mount for the engine. No task has a say in that. */
+  async open(): Promise<boolean> {
+    await this.#unmount();
+    await removeTree(this.#dir);
+    mkdirSync(this.#dir, { mode: 0o700 });
+    try {
+      using dir = new Pinned(this.#dir);
+      await mountTmpfs(dir, 1);
+      if (await engineSeesMount(realpathSync(this.#dir))) return true;
+      throw new Error("the container engine does not share the agent's mounts");
+    } catch (error) {
+      await this.#unmount();
+      const fields = { alloc: this.#context.allocId, task: this.#context.taskName, reason: (error as Error).message };
+      this.#parts.logger.warn(fields, "cannot protect the container's mounts from the other tasks of its allocation");
+      return false;
+    }
+  }
+
+  /** Resolves with the path to give the engine. */
+  async add(path: string, create: boolean): Promise<string> {
+    const context = this.#context;
+    const isOwn = ownDirectories(context).includes(path);
+    if (!isOwn && (this.#parts.volumesEnabled || !isInside(dirname(context.taskDir), path))) return path;
+    using source = isOwn ? pinOwnDirectory(context, path) : pinSource(context, path, { create });
+    const staged = join(this.#dir, String(this.#sources.length));
+    if (source.info.isDirectory()) mkdirSync(staged);
+    else writeFileSync(staged, "");
+    await mountTool("mount", ["--rbind", PINNED, staged], source);
+    this.#sources.push(path);
+    return staged;
+  }
+
+  /** Leaves links, because `docker cp` and `docker restart` look for the sources again. */
+  async close(): Promise<void> {
+    await this.#unmount();
+    for (const [n, path] of this.#sources.entries()) symlinkSync(path, join(this.#dir, String(n)));
+  }
+
+  async #unmount(): Promise<void> {
+    for (const name of unlessMissing(() => readdirSync(this.#dir)) ?? []) {
+      using staged = new Pinned(join(this.#dir, name));
+      // Or the unmount would propagate to the mounts below the source, such as the task's secrets.
+      if (!staged.info.isSymbolicLink()) await mountTool("mount", ["--make-rprivate", PINNED], staged).catch(() => {});
+    }
+    await unmountSecrets(this.#dir);
+  }
+}

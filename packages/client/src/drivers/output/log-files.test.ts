@@ -1,0 +1,51 @@
+import { execFileSync } from "node:child_process";
+import {
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { LogAppender, type LogFiles, logPath } from "./log-files.ts";
+
+let root: string;
+let files: LogFiles;
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), "steppe-log-files-"));
+  files = { dir: join(root, "alloc/logs"), name: "t.stdout", filesMax: 2, fileBytesMax: 4 };
+  for (const dir of [files.dir, join(root, "host")]) mkdirSync(dir, { recursive: true });
+  writeFileSync(join(root, "host/t.stdout.0"), "h");
+});
+afterEach(() => rmSync(root, { recursive: true }));
+
+test("log appender: passes over whatever a task has put at the next names", () => {
+  const hosts = join(root, "host/t.stdout.0");
+  const log = new LogAppender(files);
+  linkSync(hosts, logPath(files, 1));
+  symlinkSync(hosts, logPath(files, 2));
+  execFileSync("mkfifo", [logPath(files, 3)]);
+  mkdirSync(logPath(files, 4));
+  log.append(Buffer.from("0000555566667"));
+  log.close();
+  expect(readdirSync(files.dir)).toEqual(["t.stdout.4", "t.stdout.6", "t.stdout.7"]);
+  expect([readFileSync(logPath(files, 7), "utf8"), readFileSync(hosts, "utf8")]).toEqual(["7", "h"]);
+});
+
+test("log appender: stays in its directory when that is swapped for a link", { tags: ["system"] }, () => {
+  const log = new LogAppender(files);
+  renameSync(files.dir, join(root, "alloc/moved"));
+  symlinkSync(join(root, "host"), files.dir);
+  log.append(Buffer.from("000011112"));
+  log.close();
+  expect(readdirSync(join(root, "alloc/moved"))).toEqual(["t.stdout.1", "t.stdout.2"]);
+  expect(readdirSync(join(root, "host"))).toEqual(["t.stdout.0"]);
+  expect(() => new LogAppender(files)).toThrow("escapes");
+});

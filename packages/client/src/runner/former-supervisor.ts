@@ -1,0 +1,153 @@
+// Takes over the directory in which earlier releases kept their own files, inside the allocation's directory.
+//
+// Their shells still run, and write to it by its old path. Usually no task can reach it: then it is moved out, and a link
+// leads those shells to it. But a container may mount it. Then nothing in it is trusted, neither a process ID nor a
+// directory. Only the files that a task could fill anyway are moved, and the old shells, which would follow a
+// link as root, are kept from writing.
+import { spawnSync } from "node:child_process";
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  type Stats,
+  symlinkSync,
+} from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+import type { Logger } from "@steppe/model";
+import { removeFilesSync } from "@steppe/runtime/remove-tree";
+import { entriesBelow } from "../artifacts/place.ts";
+import { driverOf, FORMER_SUPERVISOR } from "../drivers/driver.ts";
+import { interpolateValue } from "../drivers/interpolate.ts";
+import { signalGroup, signalProcess } from "../drivers/process-table.ts";
+import { isInside, Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
+import { environmentOf, type TaskPlace } from "./task-context.ts";
+
+const WRITER_DIR = /\.(writer|spool)$/;
+/** A spool's segments are the largest. */
+const FILE_BYTES_MAX = 2 ** 20;
+
+/** Before the allocation's tasks are recovered. */
+export function adoptFormerSupervisor(place: TaskPlace, logger: Logger): void {
+  const { root, supervisor } = place.dir;
+  if (existsSync(supervisor)) return;
+  try {
+    mkdirSync(dirname(supervisor), { recursive: true, mode: 0o700 });
+    using former = unlessMissing(() => new Pinned(join(root, FORMER_SUPERVISOR)));
+    if (former === undefined) mkdirSync(supervisor, { mode: 0o700 });
+    else if (!mayBeMounted(place, former.path) && isAsWritten(former)) moveWhole(former.path, supervisor);
+    else {
+      logger.warn({ path: former.path }, "a container may have mounted this directory; replacing its log writers");
+      stopShells(former.path);
+      moveData(former, supervisor);
+    }
+  } catch (err) {
+    logger.error({ err }, "failed to take over the files of the release that started this allocation");
+  }
+}
+
+function mayBeMounted(place: TaskPlace, former: string): boolean {
+  const root = dirname(former);
+  const isOver = (path: string): boolean => path === root || isInside(former, path);
+  const leadsOver = (path: string): boolean => {
+    try {
+      using found = pinInside(root, path);
+      return isOver(found.path);
+    } catch {
+      return false;
+    }
+  };
+  return place.group.Tasks.filter((task) => driverOf(task, place.drivers)?.filesystem === "image").some((task) => {
+    const { volumes, mount, mounts } = task.Config ?? {};
+    const texts = textsIn(interpolateValue([volumes, mount, mounts], environmentOf(task, place).variables));
+    return texts.some((text) => {
+      const [source = ""] = text.split(":");
+      const path = resolve(place.dir.task(task.Name), source);
+      // The value of a variable that a template sets is not known yet.
+      return source.includes("${") || isOver(path) || leadsOver(path);
+    });
+  });
+}
+
+function textsIn(value: unknown): string[] {
+  if (typeof value === "string") return [value];
+  return typeof value === "object" && value !== null ? Object.values(value).flatMap(textsIn) : [];
+}
+
+/** No release put a link there, except in the stage of an exec task. */
+function isAsWritten(former: Pinned): boolean {
+  if (!former.info.isDirectory()) return false;
+  const entries = readdirSync(former.handle, { withFileTypes: true });
+  const writers = entries.filter((it) => it.isDirectory() && WRITER_DIR.test(it.name));
+  const below = writers.flatMap(({ name }) => [...entriesBelow(former.entry(name))]);
+  return ![...entries, ...below].some((it) => it.isSymbolicLink());
+}
+
+/** The link is made first, so that a full disk cannot leave the old path missing. */
+function moveWhole(former: string, supervisor: string): void {
+  const link = `${former}.link`;
+  removeFilesSync(link);
+  symlinkSync(relative(dirname(former), supervisor), link);
+  renameSync(former, supervisor);
+  renameSync(link, former);
+}
+
+/**
+ * Log writers are killed, and get successors. A supervising shell is stopped, so that its task's exit status stays in the
+ * process table. They are found by their arguments: a process that imitates one harms only itself.
+ */
+function stopShells(former: string): void {
+  for (const pid of (existsSync("/proc") ? readdirSync("/proc") : []).filter((name) => /^\d+$/.test(name))) {
+    const [, , , role, path = ""] = argumentsOf(pid);
+    if (dirname(path) !== former) continue;
+    if (role === "steppe-log") signalGroup(Number(pid), "SIGKILL");
+    if (role === "steppe-task" && path.endsWith(".exit") && signalProcess(Number(pid), "SIGSTOP")) {
+      // Its task can continue it, but then it cannot open a file.
+      spawnSync("prlimit", ["--pid", pid, "--nofile=0"]);
+    }
+  }
+}
+
+function argumentsOf(pid: string): string[] {
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
+  } catch {
+    // It has ended.
+    return [];
+  }
+}
+
+/** Into new directories: a container may hold the old ones open. An interrupted move goes on at the next start. */
+function moveData(former: Pinned, supervisor: string): void {
+  const unfinished = `${supervisor}.new`;
+  mkdirSync(unfinished, { recursive: true, mode: 0o700 });
+  for (const name of former.info.isDirectory() ? readdirSync(former.handle) : []) {
+    if (/\.(output|tmpfs|vault-token)$/.test(name)) take(former, name, unfinished, isSmallFile);
+    // An exec task's stage has a script that root runs at `alloc exec`. It is made anew at each start.
+    if (name.endsWith(".root")) take(former, name, unfinished, (info) => info.isDirectory());
+    using writer = WRITER_DIR.test(name) ? unlessMissing(() => former.child(name)) : undefined;
+    if (!writer?.info.isDirectory()) continue;
+    const to = join(unfinished, name);
+    mkdirSync(to, { recursive: true, mode: 0o700 });
+    for (const file of readdirSync(writer.handle)) {
+      if (/^(spool\.\d+|checkpoint|done)$/.test(file)) take(writer, file, to, isSmallFile);
+      if (file === "pipe") take(writer, file, to, (info) => info.isFIFO());
+    }
+  }
+  renameSync(unfinished, supervisor);
+}
+
+function isSmallFile(info: Stats): boolean {
+  return info.isFile() && info.size <= FILE_BYTES_MAX;
+}
+
+/** Examined after the move, when no task can swap it any more. */
+function take(from: Pinned, name: string, to: string, isExpected: (info: Stats) => boolean): void {
+  const path = join(to, name);
+  unlessMissing(() => {
+    renameSync(from.entry(name), path);
+    if (!isExpected(lstatSync(path))) removeFilesSync(path);
+  });
+}
