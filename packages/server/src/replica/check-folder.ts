@@ -47,10 +47,8 @@ export async function refuseLostStream(logs: readonly FoundLog[], files: Files, 
 
 type Payloads = readonly { readonly payload: Uint8Array }[];
 
-/** Throws when the folder's data are another region's. `first`: the oldest records of its log. */
-export async function refuseOtherRegion(region: string, snapshots: SnapshotFolder, first: Payloads): Promise<void> {
-  const newest = (await snapshots.indexes()).at(-1);
-  const found = newest === undefined ? undefined : await regionOf(snapshots, newest);
+/** Throws when the folder's data are another region's. `found`: the region of its snapshot. `first`: its oldest records. */
+export function refuseOtherRegion(region: string, found: string | undefined, first: Payloads): void {
   if (found !== undefined && found !== region)
     throw new Error(`the data directory belongs to region ${found}, not ${region}`);
   // A log begins with who leads, and each server is called `name.region`.
@@ -60,7 +58,9 @@ export async function refuseOtherRegion(region: string, snapshots: SnapshotFolde
   }
 }
 
-async function regionOf(snapshots: SnapshotFolder, index: number): Promise<string> {
+export async function regionOfNewest(snapshots: SnapshotFolder): Promise<string | undefined> {
+  const index = (await snapshots.indexes()).at(-1);
+  if (index === undefined) return undefined;
   try {
     return (await snapshots.about(index)).region;
   } catch (cause) {

@@ -5,6 +5,7 @@ import {
   openJournal,
   type Position,
   type RegionLog,
+  readJournal,
   type Settled,
   type SnapshotAbout,
   SnapshotFolder,
@@ -64,6 +65,20 @@ export class LocalStore {
     const behind = about === undefined || (journal.identity !== undefined && journal.last >= about.index);
     if (behind) return { identity: journal.identity, last: journal.last, mark: journal.lastMark };
     return { identity: about.log, last: about.index, mark: undefined };
+  }
+
+  /** Reads the snapshot and the journal behind it. Resolves with what is wrong with them, if anything. */
+  async findDamage(): Promise<string | undefined> {
+    const { journal, snapshots } = this;
+    const { identity: log, last: to } = journal;
+    const from = (this.#about?.index ?? 0) + 1;
+    try {
+      if (from > 1) for await (const _ of snapshots.records(from - 1));
+      if (log !== undefined) for await (const _ of readJournal(this.#options.files, journal.folder, { log, from, to }));
+      return undefined;
+    } catch (error) {
+      return (error as Error).message;
+    }
   }
 
   /** The state as of the snapshot; what the journal has behind it is still to be applied. */

@@ -16,7 +16,7 @@ import { encodeSnapshot, type State } from "@steppe/state";
 import { type Compact, compact } from "../compaction/compactor.ts";
 import type { EntrySource } from "../compaction/entry-source.ts";
 import type { ServerSettings } from "../settings.ts";
-import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion } from "./check-folder.ts";
+import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion, regionOfNewest } from "./check-folder.ts";
 import type { LocalStore } from "./local-store.ts";
 import { serverFolder } from "./operator-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
@@ -169,7 +169,7 @@ async function openEmbedded({ config, clock, logger, begun }: RegionNeeds): Prom
   const source: EntrySource = { kind: "pieces", pieces: (from, to) => log.pieces(from, to) };
   const disk = await openDisk(FIRST_LOG, source, config, logger);
   try {
-    await refuseOtherRegion(config.region, disk.snapshots, await oldestRecords(log));
+    refuseOtherRegion(config.region, await regionOfNewest(disk.snapshots), await oldestRecords(log));
   } catch (error) {
     await log.close();
     throw error;

@@ -40,7 +40,7 @@ export async function settleAndFollow(
   const { config, clock, logger, signal = new AbortController().signal, others = NO_OTHERS } = needs;
   const { region } = config;
   const store = await openLocalStore({ files, folder: serverFolder(config.dataDir), region, logger });
-  await refuseOtherRegion(region, store.snapshots, await store.journal.read(store.journal.first));
+  refuseOtherRegion(region, store.about?.region, await store.journal.read(store.journal.first));
   const name = `${config.name}.${region}`;
   const { logs, bus, openLog, kind, compact, upload, close } = await connect(store);
   const held = async () => {

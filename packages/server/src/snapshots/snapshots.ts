@@ -1,6 +1,6 @@
 import { isOf, type SnapshotAbout } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
-import { decodeSnapshot, encodeSnapshot } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, type State } from "@steppe/state";
 import { aboutOf } from "../compaction/snapshot-state.ts";
 import type { LocalDisk } from "../replica/open-region.ts";
 import { serverFolder } from "../replica/operator-files.ts";
@@ -199,25 +199,48 @@ class SnapshotMaker {
   }
 
   async make(urgent: boolean, signal: AbortSignal): Promise<Snapshot> {
-    const { state, applier } = this.#needs.replica;
     const { region } = this.#needs.config;
-    // Its process reads the entries from the journal.
-    while (applier.durableIndex < state.index) await applier.waitFor(state.index);
     const { folder, snapshots, store, identity, compact, source } = this.#local;
-    const about = aboutOf(state, region, identity);
+    // Its process reads the entries from the journal.
+    let about = await this.#onceDurable((state) => aboutOf(state, region, identity));
     await this.#look();
     const from = this.#about?.index;
     if (from !== about.index) {
       const goal = { index: about.index, digest: about.digest };
       // Should it fail, it is looked again what is there.
       this.#looked = false;
-      await compact({ folder, region, log: identity, from, urgent, ...goal, source, signal });
+      try {
+        await compact({ folder, region, log: identity, from, urgent, ...goal, source, signal });
+      } catch (error) {
+        const damage = signal.aborted ? undefined : await store?.findDamage();
+        if (damage === undefined) throw error;
+        about = await this.#saveFromMemory(damage);
+      }
       this.#looked = true;
     }
     this.#about = about;
     await (store === undefined ? snapshots.keepOnly(about.index) : store.adopted(about));
     if (this.#needs.leads()) await this.#uploadToLog(about.index, urgent, signal);
     return await this.newest();
+  }
+
+  /** Looks at the state at a moment when all of it is in the journal. */
+  async #onceDurable<T>(look: (state: State) => T): Promise<T> {
+    const { state, applier } = this.#needs.replica;
+    while (applier.durableIndex < state.index) await applier.waitFor(state.index);
+    return look(state);
+  }
+
+  /** Pauses the server, but otherwise no snapshot would succeed again, and the journal would fill the disk. */
+  async #saveFromMemory(damage: string): Promise<SnapshotAbout> {
+    const { config, logger } = this.#needs;
+    logger.error({ damage }, "this server's snapshot or journal is damaged; saving a snapshot from memory");
+    const { about, records } = await this.#onceDurable((state) => ({
+      about: aboutOf(state, config.region, this.#local.identity),
+      records: [...encodeSnapshot(state)],
+    }));
+    await this.#local.snapshots.save(about, records);
+    return about;
   }
 
   async #downloadFromLog(): Promise<void> {
