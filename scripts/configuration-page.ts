@@ -22,6 +22,26 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Serve `/v1/agent/pprof` and `/v1/agent/host` while ACLs are disabled. With ACLs, the token decides.",
     "false; `-dev`: true",
   ],
+  leave_on_interrupt: [
+    "On `SIGINT`, a server [leaves its region](replicated-region.md#add-and-remove-servers) for good.",
+    "false",
+  ],
+  leave_on_terminate: ["The same on `SIGTERM`.", "false"],
+
+  "autopilot.cleanup_dead_servers": [
+    "[Remove dead servers](replicated-region.md#add-and-remove-servers) while `bootstrap_expect` others run. The `autopilot` block applies only if the region's autopilot was never configured; afterwards, use `steppe operator autopilot set-config`.",
+    "true",
+  ],
+  "autopilot.min_quorum": ["Remove no dead server unless at least this many others run.", "0"],
+  "autopilot.server_stabilization_time": [
+    "How long five servers must have run before the log gets five replicas.",
+    "10s",
+  ],
+  "autopilot.max_trailing_logs": ["A log replica that is more entries behind is unhealthy.", "250"],
+  "autopilot.last_contact_threshold": [
+    "A log replica that is silent for longer, and for at least 10 s, is unhealthy.",
+    "200ms",
+  ],
 
   "ports.http": ["Port of the HTTP API. With 0, the operating system picks a free port.", `${DEFAULTS.httpPort}`],
   "ports.rpc": ["Port for gRPC. With 0, the operating system picks a free port.", `${DEFAULTS.rpcPort}`],

@@ -96,7 +96,7 @@ const LEADER: Section = {
   title: "Health and evaluation broker",
   intro: "Only the leader has these.",
   metrics: [
-    gauge("nomad.nomad.autopilot.healthy", FLAG, "1 while all servers are alive and all log replicas are current."),
+    gauge("nomad.nomad.autopilot.healthy", FLAG, "1 while all servers are healthy and all replicas are current."),
     gauge(
       "nomad.nomad.autopilot.failure_tolerance",
       "machines",

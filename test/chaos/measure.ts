@@ -2,6 +2,7 @@
 //
 // Times of failover, one measure, several rounds; on processes of this machine unless it says containers.
 import { parseArgs } from "node:util";
+import { droppedPackets } from "./measures/dropped-packets.ts";
 import { handOver } from "./measures/hand-over.ts";
 import { neighbourCut } from "./measures/neighbour-cut.ts";
 import { regionAlone } from "./measures/region-alone.ts";
@@ -14,13 +15,14 @@ Measures:
   stream-leader-hangs   SIGSTOP of it
   hand-over             a leader and a worker that leave, in order and not: time without an evaluation
   neighbour-cut         a region cut off for --seconds: p99 of local writes before, while and after
+  dropped-packets       three servers cut off from each other for --seconds: the next write; needs scripts/isolated.sh
   region-alone          a scenario of npm run chaos (--only) on one region of containers that has the machine for itself
 
 Options:
   --rounds N   default 3
   --only TEXT  scenarios of region-alone whose name has this text, default "kill -9 a server"
   --monitoring let region-alone tell first what Prometheus, as deploy/ has it, gets
-  --seconds N  of each phase of neighbour-cut, default 60
+  --seconds N  of dropped-packets, and of each phase of neighbour-cut, default 60
   --help       this text
 `;
 
@@ -40,6 +42,7 @@ const MEASURES: Readonly<Record<string, () => Promise<void>>> = {
   "stream-leader-hangs": () => streamLeader("hangs", rounds),
   "hand-over": () => handOver(rounds),
   "neighbour-cut": () => neighbourCut(rounds, Number(values.seconds) * 1000),
+  "dropped-packets": () => droppedPackets(rounds, Number(values.seconds) * 1000),
   "region-alone": () => regionAlone(values.only, rounds, values.monitoring),
 };
 const measure = MEASURES[positionals[0] ?? ""];

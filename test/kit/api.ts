@@ -37,7 +37,12 @@ export async function watchUntil<T = Json>(
 }
 
 /** Tries until `attempt` resolves; rejects with its last error when time is up. For real processes only. */
-export async function eventually<T>(what: string, timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
+export async function eventually<T>(
+  what: string,
+  timeoutMs: number,
+  attempt: () => Promise<T>,
+  pauseMs = 20,
+): Promise<T> {
   // Boxed, because `until` takes `undefined` and `false` for "not yet".
-  return (await until(what, async () => ({ value: await attempt() }), { timeoutMs, pauseMs: 20 })).value;
+  return (await until(what, async () => ({ value: await attempt() }), { timeoutMs, pauseMs })).value;
 }

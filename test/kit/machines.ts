@@ -1,4 +1,5 @@
 // Servers started from files as Nomad's operators write them: `bootstrap_expect`, `retry_join` and no `nats` block.
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -131,4 +132,15 @@ export class Machines implements AsyncDisposable {
     await Promise.all(this.#all.map((it) => it.crash()));
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   }
+}
+
+/** Silently drops all traffic between these machines, until it is disposed of. Needs `scripts/isolated.sh`. */
+export function dropPackets(machines: readonly Machine[]): Disposable {
+  // That script sets this variable.
+  if (process.env.STEPPE_DOCKER_HOME === undefined)
+    throw new Error("this changes firewall rules: run it under scripts/isolated.sh");
+  const ports = machines.flatMap(({ ports: { rpc, serf } }) => [rpc, serf]).join();
+  const rule = ["INPUT", "-p", "tcp", "-m", "multiport", "--ports", ports, "-j", "DROP"];
+  execFileSync("iptables", ["-I", ...rule]);
+  return { [Symbol.dispose]: () => void execFileSync("iptables", ["-D", ...rule]) };
 }

@@ -266,7 +266,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "`/v1/operator/raft/*`",
       steppe:
-        "`configuration` lists the log replicas, and requires `operator:read`; `peer` removes only a dead server, and does not work with an external NATS",
+        "`configuration` lists the log replicas and spare NATS nodes, and requires `operator:read`; `peer` removes only a dead server, and does not work with an external NATS",
       nomad: "lists and removes Raft peers",
       reason: "NATS replicates the log.",
       evidence: [],
@@ -274,8 +274,8 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "`/v1/operator/autopilot/*`",
       steppe:
-        "only `MaxTrailingLogs` and `LastContactThreshold` (minimum 10 s) have an effect, and only on the reported health",
-      nomad: "also promotes and removes Raft voters",
+        "removes dead servers only while `bootstrap_expect` others run, and not from an external NATS; `LastContactThreshold` is at least 10 s; `LastTerm` is 0",
+      nomad: "removes dead servers down to `MinQuorum`; new servers vote only once they are stable",
       reason: "The servers are not Raft voters; NATS holds the elections.",
       evidence: [],
     },

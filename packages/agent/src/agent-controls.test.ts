@@ -10,7 +10,7 @@ test("servers that are named while the node agent is still starting, are taken a
     setServers: (addresses: readonly string[]) => void told.push(addresses),
   };
   const parts = {
-    config: { acl: {}, client: { enabled: true, servers: ["a:1"] } },
+    config: { acl: {}, server: {}, client: { enabled: true, servers: ["a:1"] } },
     early: {},
     server: () => undefined,
   };

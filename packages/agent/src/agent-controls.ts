@@ -5,7 +5,9 @@ import { type Clock, SteppeError } from "@steppe/model";
 import { STEPPE_VERSION } from "@steppe/model/version";
 import { type AgentConfig, DEFAULTS } from "./config/index.ts";
 import { hostFacts } from "./host-facts.ts";
+import { joinServers } from "./join-servers.ts";
 import type { LogTap } from "./log-tap.ts";
+import type { ManagedNats } from "./nats/managed-nats.ts";
 import { takeProfile } from "./profiler.ts";
 import type { Server } from "./server/server.ts";
 
@@ -18,6 +20,7 @@ export interface ControlParts {
   /** As far as they are there yet. */
   server(): Server | undefined;
   client(): NodeAgent | undefined;
+  nats(): ManagedNats | undefined;
   readonly early: EarlyServers;
   reload(): Promise<void>;
   metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
@@ -34,6 +37,7 @@ export function agentControls({
   tap,
   server,
   client,
+  nats,
   early,
   reload,
   metrics,
@@ -44,6 +48,10 @@ export function agentControls({
     commandLine: process.argv.join("\0"),
     version: STEPPE_VERSION,
     server: () => controlsOf(server(), clock),
+    ...(config.server.enabled && {
+      join: (addresses) => joinServers(addresses, nats(), server()?.exchange),
+      joinsWithoutToken: () => server() === undefined && nats()?.isSafeToJoin === true,
+    }),
     client: () => clientControls(config, client(), early),
     host: () => hostFacts(server()?.directory.self().ID ?? client()?.nodeId ?? "", config.dataDir),
     reload,
@@ -55,11 +63,10 @@ export function agentControls({
 
 function controlsOf(server: Server | undefined, clock: Clock): ServerControls | undefined {
   if (server === undefined) return undefined;
-  const { directory, exchange, workers } = server;
+  const { directory, membership, workers } = server;
   return {
     id: directory.self().ID,
-    join: (addresses) => exchange.join(addresses),
-    forceLeave: (name, prune) => directory.forceLeave(name, prune, clock.monotonicMs()),
+    forceLeave: (name, prune) => membership.forceLeave(name, prune),
     removeRegion: (name) => directory.removeRegion(name, clock.monotonicMs()),
     schedulers: () => workers.settings,
     schedulerWorkers: () =>

@@ -1,21 +1,28 @@
 // What an agent's figures are read from, at the moment they are asked for.
 
-import { logReplicas } from "@steppe/api";
 import type { NodeAgent } from "@steppe/client";
 import type { BrokerStats } from "@steppe/control";
-import { type GaugeRow, type GaugeTable, regionHealth } from "@steppe/http";
+import type { GaugeRow, GaugeTable } from "@steppe/http";
 import { type Clock, formatDuration, knownRegions, own, setOwn } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/regions";
+import { regionHealth } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { Reading } from "./agent-information.ts";
 import type { Server } from "./server/server.ts";
 
 /** Without word from the log for so long, a server can take no writes. */
 const SILENCE_MAX_MS = 10_000;
-const REPLICAS_WAIT_MS = 500;
+/** A scrape must not wait for an election. */
+const INSPECT_MS = 500;
 
-export function serverHealth(server: Server | undefined, clock: Clock): { ok: boolean; message: string } {
+/** `natsFault`: of the NATS node that it runs. */
+export function serverHealth(
+  server: Server | undefined,
+  natsFault: string | undefined,
+  clock: Clock,
+): { ok: boolean; message: string } {
+  if (natsFault !== undefined) return { ok: false, message: natsFault };
   if (server === undefined) return { ok: false, message: "starting" };
   const { log, view } = server.opened.replica;
   if (log.silenceMs() > SILENCE_MAX_MS) return { ok: false, message: "the region's log is unreachable" };
@@ -74,10 +81,9 @@ export async function readings(
   server: Server | undefined,
   client: NodeAgent | undefined,
   ofTasks: boolean,
-  clock: Clock,
 ): Promise<Reading[]> {
   return [
-    ...(server === undefined ? [] : [...serverReadings(server), ...(await autopilotReadings(server, clock))]),
+    ...(server === undefined ? [] : [...serverReadings(server), ...(await autopilotReadings(server))]),
     ...(client === undefined ? [] : await clientReadings(client, ofTasks)),
   ];
 }
@@ -108,11 +114,10 @@ function serverReadings({ opened, directory, leadership, duties, workers, keys }
 }
 
 /** Nothing while another server leads. A log that does not answer in time counts as unhealthy. */
-async function autopilotReadings(server: Server, clock: Clock): Promise<Reading[]> {
-  if (server.leadership.term === undefined) return [];
-  const { log, view } = server.opened.replica;
-  const replicas = await logReplicas(log, "", AbortSignal.timeout(REPLICAS_WAIT_MS)).catch(() => undefined);
-  const health = replicas && regionHealth(ownRegion(server, clock), replicas, view.autopilotConfiguration);
+async function autopilotReadings({ leadership, inspector, opened }: Server): Promise<Reading[]> {
+  if (leadership.term === undefined) return [];
+  const inspected = await inspector.inspect(true, AbortSignal.timeout(INSPECT_MS)).catch(() => undefined);
+  const health = inspected && regionHealth(inspected, opened.replica.view.autopilotConfiguration);
   return [
     { name: "nomad.nomad.autopilot.healthy", value: health?.isWhole ? 1 : 0 },
     { name: "nomad.nomad.autopilot.failure_tolerance", value: health?.tolerance ?? 0 },

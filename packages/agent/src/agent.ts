@@ -27,6 +27,7 @@ import {
   LISTEN_BACKLOG,
   listenForGrpc,
   serveGrpc,
+  splitAddress,
   type TlsIdentity,
 } from "@steppe/regions";
 import { createClock, createFiles, createRandom } from "@steppe/runtime";
@@ -40,6 +41,7 @@ import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
 import { type AgentConfig, formatEndpoint } from "./config/index.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
+import type { ManagedNatsNeeds } from "./nats/managed-nats.ts";
 import type { Replication } from "./nats/replication.ts";
 import { pageFolder } from "./page-folder.ts";
 import { type Server, startServer } from "./server/server.ts";
@@ -57,6 +59,8 @@ export interface Agent {
   readonly rpc: string;
   /** Reads again what may change while the agent runs: certificates, log level, and of the HTTP API headers, CORS and limits. */
   reload(): Promise<void>;
+  /** Tells the region that this server will not come back. To be called before `close`. */
+  leave(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -119,7 +123,10 @@ export async function startAgent(
   const temporary = given.dataDir === "" ? await makeTemporary() : undefined;
   const config = temporary === undefined ? given : { ...given, dataDir: temporary };
   const identity = await openTls(config);
-  const replication = await startReplication(config, clock, logger);
+  // The watchdog of NATS asks before there is a server.
+  let server = (): Server | undefined => undefined;
+  const isServing = () => server()?.opened.replica.log.silenceMs() === 0;
+  const replication = await startReplication({ config, clock, logger, isServing });
   const regions = new RegionOpener(replication?.config ?? config, logger);
   // The log's thread then starts while fastify registers its routes.
   await regions.launched;
@@ -148,7 +155,8 @@ export async function startAgent(
     clock,
     tap,
     reload,
-    server: () => running.keeper?.server,
+    server: () => server(),
+    nats: () => replication?.nats,
     client: () => running.client ?? running.startingClient,
     early: parts.early,
     metrics: () => needs.agent.metrics(),
@@ -166,6 +174,7 @@ export async function startAgent(
     httpPort: 0,
     moreListeners: [],
   };
+  server = () => running.keeper?.server;
   const https = config.tls?.http && identity ? { identity, verifyClient: config.tls.verifyHttpsClient } : undefined;
   const onChange = (listener: (changed: ChangeableOptions) => void) => void listeners.push(listener);
   const needs = httpNeeds(running);
@@ -185,6 +194,7 @@ export async function startAgent(
     http,
     rpc: running.keeper?.server?.rpcAddress ?? "",
     reload,
+    leave: async () => await server()?.membership.leave(),
     close,
   };
 
@@ -208,11 +218,12 @@ export async function startAgent(
   }
 }
 
-async function startReplication(config: AgentConfig, clock: Clock, logger: Logger): Promise<Replication | undefined> {
-  if (config.managedNats === undefined) return undefined;
+async function startReplication(needs: Omit<ManagedNatsNeeds, "managed">): Promise<Replication | undefined> {
+  const managed = needs.config.managedNats;
+  if (managed === undefined) return undefined;
   // A process without NATS need not load what speaks to it.
   const { Replication } = await import("./nats/replication.ts");
-  const replication = new Replication({ config, managed: config.managedNats, clock, logger });
+  const replication = new Replication({ ...needs, managed });
   await replication.start();
   return replication;
 }
@@ -308,7 +319,8 @@ function httpNeeds(running: Running): HttpNeeds {
     services,
     regions: () => told?.regions() ?? serving(running).directory.regions(clock.monotonicMs()),
     nodeId: () => running.client?.nodeId ?? "",
-    members: (): readonly Member[] => told?.all() ?? serving(running).directory.members(clock.monotonicMs()),
+    members: (): readonly Member[] =>
+      told?.all() ?? waitingMembers(running) ?? serving(running).directory.members(clock.monotonicMs()),
     served: requestTimes(running.meter),
     waiting: running.waiting,
     learnMembers: async (call) => await told?.learn(call),
@@ -318,13 +330,14 @@ function httpNeeds(running: Running): HttpNeeds {
       clock,
       member: () =>
         server()?.directory.self() ?? ownMember(config, "", running.startedNs, { http: running.httpPort, rpc: 0 }),
-      serverHealth: () => (config.server.enabled ? serverHealth(server(), clock) : undefined),
+      serverHealth: () =>
+        config.server.enabled ? serverHealth(server(), running.replication?.nats?.fault, clock) : undefined,
       clientHealth: () =>
         config.client.enabled
           ? { ok: running.client !== undefined, message: running.client ? "ok" : "starting" }
           : undefined,
       stats: () => stats(server(), running.client, clock),
-      readings: () => readings(server(), running.client, config.publishesAllocationMetrics, clock),
+      readings: () => readings(server(), running.client, config.publishesAllocationMetrics),
       jobGauges: () => jobGauges(server(), config.name),
       figures: running.meter,
     }),
@@ -334,6 +347,17 @@ function httpNeeds(running: Running): HttpNeeds {
     clock,
     logger,
   };
+}
+
+/** Of a server that waits for its region: itself, and those whose NATS nodes it is connected to, at their gossip addresses. */
+function waitingMembers({ config, keeper, replication, startedNs, httpPort }: Running): Member[] | undefined {
+  if (keeper?.server !== undefined || replication?.nats === undefined) return undefined;
+  const self = ownMember(config, "", startedNs, { http: httpPort, rpc: config.ports.rpc });
+  const others = replication.nats.connected().map(({ name, address, datacenter }) => {
+    const { host, port } = splitAddress(address);
+    return { ...self, Name: name, Datacenter: datacenter, Address: host, GrpcPort: port, HttpPort: 0, Tags: {} };
+  });
+  return [self, ...others.sort((a, b) => (a.Name < b.Name ? -1 : 1))];
 }
 
 /** Members and regions are known to servers only. */

@@ -53,6 +53,7 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   void caughtUp(agent).finally(letHeapGrow);
   const end = await Promise.race([signalled, fatal.promise]);
   if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the agent");
+  else if (config.leavesOn.includes(end)) await agent.leave();
   await agent.close();
   logger.info("agent stopped");
   return typeof end === "string" ? 0 : 1;

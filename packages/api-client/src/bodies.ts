@@ -71,10 +71,22 @@ export interface Member {
 
 export type AutopilotConfiguration = Reshaped<proto.AutopilotConfiguration, { LastContactThreshold: string }>;
 
-export interface AutopilotHealth
-  extends Record<"Servers" | "LogReplicas", { Name: string; Leader: boolean; Healthy: boolean }[]> {
+interface PeerHealth {
+  readonly Name: string;
+  readonly Leader: boolean;
+  readonly Healthy: boolean;
+}
+
+export interface AutopilotHealth {
   readonly Healthy: boolean;
   readonly FailureTolerance: number;
+  readonly Servers: readonly (PeerHealth & { readonly Problem?: string })[];
+  readonly LogReplicas: readonly PeerHealth[];
+  readonly Groups?: readonly {
+    readonly Name: string;
+    readonly Size: number;
+    readonly Members: readonly PeerHealth[];
+  }[];
 }
 
 /** A dynamic value of null hides the static one. */
@@ -88,6 +100,7 @@ export interface RegionLog {
     readonly Current: boolean;
     readonly Offline: boolean;
     readonly Lag: number;
+    readonly Spare?: boolean;
   }[];
 }
 

@@ -17,6 +17,4 @@ export { createNodeAgents } from "./node-agents/node-agents.ts";
 export { NodeCalls, noPathToNode } from "./node-agents/node-calls.ts";
 export { NodeStreams } from "./node-agents/node-streams.ts";
 export { createPipeline } from "./pipeline.ts";
-export type { LogPeers } from "./region.ts";
-export { logReplicas } from "./resources/operator.ts";
 export { type AgentAnswerer, createServerCalls } from "./server-calls.ts";

@@ -17,7 +17,9 @@ const us = await openLocalRegion(silentLogger, { name: "us", others });
 afterAll(() => Promise.all([us.close(), eu.close()]));
 
 const answeredBy = async (Query: Partial<QueryOptions>) =>
-  (await us.services.operator.log({ Query: QueryOptions.create(Query) }, call)).Replicas[0]?.Name.split(".").at(-1);
+  (
+    await us.services.operator.log({ Query: QueryOptions.create(Query), CheckHealth: false }, call)
+  ).Replicas[0]?.Name.split(".").at(-1);
 const NO_PATH = { code: "no-path-to-region", message: "No path to region" };
 
 test("a request, is answered in the region that it names", async () => {

@@ -16,7 +16,9 @@ import {
   catchUp,
   createReader,
   type LocalStore,
+  type LogPeers,
   type Reader,
+  type RegionInspector,
   type RegionKeys,
   type Replica,
   type ServerSettings,
@@ -26,12 +28,6 @@ import { Callers } from "./access/callers.ts";
 import type { GuardParts } from "./access/guard.ts";
 import { createEvents } from "./events/event-source.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
-
-/** The NATS nodes of a region whose servers run them. */
-export interface LogPeers {
-  /** False when there is none of that name. */
-  removePeer(name: string): Promise<boolean>;
-}
 
 /** What the API needs of the server that it runs in. */
 export interface ApiParts {
@@ -44,6 +40,7 @@ export interface ApiParts {
   readonly store?: LocalStore | undefined;
   /** Absent: the log is embedded, or NATS is somebody else's. */
   readonly logPeers?: LogPeers | undefined;
+  readonly inspector: RegionInspector;
   readonly clientCalls: RegionServices["clientCalls"];
   readonly serverCalls: RegionServices["serverCalls"];
   readonly feed: Feed;

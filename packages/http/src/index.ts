@@ -19,4 +19,3 @@ export type {
   ServerControls,
 } from "./needs.ts";
 export type { ChangeableOptions, CorsOptions, HttpOptions } from "./options.ts";
-export { regionHealth } from "./routes/autopilot.ts";

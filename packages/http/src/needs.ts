@@ -55,6 +55,10 @@ export interface AgentControls {
   readonly debug: boolean;
   /** Undefined where this agent is no server. */
   server(): ServerControls | undefined;
+  /** Joins servers at `host:port`, also while this one waits for them; `error` tells which failed. Absent: this is no server. */
+  join?(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
+  /** True while no token can be checked, since the region is not there yet, and certificates decide who may join. */
+  joinsWithoutToken?(): boolean;
   /** Undefined where this agent runs no allocations. */
   client(): ClientControls | undefined;
   readonly commandLine: string;
@@ -77,10 +81,8 @@ export interface ServerControls {
   readonly removeRegion?: (name: string) => void;
   /** The ID that this server has as a member. */
   readonly id: string;
-  /** Asks servers of other regions, `host:port`, to exchange members; `error` tells who did not. */
-  join(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
-  /** A server that failed is shown as left, or with `prune` not at all. One that lives is left alone. */
-  forceLeave(name: string, prune: boolean): void;
+  /** All servers show that one as left, or with `prune` not at all. One that still runs joins again by itself. */
+  forceLeave(name: string, prune: boolean): Promise<void>;
   schedulers(): SchedulerSettings;
   schedulerWorkers(): readonly SchedulerWorker[];
   /** Until the process ends. Rejects with `invalid` for what cannot be. */

@@ -116,6 +116,14 @@ export interface LogReplica {
   readonly silentMs: number;
 }
 
+/** NATS nodes that replicate one thing by Raft. */
+export interface RaftGroup {
+  readonly name: string;
+  /** How many members it should have. */
+  readonly size: number;
+  readonly members: readonly LogReplica[];
+}
+
 /** A snapshot's bytes: whole, or what gives them in pieces, as often as it is called. */
 export type SnapshotData = Uint8Array | (() => AsyncIterable<Uint8Array>);
 
@@ -146,6 +154,18 @@ export class PayloadTooLargeError extends Error {
   constructor(bytes: number, max: number) {
     super(`log entry of ${bytes} bytes is larger than the limit of ${max} bytes`);
     this.name = "PayloadTooLargeError";
+  }
+}
+
+/** NATS lists the region's newest log, but none of its replicas answers as the leader. */
+export class LeaderlessLogError extends Error {
+  /** Deletes that log. */
+  readonly remove: () => Promise<void>;
+
+  constructor(stream: string, remove: () => Promise<void>, options: ErrorOptions) {
+    super(`stream ${stream} has no leader`, options);
+    this.name = "LeaderlessLogError";
+    this.remove = remove;
   }
 }
 

@@ -2,7 +2,17 @@
 
 export type { NatsConnection } from "@nats-io/nats-core";
 export { createNatsBus } from "./bus/nats-bus.ts";
+export { hastenElections } from "./jetstream/hasten-elections.ts";
 export { type JetStreamLogOptions, openJetStreamLog } from "./jetstream/jetstream-log.ts";
-export { removeNode, stepDownFromCluster, stepDownFromLog } from "./jetstream/nats-admin.ts";
+export {
+  inspectNode,
+  metadataGroup,
+  type NodeState,
+  removeNode,
+  setReplicas,
+  stepDownFromCluster,
+  stepDownFromStreams,
+  streamGroups,
+} from "./jetstream/nats-admin.ts";
 export { connectNats, type NatsOptions } from "./jetstream/nats-connection.ts";
 export { openRegionLogs } from "./jetstream/region-logs.ts";

@@ -179,3 +179,27 @@ describe("directory, leaving and forgetting", () => {
     expect(statusOf(directory, "eu-1.eu", 74 * HOUR_MS)).toBe("alive");
   });
 });
+
+describe("directory, departures", () => {
+  it("a departure reaches a server that has the member as alive or as left, and so does pruning", () => {
+    const [asked, told] = [directoryOfUs(), directoryOfUs()];
+    asked.merge([eu1(), eu2()], 0);
+    told.merge([eu1({ Heartbeat: 12 }), eu2({ Status: "left" })], 0);
+    asked.depart("eu-1.eu", false, 7, 0);
+    asked.depart("eu-2.eu", true, 7, 0);
+    told.merge(asked.departures(), 0);
+
+    expect([statusOf(told, "eu-1.eu", 0), statusOf(told, "eu-2.eu", 0)]).toEqual(["left", undefined]);
+    expect(told.departures()).toEqual(asked.departures());
+  });
+
+  it("a server that runs contradicts its departure", () => {
+    const [asked, running] = [directoryOfUs(), createDirectory({ self: eu1() })];
+    asked.merge([running.self()], 0);
+    asked.depart("eu-1.eu", true, 7, 0);
+    running.merge(asked.departures(), 0);
+    asked.merge([running.self()], 0);
+
+    expect([statusOf(asked, "eu-1.eu", 0), asked.departures()]).toEqual(["alive", []]);
+  });
+});

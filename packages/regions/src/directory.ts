@@ -12,6 +12,7 @@
 //    server's list does not bring them back.
 // 7. Servers that name one region but follow different logs never count together: see `member-logs.ts`.
 // 8. A region stays known, with or without servers, until an operator removes it. A live server adds it again.
+// 9. A departure is a "left" that is meant to last, unlike that of a restart. It is passed on like any record.
 import { formatRegionVersions, isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { joinAddress } from "./address.ts";
@@ -29,6 +30,16 @@ import {
 export const ALIVE = "alive";
 export const FAILED = "failed";
 export const LEFT = "left";
+
+/** When a server left for good or was forced to, in Unix milliseconds; undefined if it has not. */
+export function departureOf({ Status, Tags }: Member): number | undefined {
+  return Status === LEFT && Tags.departed !== undefined ? Number(Tags.departed) : undefined;
+}
+
+/** Of two records of one incarnation that has left, the one of higher rank counts. */
+function rankOf(member: Member): number {
+  return departureOf(member) === undefined ? 0 : member.Tags.pruned === undefined ? 1 : 2;
+}
 
 export interface RegionServer {
   readonly name: string;
@@ -55,10 +66,14 @@ export interface Directory {
   /** Forgets another region and its servers. */
   removeRegion(region: string, nowMs: number): void;
   /**
-   * An operator says that a server that is not alive will not come back: it has left. With `prune` it is not even
-   * shown. One that lives, or is unknown, is left alone.
+   * Records a server's departure; this server's own too. With `prune` it is no longer shown. One that still runs contradicts
+   * this, by rule 5. One that is unknown is left alone.
    */
-  forceLeave(name: string, prune: boolean, nowMs: number): void;
+  depart(name: string, prune: boolean, unixMs: number, nowMs: number): void;
+  /** The other servers that have departed, shown or not. */
+  departures(): Member[];
+  /** Since its heartbeat last moved, or since it was first heard of. */
+  silenceMs(name: string, nowMs: number): number;
   /** A direct connection to it failed. */
   suspect(name: string): void;
   /** It answered directly. */
@@ -150,13 +165,16 @@ export function createDirectory(options: DirectoryOptions): Directory {
       const sinceMs = member.Tags.log === undefined ? nowMs : (before?.sinceMs ?? nowMs);
       const movedMs = moved ? nowMs : Number.NEGATIVE_INFINITY;
       const address = joinAddress(member.Address, member.GrpcPort);
-      entries.set(member.Name, { member, address, movedMs, goneMs: nowMs, suspect: false, sinceMs, isPeer });
+      const entry = { member, address, movedMs, goneMs: nowMs, suspect: false, sinceMs, isPeer };
+      entries.set(member.Name, entry);
+      if (member.Tags.pruned !== undefined) hide(entry, nowMs);
       return;
     }
-    if (known.member.Status === LEFT) return;
+    if (known.member.Status === LEFT && rankOf(member) <= rankOf(known.member)) return;
     if (member.Status === LEFT) known.goneMs = nowMs;
     else if (member.Heartbeat <= known.member.Heartbeat) return;
     known.member = member;
+    if (member.Tags.pruned !== undefined) hide(known, nowMs);
     if (moved) {
       known.movedMs = nowMs;
       known.suspect = false;
@@ -271,12 +289,19 @@ export function createDirectory(options: DirectoryOptions): Directory {
       const version = versions.get(region) ?? 0;
       if (isKnownVersion(version)) setVersion(region, version + 1, nowMs);
     },
-    forceLeave(name, prune, nowMs) {
+    depart(name, prune, unixMs, nowMs) {
+      const departed = (member: Member) => {
+        const Tags = { ...member.Tags, departed: String(unixMs), ...(prune && { pruned: "true" }) };
+        return { ...member, Status: LEFT, Tags };
+      };
+      const member = entries.get(name)?.member;
+      if (name === self.Name) self = departed(self);
+      else if (member !== undefined) mergeOther(departed(member), nowMs);
+    },
+    departures: () => [...entries.values()].map(({ member }) => member).filter((it) => departureOf(it) !== undefined),
+    silenceMs(name, nowMs) {
       const entry = entries.get(name);
-      if (entry === undefined || alive(entry, nowMs)) return;
-      entry.member = { ...entry.member, Status: LEFT };
-      entry.goneMs = nowMs;
-      if (prune) hide(entry, nowMs);
+      return entry === undefined ? 0 : nowMs - Math.max(entry.movedMs, entry.sinceMs);
     },
     suspect(name) {
       const entry = entries.get(name);

@@ -7,6 +7,7 @@ export {
   createDirectory,
   type Directory,
   type DirectoryOptions,
+  departureOf,
   FAILED,
   LEFT,
   type RegionServer,
@@ -42,6 +43,7 @@ export {
 export { noPathToRegion, type RegionView, type Route, routeRequest } from "./route.ts";
 export { createServerClient } from "./server-client.ts";
 export {
+  askHealth,
   askHeld,
   connectClientCalls,
   connectNodeAgents,

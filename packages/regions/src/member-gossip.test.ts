@@ -25,6 +25,7 @@ async function peer(region: string, joinPort?: number, logger = silentLogger): P
     exchange: (...given: Parameters<MemberGossip["service"]["exchange"]>) =>
       box.exchange?.service.exchange(...given) ?? Promise.reject(new Error("early")),
     held: () => Promise.reject(new Error("unexpected call")),
+    health: () => Promise.reject(new Error("unexpected call")),
   };
   const server = await serve(cleanup, { membership });
   const self = member(`${region}-1.${region}`, region, { GrpcPort: server.port });

@@ -48,6 +48,8 @@ export interface MemberGossipOptions {
   readonly channels: Channels;
   /** `host:port` or `host` (port 4647) of servers anywhere; the own may be among them. */
   readonly join: readonly string[];
+  /** Departures to pass on beside the members, which do not include pruned ones. */
+  departures?(): readonly Member[];
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -62,7 +64,7 @@ export function createMemberGossip(options: MemberGossipOptions): MemberGossip {
     service: {
       exchange: async ({ Members, Brief }, { names }) => {
         directory.merge(credible(Members, names, directory.self()), clock.monotonicMs());
-        return listOf(directory.heardOf(clock.monotonicMs()), Brief);
+        return listOf(options, Brief);
       },
     },
     nearestFirst: (regions) => rounds.roundTrips.nearestFirst(regions),
@@ -198,7 +200,7 @@ class Rounds {
   async #exchange({ address, region, server, brief = false }: Target, timeoutMs: number): Promise<boolean> {
     const { directory, channels, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const request = listOf(directory.heardOf(nowMs), brief);
+    const request = listOf(this.#options, brief);
     try {
       const channel = channels.to(address, region);
       const { Members } = await channel.unary(EXCHANGE, request, { signal: NEVER, timeoutMs });
@@ -251,8 +253,10 @@ function credible(members: readonly Member[], names: readonly CertificateName[] 
 }
 
 /** Only the sender, who comes first, keeps its tag of known regions: it has merged those of the others. */
-function listOf([self, ...others]: readonly Member[], Brief: boolean): MemberList {
-  const told = others
+function listOf({ directory, clock, departures }: MemberGossipOptions, Brief: boolean): MemberList {
+  const [self, ...others] = directory.heardOf(clock.monotonicMs());
+  const pruned = departures?.().filter(({ Tags }) => Tags.pruned !== undefined) ?? [];
+  const told = [...others, ...pruned]
     .filter(({ Region }) => !Brief || Region === self?.Region)
     .map(({ Tags: { regions: _, ...Tags }, ...member }) => ({ ...member, Tags }));
   return { Members: self === undefined ? told : [self, ...told], Brief };

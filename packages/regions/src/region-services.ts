@@ -62,6 +62,7 @@ export interface PeerCall extends Call {
 export interface MembershipService {
   exchange(request: MemberList, call: PeerCall): ReturnType<Service<MembershipDefinition>["exchange"]>;
   held: Service<MembershipDefinition>["held"];
+  health: Service<MembershipDefinition>["health"];
 }
 
 /** What a server does for node agents. */

@@ -9,6 +9,7 @@ import {
   type NodeAllocations,
   type NodeRequest,
   ServerCallsDefinition,
+  type ServerHealth,
   type TakeRequestsRequest,
   type WatchAllocationsRequest,
 } from "@steppe/proto";
@@ -85,4 +86,9 @@ export function askHeld(
   call: Call,
 ): Promise<LogReport> {
   return channels.to(address, region).unary(MEMBERSHIP.held, { Name: name }, call);
+}
+
+/** Has another server of the region test itself. */
+export function askHealth(address: string, region: string, channels: Channels, call: Call): Promise<ServerHealth> {
+  return channels.to(address, region).unary(MEMBERSHIP.health, {}, call);
 }

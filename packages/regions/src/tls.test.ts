@@ -50,7 +50,7 @@ async function serveTls(tls: TlsIdentity): Promise<GrpcServer> {
     { host: "127.0.0.1", port: 0, region: "eu", tls, clock, logger: silentLogger },
     {
       region: services({ "jobs.get": async () => JobGetResponse.create({ Job: { ID: "web" } }) }),
-      membership: { exchange: async () => ({ Members: [], Brief: false }), held: unasked },
+      membership: { exchange: async () => ({ Members: [], Brief: false }), held: unasked, health: unasked },
       nodeAgents: {
         heartbeat,
         register: unasked,

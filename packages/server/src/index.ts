@@ -1,6 +1,9 @@
 export { admittingWriter } from "./admission/job-admission.ts";
 export { defaultPool, placeProblem } from "./admission/job-place.ts";
 export { requireJobRights } from "./admission/job-rights.ts";
+export { isHealthyReplica, majorityOf, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
+export { RegionInspector } from "./autopilot/inspect-region.ts";
+export type { LogPeers } from "./autopilot/log-peers.ts";
 export { compact, compactHere } from "./compaction/compactor.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
@@ -13,7 +16,7 @@ export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.t
 export { requestTimes } from "./metrics/metered.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
-export { askForRebuild, inspectLog } from "./replica/inspect-log.ts";
+export { hasJournal, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
 export {
   type LocalDisk,
@@ -23,10 +26,17 @@ export {
   RegionOpener,
 } from "./replica/open-region.ts";
 export { type OpenedReplica, openReplica, type ReplicaNeeds } from "./replica/open-replica.ts";
-export { readResetIndex, serverFolder } from "./replica/operator-files.ts";
+export {
+  isRebuildAsked,
+  readResetIndex,
+  serverFolder,
+  takeRebuildRequest,
+  writeLogStatus,
+} from "./replica/operator-files.ts";
 export { makePrivateFolder } from "./replica/private-folder.ts";
 export { catchUp, createReader, foundAt, foundIn, inNamespace, namespaceOf, type Reader } from "./replica/read.ts";
 export type { Replica } from "./replica/replica.ts";
+export { requestRebuild } from "./replica/request-rebuild.ts";
 export { settleAndFollow } from "./replica/settle-and-follow.ts";
 export { inSlices } from "./replica/slices.ts";
 export { createWriter, refuseIfRejecting, settled, type Writer } from "./replica/write.ts";

@@ -13,6 +13,8 @@ import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model"
 import type { OwedWrite } from "@steppe/proto";
 import { joinAddress } from "@steppe/regions";
 import { admittingProposer } from "./admission/job-admission.ts";
+import { runAutopilot } from "./autopilot/autopilot.ts";
+import type { LogPeers } from "./autopilot/log-peers.ts";
 import { finishUpgrade } from "./finish-upgrade.ts";
 import { keepKeys } from "./keyring/duties.ts";
 import type { RegionKeys } from "./keyring/keyring.ts";
@@ -36,6 +38,7 @@ export interface FederationDuties {
 export interface LeaderParts {
   readonly federation: FederationDuties;
   readonly config: ServerSettings;
+  readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -86,7 +89,11 @@ export function createLeader(
     },
     async (term, signal) => {
       const upgrade = { opened, membership, snapshots, clock, logger };
-      await Promise.all([duties.run(term, signal), finishUpgrade(upgrade, term, signal)]);
+      await Promise.all([
+        duties.run(term, signal),
+        finishUpgrade(upgrade, term, signal),
+        runAutopilot({ ...shared, membership, logPeers: parts.logPeers }, signal),
+      ]);
     },
   );
   const leads = () => leadership.term !== undefined;

@@ -1,3 +1,5 @@
+import type { AutopilotConfiguration } from "@steppe/proto";
+
 /** The part of an agent's configuration that a server reads. Durations are in milliseconds. */
 export interface ServerSettings {
   /** Unique in the region. Default: the machine's host name. */
@@ -11,6 +13,8 @@ export interface ServerSettings {
   /** What others are told. Port 0 stands for the port the operating system chose. */
   readonly advertise: { readonly http: Endpoint; readonly rpc: Endpoint };
   readonly server: ServerConfig;
+  /** What the region's autopilot is set to, unless it was ever set before. */
+  readonly autopilot: AutopilotConfiguration | undefined;
   readonly acl: AclConfig;
   readonly keyring: KeyringConfig;
   readonly federation: FederationConfig;

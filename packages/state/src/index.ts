@@ -1,5 +1,6 @@
 export { type Applied, apply } from "./apply.ts";
 export { Changes, type JobKey, jobKey, type TableName, variableKey } from "./changes.ts";
+export { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 export { runningDescription } from "./commands/deployments.ts";
 export { DigestMismatchError } from "./commands/lease.ts";
 export { isOver, KEY_REUSED } from "./commands/queued-writes.ts";

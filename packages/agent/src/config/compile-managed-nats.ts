@@ -56,7 +56,7 @@ export function warnOfGossipOptions({ ports, addresses, advertise, server }: Fil
 }
 
 /** A server at one of the default ports has the other one, too. Undefined for any other port. */
-function atPort(address: string, port: number): string | undefined {
+export function atPort(address: string, port: number): string | undefined {
   const endpoint = parseEndpoint(address, port);
   const isDefault = endpoint?.port === DEFAULTS.rpcPort || endpoint?.port === DEFAULTS.serfPort;
   return isDefault ? formatEndpoint({ ...endpoint, port }) : undefined;

@@ -1,5 +1,6 @@
-import { parseByteSize } from "@steppe/model";
-import type { ServerConfig } from "@steppe/server";
+import { MILLISECOND, parseByteSize } from "@steppe/model";
+import type { ServerConfig, ServerSettings } from "@steppe/server";
+import { defaultAutopilotConfiguration } from "@steppe/state";
 import type { Checks } from "./checks.ts";
 import { DEFAULTS } from "./defaults.ts";
 import { type JoinOptions, joinAddresses } from "./join.ts";
@@ -59,6 +60,23 @@ export function compileServer(options: ServerOptions, enabled: boolean, checks: 
       options.bootstrap_expect === undefined || options.bootstrap_expect === 0
         ? undefined
         : checks.between("server.bootstrap_expect", options.bootstrap_expect, 1, 99),
+  };
+}
+
+export function compileAutopilot(options: FileOptions["autopilot"], checks: Checks): ServerSettings["autopilot"] {
+  if (options === undefined) return undefined;
+  const base = defaultAutopilotConfiguration();
+  const count = (name: "max_trailing_logs" | "min_quorum", otherwise: number) =>
+    checks.between(`autopilot.${name}`, options[name] ?? otherwise, 0, 2 ** 31 - 1);
+  const nanoseconds = (name: "last_contact_threshold" | "server_stabilization_time", otherwise: number) =>
+    Math.round(checks.durationMs(`autopilot.${name}`, options[name] ?? otherwise / MILLISECOND, 0) * MILLISECOND);
+  return {
+    ...base,
+    CleanupDeadServers: options.cleanup_dead_servers ?? base.CleanupDeadServers,
+    LastContactThreshold: nanoseconds("last_contact_threshold", base.LastContactThreshold),
+    MaxTrailingLogs: count("max_trailing_logs", base.MaxTrailingLogs),
+    MinQuorum: count("min_quorum", base.MinQuorum),
+    ServerStabilizationTime: nanoseconds("server_stabilization_time", base.ServerStabilizationTime),
   };
 }
 

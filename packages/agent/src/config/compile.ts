@@ -9,7 +9,7 @@ import { compileKeyring, warnOfKeyServices } from "./compile-keyring.ts";
 import { compileManagedNats, warnOfGossipOptions } from "./compile-managed-nats.ts";
 import { compileNats } from "./compile-nats.ts";
 import { compileConsul, compileVault, compileVaultIdentity } from "./compile-neighbours.ts";
-import { compileServer } from "./compile-server.ts";
+import { compileAutopilot, compileServer } from "./compile-server.ts";
 import type { AgentConfig, LogLevel, TlsConfig } from "./config.ts";
 import { DEFAULTS, DEV_DEFAULTS } from "./defaults.ts";
 import { warnOfGossipPorts } from "./join.ts";
@@ -59,7 +59,12 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     logJson: options.log_json ?? false,
     http: compileHttp(options, base.httpConnsPerClientMax, [name, addresses.advertise.http.host], checks),
     enableDebug: options.enable_debug ?? base.enableDebug,
+    leavesOn: [
+      ...(options.leave_on_interrupt ? (["SIGINT"] as const) : []),
+      ...(options.leave_on_terminate ? (["SIGTERM"] as const) : []),
+    ],
     server,
+    autopilot: compileAutopilot(options.autopilot, checks),
     client: compileClient(
       options.client ?? {},
       {

@@ -25,6 +25,8 @@ export interface AgentConfig extends ServerSettings {
   readonly http: HttpConfig;
   /** Profiles and facts of the host are served. Default false, with `dev` true. */
   readonly enableDebug: boolean;
+  /** The signals on which a server leaves its region for good. Default: none. */
+  readonly leavesOn: readonly NodeJS.Signals[];
   readonly client: ClientConfig;
   /** A process that only schedules. Default false. */
   readonly worker: { readonly enabled: boolean };

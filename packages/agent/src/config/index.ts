@@ -1,5 +1,6 @@
 export { formatEndpoint, type InterfaceAddress, parseEndpoint } from "./addresses.ts";
 export { type CompiledConfig, compileConfig, type Machine } from "./compile.ts";
+export { atPort } from "./compile-managed-nats.ts";
 export type {
   AgentConfig,
   ClientConfig,

@@ -1,6 +1,7 @@
 // The configuration file of the nats-server that an agent runs. Pure. NATS reads JSON.
 import type { Endpoint } from "@steppe/server";
 import { formatEndpoint } from "../config/index.ts";
+import type { NodeIdentity } from "./store.ts";
 
 /** How the nodes of a region's NATS cluster know each other. */
 export type RouteCredential =
@@ -20,39 +21,67 @@ export interface NodeSettings {
   readonly storeDir: string;
   /** Whether NATS syncs each record, because no journal does. */
   readonly syncs: boolean;
-  /** Of both users. */
+  /** Of all users. */
   readonly clientPassword: string;
   readonly listen: Endpoint;
   readonly advertise: Endpoint;
   readonly credential: RouteCredential;
 }
 
-/** Users of the client port: of the account with the region's streams, and of the system account. */
+/** Users of the client port: of the account with the region's streams, of the system account, and for announcements. */
 export const USER = "steppe";
 export const SYSTEM_USER = "system";
+export const PEER_USER = "peer";
+
+/** Servers announce themselves here in every generation. It is also the system account of the first. */
+const PEER_ACCOUNT = "SYSTEM";
+/** Without a limit, NATS derives one from the space that is free when it starts, and keeps it. */
+const STORE_BYTES_MAX = 2 ** 50;
+
+/** Raft runs in the system account, so accounts of their own keep a node with an old store out of a reset cluster. */
+export function accountsOf(generation: number): [system: string, streams: string] {
+  const suffix = generation === 0 ? "" : `-${generation}`;
+  return [PEER_ACCOUNT + suffix, `STEPPE${suffix}`];
+}
 
 /** `clientPort`: on loopback; -1 for any. */
-export function configFile(settings: NodeSettings, clientPort: number, routes: readonly string[]): string {
+export function configFile(
+  settings: NodeSettings,
+  { generation, suffix }: NodeIdentity,
+  clientPort: number,
+  routes: readonly string[],
+): string {
   const { name, region, credential, clientPassword: password } = settings;
+  const users = (...names: string[]) => ({ users: names.map((user) => ({ user, password })) });
+  const [system, streams] = accountsOf(generation);
   const config = {
-    server_name: name,
+    server_name: name + suffix,
     host: "127.0.0.1",
     port: clientPort,
     logtime: false,
-    jetstream: { store_dir: settings.storeDir, ...(settings.syncs && { sync_interval: "always" }) },
-    accounts: {
-      STEPPE: { jetstream: "enabled", users: [{ user: USER, password }] },
-      SYSTEM: { users: [{ user: SYSTEM_USER, password }] },
+    jetstream: {
+      store_dir: settings.storeDir,
+      max_file_store: STORE_BYTES_MAX,
+      ...(settings.syncs && { sync_interval: "always" }),
     },
-    system_account: "SYSTEM",
+    accounts: {
+      [streams]: { jetstream: "enabled", ...users(USER) },
+      [PEER_ACCOUNT]: users(PEER_USER),
+      [system]: generation === 0 ? users(SYSTEM_USER, PEER_USER) : users(SYSTEM_USER),
+    },
+    system_account: system,
     cluster: {
       name: region,
       listen: formatEndpoint(settings.listen),
       advertise: formatEndpoint(settings.advertise),
       // The others' client ports are on their own loopback.
       no_advertise: true,
-      // A pool spreads accounts over connections, and there is one that matters.
-      pool_size: -1,
+      // One connection for deliveries and snapshots. Raft's heartbeats have another, as the system account always does.
+      pool_size: 1,
+      accounts: [PEER_ACCOUNT],
+      // By default a route that drops packets stays for a minute, and then resumes only after TCP's backoff.
+      ping_interval: "1s",
+      ping_max: 4,
       routes,
       ...authenticationOf(credential),
     },

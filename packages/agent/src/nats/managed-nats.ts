@@ -2,23 +2,37 @@
  * The nats-server that a server runs beside itself when it expects peers and has no `nats` block. Those of a region form
  * a cluster over the gossip port; each takes clients only on loopback, with a password that is new at each start.
  *
- * Owns the rounds in which servers announce themselves and look for the others (`peers.ts`), and what an operator would ask
- * of the cluster. The process is `supervisor.ts`'s.
+ * Owns the rounds in which servers announce themselves and look for the others (`peers.ts`), and what an operator or
+ * autopilot asks of the cluster. The process is `supervisor.ts`'s, and repairs are `watchdog.ts`'s.
  */
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { join } from "node:path";
-import { connectNats, type NatsConnection, removeNode, stepDownFromCluster, stepDownFromLog } from "@steppe/log/nats";
-import { type Clock, type Logger, pause, SteppeError } from "@steppe/model";
+import { type RaftGroup, serverOfNode } from "@steppe/log";
+import {
+  connectNats,
+  hastenElections,
+  metadataGroup,
+  type NatsConnection,
+  removeNode,
+  setReplicas,
+  stepDownFromCluster,
+  stepDownFromStreams,
+  streamGroups,
+} from "@steppe/log/nats";
+import { type Clock, type Logger, pause, SteppeError, silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
-import { makePrivateFolder, type NatsConfig, serverFolder } from "@steppe/server";
+import { type LogPeers, makePrivateFolder, type NatsConfig, REPLICAS_MAX, serverFolder } from "@steppe/server";
 import { type AgentConfig, formatEndpoint, type ManagedNatsConfig } from "../config/index.ts";
-import { type NodeSettings, SYSTEM_USER, USER } from "./config-file.ts";
+import { accountsOf, type NodeSettings, PEER_USER, SYSTEM_USER, USER } from "./config-file.ts";
 import { type Credential, openCredential } from "./credential.ts";
+import type { NodeReport } from "./decide.ts";
 import { Peers } from "./peers.ts";
 import { probe, type Sighting } from "./probe.ts";
+import { NodeStore } from "./store.ts";
 import { Supervisor } from "./supervisor.ts";
+import { Watchdog } from "./watchdog.ts";
 
 const ANNOUNCEMENTS = "steppe.peers";
 const ANNOUNCE_MS = 1000;
@@ -29,9 +43,27 @@ const SEARCH_MS = 500;
 const SURVEY_MS = 5000;
 /** Servers that start together find each other sooner. */
 const QUIET_MS = 5000;
-/** The node is on this machine: it answers at once, or not at all. */
-const CONNECT_MS = 1000;
-const REPLICAS_MAX = 5;
+/** A hastened campaign begins within 800 ms. */
+const HASTEN_MS = 1000;
+const HASTEN_TRIES = 4;
+
+interface Announcement {
+  /** Of the node. */
+  readonly name: string;
+  /** Its gossip address. */
+  readonly address: string;
+  /** Absent from servers of an earlier release, as are the fields below. */
+  readonly report?: NodeReport;
+  readonly datacenter?: string;
+  /** Its last announcement. */
+  readonly isStopping?: boolean;
+}
+
+interface Connections {
+  readonly streams: NatsConnection;
+  readonly system: NatsConnection;
+  readonly peers: NatsConnection;
+}
 
 export interface ManagedNatsNeeds {
   readonly config: AgentConfig;
@@ -40,6 +72,8 @@ export interface ManagedNatsNeeds {
   readonly logger: Logger;
   /** Ends a download of nats-server. */
   readonly signal?: AbortSignal;
+  /** Whether the server is in touch with the region's log. */
+  isServing(): boolean;
 }
 
 /** Resolves when this node takes connections; the cluster may still be incomplete. */
@@ -72,7 +106,9 @@ export async function startManagedNats(needs: ManagedNatsNeeds): Promise<Managed
     probe: (address) => probe(address, region, credential.route),
   });
   await peers.load();
-  const nats = new ManagedNats({ ...needs, binary, settings, credential, peers });
+  const store = new NodeStore(folder);
+  await store.load();
+  const nats = new ManagedNats({ ...needs, binary, settings, credential, peers, store });
   await nats.start().catch(async (error: unknown) => {
     await nats.close();
     throw error;
@@ -85,15 +121,24 @@ interface Parts extends ManagedNatsNeeds {
   readonly settings: NodeSettings;
   readonly credential: Credential;
   readonly peers: Peers;
+  readonly store: NodeStore;
 }
 
-export class ManagedNats {
+export class ManagedNats implements LogPeers {
   readonly #parts: Parts;
   readonly #closing: AbortController = new AbortController();
   #join: readonly string[];
   readonly #supervisor: Supervisor;
-  #system: NatsConnection | undefined;
+  /** Addresses that an operator has joined since the start. */
+  readonly #joined: Set<string> = new Set();
+  /** The last of each node, by name. */
+  readonly #announcements: Map<string, Announcement> = new Map();
+  readonly #opened: NatsConnection[] = [];
+  /** Both are there once `start` has resolved. */
+  #connections!: Connections;
+  #watchdog!: Watchdog;
   #loops: Promise<unknown> | undefined;
+  #hasten: Promise<void> | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -117,12 +162,31 @@ export class ManagedNats {
     };
   }
 
+  /** What is wrong with the node on this machine, as last inspected. */
+  get fault(): string | undefined {
+    return this.#watchdog.fault;
+  }
+
+  /** This server has no data yet, and only one with a certificate of the operator's authority can become its peer. */
+  get isSafeToJoin(): boolean {
+    return this.#parts.config.tls?.rpc === true && !this.#watchdog.report.hasJournal;
+  }
+
   async start(): Promise<void> {
-    await this.#supervisor.start();
-    const system = await this.#connect(SYSTEM_USER);
-    this.#system = system;
+    const { managed } = this.#parts;
+    const supervisor = this.#supervisor;
+    await supervisor.start();
+    const [streams, system, peers] = [
+      await this.#connect(USER),
+      await this.#connect(SYSTEM_USER),
+      await this.#connect(PEER_USER),
+    ];
+    this.#connections = { streams, system, peers };
+    const others = () => new Map(this.#others().map(({ name, report }) => [name, report]));
+    const { expected } = managed;
+    this.#watchdog = new Watchdog({ ...this.#parts, expected, supervisor, system, connection: streams, others });
     const { signal } = this.#closing;
-    this.#loops = Promise.all([this.#announce(system, signal), this.#search(signal)]);
+    this.#loops = Promise.all([this.#announce(signal), this.#search(signal), this.#watchdog.run(signal)]);
   }
 
   /** Reads the certificates again, and takes another join list. */
@@ -131,63 +195,138 @@ export class ManagedNats {
     await this.#supervisor.reload();
   }
 
+  /** Makes a route to the server at a gossip address. Resolves with why not, if it is no server of this region. */
+  async join(address: string): Promise<string | undefined> {
+    const { settings, credential } = this.#parts;
+    const seen = await probe(address, settings.region, credential.route);
+    if (seen.kind !== "peer") return `${address} ${seen.why}`;
+    this.#joined.add(address);
+    return undefined;
+  }
+
+  /** The other servers whose nodes are connected, whether they serve or not. */
+  connected(): { readonly name: string; readonly address: string; readonly datacenter: string }[] {
+    return this.#others().map(({ name, address, datacenter = "" }) => ({
+      name: serverOfNode(name),
+      address,
+      datacenter,
+    }));
+  }
+
   /**
    * Has other nodes lead, so that stopping this one causes no election. Never rejects. `write` appends to the log: once it
    * has, the servers have compared the new leader's log with what this one holds, for which they would wait if it were gone.
    */
   async handOver(write: () => Promise<unknown> | undefined): Promise<void> {
     const { settings, logger } = this.#parts;
-    if (this.#system === undefined) return;
-    let connection: NatsConnection | undefined;
     try {
-      connection = await this.#connect(USER, CONNECT_MS);
       // The log first: that comparison needs the cluster to have a leader.
-      const leader = await stepDownFromLog(connection, settings.region);
+      const leader = await stepDownFromStreams(this.#connections.streams, settings.region);
       if (leader !== undefined) {
-        logger.info({ leader }, "transferred leadership of the log");
+        logger.info({ leader: serverOfNode(leader) }, "transferred leadership of the log");
         await write();
       }
-      await stepDownFromCluster(this.#system);
+      await stepDownFromCluster(this.#connections.system);
     } catch (err) {
       logger.warn({ err }, "cannot transfer NATS leadership; the other nodes may have to hold an election");
     }
-    await connection?.close();
+  }
+
+  async groups(): Promise<readonly RaftGroup[]> {
+    const { system, streams } = this.#connections;
+    const [metadata, ofLog] = await Promise.all([
+      metadataGroup(system),
+      streamGroups(streams, this.#parts.settings.region),
+    ]);
+    return [metadata, ...ofLog];
+  }
+
+  live(): ReadonlySet<string> {
+    return new Set(this.#parts.peers.live().keys());
+  }
+
+  problem(): Promise<string | undefined> {
+    return this.#watchdog.problem();
   }
 
   /** For a machine that is gone for good: its replica moves to a server that has none. */
   async removePeer(name: string): Promise<boolean> {
-    if (this.#parts.peers.live().has(name)) throw new SteppeError("refused", `${name} is running: stop it first`);
-    return this.#system !== undefined && (await removeNode(this.#system, name));
+    const { system } = this.#connections;
+    const live = this.live();
+    const metadata = await metadataGroup(system).catch((cause: unknown) => {
+      const remedy = "start the missing servers, or see `steppe operator log rebuild`";
+      throw new SteppeError("no-quorum", `No cluster leader: NATS has no majority to remove ${name}; ${remedy}`, {
+        cause,
+      });
+    });
+    const nodes = metadata.members.map((it) => it.name).filter((it) => it === name || serverOfNode(it) === name);
+    const node = nodes.find((it) => !live.has(it));
+    if (node === undefined && [...live].some((it) => it === name || serverOfNode(it) === name)) {
+      throw new SteppeError("refused", `${name} is running: stop it first`);
+    }
+    return await removeNode(system, node ?? name).catch((cause: Error) => {
+      throw new SteppeError(
+        "no-quorum",
+        `NATS did not remove ${name}, perhaps for lack of a majority: ${cause.message}`,
+        { cause },
+      );
+    });
+  }
+
+  setReplicas(stream: string, count: number): Promise<void> {
+    return setReplicas(this.#connections.streams, stream, count);
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#system?.close();
+    if (this.#loops !== undefined) this.#publish(true);
+    await Promise.all(this.#opened.map((it) => it.close()));
     await this.#supervisor.close();
     await this.#loops;
   }
 
-  #connect(user: string, connectTimeoutMs?: number): Promise<NatsConnection> {
-    const { settings, logger } = this.#parts;
+  async #connect(user: string): Promise<NatsConnection> {
+    const { settings } = this.#parts;
     const login = { user, pass: settings.clientPassword, name: `${settings.name}.${user}` };
-    return connectNats({
-      servers: this.config.servers,
-      ...login,
-      logger,
-      ...(connectTimeoutMs && { connectTimeoutMs }),
-    });
+    // The server's own connection logs the same events.
+    const connection = await connectNats({ servers: this.config.servers, ...login, logger: silentLogger });
+    this.#opened.push(connection);
+    return connection;
   }
 
-  async #announce(system: NatsConnection, signal: AbortSignal): Promise<void> {
-    const { settings, peers, clock, logger } = this.#parts;
-    const self = { name: settings.name, address: formatEndpoint(settings.advertise) };
+  #others(): Announcement[] {
+    const live = this.live();
+    for (const name of this.#announcements.keys()) if (!live.has(name)) this.#announcements.delete(name);
+    return [...this.#announcements.values()].filter(({ name }) => serverOfNode(name) !== this.#parts.settings.name);
+  }
+
+  #publish(isStopping: boolean): void {
+    const { settings, config } = this.#parts;
+    const announcement: Announcement = {
+      name: this.#supervisor.nodeName,
+      address: formatEndpoint(settings.advertise),
+      report: this.#watchdog.report,
+      datacenter: config.datacenter,
+      isStopping,
+    };
+    const { peers } = this.#connections;
+    if (!peers.isClosed()) peers.publish(ANNOUNCEMENTS, JSON.stringify(announcement));
+  }
+
+  async #announce(signal: AbortSignal): Promise<void> {
+    const { peers, clock, logger } = this.#parts;
     let unechoed = 0;
-    system.subscribe(ANNOUNCEMENTS, {
-      callback(error, message) {
+    this.#connections.peers.subscribe(ANNOUNCEMENTS, {
+      callback: (error, message) => {
         if (error) return;
-        const { name, address } = message.json<typeof self>();
-        peers.hear(name, address);
-        if (name === self.name) unechoed = 0;
+        const announcement = message.json<Announcement>();
+        const { name, address, isStopping } = announcement;
+        if (!peers.live().has(name) && name !== this.#supervisor.nodeName)
+          this.#hasten ??= this.#hastenElections(signal);
+        this.#announcements.set(name, announcement);
+        if (isStopping) peers.forget(name);
+        else peers.hear(name, address);
+        if (name === this.#supervisor.nodeName) unechoed = 0;
       },
     });
     while (!signal.aborted) {
@@ -196,9 +335,21 @@ export class ManagedNats {
         logger.error({}, "nats-server does not answer; killing it");
         this.#supervisor.kill();
       }
-      if (!system.isClosed()) system.publish(ANNOUNCEMENTS, JSON.stringify(self));
+      this.#publish(false);
       await pause(clock, ANNOUNCE_MS, signal);
     }
+  }
+
+  /** For when a node has come back. It tries more than once, since other nodes may follow, and a vote may be split. */
+  async #hastenElections(signal: AbortSignal): Promise<void> {
+    const { store, clock, logger } = this.#parts;
+    for (let tries = 0; tries < HASTEN_TRIES && !signal.aborted; tries++) {
+      await hastenElections(this.#connections.system, accountsOf(store.identity.generation)).catch((err: unknown) => {
+        logger.debug({ err }, "cannot hasten NATS's elections");
+      });
+      await pause(clock, HASTEN_MS, signal);
+    }
+    this.#hasten = undefined;
   }
 
   async #search(signal: AbortSignal): Promise<void> {
@@ -206,7 +357,7 @@ export class ManagedNats {
     let [completeMs, said, stale] = [clock.monotonicMs(), "", false];
     while (!signal.aborted) {
       try {
-        const { seen, changed } = await peers.survey(this.#join);
+        const { seen, changed } = await peers.survey([...this.#join, ...this.#joined]);
         stale ||= changed;
         if (stale && !signal.aborted) await this.reload();
         stale = false;

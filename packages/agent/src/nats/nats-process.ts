@@ -13,12 +13,16 @@ const STOP_MS = 10_000;
 /** Routes are tried every second, and probes look like failed ones. The agent itself says which servers are missing. */
 const ABOUT_ROUTES = /\broute|rid:\d/i;
 
+/** How nats-server ends when it cannot make sense of its store. */
+const STORE_FAILURE = /^(Can't start JetStream|panic: )/;
+
 export class NatsProcess {
   /** Resolves with the client port. Rejects, with its last words, when it ends before it takes connections. */
   readonly ready: Promise<number>;
   /** Resolves with how it ended. */
   readonly ended: Promise<string>;
   readonly #child: ChildProcess;
+  #storeFailure: string | undefined;
   /** Resolves the reload that is under way. */
   #reloaded: (failure?: string) => void = () => undefined;
 
@@ -35,6 +39,7 @@ export class NatsProcess {
     createInterface({ input: child.stderr as Readable }).on("line", (line) => {
       const [, level = "ERR", text = line] = /^\[\d+\] \[(\w+)\] (.*)/.exec(line) ?? [];
       last = text;
+      if (STORE_FAILURE.test(text)) this.#storeFailure ??= text;
       logger[levelOf(level, text)]({ nats: true }, text);
       if (text.startsWith("Listening for client connections")) port = Number(text.split(":").at(-1));
       else if (text === "Server is ready") ready.resolve(port);
@@ -55,6 +60,11 @@ export class NatsProcess {
 
   get pid(): number | undefined {
     return this.#child.pid;
+  }
+
+  /** Why it ended, if the reason may be in its store. */
+  get storeFailure(): string | undefined {
+    return this.#storeFailure;
   }
 
   /** Has it read its configuration and certificates again. One at a time, and only once it is ready. */

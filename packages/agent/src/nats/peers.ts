@@ -64,6 +64,11 @@ export class Peers {
     this.#heard.set(name, { address, atMs: this.#needs.clock.monotonicMs() });
   }
 
+  /** It has said that it stops. */
+  forget(name: string): void {
+    this.#heard.delete(name);
+  }
+
   /** Addresses by name, of the servers that are in the cluster now, this one included. */
   live(): Map<string, string> {
     const sinceMs = this.#needs.clock.monotonicMs() - HEARD_MS;

@@ -8,15 +8,20 @@ import { createFiles } from "@steppe/runtime";
 import { formatEndpoint } from "../config/index.ts";
 import { configFile, type NodeSettings, placeholderRoute, routeTo } from "./config-file.ts";
 import { NatsProcess } from "./nats-process.ts";
+import type { NodeStore } from "./store.ts";
 
 const RESTART_MS = 1000;
 /** The nats-server of an agent that was just killed stops within this time. */
 const PORT_WAIT_MS = 10_000;
 const PORT_LOOK_MS = 50;
+/** A nats-server that panics this often in a row, each time within a minute of its start, has a store that it cannot replay. */
+const CRASHES_MAX = 3;
+const CRASH_WITHIN_MS = 60_000;
 
 export interface SupervisorNeeds {
   readonly binary: string;
   readonly settings: NodeSettings;
+  readonly store: NodeStore;
   /** The size of the cluster, should it be new. */
   readonly expected: number;
   readonly clock: Clock;
@@ -35,6 +40,8 @@ export class Supervisor {
   #placeholders = 0;
   #clientPort = -1;
   #isReady = false;
+  /** Of a restart that was asked for: what to do while nats-server is stopped. */
+  #whileStopped: (() => Promise<void>) | undefined;
 
   constructor(needs: SupervisorNeeds) {
     this.#needs = needs;
@@ -50,6 +57,11 @@ export class Supervisor {
     return this.#isReady;
   }
 
+  /** What NATS calls this node. */
+  get nodeName(): string {
+    return this.#needs.settings.name + this.#needs.store.identity.suffix;
+  }
+
   async start(): Promise<void> {
     await this.#spawn();
     this.#supervising = this.#supervise(this.#closing.signal);
@@ -57,6 +69,13 @@ export class Supervisor {
 
   reload(): Promise<void> {
     return this.#inTurn(() => this.#applyRoutes());
+  }
+
+  /** Resolves once it has stopped. */
+  async restart(whileStopped: () => Promise<void> = async () => undefined): Promise<void> {
+    this.#isReady = false;
+    this.#whileStopped = whileStopped;
+    await this.#process?.stop();
   }
 
   /** It is then started again. */
@@ -78,12 +97,18 @@ export class Supervisor {
       await this.#process?.stop();
       await this.#spawn();
     };
+    let crashes = 0;
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();
       const how = await this.#process?.ended;
       this.#isReady = false;
       if (signal.aborted) return;
-      logger.error({ how }, "nats-server exited; restarting it");
+      if (this.#whileStopped === undefined) logger.error({ how }, "nats-server exited; restarting it");
+      const failure = this.#process?.storeFailure;
+      crashes = failure !== undefined && clock.monotonicMs() - startedMs < CRASH_WITHIN_MS ? crashes + 1 : 0;
+      if (failure !== undefined && crashes % CRASHES_MAX === 0 && crashes > 0 && !this.#needs.settings.syncs) {
+        this.#whileStopped = () => this.#discardStore(failure);
+      }
       await pause(clock, Math.max(0, startedMs + RESTART_MS - clock.monotonicMs()), signal);
       await retry(clock, signal, again, (err) => {
         logger.error({ err }, "nats-server cannot start; trying again");
@@ -93,16 +118,51 @@ export class Supervisor {
   }
 
   #spawn(): Promise<void> {
-    const { binary, settings, expected, logger, prepare } = this.#needs;
+    const { settings, store, logger } = this.#needs;
     return this.#inTurn(async () => {
       await this.#untilPortIsFree();
-      await prepare();
-      this.#process = new NatsProcess(binary, await this.#write(expected, []), logger);
-      this.#clientPort = await this.#process.ready;
+      await this.#untilDiskHasRoom();
+      await this.#whileStopped?.();
+      this.#whileStopped = undefined;
+      // Before nats-server gets to cut a damaged block.
+      await store.scrub();
+      await this.#launch().catch(async (error: unknown) => {
+        const failure = this.#process?.storeFailure;
+        if (failure === undefined || !(await store.hasRoom())) throw error;
+        await this.#discardStore(failure);
+        await this.#launch();
+      });
       await this.#applyRoutes();
       this.#isReady = true;
-      logger.info({ natsPid: this.#process.pid, gossip: formatEndpoint(settings.listen) }, "nats-server started");
+      logger.info({ natsPid: this.#process?.pid, gossip: formatEndpoint(settings.listen) }, "nats-server started");
     });
+  }
+
+  async #launch(): Promise<void> {
+    const { binary, expected, logger, prepare } = this.#needs;
+    this.#process = undefined;
+    await prepare();
+    this.#process = new NatsProcess(binary, await this.#write(expected, []), logger);
+    this.#clientPort = await this.#process.ready;
+  }
+
+  /** A node that does not run cannot ask the others whether it is safe to, so this relies on the journals. */
+  async #discardStore(failure: string): Promise<void> {
+    const { settings, store, logger } = this.#needs;
+    if (settings.syncs) {
+      const remedy = `If the other servers are healthy, delete ${store.path}; this one will then copy the log from them`;
+      throw new Error(`nats-server cannot use its store (${failure}). ${remedy}`);
+    }
+    logger.error({ failure }, "nats-server cannot use its store; starting it with an empty one");
+    await store.reset();
+  }
+
+  async #untilDiskHasRoom(): Promise<void> {
+    const { settings, store, clock, logger } = this.#needs;
+    if (await store.hasRoom()) return;
+    logger.error({ folder: settings.storeDir }, "the disk is full; nats-server starts when there is room");
+    await store.dropPrevious();
+    while (!(await store.hasRoom())) await clock.after(RESTART_MS, this.#closing.signal);
   }
 
   async #applyRoutes(): Promise<void> {
@@ -112,13 +172,13 @@ export class Supervisor {
 
   /** Resolves with the file's path. */
   async #write(placeholders: number, addresses: readonly string[]): Promise<string> {
-    const { settings } = this.#needs;
+    const { settings, store } = this.#needs;
     const routes = [
       ...Array.from({ length: placeholders }, () => placeholderRoute(this.#placeholders++, settings.credential)),
       ...addresses.map((address) => routeTo(address, settings.credential)),
     ];
     const path = join(settings.storeDir, "nats-server.conf");
-    await replaceFile(createFiles(), path, Buffer.from(configFile(settings, this.#clientPort, routes)));
+    await replaceFile(createFiles(), path, Buffer.from(configFile(settings, store.identity, this.#clientPort, routes)));
     return path;
   }
 

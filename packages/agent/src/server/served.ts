@@ -9,7 +9,6 @@ import {
   createPipeline,
   createServerCalls,
   destinationOf,
-  type LogPeers,
   NodeCalls,
   NodeStreams,
   servicesOf,
@@ -23,10 +22,12 @@ import type { Channels, Implementations } from "@steppe/regions";
 import {
   createWriter,
   type Leader,
+  type LogPeers,
   type Membership,
   type Meter,
   NO_METER,
   type OpenedReplica,
+  RegionInspector,
   type RegionKeys,
   readResetIndex,
   watchCutOff,
@@ -51,6 +52,7 @@ export interface ServedParts {
 
 export interface Served {
   readonly api: Api;
+  readonly inspector: RegionInspector;
   /** By gRPC. */
   readonly implementations: Implementations;
 }
@@ -70,8 +72,10 @@ export function createServed(
   const keepsWrites = () => membership.logVersion() >= 4;
   const writer = createWriter(replica, clock, keepsWrites);
   const calls = new NodeCalls();
+  const inspector = new RegionInspector({ ...parts, replica, membership });
   const api = createPipeline({
     ...parts,
+    inspector,
     replica,
     writer,
     clientCalls: createClientCalls({ view: replica.view, calls, channels, region, peers }),
@@ -120,9 +124,9 @@ export function createServed(
   });
   const nothing = { name: membership.self.Name, position: NOTHING_HELD };
   const held = async () => reportMessage((await opened.logPosition?.()) ?? nothing);
-  const membershipService = { exchange: gossip.service.exchange, held };
+  const membershipService = { exchange: gossip.service.exchange, held, health: () => inspector.ownHealth() };
   const all = servicesOf(api, requestCounter(parts.meter));
-  return { api, implementations: { region: all, membership: membershipService, nodeAgents } };
+  return { api, inspector, implementations: { region: all, membership: membershipService, nodeAgents } };
 }
 
 /** Counts what others ask for. */

@@ -1,6 +1,6 @@
 // One server process of a region. Owns the order of things: what is started when, and stopped in which order. Decides nothing.
 
-import type { AgentAnswerer, Api, LogPeers } from "@steppe/api";
+import type { AgentAnswerer, Api } from "@steppe/api";
 import type { Leadership } from "@steppe/control";
 import { type Copies, type decideFailover, federationDuties, type Packing } from "@steppe/federation";
 import type { LogGapError } from "@steppe/log";
@@ -10,6 +10,7 @@ import {
   createLeader,
   type KeyFolder,
   keyringPeers,
+  type LogPeers,
   Membership,
   type Meter,
   NO_PEERS,
@@ -17,6 +18,7 @@ import {
   type OpenRegion,
   openKeyring,
   openReplica,
+  type RegionInspector,
   type RegionKeys,
   type ServerDuties,
   type SnapshotService,
@@ -67,6 +69,8 @@ export interface ServerParts {
 
 export interface Server {
   readonly opened: OpenedReplica;
+  readonly membership: Membership;
+  readonly inspector: RegionInspector;
   readonly directory: Directory;
   readonly exchange: MemberGossip;
   readonly api: Api;
@@ -112,7 +116,13 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   const { leadership, duties, snapshots } = leader;
 
   // 4. What is answered to clients, other servers and node agents.
-  const { api, implementations } = createServed({ ...parts, keys }, membership, opened, leader, stopping.signal);
+  const { api, inspector, implementations } = createServed(
+    { ...parts, keys },
+    membership,
+    opened,
+    leader,
+    stopping.signal,
+  );
 
   // 5. It serves, shows itself, stands for election, and schedules.
   const grpc = await parts.listen(implementations);
@@ -127,6 +137,8 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   const { directory, gossip, self } = membership;
   return {
     opened,
+    membership,
+    inspector,
     directory,
     exchange: gossip,
     api,

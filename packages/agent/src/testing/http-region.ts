@@ -60,6 +60,7 @@ export async function openHttpRegion(options: RegionOptions = {}): Promise<HttpR
       metrics: NO_AGENT.metrics,
       server: () => undefined,
       client: () => undefined,
+      nats: () => undefined,
       early: {},
     }),
     nodeId: () => "",

@@ -3,16 +3,18 @@ import { createFeed } from "@steppe/federation";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import { mapRegionServices, type RegionServices } from "@steppe/regions";
+import { createChannels, mapRegionServices, type RegionServices } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
 import {
   createWriter,
   type KeyFolder,
   keepKeys,
+  Membership,
   NO_PEERS,
   openKeyring,
   openReplica,
   proposeTo,
+  RegionInspector,
   type RegionKeys,
   type Replica,
   type Writer,
@@ -67,7 +69,10 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     ? await keysOf({ config, replica, bus, clock, random, logger }, closing.signal)
     : undefined;
   const known = () => [region, ...others.keys()].sort();
+  const channels = createChannels({ clock, logger });
+  const membership = new Membership({ config, channels, ports: config.ports, clock, random, logger });
   const api = createPipeline({
+    inspector: new RegionInspector({ replica, membership, keys, clock }),
     config,
     replica,
     writer,

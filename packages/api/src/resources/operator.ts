@@ -3,9 +3,11 @@ import { formatDuration, fromJson, MILLISECOND, own, parseDuration, quote, Stepp
 import {
   AutopilotConfiguration,
   type LogReplica,
+  type LogResponse,
   type Member,
   PreemptionConfig,
   type SchedulerConfiguration,
+  StatusRequest,
 } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
 import { AUTHORS_LOG_VERSION } from "@steppe/state";
@@ -17,7 +19,6 @@ import { hasParam, type Params } from "../http/params.ts";
 import { fields, noBody } from "../http/replies.ts";
 import { requiredBody, targetOf } from "../http/target.ts";
 import type { Methods } from "../method.ts";
-import type { Region } from "../region.ts";
 
 /** The newest that clients know: there is nothing here to be older. */
 const RAFT_PROTOCOL = "3";
@@ -109,17 +110,17 @@ export const operator = {
 
   log: {
     kind: "read",
-    summary: "List the region's log replicas as Raft peers",
+    summary: "List the region's log replicas and spare NATS nodes as Raft peers",
     access: on("operator", "read"),
     merged: false,
     fromCopy: false,
     http: {
       route: "GET /v1/operator/raft/configuration",
-      reply: ({ Index, Replicas }) => JSON.stringify({ Index, Servers: Replicas.map(raftServer) }),
+      reply: (log) => JSON.stringify({ Index: log.Index, Servers: raftServers(log) }),
     },
-    async handle(_, call, { replica: { log, view }, config }) {
-      const Replicas = await logReplicas(log, `${config.name}.${config.region}`, call.signal);
-      return { Index: Math.max(view.index, 1), Replicas };
+    async handle({ CheckHealth }, call, { replica: { view }, inspector }) {
+      const inspected = await inspector.inspect(CheckHealth, call.signal);
+      return { Index: Math.max(view.index, 1), ...inspected };
     },
   },
 
@@ -165,18 +166,22 @@ export const operator = {
       request: ({ params: { id = "", address = "" } }) => ({ ID: id, Address: address }),
       reply: noBody,
     },
-    async handle({ ID, Address }, call, { replica: { log, view }, config, logPeers }) {
+    async handle({ ID, Address }, call, { replica: { view }, config, logPeers, inspector, serverCalls }) {
       if (ID === "" && Address === "") {
         const text = "Must specify either ?id with the server's ID or ?address with IP:port of peer to remove";
         throw new SteppeError("invalid", text);
       }
       if (ID !== "" && Address !== "") throw new SteppeError("invalid", "Must specify only one of ?id or ?address");
-      const name = ID || Address;
-      if (await logPeers?.removePeer(name)) return { Index: view.index };
-      const replicas = await logReplicas(log, `${config.name}.${config.region}`, call.signal);
-      const problem = replicas.some(({ Name }) => Name === name)
+      const wanted = ID || Address;
+      const { Members = [] } = logPeers ? await serverCalls.members(StatusRequest.create(), call) : {};
+      const member = Members.find((it) => it.Region === config.region && isNamed(it, wanted));
+      const name = member?.Name ?? wanted;
+      // Autopilot may have removed it a moment before the operator does.
+      if ((await logPeers?.removePeer(name)) || member?.Status === "left") return { Index: view.index };
+      const { Replicas } = await inspector.inspect(false, call.signal);
+      const problem = Replicas.some((it) => it.Name === name || it.Address === name)
         ? "the log replicas are external NATS servers; remove one with: nats server raft peer-remove"
-        : `${ID === "" ? "address" : "id"} ${quote(name)} was not found in the Raft configuration`;
+        : `${ID === "" ? "address" : "id"} ${quote(wanted)} was not found in the Raft configuration`;
       throw new SteppeError("refused", problem);
     },
   },
@@ -215,8 +220,20 @@ function countField(body: Fields, name: string): number {
   throw new SteppeError("invalid", `Error parsing autopilot config: ${name} must be a whole number`);
 }
 
-function raftServer({ Name, Leader, ...progress }: LogReplica): object {
-  return { ID: Name, Node: Name, Address: Name, Leader, Voter: true, RaftProtocol: RAFT_PROTOCOL, ...progress };
+/** A spare holds no replica of the log, but votes in NATS's metadata group. */
+function raftServers({ Replicas, Groups: [metadata] }: LogResponse): object[] {
+  const spares = metadata?.Members.filter(({ Name }) => !Replicas.some((it) => it.Name === Name)) ?? [];
+  const server = ({ Name, Address, Leader, ...progress }: LogReplica, Spare: boolean) => ({
+    ID: Name,
+    Node: Name,
+    Address: Address || Name,
+    Leader: Leader && !Spare,
+    Voter: true,
+    RaftProtocol: RAFT_PROTOCOL,
+    ...progress,
+    Spare,
+  });
+  return [...Replicas.map((it) => server(it, false)), ...spares.map((it) => server(it, true))];
 }
 
 /** Member name of a live server that is called so; empty where none is asked for. */
@@ -229,21 +246,4 @@ function successorOf({ needs }: HttpRequest, region: string, wanted: string): st
 
 function isNamed({ Name, ID, Address, GrpcPort }: Member, wanted: string): boolean {
   return [Name, ID, `${Address}:${GrpcPort}`].includes(wanted);
-}
-
-/** By name. An embedded log has one, which is named like its server. */
-export async function logReplicas(
-  log: Region["replica"]["log"],
-  server: string,
-  signal: AbortSignal,
-): Promise<LogReplica[]> {
-  const replicas = (await log.replicas?.(signal))?.map((it) => ({
-    Name: it.name,
-    Leader: it.leader,
-    Current: it.current,
-    Offline: it.offline,
-    Lag: it.lag,
-    Active: Math.round(it.silentMs * MILLISECOND),
-  })) ?? [{ Name: server, Leader: true, Current: true, Offline: false, Lag: 0, Active: 0 }];
-  return replicas.sort((a, b) => (a.Name < b.Name ? -1 : 1));
 }

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
-import { askForRebuild, inspectLog, inspectSnapshot } from "@steppe/server";
+import { inspectLog, inspectSnapshot, requestRebuild } from "@steppe/server";
 import { apiCommand } from "../api/connection.ts";
 import { command } from "../command.ts";
 import { type Flags, UsageError } from "../command-line.ts";
@@ -133,16 +133,18 @@ export const logStatus = command({
 
 export const rebuildLog = command({
   usage: "operator log rebuild -data-dir PATH",
-  description: `Asks a server to rebuild the region's log from its own data. Run it on the server's machine, while the
-  server is running and waiting for a log.
+  description: `Asks a server to rebuild the region's log from its own data, and waits for the result. Run it on the
+  server's machine, while the server is running. A log that works is not rebuilt.
 
   Entries that only other servers hold are lost, so choose the server whose journal has the highest index. "steppe
   operator log status" shows it.`,
   flags: DATA_DIR_FLAGS,
   maxNames: 0,
   async run({ flags }) {
-    await askForRebuild(dataDirOf(flags));
-    process.stdout.write("rebuild requested; see the server's log output for the result\n");
+    const interrupted = new AbortController();
+    for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interrupted.abort(new Error("interrupted")));
+    const say = (line: string) => void process.stdout.write(`${line}\n`);
+    say(`rebuilt the region's log; its epoch is ${await requestRebuild(dataDirOf(flags), say, interrupted.signal)}`);
     return 0;
   },
 });

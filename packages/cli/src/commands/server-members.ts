@@ -1,9 +1,14 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Member } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { print, tableOf } from "../output/print.ts";
+
+/** A server that has just died is still listed as alive for five seconds. */
+const FAILED_AFTER_MS = 6000;
+const POLL_MS = 250;
 
 export const members = apiCommand({
   usage: "server members [options]",
@@ -45,12 +50,17 @@ export const members = apiCommand({
 
 export const forceLeave = apiCommand({
   usage: "server force-leave [options] SERVER",
-  description: `Marks a failed server as left. SERVER is its name in "steppe server members". It rejoins if it
-  returns.`,
+  description: `Marks a failed server as left, on all servers. SERVER is its name in "steppe server members". Autopilot
+  then removes it from the region's NATS cluster, once enough other servers run. It rejoins if it returns.`,
   flags: { prune: flag.switch("Also remove the server from the member list.") },
   async run({ api, flags, names: [node, ...more] }) {
     if (node === undefined || more.length > 0) throw new UsageError("exactly one SERVER is required");
-    const member = (await api.call("GET /v1/agent/members")).Members.find(({ Name }) => Name === node);
+    const find = async () => (await api.call("GET /v1/agent/members")).Members.find(({ Name }) => Name === node);
+    let member = await find();
+    for (let waitedMs = 0; member?.Status === "alive" && waitedMs < FAILED_AFTER_MS; waitedMs += POLL_MS) {
+      await sleep(POLL_MS);
+      member = await find();
+    }
     if (member === undefined)
       throw new Error(`server "${node}" not found; \`steppe server members\` lists the servers`);
     if (member.Status === "alive") throw new Error(`server "${node}" is alive; stop it first`);
@@ -71,7 +81,8 @@ async function leadersOf(api: Api, regions: readonly string[]): Promise<Readonly
 
 export const join = apiCommand({
   usage: "server join [options] ADDRESS …",
-  description: `Joins the server at -address to other servers, in any region. Each ADDRESS is a server's gRPC address.`,
+  description: `Joins the server at -address to other servers. Each ADDRESS is the gossip address of a server of the same
+  region, or the gRPC address of a server of any region.`,
   flags: {},
   async run({ api, names }) {
     if (names.length === 0) throw new UsageError("ADDRESS is required");

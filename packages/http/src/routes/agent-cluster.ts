@@ -12,14 +12,17 @@ const NO_KEYRING = "keyring is empty: servers do not gossip, they talk over NATS
 export const agentClusterRoutes: readonly AgentRoute[] = [
   {
     route: "PUT|POST /v1/agent/join",
-    summary: "Join servers of other regions",
-    params: { address: "Server address as `host:port`. May be repeated." },
-    access: requires("agent", "write"),
+    summary: "Join other servers",
+    params: { address: "Gossip or gRPC address of a server, as `host:port`. May be repeated." },
+    async access(request) {
+      if (!request.needs.controls.joinsWithoutToken?.()) await requires("agent", "write")(request);
+    },
     async handle(request) {
-      const server = serverOf(request);
+      const { join } = request.needs.controls;
+      if (join === undefined) throw new SteppeError("unserved", "Invalid method");
       const addresses = request.all("address");
       if (addresses.length === 0) throw new SteppeError("invalid", "missing address to join");
-      const { joined, error } = await server.join(addresses);
+      const { joined, error } = await join(addresses);
       return json({ num_joined: joined, error });
     },
   },
@@ -28,13 +31,13 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
     summary: "Mark a failed server as left",
     params: { node: "Member name of the server.", prune: "Also remove the server from the member list." },
     access: requires("agent", "write"),
-    handle(request) {
+    async handle(request) {
       const server = serverOf(request);
       const { node = "", prune = "" } = request.params;
       if (node === "") throw new SteppeError("invalid", "missing node to force leave");
       const isPrune = prune === "" ? false : parseBool(prune);
       if (isPrune === undefined) throw new SteppeError("invalid", "invalid prune value");
-      server.forceLeave(node, isPrune);
+      await server.forceLeave(node, isPrune);
       return EMPTY;
     },
   },

@@ -6,10 +6,10 @@ import type { AgentControls, LogLine, ServerControls } from "../needs.ts";
 import { createWorld } from "../testing/world.ts";
 
 const server = (fields: Partial<ServerControls> = {}): Partial<AgentControls> => ({
+  join: async (addresses) => ({ joined: addresses.length, error: "" }),
   server: () => ({
     id: "s1",
-    join: async (addresses) => ({ joined: addresses.length, error: "" }),
-    forceLeave: () => undefined,
+    forceLeave: async () => undefined,
     removeRegion: () => undefined,
     schedulers: () => ({ count: 1, types: ["service"] }),
     schedulerWorkers: () => [{ name: "s1/0", startedNs: 1_700_000_000e9, isBusy: false }],
@@ -37,7 +37,7 @@ describe("join and force-leave", () => {
   test("force-leave, passes name and prune on and answers nothing", async () => {
     const asked: unknown[] = [];
     const reply = await ask(
-      server({ forceLeave: (...args) => void asked.push(args) }),
+      server({ forceLeave: async (...args) => void asked.push(args) }),
       "PUT",
       "/v1/agent/force-leave?node=b.eu&prune=1",
     );
@@ -191,7 +191,7 @@ describe("leadership", () => {
 });
 
 describe("autopilot", () => {
-  const REPLICA = { Name: "n1", Leader: true, Current: true, Offline: false, Lag: 0, Active: 0 };
+  const REPLICA = { Name: "n1", Address: "", Leader: true, Current: true, Offline: false, Lag: 0, Active: 0 };
   const health = (status: string, Replicas: LogReplica[] = [REPLICA]) =>
     createWorld({
       members: [
@@ -202,7 +202,7 @@ describe("autopilot", () => {
       answers: {
         status: { leader: async () => ({ Address: "10.0.0.1:1" }) },
         operator: {
-          log: async () => ({ Index: 9, Replicas }),
+          log: async () => ({ Index: 9, Replicas, Groups: [], Servers: [] }),
           getAutopilotConfiguration: async () => ({
             Config: AutopilotConfiguration.create({ MaxTrailingLogs: 250 }),
             Meta: undefined,

@@ -1,6 +1,7 @@
 import { type HttpReply, readOptions } from "@steppe/api";
-import { formatTime } from "@steppe/model";
-import { AutopilotConfiguration, type LogReplica, type Member, StatusRequest } from "@steppe/proto";
+import { formatDuration, formatTime } from "@steppe/model";
+import { AutopilotConfiguration, type Member, ServerHealth, StatusRequest } from "@steppe/proto";
+import { isHealthyReplica, regionHealth } from "@steppe/server";
 import { json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 
@@ -11,22 +12,26 @@ export const autopilotHealthRoute: AgentRoute = {
   handle: health,
 };
 
-/** 429 when a server or a replica of the log is not well, with the same body. A server is well while the others hear of it. */
+/** 429 when a server or a replica is unhealthy, with the same body. */
 async function health(request: RouteRequest): Promise<HttpReply> {
   const { needs } = request;
   const Query = { ...readOptions(request), AllowStale: true };
   const { operator, status } = needs.services;
   const leader = (await status.leader(StatusRequest.create({ Region: Query.Region }), request)).Address;
-  const [{ Replicas }, { Config }] = await Promise.all([
-    operator.log({ Query }, request),
+  const [log, { Config }] = await Promise.all([
+    operator.log({ Query, CheckHealth: true }, request),
     operator.getAutopilotConfiguration({ Query }, request),
   ]);
   const config = Config ?? AutopilotConfiguration.create();
   await needs.learnMembers(request);
-  const members = needs.members().filter((it) => it.Region === (Query.Region || needs.region) && it.Status !== "left");
-  const Servers = members.map((member) => serverHealth(member, leader));
-  const { isWhole, tolerance } = regionHealth(members, Replicas, config);
+  const members = needs.members().filter((it) => it.Region === (Query.Region || needs.region));
+  const tested =
+    log.Servers.length > 0 ? log.Servers : members.filter(({ Status }) => Status !== "left").map(byHeartbeat);
+  const Servers = tested.map((it) => serverBody(it, members, leader));
+  const { isWhole, tolerance } = regionHealth({ ...log, Servers: tested }, config);
   const Healthy = isWhole && leader !== "";
+  const withHealth = (replicas: typeof log.Replicas) =>
+    replicas.map((replica) => ({ ...replica, Healthy: isHealthyReplica(replica, tested, config) }));
   const body = {
     Healthy,
     FailureTolerance: tolerance,
@@ -35,49 +40,38 @@ async function health(request: RouteRequest): Promise<HttpReply> {
     Servers,
     ReadReplicas: null,
     RedundancyZones: null,
-    LogReplicas: Replicas.map((replica) => ({ ...replica, Healthy: isCurrent(replica, config) })),
+    LogReplicas: withHealth(log.Replicas),
+    Groups: log.Groups.map((group) => ({ ...group, Members: withHealth(group.Members) })),
   };
   return { ...json(body), status: Healthy ? 200 : 429, type: "application/json" };
 }
 
-/** `tolerance`: how many more machines the region can lose. */
-export function regionHealth(
-  servers: readonly Member[],
-  replicas: readonly LogReplica[],
-  config: AutopilotConfiguration,
-): { readonly isWhole: boolean; readonly tolerance: number } {
-  const alive = servers.filter(({ Status }) => Status === "alive").length;
-  const current = replicas.filter((replica) => isCurrent(replica, config)).length;
-  // A write needs a majority of the log's replicas, and any one server.
-  const spareReplicas = replicas.length > 1 ? current - (Math.floor(replicas.length / 2) + 1) : Infinity;
-  const isWhole = alive === servers.length && current === replicas.length;
-  return { isWhole, tolerance: Math.max(0, Math.min(alive - 1, spareReplicas)) };
+/** A region of an earlier release does not test its servers. */
+function byHeartbeat({ Name, Status }: Member): ServerHealth {
+  return ServerHealth.create({ Name, Problem: Status === "alive" ? "" : `has ${Status}` });
 }
 
-/** As autopilot's configuration says how far one may be behind, where it says so. */
-function isCurrent({ Offline, Current, Lag, Active }: LogReplica, config: AutopilotConfiguration): boolean {
-  const isBehind = config.MaxTrailingLogs > 0 && Lag > config.MaxTrailingLogs;
-  const isSilent = config.LastContactThreshold > 0 && Active > Math.max(config.LastContactThreshold, HEARD_EVERY);
-  return !Offline && Current && !isBehind && !isSilent;
-}
-
-/** How often NATS hears of a replica that has nothing to do; nanoseconds. */
-const HEARD_EVERY = 10e9;
-
-function serverHealth(member: Member, leader: string) {
-  const Address = `${member.Address}:${member.GrpcPort}`;
+function serverBody(
+  { Name, Problem, LastIndex, LastContact }: ServerHealth,
+  members: readonly Member[],
+  leader: string,
+) {
+  // NATS may have a member that no running server has heard of.
+  const member = members.find((it) => it.Name === Name);
+  const Address = member === undefined ? "" : `${member.Address}:${member.GrpcPort}`;
   return {
-    ID: member.ID,
-    Name: member.Name,
+    ID: member?.ID ?? Name,
+    Name,
     Address,
-    SerfStatus: member.Status,
-    Version: member.Version,
-    Leader: Address === leader,
-    LastContact: "0s",
+    SerfStatus: member?.Status ?? "none",
+    Version: member?.Version ?? "",
+    Leader: Address !== "" && Address === leader,
+    LastContact: formatDuration(LastContact),
     LastTerm: 0,
-    LastIndex: 0,
-    Healthy: member.Status === "alive",
+    LastIndex,
+    Healthy: Problem === "",
+    Problem,
     Voter: true,
-    StableSince: formatTime(member.Incarnation),
+    StableSince: formatTime(member?.Incarnation ?? 0),
   };
 }

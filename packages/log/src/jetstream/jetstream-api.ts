@@ -98,7 +98,7 @@ export async function streamState(
 }
 
 /** As JetStream tells it; a single server that is in no cluster tells nothing, or only itself. */
-interface ClusterInfo {
+export interface ClusterInfo {
   readonly leader?: string;
   readonly replicas?: readonly {
     readonly name: string;
@@ -110,7 +110,7 @@ interface ClusterInfo {
   }[];
 }
 
-function copiesOf(cluster: ClusterInfo | undefined): LogReplica[] {
+export function copiesOf(cluster: ClusterInfo | undefined): LogReplica[] {
   const { leader = "", replicas = [] } = cluster ?? {};
   const leading = { name: leader || "nats", leader: true, current: true, offline: false, lag: 0, silentMs: 0 };
   const others = replicas.map(({ name, current, offline = false, lag = 0, active }) => {

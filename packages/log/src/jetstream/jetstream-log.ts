@@ -147,6 +147,7 @@ class JetStreamLog implements RegionLog {
       manager,
       clock,
       prefix: this.#names.snapshotPrefix,
+      logStream: this.#names.stream,
       replicas,
       loadTimeoutMs: SNAPSHOT_LOAD_TIMEOUT_MS,
       retryTimeoutMs: options.openTimeoutMs ?? OPEN_TIMEOUT_MS,

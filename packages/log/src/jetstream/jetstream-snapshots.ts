@@ -29,6 +29,8 @@ export interface SnapshotStoreOptions {
   readonly clock: Clock;
   /** What the buckets' names begin with. */
   readonly prefix: string;
+  /** A new bucket gets as many replicas as this stream has, or `replicas` while the stream does not exist. */
+  readonly logStream: string;
   readonly replicas: number;
   /** Longest that one attempt to read a snapshot may take, milliseconds. */
   readonly loadTimeoutMs: number;
@@ -39,11 +41,11 @@ export interface SnapshotStoreOptions {
 /** Digits of the largest safe integer, so that names sort as their numbers. */
 const INDEX_DIGITS = 16;
 /** The object store puts this before a bucket's name to make its stream's. */
-const STREAM_PREFIX = "OBJ_";
+export const SNAPSHOT_STREAM_PREFIX = "OBJ_";
 const RETRY_MS = 250;
 
 export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStore {
-  const { connection, manager, prefix, replicas } = options;
+  const { connection, manager, prefix } = options;
   const client = jetstream(connection);
   const bucketOf = (index: number) => prefix + String(index).padStart(INDEX_DIGITS, "0");
 
@@ -51,7 +53,9 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
   const indexes = async () => {
     const found: number[] = [];
     for await (const name of manager.streams.names()) {
-      const digits = name.startsWith(STREAM_PREFIX + prefix) ? name.slice((STREAM_PREFIX + prefix).length) : "";
+      const digits = name.startsWith(SNAPSHOT_STREAM_PREFIX + prefix)
+        ? name.slice((SNAPSHOT_STREAM_PREFIX + prefix).length)
+        : "";
       if (/^\d{16}$/.test(digits)) found.push(Number(digits));
     }
     return found.sort((a, b) => a - b);
@@ -60,7 +64,7 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
   /** Name of the object in a bucket; undefined when none was written to its end. */
   const objectIn = async (bucket: string) => {
     const filter = `$O.${bucket}.M.>`;
-    const info = await manager.streams.info(STREAM_PREFIX + bucket, { subjects_filter: filter });
+    const info = await manager.streams.info(SNAPSHOT_STREAM_PREFIX + bucket, { subjects_filter: filter });
     const subject = Object.keys(info.state.subjects ?? {})[0];
     return subject === undefined ? undefined : Buffer.from(subject.slice(filter.length - 1), "base64url").toString();
   };
@@ -84,6 +88,10 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
 
   const save = async (index: number, data: SnapshotData) => {
     const bucket = bucketOf(index);
+    const replicas = await manager.streams.info(options.logStream).then(
+      ({ config }) => config.num_replicas,
+      () => options.replicas,
+    );
     const store = await new Objm(client).create(bucket, { replicas, storage: StorageType.File });
     // A name of its own for each attempt: one that was used before would be purged.
     if ((await caughtUp(bucket)) === undefined) {
@@ -93,7 +101,7 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
     }
     // Of a newer one, only its own writer knows whether it is complete.
     for (const older of (await indexes()).filter((other) => other < index)) {
-      await manager.streams.delete(STREAM_PREFIX + bucketOf(older));
+      await manager.streams.delete(SNAPSHOT_STREAM_PREFIX + bucketOf(older));
     }
   };
 

@@ -4,7 +4,7 @@ import type { LogIdentity } from "../identity.ts";
 import { ReplicasError } from "../replicas-error.ts";
 import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
 import { type NatsRequests, RequestError } from "./nats-requests.ts";
-import { addStream, logStreams, streamConfig } from "./region-logs.ts";
+import { addStream, logStreams, streamConfig, streamNames } from "./region-logs.ts";
 import { logNames, type RegionNames } from "./region-name.ts";
 
 export interface StreamOptions {
@@ -80,9 +80,7 @@ async function findOrCreate(
 
 /** The stream of the largest epoch; the first one's name when there is none. */
 async function newestStream(manager: JetStreamManager, names: RegionNames): Promise<string> {
-  const epochOf = (stream: string) => Number(stream.slice(names.stream.length + 1));
-  const newest = (await logStreams(manager, names)).sort((a, b) => epochOf(b) - epochOf(a))[0];
-  return newest ?? names.stream;
+  return logStreams(await streamNames(manager), names).at(-1) ?? names.stream;
 }
 
 function warnOfOtherReplicas(state: StreamState, logger: Logger, options: StreamOptions): void {

@@ -2,35 +2,126 @@
 // is called `system`; the other one is to the account that has the region's streams.
 import { jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { JetStreamRefusal, LEADER_ELECTED, parse } from "./jetstream-api.ts";
-import { logStreams } from "./region-logs.ts";
-import { regionNames } from "./region-name.ts";
+import type { RaftGroup } from "../log.ts";
+import { type ClusterInfo, copiesOf, JetStreamRefusal, LEADER_ELECTED, parse } from "./jetstream-api.ts";
+import { SNAPSHOT_STREAM_PREFIX } from "./jetstream-snapshots.ts";
+import { identityOf } from "./jetstream-stream.ts";
+import { logStreams, streamNames } from "./region-logs.ts";
+import { logNames, regionNames } from "./region-name.ts";
 
-/** A cluster without a leader answers nothing, and a server that is stopping must not wait for one. */
-const STEP_DOWN_MS = 1000;
-const REMOVE_MS = 5000;
+/** A group without a leader answers nothing, and nobody who asks can wait for an election. */
+const ASK_MS = 1000;
+const CHANGE_MS = 5000;
 const NOT_A_MEMBER = 10044;
 
-/** Has another node lead the region's log, if the connection's own node does. Resolves with that node's name. */
-export async function stepDownFromLog(connection: NatsConnection, region: string): Promise<string | undefined> {
-  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: STEP_DOWN_MS });
-  let successor: string | undefined;
-  for (const stream of await logStreams(manager, regionNames(region))) {
-    const { cluster } = await manager.streams.info(stream);
-    if (cluster?.leader !== connection.info?.server_name) continue;
-    const elected = connection.subscribe(LEADER_ELECTED + stream, { max: 1, timeout: STEP_DOWN_MS });
-    await request(connection, `$JS.API.STREAM.LEADER.STEPDOWN.${stream}`, {}, STEP_DOWN_MS);
-    for await (const advisory of elected) successor = advisory.json<{ leader: string }>().leader;
-  }
-  return successor;
+/** One node's own view of itself. */
+export interface NodeState {
+  /** False after a write error, or after its removal from the cluster: nats-server then runs on without JetStream. */
+  readonly isEnabled: boolean;
+  /** Members of the metadata group, as far as this node knows. */
+  readonly clusterSize: number;
+  /** The first failure of NATS's own health check, and the stream that it is about. */
+  readonly failure: { readonly text: string; readonly stream: string | undefined } | undefined;
+  /** Its own replicas. */
+  readonly streams: readonly { readonly name: string; readonly last: number; readonly missing: number }[];
+}
+
+interface JetStreamReport {
+  readonly disabled?: boolean;
+  readonly meta_cluster?: ClusterInfo & { readonly cluster_size: number };
+  readonly account_details?: readonly {
+    readonly stream_detail?: readonly {
+      readonly name: string;
+      readonly state: { readonly messages: number; readonly first_seq: number; readonly last_seq: number };
+    }[];
+  }[];
+}
+
+interface HealthReport {
+  readonly errors?: readonly { readonly error: string; readonly stream?: string }[];
+}
+
+interface StreamInfo {
+  readonly config: { readonly num_replicas: number; readonly description?: string };
+  readonly cluster?: ClusterInfo;
+}
+
+export async function inspectNode(system: NatsConnection): Promise<NodeState> {
+  const node = `$SYS.REQ.SERVER.${system.info?.server_id}`;
+  const [{ data: report }, { data: health }] = await Promise.all([
+    request<{ data: JetStreamReport }>(system, `${node}.JSZ`, { accounts: true, streams: true }),
+    request<{ data: HealthReport }>(system, `${node}.HEALTHZ`, { details: true }),
+  ]);
+  const [failure] = health.errors ?? [];
+  const streams = report.account_details?.flatMap(({ stream_detail = [] }) => stream_detail) ?? [];
+  return {
+    isEnabled: report.disabled !== true,
+    clusterSize: report.meta_cluster?.cluster_size ?? 0,
+    failure: failure && { text: failure.error, stream: failure.stream },
+    streams: streams.map(({ name, state: { messages, first_seq, last_seq } }) => ({
+      name,
+      last: last_seq,
+      // Steppe deletes records only at the start of a stream.
+      missing: messages === 0 ? 0 : last_seq - first_seq + 1 - messages,
+    })),
+  };
+}
+
+/** The group that assigns streams to nodes, as its leader sees it. Every node is a member. Rejects while it has no leader. */
+export async function metadataGroup(system: NatsConnection): Promise<RaftGroup> {
+  const { data } = await request<{ data: JetStreamReport }>(system, "$SYS.REQ.SERVER.PING.JSZ", { leader_only: true });
+  return { name: "metadata", size: data.meta_cluster?.cluster_size ?? 0, members: copiesOf(data.meta_cluster) };
+}
+
+/**
+ * The groups of the region's newest log and of its snapshots, the log first; none before the region has a log. Rejects
+ * while the log or the metadata group has no leader. A snapshot without a leader has no members.
+ */
+export async function streamGroups(connection: NatsConnection, region: string): Promise<RaftGroup[]> {
+  const names = regionNames(region);
+  const all = await streamNames(await jetstreamManager(connection, { checkAPI: false, timeout: ASK_MS }));
+  const log = logStreams(all, names).at(-1);
+  if (log === undefined) return [];
+  const info = await streamInfo(connection, log);
+  const { snapshotPrefix } = logNames(names, identityOf(info.config.description ?? "", log));
+  const prefix = SNAPSHOT_STREAM_PREFIX + snapshotPrefix;
+  const snapshots = all.filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)));
+  const groupOf = (name: string, { config, cluster }: StreamInfo): RaftGroup => ({
+    name,
+    size: config.num_replicas,
+    members: copiesOf(cluster),
+  });
+  const ofSnapshot = (name: string) =>
+    streamInfo(connection, name).then(
+      (it) => groupOf(name, it),
+      () => ({ name, size: info.config.num_replicas, members: [] }),
+    );
+  return [groupOf(log, info), ...(await Promise.all(snapshots.map(ofSnapshot)))];
+}
+
+export async function setReplicas(connection: NatsConnection, stream: string, count: number): Promise<void> {
+  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: CHANGE_MS });
+  await manager.streams.update(stream, { num_replicas: count });
+}
+
+/** Has other nodes lead the streams that the connection's own node leads. Resolves with the log's new leader, if any. */
+export async function stepDownFromStreams(connection: NatsConnection, region: string): Promise<string | undefined> {
+  const stepDown = async ({ name, members }: RaftGroup) => {
+    if (members.find(({ leader }) => leader)?.name !== connection.info?.server_name) return undefined;
+    const elected = connection.subscribe(LEADER_ELECTED + name, { max: 1, timeout: ASK_MS });
+    await request(connection, `$JS.API.STREAM.LEADER.STEPDOWN.${name}`);
+    for await (const advisory of elected) return advisory.json<{ leader: string }>().leader;
+    return undefined;
+  };
+  const [log] = await Promise.all((await streamGroups(connection, region)).map(stepDown));
+  return log;
 }
 
 /** Has another node lead the cluster itself, if the connection's own node does. */
 export async function stepDownFromCluster(system: NatsConnection): Promise<void> {
   const { server_id: id, server_name: name } = system.info ?? {};
-  type Reply = { data?: { meta_cluster?: { leader?: string } } };
-  const { data } = await request<Reply>(system, `$SYS.REQ.SERVER.${id}.JSZ`, {}, STEP_DOWN_MS);
-  if (data?.meta_cluster?.leader === name) await request(system, "$JS.API.META.LEADER.STEPDOWN", {}, STEP_DOWN_MS);
+  const { data } = await request<{ data?: JetStreamReport }>(system, `$SYS.REQ.SERVER.${id}.JSZ`);
+  if (data?.meta_cluster?.leader === name) await request(system, "$JS.API.META.LEADER.STEPDOWN");
 }
 
 /**
@@ -40,7 +131,7 @@ export async function stepDownFromCluster(system: NatsConnection): Promise<void>
 export async function removeNode(system: NatsConnection, node: string): Promise<boolean> {
   for (const body of [{ peer: node }, { peer_id: node }]) {
     try {
-      await request(system, "$JS.API.SERVER.REMOVE", body, REMOVE_MS);
+      await request(system, "$JS.API.SERVER.REMOVE", body, CHANGE_MS);
       return true;
     } catch (error) {
       if (!(error instanceof JetStreamRefusal && error.code === NOT_A_MEMBER)) throw error;
@@ -49,6 +140,12 @@ export async function removeNode(system: NatsConnection, node: string): Promise<
   return false;
 }
 
-async function request<T>(connection: NatsConnection, subject: string, body: object, timeout: number): Promise<T> {
+async function streamInfo(connection: NatsConnection, stream: string): Promise<StreamInfo> {
+  const info = await request<StreamInfo>(connection, `$JS.API.STREAM.INFO.${stream}`);
+  if (!info.cluster?.leader) throw new Error(`stream ${stream} has no leader`);
+  return info;
+}
+
+async function request<T>(connection: NatsConnection, subject: string, body = {}, timeout = ASK_MS): Promise<T> {
   return parse<T>({ message: await connection.request(subject, JSON.stringify(body), { timeout }), repeated: false });
 }

@@ -9,6 +9,7 @@ import {
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { Clock } from "@steppe/model";
 import { type LogIdentity, markOf, type RecordMark } from "../identity.ts";
+import { LeaderlessLogError } from "../log.ts";
 import { ReplicasError } from "../replicas-error.ts";
 import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
 import { createSnapshotStore, type SnapshotStore } from "./jetstream-snapshots.ts";
@@ -31,7 +32,7 @@ export interface FoundLog {
  * All logs that a region ever had and its NATS cluster still has. Every call rejects while the cluster has no leader.
  */
 export interface RegionLogs {
-  /** Ascending by epoch. */
+  /** Ascending by epoch. Leaves out a superseded log that does not answer; rejects with `LeaderlessLogError` for the newest. */
   list(): Promise<FoundLog[]>;
   /** The record at an index; undefined when the log does not have it. */
   markAt(log: LogIdentity, index: number): Promise<RecordMark | undefined>;
@@ -67,12 +68,17 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
   const lister = await jetstreamManager(connection, { checkAPI: false, timeout: LIST_TIMEOUT_MS });
   return {
     async list() {
-      const found: FoundLog[] = [];
-      for (const stream of await logStreams(lister, names)) {
-        const state = await stateUnlessGone(() => streamState(requests, stream, REQUEST_TIMEOUT_MS));
-        if (state !== undefined) found.push(foundLog(stream, state));
-      }
-      return found.sort((a, b) => a.identity.epoch - b.identity.epoch);
+      const streams = logStreams(await streamNames(lister), names);
+      const find = async (stream: string) => {
+        const state = await streamState(requests, stream, REQUEST_TIMEOUT_MS).catch((cause: unknown) => {
+          const isGone = cause instanceof JetStreamRefusal && cause.code === ERR.streamNotFound;
+          // An older log was sealed before the next was created, which begins after its last index.
+          if (isGone || stream !== streams.at(-1)) return undefined;
+          throw new LeaderlessLogError(stream, async () => void (await manager.streams.delete(stream)), { cause });
+        });
+        return state === undefined ? [] : [foundLog(stream, state)];
+      };
+      return (await Promise.all(streams.map(find))).flat();
     },
 
     async markAt(log, index) {
@@ -104,6 +110,7 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
         clock,
         replicas,
         prefix: logNames(names, log).snapshotPrefix,
+        logStream: logNames(names, log).stream,
         loadTimeoutMs: SNAPSHOT_LOAD_TIMEOUT_MS,
         retryTimeoutMs: SNAPSHOT_RETRY_MS,
       }),
@@ -115,14 +122,18 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
   };
 }
 
-/** Names of the streams that are logs of the region, in no order. */
-export async function logStreams(manager: JetStreamManager, names: RegionNames): Promise<string[]> {
-  const found: string[] = [];
-  for await (const name of manager.streams.names()) {
-    const isLog = name === names.stream || (name.startsWith(`${names.stream}@`) && /@\d+$/.test(name));
-    if (isLog) found.push(name);
-  }
-  return found;
+export async function streamNames(manager: JetStreamManager): Promise<string[]> {
+  const names: string[] = [];
+  for await (const name of manager.streams.names()) names.push(name);
+  return names;
+}
+
+/** Those of the streams that are logs of the region, ascending by epoch. */
+export function logStreams(streams: readonly string[], names: RegionNames): string[] {
+  const epochOf = (stream: string) => Number(stream.slice(names.stream.length + 1));
+  return streams
+    .filter((name) => name === names.stream || (name.startsWith(`${names.stream}@`) && /@\d+$/.test(name)))
+    .sort((a, b) => epochOf(a) - epochOf(b));
 }
 
 export function streamConfig(names: RegionNames, identity: LogIdentity, replicas: number) {
@@ -163,15 +174,6 @@ export async function addStream(manager: JetStreamManager, config: ReturnType<ty
 function foundLog(stream: string, { description, firstSeq, lastSeq, sealed }: StreamState): FoundLog {
   const identity = identityOf(description, stream);
   return { identity, first: identity.base + firstSeq, last: identity.base + lastSeq, sealed };
-}
-
-async function stateUnlessGone(ask: () => Promise<StreamState>): Promise<StreamState | undefined> {
-  try {
-    return await ask();
-  } catch (error) {
-    if (error instanceof JetStreamRefusal && error.code === ERR.streamNotFound) return undefined;
-    throw error;
-  }
 }
 
 function isNoMessage(error: unknown): boolean {

@@ -50,3 +50,12 @@ export function logNames(
     snapshotPrefix: `${names.snapshotPrefix}${epoch}-${id}-`,
   };
 }
+
+/** A NATS node that a server runs has the server's name. After the cluster has removed it, it returns with this suffix. */
+export function nodeSuffix(random: Buffer): string {
+  return `~${random.toString("hex", 0, 4)}`;
+}
+
+export function serverOfNode(node: string): string {
+  return node.replace(/~[0-9a-f]{8}$/, "");
+}

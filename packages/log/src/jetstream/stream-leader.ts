@@ -33,9 +33,14 @@ export interface CopiesTold {
  * Milliseconds since the leader that answered had last heard from a majority, itself included; undefined when the
  * answer does not count.
  */
-export function majorityHeardMs({ replicas, copies }: CopiesTold): number | undefined {
-  const heardMs = lastHeardMs(copies, Math.floor(replicas / 2) + 1);
+export function majorityHeardMs(told: CopiesTold): number | undefined {
+  const heardMs = lastHeardMs(told.copies, Math.floor(votersOf(told) / 2) + 1);
   return heardMs < HEARD_MS ? heardMs : undefined;
+}
+
+/** While replicas are moved or their number changes, the group and its configuration differ. */
+function votersOf({ replicas, copies }: CopiesTold): number {
+  return Math.max(replicas, copies.length);
 }
 
 /** Milliseconds since the leader last heard from `count` nodes, itself included; infinite when nobody leads. */
@@ -82,13 +87,13 @@ export class StreamLeader {
   }
 
   /** Whether the log ends where that answer, the last one that came, says. */
-  knowsEnd({ replicas, copies }: CopiesTold): boolean {
-    return replicas === 1 || (this.#tookRecord && lastHeardMs(copies, replicas) < HEARD_MS);
+  knowsEnd(told: CopiesTold): boolean {
+    return votersOf(told) === 1 || (this.#tookRecord && lastHeardMs(told.copies, votersOf(told)) < HEARD_MS);
   }
 
   /** Rule 4, for an answer that `knowsEnd`. `askedMs`: when its question was sent, on the monotonic clock. */
-  believe({ replicas, copies }: CopiesTold, askedMs: number): void {
-    this.#believedUntilMs = askedMs + HEARD_MS - lastHeardMs(copies, replicas);
+  believe(told: CopiesTold, askedMs: number): void {
+    this.#believedUntilMs = askedMs + HEARD_MS - lastHeardMs(told.copies, votersOf(told));
   }
 
   isBelieved(nowMs: number): boolean {

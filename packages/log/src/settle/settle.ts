@@ -11,6 +11,7 @@
  *    base is no smaller than any index anybody held. Making it is one atomic step of NATS, and the
  *    name follows from the epoch, so of two that rebuild one wins, and the other follows it.
  * 4. The others wait for that log to be there. Short of a quorum, all wait for an operator.
+ *    An operator's request also deletes a log that elects no leader, since that can be neither read nor sealed.
  * 5. A server that brings its embedded log to a region without a log waits for nobody: no other holds any of it.
  *
  * The argument is in docs/durability.md.
@@ -19,6 +20,7 @@ import type { Clock, Logger, Random } from "@steppe/model";
 import type { RegionBus } from "../bus/bus.ts";
 import { EMBEDDED_LOG, type LogIdentity } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
+import { LeaderlessLogError } from "../log.ts";
 import { ReplicasError } from "../replicas-error.ts";
 import { judge, type LogSight, type Move, nextMove, type Position, type Report, type Verdict } from "./decide.ts";
 import { DOUBT_MS } from "./fence.ts";
@@ -58,6 +60,8 @@ export interface Settled {
 const ROUND_MS = 500;
 /** A report counts for this long. */
 const REPORT_MS = 5 * ROUND_MS;
+/** NATS elects a leader within 9 s if it can. */
+const LEADERLESS_MS = 10_000;
 
 /** Resolves with the log to follow; until then nothing may be served. Rejects when the signal aborts. */
 export async function settle(needs: SettleNeeds, signal: AbortSignal): Promise<Settled> {
@@ -75,6 +79,9 @@ class Settlement {
   /** What others were heard to hold, the last of each. Not forgotten: it was acknowledged, and may be theirs alone. */
   readonly #known: Map<string, Report> = new Map();
   #doubtSince: number | undefined;
+  #leaderlessSince: number | undefined;
+  /** An operator's request was taken, and the rebuild has not begun yet. */
+  #isAsked = false;
   #said = "";
   #rebuilt = false;
 
@@ -105,7 +112,7 @@ class Settlement {
   async #round(): Promise<Settled | undefined> {
     const { logger, quorum } = this.#needs;
     const own = this.#needs.position();
-    const found = await this.#needs.logs.list();
+    const found = await this.#list();
     const open = found.findLast(({ sealed }) => !sealed);
     const verdict = await this.#verdict(open, own);
     if (open !== undefined && (verdict.kind === "follow" || verdict.kind === "adopt")) {
@@ -119,7 +126,8 @@ class Settlement {
     if (this.#inDoubt(verdict)) return undefined;
     this.#publish(report);
     const others = this.#reports();
-    const asked = await this.#needs.rebuildAsked();
+    const asked = this.#isAsked || (await this.#needs.rebuildAsked());
+    this.#isAsked = false;
     const move = nextMove(report, others, quorum, asked, [...this.#known.values()]);
     const why = verdict.kind === "lost" ? verdict.why : "the region has no log yet";
     if (move.kind === "wait") this.#wait(textOf(why, move, this.#needs.name));
@@ -129,6 +137,24 @@ class Settlement {
       await this.#rebuild(found, [report, ...others, ...this.#known.values()]);
     }
     return undefined;
+  }
+
+  async #list(): Promise<FoundLog[]> {
+    const { logs, clock, logger } = this.#needs;
+    const since = this.#leaderlessSince ?? clock.monotonicMs();
+    this.#leaderlessSince = undefined;
+    try {
+      return await logs.list();
+    } catch (error) {
+      if (!(error instanceof LeaderlessLogError)) throw error;
+      this.#leaderlessSince = since;
+      if (clock.monotonicMs() - since < LEADERLESS_MS) throw error;
+      this.#isAsked ||= await this.#needs.rebuildAsked();
+      if (!this.#isAsked) throw error;
+      logger.warn({ why: error.message }, "deleting the region's log in order to rebuild it");
+      await error.remove();
+      return await logs.list();
+    }
   }
 
   /** True: look again in a moment. A log that was never there needs no second look. */

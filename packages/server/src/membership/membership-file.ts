@@ -1,6 +1,7 @@
 // What a server remembers of the federation across restarts.
 import { replaceFile } from "@steppe/log";
 import type { Files } from "@steppe/model";
+import { Member } from "@steppe/proto";
 import { serverFolder } from "../replica/operator-files.ts";
 
 export const MEMBERSHIP_FORMAT = 1;
@@ -10,6 +11,8 @@ export interface StoredMembership {
   readonly createdMs: number;
   /** As in the member tag `regions`. */
   readonly regions: string;
+  /** Servers that have left for good. Optional in the file, so that releases without it read and write the same format. */
+  readonly departures: readonly Member[];
 }
 
 export interface MembershipFile {
@@ -23,11 +26,13 @@ export function membershipFile(files: Files, dataDir: string): MembershipFile {
   return {
     async read() {
       if ((await files.size(path)) === undefined) return undefined;
-      const { format, createdMs, regions } = parse(await files.read(path));
+      const { format, createdMs, regions, departures = [] } = parse(await files.read(path));
       if (typeof format === "number" && format > MEMBERSHIP_FORMAT) {
         throw new Error(`${path} has format ${format}, and this version reads ${MEMBERSHIP_FORMAT}: upgrade Steppe`);
       }
-      if (typeof createdMs === "number" && typeof regions === "string") return { createdMs, regions };
+      if (typeof createdMs === "number" && typeof regions === "string" && Array.isArray(departures)) {
+        return { createdMs, regions, departures: departures.map((it) => Member.create(it)) };
+      }
       throw new Error(`${path} is damaged: delete it, and the server learns the regions again from other servers`);
     },
     write: (stored) =>

@@ -4,14 +4,17 @@ import { crc32 } from "node:zlib";
 import { type OtherServers, type RegionBus, reportOf } from "@steppe/log";
 import { type Clock, knownRegions, type Logger, pause, type Random } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
-import { Member, MemberList } from "@steppe/proto";
+import { Member, MemberList, ServerHealth } from "@steppe/proto";
 import {
+  ALIVE,
+  askHealth,
   askHeld,
   type Channels,
   createDirectory,
   createForward,
   createMemberGossip,
   type Directory,
+  departureOf,
   describeRival,
   type Forward,
   joinAddress,
@@ -22,6 +25,7 @@ import { LOG_VERSION } from "@steppe/state";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { membershipFile } from "./membership-file.ts";
+import { Namesakes } from "./namesakes.ts";
 
 export interface MembershipParts {
   readonly config: ServerSettings;
@@ -40,6 +44,8 @@ const PERIOD_MS = 1000;
 const KNOWN_AFTER_MS = 3000;
 /** Longer than anybody waits for what another server holds of the log. */
 const ASK_TIMEOUT_MS = 2500;
+/** As long as a server that has left is listed. */
+const DEPARTURE_KEPT_MS = 72 * 3_600_000;
 
 export class Membership implements OtherServers {
   readonly directory: Directory;
@@ -49,10 +55,13 @@ export class Membership implements OtherServers {
   readonly #parts: MembershipParts;
   /** Since when this server hears the others of its region. */
   #heardSinceMs = Number.POSITIVE_INFINITY;
-  /** Writes the known regions to this server's disk, if they changed. */
+  /** Writes the known regions and the departures to this server's disk, if they changed. */
   #store: (() => Promise<void>) | undefined;
   #storing: Promise<void> = Promise.resolve();
   #reportedRivals: ReadonlySet<string> = new Set();
+  readonly #namesakes: Namesakes;
+  /** Tells the servers of this region what this one knows of them. */
+  #announce: () => void = () => undefined;
 
   constructor(parts: MembershipParts) {
     const { config, clock, random } = parts;
@@ -61,7 +70,9 @@ export class Membership implements OtherServers {
       self: ownMember(config, random.id(), clock.wallNs(), parts.ports),
       onRegionsChanged: () => this.#save(),
     });
-    this.gossip = createMemberGossip({ ...parts, directory: this.directory, join: config.server.join });
+    this.#namesakes = new Namesakes(this.self, parts);
+    const departures = () => this.departures();
+    this.gossip = createMemberGossip({ ...parts, directory: this.directory, join: config.server.join, departures });
     this.forward = createForward({ ...parts, directory: this.directory, self: config });
   }
 
@@ -81,11 +92,12 @@ export class Membership implements OtherServers {
       id: crc32(embedded ? this.self.Name : created).toString(16),
     });
     this.directory.mergeRegions(stored?.regions, clock.monotonicMs());
-    let written = stored?.regions;
+    this.directory.mergePeers(this.#recent(stored?.departures ?? []), clock.monotonicMs());
+    let written = JSON.stringify(stored);
     this.#store = async () => {
-      const { regions = "" } = this.self.Tags;
-      if (regions !== written) await file?.write({ createdMs, regions });
-      written = regions;
+      const now = { createdMs, regions: this.self.Tags.regions ?? "", departures: this.departures() };
+      if (JSON.stringify(now) !== written) await file?.write(now);
+      written = JSON.stringify(now);
     };
   }
 
@@ -96,6 +108,57 @@ export class Membership implements OtherServers {
   /** Of all regions, as judged here. */
   all(): readonly Member[] {
     return this.directory.members(this.#parts.clock.monotonicMs());
+  }
+
+  /** This one first; with those that have left. */
+  ownRegion(): Member[] {
+    return this.all().filter(({ Region }) => Region === this.self.Region);
+  }
+
+  /** Other servers, of any region, that have left for good. */
+  departures(): Member[] {
+    return this.#recent(this.directory.departures());
+  }
+
+  /** Tells all servers that another one is gone for good. Resolves when that is stored here. */
+  async forceLeave(name: string, prune: boolean): Promise<void> {
+    if (name !== this.self.Name) await this.#depart(name, prune);
+  }
+
+  /** Tells the region that this server is about to stop for good. */
+  leave(): Promise<void> {
+    return this.#depart(this.self.Name, false);
+  }
+
+  async #depart(name: string, prune: boolean): Promise<void> {
+    const { clock } = this.#parts;
+    this.directory.depart(name, prune, Math.floor(clock.wallNs() / 1e6), clock.monotonicMs());
+    this.#announce();
+    this.#save();
+    await this.#storing;
+  }
+
+  #recent(members: readonly Member[]): Member[] {
+    const sinceMs = this.#parts.clock.wallNs() / 1e6 - DEPARTURE_KEPT_MS;
+    return members.filter((it) => (departureOf(it) ?? sinceMs) > sinceMs);
+  }
+
+  silenceMs(name: string): number {
+    return this.directory.silenceMs(name, this.#parts.clock.monotonicMs());
+  }
+
+  isDuplicate(name: string): boolean {
+    return this.#namesakes.has(name);
+  }
+
+  /** Has another server of the region test itself. */
+  async health(member: Member, signal: AbortSignal): Promise<ServerHealth> {
+    const { Name, Address, GrpcPort, Region, Tags } = member;
+    const call = { signal, timeoutMs: ASK_TIMEOUT_MS };
+    if (Tags.health !== undefined)
+      return await askHealth(joinAddress(Address, GrpcPort), Region, this.#parts.channels, call);
+    // Servers of earlier releases have no such test, and only their heartbeat speaks for them.
+    return ServerHealth.create({ Name });
   }
 
   /** All known regions, in order: also those that are stopped or cannot be reached. */
@@ -152,24 +215,32 @@ export class Membership implements OtherServers {
 
   /** The dead as well: one that stood still, or was cut off, may be about to come back. */
   #others(): Member[] {
-    const { Region, Name } = this.self;
-    return this.all().filter((it) => it.Region === Region && it.Name !== Name && it.Status !== LEFT);
+    return this.ownRegion().filter((it) => it.Name !== this.self.Name && it.Status !== LEFT);
   }
 
   async #keepPresence(bus: RegionBus, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#parts;
     this.#heardSinceMs = clock.monotonicMs();
     const take = (payload: Uint8Array) => {
-      const others = MemberList.decode(payload).Members.filter((member) => member.Name !== this.self.Name);
-      if (others.length > 0) this.directory.mergePeers(others, clock.monotonicMs());
+      const { Members } = MemberList.decode(payload);
+      if (Members[0] !== undefined) this.#namesakes.hear(Members[0]);
+      // Of what is said about this server, it only has to contradict that it is gone.
+      const news = Members.filter(({ Name, Status }) => Name !== this.self.Name || Status !== ALIVE);
+      if (news.length > 0) this.directory.mergePeers(news, clock.monotonicMs());
     };
     bus.subscribe(SUBJECT, take, signal);
-    while (!signal.aborted) {
+    this.#announce = () => {
+      // Servers that are gone cannot speak for themselves, and one that has started since would never hear of them.
+      const gone = this.ownRegion().filter((it) => it.Status !== ALIVE && departureOf(it) === undefined);
+      const Members = [this.self, ...gone.filter(({ Name }) => Name !== this.self.Name), ...this.departures()];
       try {
-        bus.publish(SUBJECT, MemberList.encode({ Members: [this.self], Brief: false }).finish());
+        bus.publish(SUBJECT, MemberList.encode({ Members, Brief: false }).finish());
       } catch (error) {
         logger.debug({ error }, "cannot show this server to its region now");
       }
+    };
+    while (!signal.aborted) {
+      this.#announce();
       this.#reportRivals();
       // Retries a write that failed.
       this.#save();
@@ -180,7 +251,9 @@ export class Membership implements OtherServers {
   #save(): void {
     this.#storing = this.#storing
       .then(this.#store)
-      .catch((err: unknown) => this.#parts.logger.warn({ err }, "cannot store the known regions; trying again"));
+      .catch((err: unknown) =>
+        this.#parts.logger.warn({ err }, "cannot store the known regions and departures; trying again"),
+      );
   }
 
   #reportRivals(): void {
@@ -214,6 +287,6 @@ export function ownMember(
     Incarnation: startedNs,
     Heartbeat: 1,
     Status: "alive",
-    Tags: { steppe: STEPPE_VERSION, log_version: String(LOG_VERSION) },
+    Tags: { steppe: STEPPE_VERSION, log_version: String(LOG_VERSION), health: "1" },
   };
 }

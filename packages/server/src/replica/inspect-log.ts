@@ -1,7 +1,8 @@
 import type { LogIdentity } from "@steppe/log";
-import { readJournalFolder } from "@steppe/log";
+import { readJournalFolder, segmentNames } from "@steppe/log";
+import type { Files } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
-import { askForRebuild as ask, readLogStatus, serverFolder } from "./operator-files.ts";
+import { readLogStatus, serverFolder } from "./operator-files.ts";
 
 export interface InspectedLog {
   /** What the server last said of its log; undefined when it never did. */
@@ -22,7 +23,7 @@ export async function inspectLog(dataDir: string): Promise<InspectedLog> {
   return { status: status?.status, time: status?.time ?? 0, ...journal };
 }
 
-/** Asks the server of this data directory to rebuild its region's log from what it holds. */
-export async function askForRebuild(dataDir: string): Promise<void> {
-  await ask(createFiles(), dataDir);
+export async function hasJournal(files: Files, dataDir: string): Promise<boolean> {
+  const folder = serverFolder(dataDir);
+  return (await files.list(folder)).includes("journal") && (await segmentNames(files, `${folder}/journal`)).length > 0;
 }

@@ -24,11 +24,14 @@ export async function askForRebuild(files: Files, dataDir: string): Promise<void
   await replaceFile(files, `${serverFolder(dataDir)}/${REQUEST}`, new TextEncoder().encode("rebuild\n"));
 }
 
+export async function isRebuildAsked(files: Files, dataDir: string): Promise<boolean> {
+  return (await files.size(`${serverFolder(dataDir)}/${REQUEST}`)) !== undefined;
+}
+
 /** Whether an operator asked; asked once, it counts once. */
 export async function takeRebuildRequest(files: Files, dataDir: string): Promise<boolean> {
-  const path = `${serverFolder(dataDir)}/${REQUEST}`;
-  if ((await files.size(path)) === undefined) return false;
-  await files.remove(path);
+  if (!(await isRebuildAsked(files, dataDir))) return false;
+  await files.remove(`${serverFolder(dataDir)}/${REQUEST}`);
   return true;
 }
 

@@ -38,26 +38,39 @@ export const autopilot = apiCommand({
         ["Failure Tolerance", health.FailureTolerance],
       ]),
     );
-    const columns: Column<(typeof health.Servers)[number]>[] = [
+    const columns: Column<(typeof health.LogReplicas)[number]>[] = [
       ["Name", (it) => it.Name],
       ["Leader", (it) => it.Leader],
       ["Healthy", (it) => it.Healthy],
     ];
-    printSection("Servers", tableOf(health.Servers, columns));
+    const hasProblems = health.Servers.some(({ Problem }) => Problem);
+    printSection("Servers", tableOf(health.Servers, [...columns, ["Problem", (it) => it.Problem, hasProblems]]));
     printSection("Log Replicas", tableOf(health.LogReplicas, columns));
+    const degraded = (health.Groups ?? [])
+      .map(({ Name, Size, Members }) => ({ Name, Size, healthy: Members.filter((it) => it.Healthy).length }))
+      .filter(({ Size, healthy }) => healthy < Size);
+    if (degraded.length === 0) return 0;
+    printSection(
+      "Degraded NATS Groups",
+      tableOf(degraded, [
+        ["Name", (it) => it.Name],
+        ["Healthy Members", (it) => it.healthy],
+      ]),
+    );
     return 0;
   },
 });
 
 export const listPeers = apiCommand({
   usage: "operator raft list-peers [options]",
-  description: "Lists a region's log replicas: its NATS nodes, or the server that has an embedded log.",
+  description: `Lists a region's log replicas: its NATS nodes, or the server that has an embedded log. A spare is a server's
+  NATS node that holds no replica.`,
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const { Servers } = await api.call("GET /v1/operator/raft/configuration");
     const listed = tableOf(Servers, [
       ["Node", (it) => it.Node],
-      ["State", (it) => (it.Offline ? "offline" : it.Leader ? "leader" : "follower")],
+      ["State", (it) => (it.Offline ? "offline" : it.Spare ? "spare" : it.Leader ? "leader" : "follower")],
       ["Current", (it) => it.Current],
       ["Lag", (it) => it.Lag],
     ]);
@@ -89,7 +102,7 @@ export const transferLeadership = apiCommand({
 export const removePeer = apiCommand({
   usage: "operator raft remove-peer [options]",
   description: `Removes a permanently failed server from its region's log replicas, so that a new server can take its
-  place.`,
+  place. Autopilot does this by itself unless cleanup_dead_servers is false.`,
   flags: {
     "peer-id": flag.text("ID", 'Name of the server, as shown by "steppe operator raft list-peers". Required.'),
     "peer-address": flag.text("ADDRESS", "Same as -peer-id."),

@@ -86,7 +86,7 @@ function Numbers({ name, seen: { summary, log }, isDark }: NumbersProps) {
   const waiting = (allocations.get("queued") ?? 0) + (allocations.get("starting") ?? 0);
   const broken = (allocations.get("failed") ?? 0) + (allocations.get("lost") ?? 0);
   const down = sum(nodes) - (nodes.get("ready") ?? 0);
-  const replicas = log?.Servers ?? [];
+  const replicas = log?.Servers.filter(({ Spare }) => !Spare) ?? [];
   return (
     <>
       <dl class="numbers">

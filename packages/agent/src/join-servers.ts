@@ -1,0 +1,22 @@
+// `server join`. An address is the gossip address of a server of this region, or the gRPC address of any server.
+import { SteppeError } from "@steppe/model";
+import { type MemberGossip, withPort } from "@steppe/regions";
+import { atPort, DEFAULTS } from "./config/index.ts";
+import type { ManagedNats } from "./nats/managed-nats.ts";
+
+/** `gossip` is absent while the server waits for its region. */
+export async function joinServers(
+  addresses: readonly string[],
+  nats: ManagedNats | undefined,
+  gossip: MemberGossip | undefined,
+): Promise<{ readonly joined: number; readonly error: string }> {
+  if (nats === undefined && gossip === undefined) throw new SteppeError("no-quorum", "this agent is starting");
+  const join = async (address: string) => {
+    const atGossipPort = atPort(address, DEFAULTS.serfPort) ?? withPort(address, DEFAULTS.serfPort);
+    const why = await nats?.join(atGossipPort);
+    if (nats !== undefined && why === undefined) return "";
+    return gossip === undefined ? `Failed to join ${why}` : (await gossip.join([address])).error;
+  };
+  const errors = (await Promise.all(addresses.map(join))).filter((it) => it !== "");
+  return { joined: addresses.length - errors.length, error: errors.join("\n") };
+}

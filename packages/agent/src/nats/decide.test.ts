@@ -1,0 +1,62 @@
+import { expect, test } from "vitest";
+import { decideRepair, type NodeReport, type RepairView } from "./decide.ts";
+
+const WELL = {
+  generation: 0,
+  isHealthy: true,
+  needsReset: false,
+  hasRoom: true,
+  hasJournal: true,
+  streams: { log: 9 },
+};
+const DAMAGED = { ...WELL, isHealthy: false, needsReset: true };
+const NEW = { ...DAMAGED, hasJournal: false, streams: {} };
+
+const group = (name: string, names: string) => ({
+  name,
+  size: names.length,
+  members: [...names].map((it) => ({ name: it, leader: false, current: true, offline: false, lag: 0, silentMs: 1 })),
+});
+
+/** Of node a, with the reports of b, c and so on. */
+function view(own: NodeReport, others: (NodeReport | undefined)[], more: Partial<RepairView> = {}): RepairView {
+  return {
+    own,
+    others: new Map(others.map((report, n) => ["bcd".charAt(n), report])),
+    groups: [group("metadata", "abc"), group("log", "abc")],
+    expected: 3,
+    clusterSize: 3,
+    needsRestart: false,
+    isResetAnnounced: true,
+    isRemoved: false,
+    isRebuildAsked: false,
+    ...more,
+  };
+}
+
+const SILENT = { groups: undefined };
+
+test.each([
+  ["all is well", view(WELL, [WELL, WELL]), "none"],
+  ["JetStream has stopped", view(WELL, [], { needsRestart: true }), "restart"],
+  ["the same, on a full disk", view({ ...WELL, hasRoom: false }, [], { needsRestart: true }), "none"],
+  ["it was removed", view(WELL, [WELL, WELL], { isRemoved: true, needsRestart: true }), "rejoin"],
+  ["another has a higher generation", view(WELL, [{ ...WELL, generation: 2 }]), "follow-reset"],
+  ["damaged beside two healthy ones", view(DAMAGED, [WELL, WELL]), "reset-node"],
+  ["the same, of an earlier release", view(DAMAGED, [undefined, undefined]), "reset-node"],
+  ["the same, before they have heard", view(DAMAGED, [WELL, WELL], { isResetAnnounced: false }), "step-down"],
+  ["damaged, and one is down", view(DAMAGED, [WELL]), "step-down"],
+  ["damaged, and one is catching up", view(DAMAGED, [WELL, { ...WELL, isHealthy: false }]), "step-down"],
+  ["two are damaged, and one is down", view(DAMAGED, [DAMAGED]), "none"],
+  ["two are damaged", view(DAMAGED, [DAMAGED, WELL]), "reset-cluster"],
+  ["all are stalled", view(DAMAGED, [DAMAGED, DAMAGED], SILENT), "reset-cluster"],
+  ["the same, and one has no journal", view(DAMAGED, [DAMAGED, { ...DAMAGED, hasJournal: false }], SILENT), "none"],
+  ["the same, and a fourth member is away", view(DAMAGED, [DAMAGED, DAMAGED], { ...SILENT, clusterSize: 4 }), "none"],
+  ["the same, and one could not follow", view(DAMAGED, [DAMAGED, DAMAGED, undefined], SILENT), "none"],
+  ["the same, and a disk is full", view(DAMAGED, [DAMAGED, { ...DAMAGED, hasRoom: false }], SILENT), "none"],
+  ["a new cluster elects nobody", view(NEW, [NEW, NEW], SILENT), "reset-cluster"],
+  ["an operator asks the only survivor", view(WELL, [NEW, NEW], { ...SILENT, isRebuildAsked: true }), "reset-cluster"],
+  ["the same, with too few nodes for a log", view(WELL, [NEW], { ...SILENT, isRebuildAsked: true }), "none"],
+])("%s", (_, given, kind) => {
+  expect(decideRepair(given).kind).toBe(kind);
+});

@@ -1,0 +1,92 @@
+/**
+ * How a server repairs its NATS node. Pure. The remedies, from the mildest:
+ *
+ * 1. Restart nats-server: after a write error, and when it is stalled.
+ * 2. Reset the node, which then copies the log from the others: when its store is damaged, or a restart has not helped. Only
+ *    while the others are a healthy majority of every group. Until then it avoids leading, so that nobody reads from it.
+ * 3. Reset the cluster, after which the servers rebuild the log from their journals: when so many nodes need a reset that
+ *    there is no such majority. Only with all members present and their journals whole, since an acknowledged write may be in
+ *    a single journal; or when an operator asks for a rebuild.
+ *
+ * A reset of the cluster is a step to the next generation, and every node follows the highest that it hears of. Two servers
+ * that decide at once therefore decide the same.
+ */
+import type { RaftGroup } from "@steppe/log";
+import { majorityOf, REPLICAS_MAX } from "@steppe/server";
+
+/** What a node announces of itself. */
+export interface NodeReport {
+  readonly generation: number;
+  readonly isHealthy: boolean;
+  readonly needsReset: boolean;
+  readonly hasRoom: boolean;
+  /** Whether its server has one. */
+  readonly hasJournal: boolean;
+  /** By stream, the last sequence in its own replica. */
+  readonly streams: Readonly<Record<string, number>>;
+}
+
+export interface RepairView {
+  readonly own: NodeReport;
+  /** The connected nodes by name. Servers of an earlier release announce no report. */
+  readonly others: ReadonlyMap<string, NodeReport | undefined>;
+  /** The metadata group, then those of the log and its snapshots. Undefined while NATS does not answer for them. */
+  readonly groups: readonly RaftGroup[] | undefined;
+  /** `bootstrap_expect`. */
+  readonly expected: number;
+  /** Of the metadata group. */
+  readonly clusterSize: number;
+  readonly needsRestart: boolean;
+  /** The others have had time to hear that this node needs a reset. */
+  readonly isResetAnnounced: boolean;
+  /** The cluster has removed this node. */
+  readonly isRemoved: boolean;
+  /** An operator has asked this server for a rebuild, and NATS has been silent for longer than an election. */
+  readonly isRebuildAsked: boolean;
+}
+
+export type Repair =
+  | { readonly kind: "none" | "restart" | "step-down" | "reset-node" | "rejoin" }
+  | { readonly kind: "follow-reset"; readonly generation: number }
+  /** `isLossless`: the servers rebuild the log by themselves. */
+  | { readonly kind: "reset-cluster"; readonly isLossless: boolean };
+
+export function decideRepair(view: RepairView): Repair {
+  const { own, others } = view;
+  if (!own.hasRoom) return { kind: "none" };
+  const generation = Math.max(...[...others.values()].map((it) => it?.generation ?? 0));
+  if (generation > own.generation) return { kind: "follow-reset", generation };
+  if (view.isRemoved) return { kind: "rejoin" };
+  const reset = clusterReset(view);
+  if (reset !== undefined) return reset;
+  if (view.needsRestart) return { kind: "restart" };
+  if (!own.needsReset) return { kind: "none" };
+  if (view.isResetAnnounced && view.groups?.every((group) => worksWithoutThisNode(group, view))) {
+    return { kind: "reset-node" };
+  }
+  const log = view.groups?.[1];
+  const hasSuccessor = log && currentPeers(log, view).some((it) => it?.needsReset !== true);
+  return { kind: hasSuccessor ? "step-down" : "none" };
+}
+
+function worksWithoutThisNode(group: RaftGroup, view: RepairView): boolean {
+  const healthy = currentPeers(group, view).filter((it) => it?.isHealthy !== false);
+  return healthy.length >= majorityOf(Math.max(group.size, group.members.length));
+}
+
+function currentPeers({ members }: RaftGroup, { others }: RepairView): (NodeReport | undefined)[] {
+  return members.filter(({ name, current }) => current && others.has(name)).map(({ name }) => others.get(name));
+}
+
+function clusterReset(view: RepairView): Repair | undefined {
+  const { own, others, expected, clusterSize } = view;
+  const nodes = [own, ...others.values()].filter((it) => it?.hasRoom && it.generation === own.generation);
+  if (nodes.length <= others.size || nodes.length < Math.min(expected, REPLICAS_MAX)) return undefined;
+  const needed = Math.max(expected, clusterSize);
+  const hasAllJournals = nodes.filter((it) => it?.hasJournal).length >= needed;
+  const isEmpty = nodes.length >= needed && nodes.every((it) => Object.keys(it?.streams ?? {}).length === 0);
+  const isBeyondRepair = nodes.filter((it) => !it?.needsReset).length < majorityOf(nodes.length);
+  const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && (hasAllJournals || isEmpty);
+  if (!isDue && !(view.isRebuildAsked && own.hasJournal)) return undefined;
+  return { kind: "reset-cluster", isLossless: hasAllJournals };
+}

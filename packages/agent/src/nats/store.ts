@@ -1,0 +1,93 @@
+// The files of a server's NATS node. They hold nothing that the region's journals do not, so they can be discarded.
+import { existsSync } from "node:fs";
+import { readFile, rename, rm, statfs } from "node:fs/promises";
+import { join } from "node:path";
+import { replaceFile } from "@steppe/log";
+import { createFiles } from "@steppe/runtime";
+import { findDamage } from "./scrub.ts";
+
+const FORMAT = 1;
+/** Enough for nats-server to start and to append. */
+const ROOM_BYTES = 1024 * 1024;
+
+/** Who a node is to NATS. */
+export interface NodeIdentity {
+  /** Counts the resets of the whole cluster. Nodes of different generations share no JetStream. */
+  readonly generation: number;
+  /** Follows the server's name in the node's name; empty at first. NATS does not take back a name that it has removed. */
+  readonly suffix: string;
+}
+
+export class NodeStore {
+  readonly #folder: string;
+  readonly #path: string;
+  readonly #previous: string;
+  #identity: NodeIdentity = { generation: 0, suffix: "" };
+  #damage: string | undefined;
+
+  /** `folder`: NATS's `store_dir`. */
+  constructor(folder: string) {
+    this.#folder = folder;
+    this.#path = join(folder, "jetstream");
+    this.#previous = join(folder, "jetstream.previous");
+  }
+
+  get identity(): NodeIdentity {
+    return this.#identity;
+  }
+
+  /** What a scrub has found since the last reset. It stays, since NATS may have cut the block meanwhile. */
+  get damage(): string | undefined {
+    return this.#damage;
+  }
+
+  get path(): string {
+    return this.#path;
+  }
+
+  async load(): Promise<void> {
+    const path = join(this.#folder, "node.json");
+    if (!existsSync(path)) return;
+    try {
+      const { format, generation, suffix } = JSON.parse(await readFile(path, "utf8")) as Record<string, unknown>;
+      if (format !== FORMAT) throw new Error(`it has format ${format}, and this version reads ${FORMAT}`);
+      if (typeof generation !== "number" || typeof suffix !== "string") throw new Error("it is damaged");
+      this.#identity = { generation, suffix };
+    } catch (cause) {
+      const remedy = `Delete it and ${this.#path}; this server will then copy the log from the others`;
+      throw new Error(`cannot read ${path}: ${(cause as Error).message}. ${remedy}`, { cause });
+    }
+  }
+
+  async scrub(): Promise<void> {
+    const identity = this.#identity;
+    const damage = await findDamage(this.#path);
+    if (identity === this.#identity) this.#damage ??= damage;
+  }
+
+  /** Empties the store while nats-server is stopped. The old one is kept until `dropPrevious`. */
+  async reset(change: Partial<NodeIdentity> = {}): Promise<void> {
+    const files = createFiles();
+    if (existsSync(this.#path)) {
+      await this.dropPrevious();
+      await rename(this.#path, this.#previous);
+      // The old store must never start under the new identity.
+      await files.syncFolder(this.#folder);
+    }
+    const identity = { ...this.#identity, ...change };
+    const text = `${JSON.stringify({ format: FORMAT, ...identity })}\n`;
+    await replaceFile(files, join(this.#folder, "node.json"), Buffer.from(text));
+    this.#identity = identity;
+    this.#damage = undefined;
+  }
+
+  async dropPrevious(): Promise<void> {
+    await rm(this.#previous, { recursive: true, force: true });
+  }
+
+  async hasRoom(): Promise<boolean> {
+    const { bsize, bavail, bfree, files, ffree } = await statfs(this.#folder);
+    // Root may use the reserved blocks. Some file systems do not count inodes.
+    return bsize * (process.getuid?.() === 0 ? bfree : bavail) >= ROOM_BYTES && (files === 0 || ffree > 0);
+  }
+}

@@ -1,0 +1,250 @@
+// Inspects a server's NATS node once a second, and carries out the repairs that `decide.ts` chooses.
+import { randomBytes } from "node:crypto";
+import { nodeSuffix, type RaftGroup } from "@steppe/log";
+import {
+  inspectNode,
+  metadataGroup,
+  type NatsConnection,
+  type NodeState,
+  stepDownFromStreams,
+  streamGroups,
+} from "@steppe/log/nats";
+import { type Clock, type Logger, own, pause } from "@steppe/model";
+import { createFiles } from "@steppe/runtime";
+import { hasJournal, isRebuildAsked, majorityOf, takeRebuildRequest, writeLogStatus } from "@steppe/server";
+import type { AgentConfig } from "../config/index.ts";
+import { decideRepair, type NodeReport, type Repair } from "./decide.ts";
+import type { NodeStore } from "./store.ts";
+import type { Supervisor } from "./supervisor.ts";
+
+const ROUND_MS = 1000;
+/** Two of NATS's elections, which take up to 9 s. It doubles with each reset that does not help. */
+const STALL_MS = 20_000;
+const ELECTION_MS = 10_000;
+/** Three announcements. */
+const ANNOUNCED_MS = 3000;
+/** The metadata leader adds a new node at its first heartbeat. */
+const JOIN_MS = 10_000;
+const SCRUB_EVERY_MS = 10_000;
+/** A larger store is scrubbed less often, so that it takes at most this share of the time. */
+const SCRUB_SHARE = 0.005;
+
+export interface WatchdogNeeds {
+  readonly config: AgentConfig;
+  readonly expected: number;
+  readonly store: NodeStore;
+  readonly supervisor: Supervisor;
+  readonly system: NatsConnection;
+  /** To the account that has the region's streams. */
+  readonly connection: NatsConnection;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The other connected nodes, by name. */
+  others(): ReadonlyMap<string, NodeReport | undefined>;
+  /** Whether this server is in touch with the region's log. */
+  isServing(): boolean;
+}
+
+/** For how long something has been true without a break, and without a change of its key. */
+class Stopwatch {
+  #key: string | undefined;
+  #sinceMs = 0;
+
+  /** `key`: undefined while it is not true. */
+  read(key: string | undefined, nowMs: number): number {
+    if (key === undefined || key !== this.#key) this.#sinceMs = nowMs;
+    this.#key = key;
+    return nowMs - this.#sinceMs;
+  }
+}
+
+type Timer = "stalled" | "silent" | "excluded" | "announced";
+
+export class Watchdog {
+  readonly #needs: WatchdogNeeds;
+  readonly #timers: Record<Timer, Stopwatch> = {
+    stalled: new Stopwatch(),
+    silent: new Stopwatch(),
+    excluded: new Stopwatch(),
+    announced: new Stopwatch(),
+  };
+  #report: NodeReport;
+  #fault: string | undefined;
+  /** Since the node was last healthy. */
+  #tried: { readonly isRestarted: boolean; readonly resets: number } = { isRestarted: false, resets: 0 };
+
+  constructor(needs: WatchdogNeeds) {
+    this.#needs = needs;
+    const { generation } = needs.store.identity;
+    this.#report = { generation, isHealthy: false, needsReset: false, hasRoom: false, hasJournal: false, streams: {} };
+  }
+
+  get report(): NodeReport {
+    return this.#report;
+  }
+
+  /** What is wrong on this machine, as of the last round. An election is not: that would fail all servers at once. */
+  get fault(): string | undefined {
+    return this.#needs.supervisor.isReady ? this.#fault : (this.#fault ?? "nats-server is not running");
+  }
+
+  /** Why this node cannot be relied on for a quorum right now. */
+  async problem(): Promise<string | undefined> {
+    const { store, system } = this.#needs;
+    if (this.fault !== undefined) return this.fault;
+    const others = this.#needs.others();
+    const node = await inspectNode(system).catch(() => undefined);
+    if (node === undefined) return "nats-server does not answer";
+    return faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.#watch(signal), this.#scrub(signal)]);
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { clock, logger, supervisor } = this.#needs;
+    do {
+      try {
+        const repair = supervisor.isReady ? await this.#inspect() : undefined;
+        if (repair !== undefined && !signal.aborted) await this.#carryOut(repair);
+      } catch (err) {
+        if (!signal.aborted) logger.debug({ err }, "cannot inspect or repair the NATS node now");
+      }
+    } while (await pause(clock, ROUND_MS, signal));
+  }
+
+  async #scrub(signal: AbortSignal): Promise<void> {
+    const { store, clock, logger } = this.#needs;
+    let tookMs = 0;
+    while (await pause(clock, Math.max(SCRUB_EVERY_MS, tookMs / SCRUB_SHARE), signal)) {
+      const startedMs = clock.monotonicMs();
+      await store.scrub().catch((err: unknown) => logger.warn({ err }, "cannot verify the NATS store"));
+      tookMs = clock.monotonicMs() - startedMs;
+    }
+  }
+
+  async #inspect(): Promise<Repair> {
+    const { config, expected, store, supervisor, system, connection, clock, logger } = this.#needs;
+    // Taken first: what the others held before must be in this node's replicas afterwards.
+    const others = this.#needs.others();
+    const [node, metadata, streams, hasRoom] = await Promise.all([
+      inspectNode(system),
+      metadataGroup(system).catch(() => undefined),
+      streamGroups(connection, config.region).catch(() => undefined),
+      store.hasRoom(),
+    ]);
+    const groups: RaftGroup[] | undefined = metadata && streams && [metadata, ...streams];
+    const name = supervisor.nodeName;
+    const lasted = (timer: Timer, key: string | false) =>
+      this.#timers[timer].read(key === false ? undefined : key, clock.monotonicMs());
+
+    const lag = lagOf(node, others) ?? (groups ? undefined : { text: "the log has no leader", last: 0 });
+    // Without a majority nothing is wrong with this node. And a log that works without a metadata leader ends at a restart.
+    const couldWork =
+      metadata !== undefined || (others.size + 1 >= majorityOf(node.clusterSize) && !this.#needs.isServing());
+    const progress = `${lag?.last} ${[...others.keys()].sort()}`;
+    const stalledMs = lasted("stalled", lag !== undefined && couldWork && hasRoom && progress);
+    const isStalled = stalledMs >= STALL_MS * 2 ** this.#tried.resets;
+    const damage = store.damage ?? holeIn(node);
+    const needsReset = damage !== undefined || (isStalled && this.#tried.isRestarted);
+    const isExcluded = metadata !== undefined && !metadata.members.some((it) => it.name === name);
+    const excludedMs = lasted("excluded", isExcluded && name);
+
+    const fault = faultOf(node, hasRoom, store.damage) ?? (isStalled ? `NATS is stalled: ${lag?.text}` : undefined);
+    if (fault !== undefined && fault !== this.#fault) logger.error({ fault }, "this server's NATS node is unhealthy");
+    this.#fault = fault;
+    const isHealthy = fault === undefined && lag === undefined && !isExcluded;
+    if (isHealthy) this.#tried = { isRestarted: false, resets: 0 };
+    if ((isHealthy && streams?.length !== 0) || !hasRoom) await store.dropPrevious();
+    this.#report = {
+      generation: store.identity.generation,
+      isHealthy,
+      needsReset,
+      hasRoom,
+      hasJournal: config.server.durability === "journal" && (await hasJournal(createFiles(), config.dataDir)),
+      streams: Object.fromEntries(node.streams.map((it) => [it.name, it.last])),
+    };
+    const isSilent = lasted("silent", groups === undefined && name) >= ELECTION_MS;
+    return decideRepair({
+      own: this.#report,
+      others,
+      groups,
+      expected,
+      clusterSize: node.clusterSize,
+      needsRestart: hasStopped(node) || (isStalled && !this.#tried.isRestarted),
+      isResetAnnounced: lasted("announced", needsReset && name) >= ANNOUNCED_MS,
+      isRemoved: isExcluded && (!node.isEnabled || excludedMs >= JOIN_MS),
+      isRebuildAsked: isSilent && (await isRebuildAsked(createFiles(), config.dataDir)),
+    });
+  }
+
+  async #carryOut(repair: Repair): Promise<void> {
+    const { config, store, connection, clock, logger } = this.#needs;
+    const why = this.#fault;
+    switch (repair.kind) {
+      case "none":
+        return;
+      case "step-down":
+        return void (await stepDownFromStreams(connection, config.region));
+      case "restart":
+        logger.warn({ why }, "restarting nats-server");
+        return await this.#restart();
+      case "reset-node":
+        logger.warn({ why }, "resetting this server's NATS node; it will copy the log from the others");
+        return await this.#restart(() => store.reset());
+      case "rejoin":
+        logger.warn({}, "this server was removed from the NATS cluster; joining it again with an empty store");
+        return await this.#restart(() => store.reset({ suffix: nodeSuffix(randomBytes(4)) }));
+      case "follow-reset":
+        logger.warn({ generation: repair.generation }, "the region's NATS cluster was reset; resetting this node too");
+        return await this.#restart(() => store.reset({ generation: repair.generation }));
+      case "reset-cluster": {
+        const status = "resetting the region's NATS cluster, in order to rebuild the log from the journals";
+        logger.warn({ why }, status);
+        // The automatic rebuild picks the most advanced journal, which need not be this server's.
+        if (repair.isLossless) await takeRebuildRequest(createFiles(), config.dataDir);
+        await writeLogStatus(createFiles(), config.dataDir, { status, time: clock.wallNs() });
+        return await this.#restart(() => store.reset({ generation: store.identity.generation + 1 }));
+      }
+    }
+  }
+
+  async #restart(reset?: () => Promise<void>): Promise<void> {
+    const { resets } = this.#tried;
+    this.#tried = reset ? { isRestarted: false, resets: resets + 1 } : { isRestarted: true, resets };
+    this.#report = { ...this.#report, isHealthy: false };
+    for (const timer of Object.values(this.#timers)) timer.read(undefined, 0);
+    await this.#needs.supervisor.restart(reset);
+  }
+}
+
+function faultOf(node: NodeState, hasRoom: boolean, damage: string | undefined): string | undefined {
+  if (!hasRoom) return "the disk is full";
+  if (hasStopped(node)) return `JetStream has stopped: ${node.failure?.text ?? "see the log of nats-server"}`;
+  return damage ?? holeIn(node);
+}
+
+/** After one failed write, nats-server stores nothing more until it is restarted. */
+function hasStopped({ isEnabled, failure }: NodeState): boolean {
+  return !isEnabled || (failure?.text.includes("write error") ?? false);
+}
+
+function holeIn({ streams }: NodeState): string | undefined {
+  const stream = streams.find(({ missing }) => missing > 0);
+  return stream && `the replica of ${stream.name} lacks ${stream.missing} records`;
+}
+
+/** How the node is behind its cluster. `last`: of the replica in question; it moves while that catches up. */
+function lagOf(
+  { failure, streams }: NodeState,
+  others: ReadonlyMap<string, NodeReport | undefined>,
+): { readonly text: string; readonly last: number } | undefined {
+  if (failure !== undefined) {
+    return { text: failure.text, last: streams.find(({ name }) => name === failure.stream)?.last ?? 0 };
+  }
+  // A replica whose last block was cut short is still current to Raft.
+  const reports = [...others.values()].filter((it) => it?.isHealthy);
+  const short = streams.find(({ name, last }) => reports.some((it) => (own(it?.streams ?? {}, name) ?? 0) > last));
+  return short && { text: `the replica of ${short.name} is behind the others`, last: short.last };
+}

@@ -1,0 +1,104 @@
+// The leader's loop around `decide.ts`.
+import { type LogReplica, serverOfNode } from "@steppe/log";
+import { type Clock, type Logger, pause } from "@steppe/model";
+import { FAILED } from "@steppe/regions";
+import type { Membership } from "../membership/membership.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { ServerSettings } from "../settings.ts";
+import { DEAD_MS, decideAutopilot } from "./decide.ts";
+import type { LogPeers } from "./log-peers.ts";
+
+const ROUND_MS = 500;
+/** Two of Raft's heartbeats. */
+const SILENT_MS = 2000;
+
+export interface AutopilotNeeds {
+  readonly config: ServerSettings;
+  readonly replica: Pick<Replica, "view" | "proposer">;
+  readonly membership: Membership;
+  readonly logPeers: LogPeers | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Runs for as long as this server leads. */
+export async function runAutopilot(needs: AutopilotNeeds, signal: AbortSignal): Promise<void> {
+  const { config, replica, logPeers, clock, logger } = needs;
+  const autopilot = logPeers && new Autopilot(needs, logPeers);
+  // As in Nomad, the configuration file gives only the first settings.
+  const isUnset = () => config.autopilot !== undefined && replica.view.autopilotConfiguration.ModifyIndex === 0;
+  while (!signal.aborted && (isUnset() || autopilot !== undefined)) {
+    try {
+      if (isUnset()) {
+        const value = { Config: config.autopilot, CheckIndex: true, ModifyIndex: 0 };
+        await replica.proposer.propose({ $case: "SetAutopilotConfiguration", value }, { signal });
+      }
+      await autopilot?.round();
+    } catch (err) {
+      logger.debug({ err }, "autopilot cannot act now");
+    }
+    await pause(clock, ROUND_MS, signal);
+  }
+}
+
+class Autopilot {
+  readonly #needs: AutopilotNeeds;
+  readonly #peers: LogPeers;
+  #downSince: ReadonlyMap<string, number> = new Map();
+  #straySince: ReadonlyMap<string, number> = new Map();
+  #stable: { readonly members: string; readonly sinceMs: number } = { members: "", sinceMs: 0 };
+
+  constructor(needs: AutopilotNeeds, peers: LogPeers) {
+    this.#needs = needs;
+    this.#peers = peers;
+  }
+
+  async round(): Promise<void> {
+    const { config, replica, membership, clock, logger } = this.#needs;
+    const groups = await this.#peers.groups();
+    const members = groups[0]?.members ?? [];
+    const live = this.#peers.live();
+    const nowMs = clock.monotonicMs();
+    const down = members.filter((it) => !live.has(it.name) && isSilent(it)).map(({ name }) => name);
+    this.#downSince = since(down, this.#downSince, nowMs);
+    const key = members.map(({ name }) => `${name} ${live.has(name)}`).sort();
+    if (key.join() !== this.#stable.members) this.#stable = { members: key.join(), sinceMs: nowMs };
+
+    const settings = replica.view.autopilotConfiguration;
+    const step = decideAutopilot({
+      config: settings,
+      expected: config.server.bootstrapExpect ?? 1,
+      groups,
+      downMs: new Map([...this.#downSince].map(([name, sinceMs]) => [name, nowMs - sinceMs])),
+      departed: new Set(membership.departures().map(({ Name }) => Name)),
+      stableMs: nowMs - this.#stable.sinceMs,
+    });
+    const running = new Set([...live].map(serverOfNode));
+    if (step?.kind === "remove") {
+      await this.#peers.removePeer(step.node);
+      logger.info({ server: serverOfNode(step.node) }, "autopilot removed a server from the NATS cluster");
+      if (!running.has(serverOfNode(step.node))) await membership.forceLeave(serverOfNode(step.node), false);
+    } else if (step?.kind === "set-replicas") {
+      await this.#peers.setReplicas(step.stream, step.count);
+      logger.info({ stream: step.stream, replicas: step.count }, "autopilot changed the number of replicas");
+    }
+
+    // Dead servers that NATS does not have, or had only by a peer ID.
+    const known = new Set([...running, ...members.map(({ name }) => serverOfNode(name))]);
+    const failed = membership.ownRegion().filter(({ Name, Status }) => Status === FAILED && !known.has(Name));
+    const isCleaning = settings.CleanupDeadServers && down.length === 0;
+    this.#straySince = since(isCleaning ? failed.map(({ Name }) => Name) : [], this.#straySince, nowMs);
+    for (const [name, sinceMs] of this.#straySince) {
+      if (nowMs - sinceMs >= DEAD_MS) await membership.forceLeave(name, false);
+    }
+  }
+}
+
+/** An agent that stands still does not announce itself, while its nats-server runs on. */
+function isSilent({ leader, offline, silentMs }: LogReplica): boolean {
+  return !leader && (offline || silentMs === 0 || silentMs > SILENT_MS);
+}
+
+function since(names: readonly string[], before: ReadonlyMap<string, number>, nowMs: number): Map<string, number> {
+  return new Map(names.map((name) => [name, before.get(name) ?? nowMs]));
+}

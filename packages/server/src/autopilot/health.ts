@@ -1,0 +1,49 @@
+// How many servers a region can lose. Pure. The answer is a promise: any that many machines can be lost, and the others
+// restarted, now. So a server counts only if it has just shown that it works, and every Raft group must keep its majority.
+import type { AutopilotConfiguration, LogReplica, LogResponse, ServerHealth } from "@steppe/proto";
+
+export const REPLICAS_MAX = 5;
+/** How often NATS hears of a replica that has nothing to do; nanoseconds. */
+const HEARD_EVERY = 10e9;
+
+export interface RegionHealth {
+  /** Every server and every replica is healthy. */
+  readonly isWhole: boolean;
+  /** How many more machines the region can lose. */
+  readonly tolerance: number;
+}
+
+export function regionHealth(
+  { Servers: servers, Replicas, Groups }: Omit<LogResponse, "Index">,
+  config: AutopilotConfiguration,
+): RegionHealth {
+  // Of an external NATS, only the log's replicas can be seen.
+  const groups = Groups.length > 0 ? Groups : [{ Size: Replicas.length, Members: Replicas }];
+  const healthy = servers.filter(({ Problem }) => Problem === "").length;
+  const counts = groups.map(({ Size, Members }) => ({
+    size: Math.max(Size, Members.length),
+    good: Members.filter((it) => isHealthyReplica(it, servers, config)).length,
+  }));
+  // A write needs a majority of each group, and any one server. A single replica is on no machine that Steppe knows of.
+  const spares = counts.filter(({ size }) => size > 1).map(({ size, good }) => good - majorityOf(size));
+  return {
+    isWhole: healthy === servers.length && counts.every(({ size, good }) => good === size),
+    tolerance: Math.max(0, Math.min(healthy - 1, ...spares)),
+  };
+}
+
+/** As autopilot's configuration says how far one may be behind, where it says so. */
+export function isHealthyReplica(
+  { Name, Offline, Current, Lag, Active }: LogReplica,
+  servers: readonly ServerHealth[],
+  config: AutopilotConfiguration,
+): boolean {
+  const isBehind = config.MaxTrailingLogs > 0 && Lag > config.MaxTrailingLogs;
+  const isSilent = config.LastContactThreshold > 0 && Active > Math.max(config.LastContactThreshold, HEARD_EVERY);
+  const isOnBadServer = servers.some((it) => it.Name === Name && it.Problem !== "");
+  return !Offline && Current && !isBehind && !isSilent && !isOnBadServer;
+}
+
+export function majorityOf(size: number): number {
+  return Math.floor(size / 2) + 1;
+}

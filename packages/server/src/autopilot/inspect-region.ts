@@ -1,0 +1,95 @@
+// Observes what `health.ts` judges: asks each server of the region how it is, and NATS for its groups.
+import { type RaftGroup, type LogReplica as Replica, serverOfNode } from "@steppe/log";
+import { type Clock, MILLISECOND } from "@steppe/model";
+import { type LogReplica, type LogResponse, type Member, ServerHealth } from "@steppe/proto";
+import { ALIVE, joinAddress, LEFT } from "@steppe/regions";
+import type { RegionKeys } from "../keyring/keyring.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { OpenedReplica } from "../replica/open-replica.ts";
+import { catchUp } from "../replica/read.ts";
+import type { LogPeers } from "./log-peers.ts";
+
+/** A server that needs longer to apply what the log holds is lagging. */
+const CATCH_UP_MS = 1500;
+
+export interface InspectorNeeds {
+  readonly replica: OpenedReplica["replica"];
+  readonly membership: Membership;
+  readonly keys: RegionKeys | undefined;
+  readonly logPeers?: LogPeers | undefined;
+  readonly clock: Clock;
+}
+
+export class RegionInspector {
+  readonly #needs: InspectorNeeds;
+
+  constructor(needs: InspectorNeeds) {
+    this.#needs = needs;
+  }
+
+  /** Tests this server. Never rejects. */
+  async ownHealth(): Promise<ServerHealth> {
+    const { replica, membership, keys, logPeers, clock } = this.#needs;
+    const [ofNode, ofReplica] = await Promise.all([
+      logPeers?.problem(),
+      catchUp(replica, false, CATCH_UP_MS, clock).catch((error: Error) => `cannot apply the log: ${error.message}`),
+    ]);
+    const keyring = keys?.monitor.status();
+    const Problem = ofNode ?? ofReplica ?? (keyring?.Writable === false ? keyring.Problem : "");
+    return ServerHealth.create({ Name: membership.self.Name, Problem, LastIndex: replica.view.index });
+  }
+
+  /** Rejects while the log has no leader. Without `checksHealth`, no server is asked. */
+  async inspect(checksHealth: boolean, signal: AbortSignal): Promise<Omit<LogResponse, "Index">> {
+    const { replica, membership, logPeers } = this.#needs;
+    const members = membership.ownRegion();
+    const asked = checksHealth ? members.filter(({ Status }) => Status !== LEFT) : [];
+    const [replicas, groups, tested] = await Promise.all([
+      replica.log.replicas?.(signal),
+      logPeers?.groups().catch(() => [LEADERLESS]),
+      Promise.all(asked.map((member) => this.#healthOf(member, signal))),
+    ]);
+    // An embedded log has one replica, which is named like its server.
+    const only = { name: membership.self.Name, leader: true, current: true, offline: false, lag: 0, silentMs: 0 };
+    const Groups = (groups ?? []).map(({ name, size, members: all }) => ({
+      Name: name,
+      Size: size,
+      Members: messagesOf(all, members),
+    }));
+    // A member of NATS counts whatever the member list says: it may have left, or be unable to start.
+    const others = (checksHealth ? (Groups[0]?.Members ?? []) : [])
+      .filter(({ Name }) => !tested.some((it) => it.Name === Name))
+      .map(({ Name, Active }) => ServerHealth.create({ Name, Problem: "does not serve", LastContact: Active }));
+    return { Replicas: messagesOf(replicas ?? [only], members), Groups, Servers: [...tested, ...others] };
+  }
+
+  async #healthOf(member: Member, signal: AbortSignal): Promise<ServerHealth> {
+    const { membership } = this.#needs;
+    const { Name, Status } = member;
+    const failed = (Problem: string) =>
+      ServerHealth.create({ Name, Problem, LastContact: Math.round(membership.silenceMs(Name) * MILLISECOND) });
+    if (membership.isDuplicate(Name)) return failed("two running servers have this name");
+    if (Name === membership.self.Name) return await this.ownHealth();
+    if (Status !== ALIVE) return failed(`has ${Status}`);
+    return await membership.health(member, signal).catch((error: Error) => failed(`does not answer: ${error.message}`));
+  }
+}
+
+/** Stands for the groups while NATS does not answer for them: no member is known to be healthy. */
+const LEADERLESS: RaftGroup = { name: "metadata", size: 2, members: [] };
+
+function messagesOf(replicas: readonly Replica[], members: readonly Member[]): LogReplica[] {
+  const messages = replicas.map(({ name, leader, current, offline, lag, silentMs }) => {
+    const member = members.find(({ Name }) => Name === serverOfNode(name));
+    return {
+      Name: serverOfNode(name),
+      Address: member === undefined ? "" : joinAddress(member.Address, member.GrpcPort),
+      Leader: leader,
+      Current: current,
+      Offline: offline,
+      Lag: lag,
+      Active: Math.round(silentMs * MILLISECOND),
+    };
+  });
+  return messages.sort((a, b) => (a.Name < b.Name ? -1 : 1));
+}

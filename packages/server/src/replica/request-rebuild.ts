@@ -1,0 +1,58 @@
+// The operator's side of `operator log rebuild`: leaves a request in a server's data directory, and watches what comes of it.
+import { createClock, createFiles } from "@steppe/runtime";
+import { inspectLog } from "./inspect-log.ts";
+import { askForRebuild, isRebuildAsked, readLogStatus, serverFolder, takeRebuildRequest } from "./operator-files.ts";
+
+const POLL_MS = 200;
+/** A server that needs a rebuild says so within this time: it waits out one NATS election first. */
+const REACT_MS = 15_000;
+/** Enough to reset NATS, elect its leader and find the log missing. */
+const BEGIN_MS = 60_000;
+const FINISH_MS = 600_000;
+
+/**
+ * Resolves with the epoch of the new log once the server follows it. Rejects with the reason otherwise; the request is then
+ * withdrawn, since at a later start it could discard writes that only other servers hold.
+ */
+export async function requestRebuild(
+  dataDir: string,
+  onStatus: (status: string) => void,
+  signal: AbortSignal,
+): Promise<number> {
+  const [files, clock] = [createFiles(), createClock()];
+  const before = await readLogStatus(files, dataDir);
+  if (before === undefined) {
+    throw new Error(`${serverFolder(dataDir)} is not the directory of a server that keeps a journal of a log in NATS`);
+  }
+  const { identity } = await inspectLog(dataDir);
+  if (identity === undefined && !(await hasSnapshot(dataDir))) {
+    throw new Error("this server has no journal or snapshot to rebuild the log from; run this on one that has");
+  }
+  await askForRebuild(files, dataDir);
+  onStatus("rebuild requested; waiting for the server");
+  const startedMs = clock.monotonicMs();
+  let shown = "";
+  try {
+    for (;;) {
+      await clock.after(POLL_MS, signal);
+      const { status, time } = (await readLogStatus(files, dataDir)) ?? before;
+      const hasReacted = time !== before.time;
+      if (hasReacted && status === "following") break;
+      if (hasReacted && status !== shown) onStatus(status);
+      if (hasReacted) shown = status;
+      const limitMs = (await isRebuildAsked(files, dataDir)) ? (hasReacted ? BEGIN_MS : REACT_MS) : FINISH_MS;
+      if (clock.monotonicMs() - startedMs < limitMs) continue;
+      const idle = status === "following" ? "the server follows a log that works, or is" : "the server is";
+      throw new Error(`the log was not rebuilt: ${hasReacted ? status : `${idle} not running`}`);
+    }
+  } finally {
+    await takeRebuildRequest(files, dataDir);
+  }
+  const epoch = (await inspectLog(dataDir)).identity?.epoch ?? 0;
+  if (epoch === identity?.epoch) throw new Error("the log was not rebuilt: it works again, and the server follows it");
+  return epoch;
+}
+
+async function hasSnapshot(dataDir: string): Promise<boolean> {
+  return (await createFiles().list(`${serverFolder(dataDir)}/snapshots`)).some((name) => name.endsWith(".snapshot"));
+}
