@@ -216,7 +216,7 @@ describe.concurrent("three servers", () => {
     await startAll(three);
     await put(survivor, "before");
     const refusal = (why: string) => ({ code: 1, output: expect.stringContaining(why) });
-    expect(await rebuild(survivor)).toEqual(refusal("follows a log that works"));
+    expect(await rebuild(survivor)).toEqual(refusal("has not found its log lost"));
     await crashAll(three);
     expect(await rebuild(survivor)).toEqual(refusal("not running"));
     await survivor.launch();

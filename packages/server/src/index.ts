@@ -28,6 +28,7 @@ export {
 export { type OpenedReplica, openReplica, type ReplicaNeeds } from "./replica/open-replica.ts";
 export {
   isRebuildAsked,
+  readLogStatus,
   readResetIndex,
   serverFolder,
   takeRebuildRequest,

@@ -27,6 +27,7 @@ function view(own: NodeReport, others: (NodeReport | undefined)[], more: Partial
     expected: 3,
     clusterSize: 3,
     needsRestart: false,
+    restarts: 0,
     isResetAnnounced: true,
     isRemoved: false,
     isRebuildAsked: false,
@@ -39,6 +40,7 @@ const SILENT = { groups: undefined };
 test.each([
   ["all is well", view(WELL, [WELL, WELL]), "none"],
   ["JetStream has stopped", view(WELL, [], { needsRestart: true }), "restart"],
+  ["the same, again and again", view(WELL, [], { needsRestart: true, restarts: 3 }), "reset-node"],
   ["the same, on a full disk", view({ ...WELL, hasRoom: false }, [], { needsRestart: true }), "none"],
   ["it was removed", view(WELL, [WELL, WELL], { isRemoved: true, needsRestart: true }), "rejoin"],
   ["another has a higher generation", view(WELL, [{ ...WELL, generation: 2 }]), "follow-reset"],

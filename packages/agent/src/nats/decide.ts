@@ -37,6 +37,8 @@ export interface RepairView {
   /** Of the metadata group. */
   readonly clusterSize: number;
   readonly needsRestart: boolean;
+  /** Since the node was last healthy or reset. */
+  readonly restarts: number;
   /** The others have had time to hear that this node needs a reset. */
   readonly isResetAnnounced: boolean;
   /** The cluster has removed this node. */
@@ -51,6 +53,8 @@ export type Repair =
   /** `isLossless`: the servers rebuild the log by themselves. */
   | { readonly kind: "reset-cluster"; readonly isLossless: boolean };
 
+const RESTARTS_MAX = 3;
+
 export function decideRepair(view: RepairView): Repair {
   const { own, others } = view;
   if (!own.hasRoom) return { kind: "none" };
@@ -59,7 +63,8 @@ export function decideRepair(view: RepairView): Repair {
   if (view.isRemoved) return { kind: "rejoin" };
   const reset = clusterReset(view);
   if (reset !== undefined) return reset;
-  if (view.needsRestart) return { kind: "restart" };
+  // A node whose JetStream keeps stopping cannot see the groups, so this relies on the journals.
+  if (view.needsRestart) return { kind: view.restarts >= RESTARTS_MAX && own.hasJournal ? "reset-node" : "restart" };
   if (!own.needsReset) return { kind: "none" };
   if (view.isResetAnnounced && view.groups?.every((group) => worksWithoutThisNode(group, view))) {
     return { kind: "reset-node" };

@@ -11,7 +11,14 @@ import {
 } from "@steppe/log/nats";
 import { type Clock, type Logger, own, pause } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
-import { hasJournal, isRebuildAsked, majorityOf, takeRebuildRequest, writeLogStatus } from "@steppe/server";
+import {
+  hasJournal,
+  isRebuildAsked,
+  majorityOf,
+  readLogStatus,
+  takeRebuildRequest,
+  writeLogStatus,
+} from "@steppe/server";
 import type { AgentConfig } from "../config/index.ts";
 import { decideRepair, type NodeReport, type Repair } from "./decide.ts";
 import type { NodeStore } from "./store.ts";
@@ -71,7 +78,7 @@ export class Watchdog {
   #report: NodeReport;
   #fault: string | undefined;
   /** Since the node was last healthy. */
-  #tried: { readonly isRestarted: boolean; readonly resets: number } = { isRestarted: false, resets: 0 };
+  #tried: { readonly restarts: number; readonly resets: number } = { restarts: 0, resets: 0 };
 
   constructor(needs: WatchdogNeeds) {
     this.#needs = needs;
@@ -140,14 +147,15 @@ export class Watchdog {
       this.#timers[timer].read(key === false ? undefined : key, clock.monotonicMs());
 
     const lag = lagOf(node, others) ?? (groups ? undefined : { text: "the log has no leader", last: 0 });
+    const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
     // Without a majority nothing is wrong with this node. And a log that works without a metadata leader ends at a restart.
     const couldWork =
-      metadata !== undefined || (others.size + 1 >= majorityOf(node.clusterSize) && !this.#needs.isServing());
-    const progress = `${lag?.last} ${[...others.keys()].sort()}`;
+      metadata !== undefined || (able.length + 1 >= majorityOf(node.clusterSize) && !this.#needs.isServing());
+    const progress = `${lag?.last} ${able.sort()}`;
     const stalledMs = lasted("stalled", lag !== undefined && couldWork && hasRoom && progress);
     const isStalled = stalledMs >= STALL_MS * 2 ** this.#tried.resets;
     const damage = store.damage ?? holeIn(node);
-    const needsReset = damage !== undefined || (isStalled && this.#tried.isRestarted);
+    const needsReset = damage !== undefined || (isStalled && this.#tried.restarts > 0);
     const isExcluded = metadata !== undefined && !metadata.members.some((it) => it.name === name);
     const excludedMs = lasted("excluded", isExcluded && name);
 
@@ -155,7 +163,7 @@ export class Watchdog {
     if (fault !== undefined && fault !== this.#fault) logger.error({ fault }, "this server's NATS node is unhealthy");
     this.#fault = fault;
     const isHealthy = fault === undefined && lag === undefined && !isExcluded;
-    if (isHealthy) this.#tried = { isRestarted: false, resets: 0 };
+    if (isHealthy) this.#tried = { restarts: 0, resets: 0 };
     if ((isHealthy && streams?.length !== 0) || !hasRoom) await store.dropPrevious();
     this.#report = {
       generation: store.identity.generation,
@@ -172,7 +180,8 @@ export class Watchdog {
       groups,
       expected,
       clusterSize: node.clusterSize,
-      needsRestart: hasStopped(node) || (isStalled && !this.#tried.isRestarted),
+      needsRestart: hasStopped(node) || (isStalled && this.#tried.restarts === 0),
+      restarts: this.#tried.restarts,
       isResetAnnounced: lasted("announced", needsReset && name) >= ANNOUNCED_MS,
       isRemoved: isExcluded && (!node.isEnabled || excludedMs >= JOIN_MS),
       isRebuildAsked: isSilent && (await isRebuildAsked(createFiles(), config.dataDir)),
@@ -204,15 +213,18 @@ export class Watchdog {
         logger.warn({ why }, status);
         // The automatic rebuild picks the most advanced journal, which need not be this server's.
         if (repair.isLossless) await takeRebuildRequest(createFiles(), config.dataDir);
-        await writeLogStatus(createFiles(), config.dataDir, { status, time: clock.wallNs() });
+        // For `operator log rebuild`. A server that waits for a log keeps this file current itself.
+        if ((await readLogStatus(createFiles(), config.dataDir).catch(() => undefined))?.status === "following") {
+          await writeLogStatus(createFiles(), config.dataDir, { status, time: clock.wallNs() });
+        }
         return await this.#restart(() => store.reset({ generation: store.identity.generation + 1 }));
       }
     }
   }
 
   async #restart(reset?: () => Promise<void>): Promise<void> {
-    const { resets } = this.#tried;
-    this.#tried = reset ? { isRestarted: false, resets: resets + 1 } : { isRestarted: true, resets };
+    const { restarts, resets } = this.#tried;
+    this.#tried = reset ? { restarts: 0, resets: resets + 1 } : { restarts: restarts + 1, resets };
     this.#report = { ...this.#report, isHealthy: false };
     for (const timer of Object.values(this.#timers)) timer.read(undefined, 0);
     await this.#needs.supervisor.restart(reset);

@@ -1,4 +1,5 @@
 // The operator's side of `operator log rebuild`: leaves a request in a server's data directory, and watches what comes of it.
+import { MILLISECOND } from "@steppe/model";
 import { createClock, createFiles } from "@steppe/runtime";
 import { inspectLog } from "./inspect-log.ts";
 import { askForRebuild, isRebuildAsked, readLogStatus, serverFolder, takeRebuildRequest } from "./operator-files.ts";
@@ -9,6 +10,11 @@ const REACT_MS = 15_000;
 /** Enough to reset NATS, elect its leader and find the log missing. */
 const BEGIN_MS = 60_000;
 const FINISH_MS = 600_000;
+/** A server that waits writes its status at least this often, and one that rebuilds does not. */
+const WAITING_MS = 5000;
+
+const NOT_LOST =
+  "the server has not found its log lost, or is not running. If NATS has no majority, first start the missing servers or their replacements";
 
 /**
  * Resolves with the epoch of the new log once the server follows it. Rejects with the reason otherwise; the request is then
@@ -40,10 +46,12 @@ export async function requestRebuild(
       if (hasReacted && status === "following") break;
       if (hasReacted && status !== shown) onStatus(status);
       if (hasReacted) shown = status;
-      const limitMs = (await isRebuildAsked(files, dataDir)) ? (hasReacted ? BEGIN_MS : REACT_MS) : FINISH_MS;
+      const isTaken = !(await isRebuildAsked(files, dataDir));
+      const isRebuilding = isTaken && clock.wallNs() - time > WAITING_MS * MILLISECOND;
+      const limitMs = isRebuilding ? FINISH_MS : hasReacted || isTaken ? BEGIN_MS : REACT_MS;
       if (clock.monotonicMs() - startedMs < limitMs) continue;
-      const idle = status === "following" ? "the server follows a log that works, or is" : "the server is";
-      throw new Error(`the log was not rebuilt: ${hasReacted ? status : `${idle} not running`}`);
+      const idle = status === "following" ? NOT_LOST : "the server is not running";
+      throw new Error(`the log was not rebuilt: ${hasReacted ? status : idle}`);
     }
   } finally {
     await takeRebuildRequest(files, dataDir);
