@@ -195,6 +195,18 @@ describe.concurrent("three servers", () => {
     await expectVariables(spare, written);
   });
 
+  test("an operator's rebuild deletes a log that elects no leader", SLOW, async () => {
+    await using machines = new Machines();
+    const three = await machines.three();
+    await startAll(three);
+    await loseTheSeal(three, machines.folder);
+    await logged(three[0], "has no leader");
+    expect(await rebuild(three[0])).toEqual({ code: 0, output: expect.stringContaining("rebuilt the region's log") });
+    await logged(three[0], "deleting the region's log");
+    await untilHealthy(three, RESET_MS);
+    await expectVariables(three[1], [`restored/${three[0].name}`]);
+  });
+
   test("a server that starts on a full disk waits for room", SLOW, async () => {
     await using machines = new Machines();
     await using disks = new AsyncDisposableStack();

@@ -6,9 +6,11 @@ import { freePort, startNats } from "@steppe/log/internal";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
 import { expect, test } from "vitest";
+import { call } from "../kit/api.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
 import { runSteppe } from "../kit/steppe.ts";
-import { expectVariables, logged, put, startAll } from "./replicated.ts";
+import { filesOf, flipBit, LOG_BLOCKS } from "./disk-faults.ts";
+import { expectVariables, logged, put, startAll, untilHealthy } from "./replicated.ts";
 
 const DEBUG = 'log_level = "debug"';
 
@@ -38,11 +40,15 @@ async function issue(folder: string, authority: Authority, name: string) {
   return { ca_file: write("ca", authority.cert), cert_file: write("cert", cert), key_file: write("key", key) };
 }
 
+async function tlsBlock(folder: string, authority: Authority): Promise<string> {
+  const files = Object.entries(await issue(folder, authority, "server.global.nomad"));
+  return `tls {\n rpc = true\n ${files.map(([name, path]) => `${name} = "${path}"`).join("\n")}\n}`;
+}
+
 test("with TLS, only a server's certificate joins", async () => {
   await using machines = new Machines();
   const authority = await createAuthority("test", 1);
-  const files = Object.entries(await issue(machines.folder, authority, "server.global.nomad"));
-  const tls = `tls {\n rpc = true\n ${files.map(([name, path]) => `${name} = "${path}"`).join("\n")}\n}`;
+  const tls = await tlsBlock(machines.folder, authority);
   const three = await machines.three("global", `${DEBUG}\n${tls}`);
   await expectOneRegion(three);
   const ofNode = await issue(machines.folder, authority, "client.global.nomad");
@@ -94,4 +100,34 @@ test("on loopback a route needs a password, too", async () => {
   await one.launch();
   await logged(one, "nats-server started");
   await expectRefused(machines.folder, one, "authentication error");
+});
+
+const SLOW = { tags: ["slow"], timeout: 300_000 };
+
+test("with ACLs, a join needs no token only while a new server waits, and only with TLS", SLOW, async () => {
+  await using machines = new Machines();
+  const acl = "acl { enabled = true }";
+  const tls = await tlsBlock(machines.folder, await createAuthority("test", 1));
+  const [three, plain] = [await machines.three(), await machines.add("plain")];
+  for (const it of three) it.configure("global", 3, [], `${acl}\n${tls}`);
+  plain.configure("global", 3, [], acl);
+  await Promise.all([...three, plain].map((it) => it.launch().then(() => logged(it, "HTTP listens"))));
+  const join = async ({ http }: Machine) =>
+    (await call("PUT", `${http}/v1/agent/join?address=${three[0].gossip}`)).status;
+  expect([await join(plain), await join(three[1]), await join(three[2])]).toEqual([503, 200, 200]);
+  await logged(three[1], "agent started");
+  expect(await join(three[1])).toBe(403);
+});
+
+test("with TLS, the nodes find each other again after a reset of the cluster", SLOW, async () => {
+  await using machines = new Machines();
+  const three = await machines.three("global", await tlsBlock(machines.folder, await createAuthority("test", 1)));
+  await expectOneRegion(three);
+  await untilHealthy(three);
+  await Promise.all(three.map((it) => it.stop()));
+  for (const it of three) flipBit(filesOf(it, LOG_BLOCKS)[0]);
+  await Promise.all(three.map((it) => it.launch()));
+  await Promise.any(three.map((it) => logged(it, "resetting the region's NATS cluster")));
+  await untilHealthy(three);
+  await expectVariables(three[1], ["shared"]);
 });

@@ -313,6 +313,22 @@ describe("agent configuration", () => {
     expect(() => compile(`${MINIMAL}${server}\nports { serf = 4647 }`)).toThrow("ports.serf must differ");
   });
 
+  test("autopilot and leaving: as in Nomad, with its defaults", () => {
+    const { config, warnings } = compile(`${MINIMAL}leave_on_terminate = true
+      autopilot {
+        cleanup_dead_servers      = false
+        server_stabilization_time = "2s"
+      }`);
+    expect([config.leavesOn, warnings]).toEqual([["SIGTERM"], []]);
+    expect(config.autopilot).toMatchObject({
+      CleanupDeadServers: false,
+      ServerStabilizationTime: 2e9,
+      MaxTrailingLogs: 250,
+    });
+    expect(compile(MINIMAL).config).toMatchObject({ leavesOn: [], autopilot: undefined });
+    expect(errorOf(`${MINIMAL}autopilot { min_quorum = -1 }`)).toContain("autopilot.min_quorum");
+  });
+
   test("what has no effect: each is told with file and line", () => {
     const { warnings } = compile(
       `${MINIMAL}telemetry {\n  statsd_address = "x"\n  statsd_adress = "x"\n}\nacl { enabled = false }
