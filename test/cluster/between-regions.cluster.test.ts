@@ -70,7 +70,10 @@ test("after a cut, writes arrive in order, a refused job holds up nothing, and n
     .poll(async () => (await call("GET", us("regions"))).body, { interval: 1, timeout: WAIT_MS })
     .toContain("eu");
   await register(queued, "queued", "2");
-  expect((await register(us("jobs?region=eu"), "plain", "2")).status).toBe(200);
+  // eu is listed as soon as it calls, while an attempt to call it that began during the cut may still have to fail.
+  let plain = await register(us("jobs?region=eu"), "plain", "2");
+  while (plain.text.includes("No path to region")) plain = await register(us("jobs?region=eu"), "plain", "2");
+  expect(plain.status, plain.text).toBe(200);
   await expectVersions("job/queued/versions", ["1", "2"]);
   await expectVersions("job/plain/versions", ["1", "2"]);
   await expectVersions("job/mixed/versions", ["1", "2", "3"]);
