@@ -71,6 +71,7 @@ describe.concurrent("three servers", () => {
       await startAll(three);
       await put(three[0], "before");
       await loseTheSeal(three, machines.folder);
+      await Promise.any(three.map((it) => logged(it, "resetting the region's NATS cluster", RESET_MS)));
       await untilHealthy(three, RESET_MS);
       for (const it of three) await expectVariables(it, ["before", ...three.map(({ name }) => `restored/${name}`)]);
 
