@@ -45,7 +45,9 @@ describe.concurrent("a replicated region", () => {
       code: 0,
       output: "Joined 1 servers successfully\n",
     });
-    await expect.poll(() => statuses(second)).toEqual({ [first.name]: "alive", [second.name]: "alive" });
+    await eventually("both are listed", SETTLED_MS, async () => {
+      expect(await statuses(second)).toEqual({ [first.name]: "alive", [second.name]: "alive" });
+    });
     expect((await steppe(third, "server", "join", first.gossip)).code).toBe(0);
     await put(first, "before");
 
@@ -83,7 +85,9 @@ describe.concurrent("a replicated region", () => {
       await put(first, "after");
       for (const it of [first, third]) expect(await statuses(it)).toMatchObject({ visitor: "left" });
       await call("PUT", `${first.http}/v1/agent/force-leave?node=visitor.global&prune=true`);
-      await expect.poll(() => statuses(third)).not.toHaveProperty("visitor");
+      await eventually("it is pruned", SETTLED_MS, async () =>
+        expect(await statuses(third)).not.toHaveProperty("visitor"),
+      );
 
       // One that runs contradicts it, and one that was removed is taken back with its old data directory.
       await Promise.all([second.start(), visitor.launch()]);

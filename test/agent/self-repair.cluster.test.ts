@@ -24,7 +24,13 @@ const SLOW = { tags: ["slow"], timeout: 480_000 };
 const RESET_MS = 180_000;
 const LARGE = "x".repeat(60_000);
 
-const agentHealth = async ({ http }: Machine) => (await call("GET", `${http}/v1/agent/health`)).text;
+const untilUnhealthy = ({ name, http }: Machine, why: string) =>
+  eventually(`${name} is unhealthy`, SETTLED_MS, async () => {
+    expect(await call("GET", `${http}/v1/agent/health`)).toMatchObject({
+      status: 500,
+      text: expect.stringContaining(why),
+    });
+  });
 const rebuild = ({ dataDir }: Machine) => runSteppe(["operator", "log", "rebuild", "-data-dir", dataDir]);
 const crashAll = (machines: readonly Machine[]) => Promise.all(machines.map((it) => it.crash()));
 
@@ -96,7 +102,7 @@ describe.concurrent("three servers", () => {
     for (const full of [second, third]) {
       fillDisk(full);
       await put(first, `full/${full.name}`, LARGE);
-      await expect.poll(() => agentHealth(full)).toContain("the disk is full");
+      await untilUnhealthy(full, "the disk is full");
       await eventually("health names the server", SETTLED_MS, async () => {
         const { FailureTolerance, Servers } = await health(first);
         const problems = Servers.flatMap(({ Name, Problem }: Json) => (Problem ? `${Name}: ${Problem}` : []));
@@ -122,7 +128,7 @@ describe.concurrent("three servers", () => {
       const [whole, replaced] = three.filter((it) => it !== damaged) as [Machine, Machine];
       await replaced.crash();
       flipBit(filesOf(damaged, LOG_BLOCKS)[0]);
-      await expect.poll(() => agentHealth(damaged)).toContain("is damaged at byte");
+      await untilUnhealthy(damaged, "is damaged at byte");
       // Without its replica there would be no majority, so it has to keep it for now.
       await put(whole, "meanwhile");
       expect(filesOf(damaged, "nats/node.json")).toEqual([]);
@@ -196,14 +202,13 @@ describe.concurrent("three servers", () => {
     await expectVariables(spare, written);
   });
 
-  test("an operator's rebuild deletes a log that elects no leader", SLOW, async () => {
+  test("an operator's rebuild works on a log that elects no leader", SLOW, async () => {
     await using machines = new Machines();
     const three = await machines.three();
     await startAll(three);
     await loseTheSeal(three, machines.folder);
     await logged(three[0], "has no leader");
     expect(await rebuild(three[0])).toEqual({ code: 0, output: expect.stringContaining("rebuilt the region's log") });
-    await logged(three[0], "deleting the region's log");
     await untilHealthy(three, RESET_MS);
     await expectVariables(three[1], [`restored/${three[0].name}`]);
   });

@@ -151,7 +151,7 @@ test(
   SLOW,
   async () => {
     await using machines = new Machines();
-    const open = 'addresses { serf = "0.0.0.0" }';
+    const open = 'addresses { serf = "0.0.0.0" }\nautopilot { cleanup_dead_servers = false }';
     const three = await machines.three("global", open);
     const [one, other, dead] = three;
     await startAll(three);

@@ -108,6 +108,37 @@ test("log rebuild by an operator: too few servers are left, the one that is aske
   expect(status).toMatch(/log epoch +1\n/);
 }, 200_000);
 
+test("log rebuild by an operator: NATS has lost the old log's seal, and elects no leader for it (1 server, 3 NATS nodes)", {
+  tags: ["slow"],
+  timeout: 300_000,
+}, async () => {
+  await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 3, clients: 0 });
+  const { servers, nats } = cluster.region("us");
+  const [server] = servers as [Part];
+  const metadata = (node: Part) => join(storeOf(cluster, node), "jetstream/$SYS/_js_/_meta_");
+  const crashNats = async (meanwhile: (node: Part) => Promise<void>) => {
+    await Promise.all(nats.map((node) => node.kill()));
+    await Promise.all(nats.map(meanwhile));
+    await Promise.all(nats.map((node) => node.start()));
+  };
+  await crashNats((node) => cp(metadata(node), join(cluster.folder, node.id, "metadata"), { recursive: true }));
+  await register(server, "before");
+  const file = join(cluster.folder, "us.snapshot");
+  for (const verb of ["save", "restore"]) await steppe("operator", "snapshot", verb, "-address", server.http, file);
+  await register(server, "kept");
+  await server.kill();
+  await crashNats(async (node) => {
+    await rm(metadata(node), { recursive: true });
+    await cp(join(cluster.folder, node.id, "metadata"), metadata(node), { recursive: true });
+  });
+
+  const started = server.start();
+  const output = await steppe("operator", "log", "rebuild", "-data-dir", join(cluster.folder, server.id, "data"));
+  expect(output).toMatch(/has no leader.*rebuilt the region's log/s);
+  await started;
+  await expectJobs(server, ["before", "kept"]);
+});
+
 test("snapshot saved and restored through a server of another region (2 regions)", async () => {
   await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
   const [near, far] = [cluster.part("us/server-1"), cluster.part("eu/server-1")];
