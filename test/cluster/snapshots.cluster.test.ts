@@ -122,10 +122,10 @@ test("log rebuild by an operator: NATS has lost the old log's seal, and elects n
     await Promise.all(nats.map((node) => node.start()));
   };
   await crashNats((node) => cp(metadata(node), join(cluster.folder, node.id, "metadata"), { recursive: true }));
-  await register(server, "before");
+  await eventually("NATS is back", LIMIT_MS, () => register(server, "before"));
   const file = join(cluster.folder, "us.snapshot");
   for (const verb of ["save", "restore"]) await steppe("operator", "snapshot", verb, "-address", server.http, file);
-  await register(server, "kept");
+  await eventually("the restored log is followed", LIMIT_MS, () => register(server, "kept"));
   await server.kill();
   await crashNats(async (node) => {
     await rm(metadata(node), { recursive: true });
