@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
 import { runSteppe } from "../kit/steppe.ts";
-import { expectVariables, logged, put, SETTLED_MS, startAll, untilReplicas } from "./replicated.ts";
+import { expectVariables, logged, put, SETTLED_MS, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
 const SLOW = { tags: ["slow"], timeout: 240_000 };
 
@@ -46,6 +46,7 @@ test("three servers share one state, lose the leading machine, and replace it", 
     expect(await removePeer(dead)).toEqual({ code: 0, output: `Removed peer with id "${dead.name}.global"\n` });
   });
   await untilReplicas([one, other, fresh]);
+  await untilHealthy([one, other, fresh]);
 
   // The new server named only the one that goes now, so it has to remember the other.
   await one.stop();

@@ -55,6 +55,8 @@ interface Announcement {
   /** Absent from servers of an earlier release, as are the fields below. */
   readonly report?: NodeReport;
   readonly datacenter?: string;
+  /** The gossip addresses of the nodes that it is connected to. */
+  readonly connected?: readonly string[];
   /** Its last announcement. */
   readonly isStopping?: boolean;
 }
@@ -245,8 +247,10 @@ export class ManagedNats implements LogPeers {
     return new Set(this.#parts.peers.live().keys());
   }
 
-  problem(): Promise<string | undefined> {
-    return this.#watchdog.problem();
+  async problem(): Promise<string | undefined> {
+    const problem = await this.#watchdog.problem();
+    const unrouted = this.#parts.peers.unrouted(this.#relayed());
+    return problem ?? (unrouted && `has no lasting route to ${unrouted}`);
   }
 
   /** For a machine that is gone for good: its replica moves to a server that has none. */
@@ -300,6 +304,11 @@ export class ManagedNats implements LogPeers {
     return [...this.#announcements.values()].filter(({ name }) => serverOfNode(name) !== this.#parts.settings.name);
   }
 
+  /** A message crosses only one route, and NATS dials a node that it was told of only once. So servers tell each other. */
+  #relayed(): string[] {
+    return this.#others().flatMap(({ connected = [] }) => connected);
+  }
+
   #publish(isStopping: boolean): void {
     const { settings, config } = this.#parts;
     const announcement: Announcement = {
@@ -307,6 +316,7 @@ export class ManagedNats implements LogPeers {
       address: formatEndpoint(settings.advertise),
       report: this.#watchdog.report,
       datacenter: config.datacenter,
+      connected: this.#others().map(({ address }) => address),
       isStopping,
     };
     const { peers } = this.#connections;
@@ -357,7 +367,7 @@ export class ManagedNats implements LogPeers {
     let [completeMs, said, stale] = [clock.monotonicMs(), "", false];
     while (!signal.aborted) {
       try {
-        const { seen, changed } = await peers.survey([...this.#join, ...this.#joined]);
+        const { seen, changed } = await peers.survey([...this.#join, ...this.#joined, ...this.#relayed()]);
         stale ||= changed;
         if (stale && !signal.aborted) await this.reload();
         stale = false;
@@ -372,7 +382,7 @@ export class ManagedNats implements LogPeers {
       }
       const dueMs = clock.monotonicMs() + SURVEY_MS;
       do await pause(clock, SEARCH_MS, signal);
-      while (!signal.aborted && peers.isComplete && clock.monotonicMs() < dueMs);
+      while (!signal.aborted && peers.isComplete && !peers.unrouted(this.#relayed()) && clock.monotonicMs() < dueMs);
     }
   }
 }

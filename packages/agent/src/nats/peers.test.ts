@@ -58,3 +58,14 @@ test.each(["{", '{"format":2,"routes":{}}'])("the file %s is refused with what t
   writeFileSync(path, text);
   await expect(open()).rejects.toThrow("Delete the file; this server will then find the others through retry_join");
 });
+
+test("a server that only another one is connected to is unrouted until it is both heard and stored", async () => {
+  const { there, open } = world();
+  const peers = await open();
+  there.set(C, peer());
+  expect(peers.unrouted([SELF, C])).toBe(C);
+  await peers.survey([C]);
+  expect(peers.unrouted([SELF, C])).toBe(C);
+  peers.hear("c", C);
+  expect(peers.unrouted([SELF, C])).toBeUndefined();
+});

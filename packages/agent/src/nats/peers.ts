@@ -3,7 +3,7 @@
  *
  * 1. A join address becomes a route once a server of this region was seen there. Host names are resolved here, each to
  *    all its addresses, since NATS checks a certificate against a route's host name.
- * 2. Servers announce their addresses inside the cluster, and these become routes too: NATS itself gives up on a node
+ * 2. Servers announce their own and their peers' addresses, and these become routes too: NATS itself gives up on a node
  *    that it was only told of. They are stored, so a region starts again without the server that all others name.
  * 3. An address that is in no join list is forgotten when the region is complete without it.
  */
@@ -78,9 +78,13 @@ export class Peers {
 
   /** Whether all expected servers are live, and each has a route. */
   get isComplete(): boolean {
-    const { expected, self } = this.#needs;
+    return this.live().size >= this.#needs.expected && this.unrouted([]) === undefined;
+  }
+
+  /** An address, of a live server or among `others`, that is not connected or would be forgotten at a restart. */
+  unrouted(others: readonly string[]): string | undefined {
     const live = [...this.live().values()];
-    return live.length >= expected && live.every((address) => address === self || this.#routes.has(address));
+    return [...live, ...others].find((it) => it !== this.#needs.self && !(live.includes(it) && this.#routes.has(it)));
   }
 
   /** Looks at each address that has no live server. Resolves with what it saw, and whether the routes changed. */
