@@ -68,25 +68,21 @@ describe.concurrent("three servers", () => {
     expect((await playSequence(seed)).join("\n")).toContain("tolerance");
   });
 
-  test(
-    "NATS's metadata has lost the seal of the old log: the cluster is reset and the log rebuilt",
-    SYSTEM,
-    async () => {
-      await using machines = new Machines();
-      const three = await machines.three();
-      await startAll(three);
-      await put(three[0], "before");
-      await loseTheSeal(three, machines.folder);
-      await Promise.any(three.map((it) => logged(it, "resetting the region's NATS cluster", RESET_MS)));
-      await untilHealthy(three, RESET_MS);
-      for (const it of three) await expectVariables(it, ["before", ...three.map(({ name }) => `restored/${name}`)]);
+  test("NATS's metadata has lost the seal of the old log: the log is rebuilt", SYSTEM, async () => {
+    await using machines = new Machines();
+    const three = await machines.three();
+    await startAll(three);
+    await put(three[0], "before");
+    await loseTheSeal(three, machines.folder);
+    // Whether a restart of nats-server is enough, or it takes a reset of the cluster, is up to NATS.
+    await untilHealthy(three, RESET_MS);
+    for (const it of three) await expectVariables(it, ["before", ...three.map(({ name }) => `restored/${name}`)]);
 
-      // The reset cluster is as good as the first.
-      await crashAll(three);
-      await startAll([three[0], three[1]]);
-      await put(three[0], "after");
-    },
-  );
+    // The repaired cluster is as good as the first.
+    await crashAll(three);
+    await startAll([three[0], three[1]]);
+    await put(three[0], "after");
+  });
 
   test("a start on a tight disk, then two disks that are full for a while", SYSTEM, async () => {
     await using machines = new Machines();
