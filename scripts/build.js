@@ -1,9 +1,9 @@
 // Makes dist/, or the folder given, which is what npm packs and what images hold: the command as a few joined files of
 // plain JavaScript with all they depend on, since finding and reading hundreds took most of its start.
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { buildPage, refuseUsedFolder } from "../packages/ui/build.js";
@@ -18,16 +18,16 @@ const door = new RegExp(`^${RegExp.escape(join(root, "packages"))}/.*/index\\.[j
 const bundle = await rolldown({
   input: {
     steppe: join(root, "packages/cli/src/main.ts"),
-    testing: join(root, "packages/cluster/src/testing.ts"),
+    testing: join(root, "packages/library/src/index.ts"),
     // The file of a thread or process is named by the code, and lies beside it.
     "embedded-thread": join(root, "packages/log/src/embedded/embedded-thread.ts"),
     "copies-process": join(root, "packages/agent/src/copies-process.ts"),
     "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
     "job-file-thread": join(root, "packages/job-files/src/job-file-thread.ts"),
-    "router-process": join(root, "packages/cluster/src/containers/router/router-process.ts"),
+    "router-process": join(root, "packages/cluster/src/backends/docker/router/router-process.ts"),
     "snapshot-process": join(root, "packages/server/src/compaction/snapshot-process.ts"),
     "proxy-thread": join(root, "packages/cluster/src/api-proxy/proxy-thread.ts"),
-    "caller-preload": join(root, "packages/cluster/src/network/caller-preload.ts"),
+    "caller-preload": join(root, "packages/cluster/src/backends/process/caller-preload.ts"),
   },
   platform: "node",
   // Fastify loads these only for schemas and for `inject`, which the command never uses; each start would parse them.
@@ -46,9 +46,16 @@ const joined = await bundle.write({
 const ofPage = await buildPage(join(dist, "ui"));
 const modules = joined.output.flatMap(({ moduleIds = [] }) => moduleIds);
 writeFileSync(join(dist, "LICENSES"), licencesOf([...modules, ...ofPage]));
-// For those who import "steppe/testing".
-if (process.argv[2] === undefined) {
-  execFileSync(join(root, "node_modules/.bin/tsc"), ["-p", join(root, "packages/cluster")], { stdio: "inherit" });
+if (process.argv[2] === undefined) writeTypes();
+
+/** The declarations of "steppe/testing". Workspace packages are not published, so their names become relative paths. */
+function writeTypes() {
+  execFileSync(join(root, "node_modules/.bin/tsc"), ["-p", join(root, "packages/library")], { stdio: "inherit" });
+  for (const file of globSync(join(dist, "types/**/*.d.ts"))) {
+    const types = relative(dirname(file), join(dist, "types"));
+    const pathOf = (_, name, entry = "/index") => `"${types}/${name}/src${entry}.ts"`;
+    writeFileSync(file, readFileSync(file, "utf8").replace(/"@steppe\/(chaos|checkers|cluster)(\/\w+)?"/g, pathOf));
+  }
 }
 
 /**

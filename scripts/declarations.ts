@@ -1,5 +1,6 @@
 // Reads what a TypeScript module exports, with signatures and doc comments, by the parser that the bundler brings.
 import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { isolatedDeclarationSync } from "rolldown/experimental";
 import { type ESTree, parseSync } from "rolldown/utils";
@@ -38,7 +39,7 @@ export class Declarations {
   /** Throws for an export that it cannot read, so that none is left out unnoticed. */
   exportsOf(file: string): Declaration[] {
     return this.#module(file).statements.flatMap((statement) => {
-      if (statement.type === "ExportAllDeclaration") return this.exportsOf(join(dirname(file), statement.source.value));
+      if (statement.type === "ExportAllDeclaration") return this.exportsOf(resolveImport(file, statement.source.value));
       if (statement.type !== "ExportNamedDeclaration") return [];
       const names = statement.declaration ? [idOf(statement.declaration)] : statement.specifiers.map(exportedName);
       return names.map((name) => {
@@ -49,14 +50,14 @@ export class Declarations {
     });
   }
 
-  /** What the name means in that file. Undefined for what is global or comes from another package. */
+  /** What the name means in that file. Undefined for what is global or comes from a dependency. */
   find(file: string, name: string): Declaration | undefined {
     const module = this.#module(file);
     for (const statement of module.statements) {
       const node = (statement.type === "ExportNamedDeclaration" && statement.declaration) || statement;
       if (idOf(node) === name) return declarationOf(module, node, { name, file, ...documented(module, statement) });
-      const source = sourceOf(statement, name);
-      const found = source?.startsWith(".") ? this.find(join(dirname(file), source), name) : undefined;
+      const source = sourceOf(statement, name) ?? "";
+      const found = /^\.|^@steppe\//.test(source) ? this.find(resolveImport(file, source), name) : undefined;
       if (found !== undefined) return found;
     }
     return undefined;
@@ -67,6 +68,10 @@ export class Declarations {
     this.#modules.set(file, module);
     return module;
   }
+}
+
+export function resolveImport(file: string, specifier: string): string {
+  return specifier.startsWith(".") ? join(dirname(file), specifier) : createRequire(file).resolve(specifier);
 }
 
 function readModule(file: string): Module {

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Declaration, Declarations, type Documented } from "./declarations.ts";
 
-const SOURCES = join(import.meta.dirname, "../packages/cluster/src");
+const SOURCES = join(import.meta.dirname, "../packages");
 const WIDTH = 120;
 
 const INTRODUCTION = `# Library reference
@@ -17,9 +17,9 @@ This page is generated from the library's declarations and doc comments by \`npm
 /** A declaration belongs to the last section whose directory contains its file. */
 const SECTIONS = [
   { title: "Clusters", directory: "" },
-  { title: "Clusters in containers", directory: "containers" },
+  { title: "Clusters in containers", directory: "cluster/src/backends/docker" },
   { title: "Chaos runs", directory: "chaos" },
-  { title: "Fault reports and the ledger", directory: "ledger" },
+  { title: "Fault reports and the ledger", directory: "cluster/src/ledger" },
 ] as const;
 
 const KIND_ORDER: Readonly<Record<Declaration["kind"], number>> = { class: 0, function: 1, interface: 2, type: 2 };
@@ -44,7 +44,7 @@ export function libraryPage(): string {
 /** The exports, and the types that a reader needs in order to understand them. */
 function readEntries(): Entry[] {
   const declarations = new Declarations();
-  const exported = declarations.exportsOf(join(SOURCES, "testing.ts"));
+  const exported = declarations.exportsOf(join(SOURCES, "library/src/index.ts"));
   const entries = new Map<string, Entry>();
   const add = (declaration: Declaration): void => {
     const { name, file, signature } = declaration;

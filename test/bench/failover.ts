@@ -2,7 +2,8 @@
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type ChaosResult, Cluster, describeResult, runChaos, until } from "@steppe/cluster";
+import { type ChaosResult, describeResult, runChaos } from "@steppe/chaos";
+import { Cluster, until } from "@steppe/cluster";
 import type { Json } from "../kit/api.ts";
 import { EXAMPLES, steppeIn, TRAEFIK_SCENARIO } from "../kit/chaos-command.ts";
 import { mockTaskJob } from "../kit/jobs.ts";

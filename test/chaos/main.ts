@@ -4,8 +4,8 @@
 // gives, each with a report of its own. Ends with 1 when a checker objects.
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { chooser, dealer } from "@steppe/chaos";
 import type { ContainerCluster } from "@steppe/cluster";
-import { chooser, dealer } from "@steppe/cluster/internal";
 import { buildImages, findEngine } from "../docker/engine.ts";
 import { describeOutcome, type Outcome, runScenario } from "../docker/run-scenario.ts";
 import { SCENARIOS, type Scenario } from "../docker/scenarios.ts";

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, demoJob, type FaultReport, observe, reportOn, until } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { parseOperation } from "../../packages/cluster/src/read-operation.ts";
+import { parseOperation } from "../../packages/cluster/src/faults/read-operation.ts";
 
 let cluster: Cluster;
 

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster, ContainerCluster, request, startHolder, until } from "@steppe/cluster";
+import { Cluster, ContainerCluster, request, startDaemon, until } from "@steppe/cluster";
 import { identify, isRunning } from "@steppe/cluster/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
@@ -52,7 +52,7 @@ test("a suspended cluster is kept from new ones, and restored at the HTTP addres
   await first.suspend();
   await expect(Cluster.start({ ...SMALL, folder })).rejects.toThrow("contains a suspended cluster");
   await expect(ContainerCluster.start({ ...SMALL, folder })).rejects.toThrow("contains a suspended cluster");
-  await expect(startHolder(folder, [])).rejects.toThrow("contains a suspended cluster");
+  await expect(startDaemon(folder, [])).rejects.toThrow("contains a suspended cluster");
 
   const port = Number(new URL(first.part("us/server-1").http).port);
   const state = JSON.parse(JSON.stringify(first.state(), (key, value) => (key === "httpPort" ? undefined : value)));

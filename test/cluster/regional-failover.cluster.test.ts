@@ -1,6 +1,7 @@
 // Regional failover on real servers, node agents and task processes, which are counted by the operating system.
 import { join } from "node:path";
-import { Cluster, Controls, describeResult, runChaos } from "@steppe/cluster";
+import { describeResult, runChaos } from "@steppe/chaos";
+import { Cluster, Controls } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import type { Json } from "../kit/api.ts";
 import { EXAMPLES } from "../kit/chaos-command.ts";

@@ -1,5 +1,6 @@
 // Faults overlap, and each can be undone alone; what cannot be done changes nothing.
-import { Cluster, runChaos } from "@steppe/cluster";
+import { runChaos } from "@steppe/chaos";
+import { Cluster } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
 let cluster: Cluster;

@@ -1,5 +1,5 @@
 // From what clients wrote down to the figures of a scenario. Pure.
-import { checkExactlyOnce, checkLinearizable, jobRegister } from "@steppe/sim";
+import { checkExactlyOnce, checkLinearizable, jobRegister } from "@steppe/checkers";
 import { longestGap, percentile } from "../kit/samples.ts";
 import { type Done, type Load, STEADY, type Steadiness } from "./load.ts";
 

@@ -1,7 +1,7 @@
 // Clients of all regions, who write, read, dispatch and look, and write down what they did and were told.
 import { setTimeout as sleep } from "node:timers/promises";
+import type { JobCall, JobResult, Operation } from "@steppe/checkers";
 import { type Answer, FailoverClient, type Region, type Sent, Writer, type WriterOptions } from "@steppe/cluster";
-import type { JobCall, JobResult, Operation } from "@steppe/sim";
 import type { Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 

@@ -1,13 +1,6 @@
 // One scenario as a chaos run, under a load whose history the simulator's checkers judge.
-import {
-  type ChaosResult,
-  type ContainerCluster,
-  describeResult,
-  FailoverClient,
-  type Probe,
-  type Region,
-  runChaos,
-} from "@steppe/cluster";
+import { type ChaosResult, describeResult, type Probe, runChaos } from "@steppe/chaos";
+import { type ContainerCluster, FailoverClient, type Region } from "@steppe/cluster";
 import { eventually } from "../kit/api.ts";
 import { type Figures, figuresOf, type Moments } from "./figures.ts";
 import { clientOptions, type Done, Load, STEADY, type Steadiness, type Step } from "./load.ts";

@@ -7,7 +7,7 @@ import {
   type JobResult,
   jobRegister,
   type Model,
-} from "@steppe/sim";
+} from "@steppe/checkers";
 import type { Step } from "./load.ts";
 
 /** Two acknowledged registrations of a job that were told one index. */

@@ -1,8 +1,9 @@
 // docs/library-reference.md is generated from the declarations of `steppe/testing`.
 import { readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { expect, test } from "vitest";
-import * as library from "../../packages/cluster/src/testing.ts";
+import * as library from "../../packages/library/src/index.ts";
+import { resolveImport } from "../../scripts/declarations.ts";
 import { libraryPage } from "../../scripts/library-page.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -14,8 +15,11 @@ function namesExportedBy(file: string): string[] {
   const named = [...source.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
     ([, list = ""]) => list.match(/\w+/g) ?? [],
   );
-  const passedOn = [...source.matchAll(/^export \* from "(.*)"/gm)].map(([, path = ""]) => join(dirname(file), path));
-  return [...named.filter((name) => name !== "type"), ...passedOn.flatMap(namesExportedBy)];
+  const passedOn = [...source.matchAll(/^export (?:type )?\* from "(.*)"/gm)].map(([, path = ""]) =>
+    resolveImport(file, path),
+  );
+  const aliases = [...source.matchAll(/^export type (\w+)/gm)].map(([, name = ""]) => name);
+  return [...aliases, ...named.filter((name) => name !== "type"), ...passedOn.flatMap(namesExportedBy)];
 }
 
 test("docs/library-reference.md is current (npm run docs writes it)", () => {
@@ -27,7 +31,7 @@ test("docs/library-reference.md is current (npm run docs writes it)", () => {
 });
 
 test("docs/library-reference.md has an entry for every export of steppe/testing", () => {
-  const names = namesExportedBy(join(ROOT, "packages/cluster/src/testing.ts"));
+  const names = namesExportedBy(join(ROOT, "packages/library/src/index.ts"));
 
   expect(names).toEqual(expect.arrayContaining(Object.keys(library)));
   expect(names.filter((name) => !page.includes(`\n### ${name}\n`))).toEqual([]);

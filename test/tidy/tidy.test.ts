@@ -46,10 +46,13 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   ui: ["cluster", "api-client"],
   certificates: [],
   template: [],
-  cluster: ["proto", "model", "jobspec", "api-client"],
-  cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster", "api-client"],
+  checkers: [],
+  cluster: ["model", "api-client", "checkers"],
+  chaos: ["jobspec", "api-client", "checkers", "cluster"],
+  library: ["cluster", "chaos"],
+  cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster", "chaos", "api-client"],
   // Drives them all; none of them may see it.
-  sim: [...CORE, "runtime", "client", "server", "federation", "agent"],
+  sim: [...CORE, "runtime", "client", "server", "federation", "agent", "checkers"],
 };
 
 const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access"];
@@ -120,7 +123,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/chaos|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

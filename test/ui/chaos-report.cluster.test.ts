@@ -1,9 +1,9 @@
 // The report of a chaos run, as a browser parses and draws it.
 import { chromium, type Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
-import { renderJunit } from "../../packages/cluster/src/chaos/report/junit.ts";
-import { renderPage } from "../../packages/cluster/src/chaos/report/page.ts";
-import { longResult, resultSaying } from "../../packages/cluster/src/chaos/report/testing/results.ts";
+import { renderJunit } from "../../packages/chaos/src/report/junit.ts";
+import { renderPage } from "../../packages/chaos/src/report/page.ts";
+import { longResult, resultSaying } from "../../packages/chaos/src/report/testing/results.ts";
 import { findChromium } from "../kit/chromium.ts";
 
 const TEXT = `</title></script>"'><img src="a.png">]]>&amp;\n😀`;

@@ -1,4 +1,4 @@
 // What the web page loads of this package. Nothing here may import Node's modules.
-export { isLinkFault, OPERATIONS, type OperationKind } from "./operations.ts";
-export { type Parameter, VALUE_TYPES } from "./parameters.ts";
-export { formatOperation, parseOperation } from "./read-operation.ts";
+export { isUndoneBy, OPERATIONS, type OperationKind } from "./faults/operations.ts";
+export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
+export { formatOperation, parseOperation } from "./faults/read-operation.ts";

@@ -1,50 +1,52 @@
 import { tokenHeader } from "@steppe/api-client";
-import { apiAt } from "./api.ts";
-import { type Answer, type RequestOptions, request } from "./http.ts";
-import type { Part } from "./part.ts";
-import type { Regions } from "./regions.ts";
+import type { BaseCluster } from "./base-cluster.ts";
+import { apiAt } from "./http/api.ts";
+import { type HttpResponse, type RequestOptions, request } from "./http/request.ts";
+import type { ClusterProcess } from "./process.ts";
 
 /** One region of a cluster, with access to its HTTP API. Get it from `cluster.region(name)`. */
 export class Region {
   readonly name: string;
-  readonly parts: Part[] = [];
+  readonly processes: ClusterProcess[] = [];
+  /** Another name for `processes`. */
+  readonly parts: ClusterProcess[] = this.processes;
   /** True if its servers run the schedulers; false if separate worker processes do. */
   readonly schedules: boolean;
   /** The ACL token that is sent with each request, unless the request sets its own. */
   token: string | undefined;
-  readonly #cluster: Regions;
+  readonly #cluster: BaseCluster;
 
   /** @internal */
-  constructor(cluster: Regions, name: string, { schedules }: { readonly schedules: boolean }) {
+  constructor(cluster: BaseCluster, name: string, { schedules }: { readonly schedules: boolean }) {
     this.#cluster = cluster;
     this.name = name;
     this.schedules = schedules;
   }
 
-  get cluster(): Regions {
+  get cluster(): BaseCluster {
     return this.#cluster;
   }
 
   /** Its NATS nodes. Empty for a region on the embedded log. */
-  get nats(): readonly Part[] {
+  get nats(): readonly ClusterProcess[] {
     return this.parts.filter(({ role }) => role === "nats");
   }
 
-  get servers(): readonly Part[] {
+  get servers(): readonly ClusterProcess[] {
     return this.parts.filter(({ role }) => role === "server");
   }
 
-  get workers(): readonly Part[] {
+  get workers(): readonly ClusterProcess[] {
     return this.parts.filter(({ role }) => role === "worker");
   }
 
   /** Its node agents. */
-  get clients(): readonly Part[] {
+  get clients(): readonly ClusterProcess[] {
     return this.parts.filter(({ role }) => role === "client");
   }
 
   /** The servers whose state is `running`. */
-  get runningServers(): readonly Part[] {
+  get runningServers(): readonly ClusterProcess[] {
     return this.servers.filter(({ state }) => state === "running");
   }
 
@@ -59,7 +61,7 @@ export class Region {
     path: string,
     body?: unknown,
     options?: RequestOptions,
-  ): Promise<Answer<Body>> {
+  ): Promise<HttpResponse<Body>> {
     return request<Body>(method, `${this.http}${path}`, body, this.#withToken(options));
   }
 
@@ -69,7 +71,7 @@ export class Region {
     path: string,
     body?: unknown,
     options?: RequestOptions,
-  ): Promise<Answer<Body>> {
+  ): Promise<HttpResponse<Body>> {
     return request<Body>(method, `${this.#firstServer().directHttp}${path}`, body, this.#withToken(options));
   }
 
@@ -88,7 +90,7 @@ export class Region {
    * @internal Whether the server has a leader and the region's nodes, and knows just these regions. Throws with what is
    * missing.
    */
-  async isReady(server: Part, regions: readonly string[]): Promise<boolean> {
+  async isReady(server: ClusterProcess, regions: readonly string[]): Promise<boolean> {
     const { body: known } = await this.#ask(server, "/v1/regions");
     if (JSON.stringify(known) !== JSON.stringify(regions))
       throw new Error(`${server.id} lists the regions ${JSON.stringify(known)}, expected ${JSON.stringify(regions)}`);
@@ -98,7 +100,7 @@ export class Region {
     return true;
   }
 
-  async #checkNodes(server: Part): Promise<void> {
+  async #checkNodes(server: ClusterProcess): Promise<void> {
     const clients = this.clients.filter(({ state }) => state === "running");
     const { status, body, text } = await this.#ask<{ Status: string }[]>(server, "/v1/nodes");
     if (status === 403 && this.token === undefined) {
@@ -114,11 +116,11 @@ export class Region {
     if (ready < clients.length) throw new Error(`${server.id} has ${ready} of ${clients.length} nodes ready: ${text}`);
   }
 
-  #ask<Body>({ directHttp }: Part, path: string): Promise<Answer<Body>> {
+  #ask<Body>({ directHttp }: ClusterProcess, path: string): Promise<HttpResponse<Body>> {
     return request<Body>("GET", `${directHttp}${path}`, undefined, this.#withToken({ timeoutMs: 5_000 }));
   }
 
-  #firstServer(): Part {
+  #firstServer(): ClusterProcess {
     const [server] = this.runningServers;
     if (server === undefined) throw new Error(`no server in ${this.name} is running`);
     return server;

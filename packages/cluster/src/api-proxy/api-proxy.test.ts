@@ -5,8 +5,8 @@ import { type AddressInfo, connect, createServer as createTcpServer, type Server
 import { text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { type RequestOptions, request } from "../http.ts";
-import { type ApiFault, ApiProxy, type ApiWrite } from "./api-proxy.ts";
+import { type RequestOptions, request } from "../http/request.ts";
+import { ApiProxy, type ApiWrite, type RequestRule } from "./api-proxy.ts";
 
 const proxy = new ApiProxy();
 const reported: ApiWrite[] = [];
@@ -20,7 +20,7 @@ async function behindProxy(server: Server) {
   const part = `us/server-${++serial}`;
   const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
   const door = await proxy.open(part);
-  await door.leadTo(target);
+  await door.forwardTo(target);
   return { part, door, target };
 }
 
@@ -45,9 +45,9 @@ async function api() {
         ({ code }) => code,
       ),
     held: async () => (await once(server, "request"))[1] as ServerResponse,
-    async inject(kind: ApiFault["kind"], options: Partial<ApiFault> = {}) {
-      const id = String(++serial);
-      await proxy.add(id, { kind, parts: [part], ...options });
+    async inject(action: RequestRule["action"], options: object = {}) {
+      const id = ++serial;
+      await proxy.add(id, { action, status: 503, name: "api-refuse", processes: [part], ...options } as RequestRule);
       return id;
     },
     async writes() {
@@ -109,31 +109,31 @@ test("websocket: frames pass until a reset", async () => {
 
 test("HTTPS: records pass, and faults are refused", async () => {
   const { part, door, target } = await behindProxy(createTcpServer((socket) => socket.pipe(socket)));
-  await door.leadTo({ ...target, isTls: true });
+  await door.forwardTo({ ...target, isTls: true });
   const socket = connect(door.port, "127.0.0.1");
   const record = Buffer.from([0x16, 3, 1, 0, 0]);
   socket.write(record);
   expect(await once(socket, "data")).toEqual([record]);
   socket.destroy();
-  await expect(proxy.add("tls", { kind: "refuse", parts: [part] })).rejects.toThrow(`${part} serves HTTPS`);
+  await expect(proxy.add(0, { action: "reset", processes: [part] })).rejects.toThrow(`${part} serves HTTPS`);
 });
 
 test("part down: connections are refused, and the port is kept for it", async () => {
   const { door, target, call } = await api();
-  await door.leadTo(undefined);
+  await door.forwardTo(undefined);
   expect(await call("GET", "/")).toBe("ECONNREFUSED");
   await expect(proxy.open("eu/server-1", door.port)).rejects.toThrow("is in use");
-  await door.leadTo(target);
+  await door.forwardTo(target);
   expect(await call("GET", "/")).toBe(200);
 });
 
 test.each([
-  ["refuse", 503],
+  ["reject", 503],
   ["reset", "ECONNRESET"],
 ] as const)("%s: hits open connections, by path, with one count for all parts", async (kind, outcome) => {
   const [first, second, spared] = [await api(), await api(), await api()];
   await first.call("GET", "/v1/jobs");
-  const id = await first.inject(kind, { parts: [first.part, second.part], count: 2, path: "/v1/job" });
+  const id = await first.inject(kind, { processes: [first.part, second.part], count: 2, path: "/v1/job" });
   expect([await first.call("GET", "/v1/nodes"), await spared.call("GET", "/v1/jobs")]).toEqual([200, 200]);
   expect([await first.call("PUT", "/v1/jobs"), proxy.isActive(id)]).toEqual([outcome, true]);
   expect([await second.call("GET", "/v1/job/a"), proxy.isActive(id)]).toEqual([outcome, false]);
@@ -143,7 +143,7 @@ test.each([
 
 test("refuse: answers a large upload, and a pipelined request in its turn", async () => {
   const { door, call, inject } = await api();
-  await inject("refuse", { path: "/b" });
+  await inject("reject", { path: "/b" });
   expect(await call("PUT", "/b", "x".repeat(8e6))).toBe(503);
   const socket = connect(door.port, "127.0.0.1");
   socket.write("HEAD /a HTTP/1.1\r\nHost: x\r\n\r\nGET /b HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -212,7 +212,7 @@ test("reported write: has IDs, also from a compressed response, and no secrets",
 
 test("event loop blocked on a client: the proxy still answers", async () => {
   const { door, inject } = await api();
-  await inject("refuse");
+  await inject("reject");
   const script = `http.get("${door.url}", (response) => response.pipe(process.stdout))`;
   expect(String(execFileSync(process.execPath, ["-e", script], { timeout: 50_000 }))).toContain("api-refuse");
 });

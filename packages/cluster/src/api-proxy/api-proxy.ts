@@ -1,25 +1,25 @@
 // A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of its
 // own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
 import { Worker } from "node:worker_threads";
-import { codedError } from "../coded-error.ts";
-import type { Target } from "../network/network.ts";
-import type { ApiFault } from "./api-faults.ts";
+import { codedError } from "../host/coded-error.ts";
+import type { Target } from "../links/proxy.ts";
+import type { RequestRule } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
 import type { Call, Reply } from "./proxy-thread.ts";
 
-export type { ApiFault, ApiWrite };
+export type { ApiWrite, RequestRule };
 
 export interface ApiTarget extends Target {
   /** The agent serves HTTPS, which is passed through unread. */
   readonly isTls?: boolean | undefined;
 }
 
-export interface ApiDoor {
+export interface ApiListener {
   /** `http://host:port`. */
   readonly url: string;
   readonly port: number;
   /** Where the agent listens now. Undefined, as at first: connections are refused, and the port stays reserved. */
-  leadTo(target: ApiTarget | undefined): Promise<void>;
+  forwardTo(target: ApiTarget | undefined): Promise<void>;
 }
 
 export class ApiProxy {
@@ -29,19 +29,19 @@ export class ApiProxy {
   readonly #waiting: ((reply: Reply) => void)[] = [];
   readonly #listeners: ((write: ApiWrite) => void)[] = [];
   /** The thread counts each fault's hits in shared memory. */
-  readonly #faults = new Map<string, { readonly hits: Float64Array; readonly limit: number }>();
+  readonly #faults = new Map<number, { readonly hits: Float64Array; readonly limit: number }>();
   readonly #tlsParts = new Set<string>();
 
   /** Reserves an address for a part's API, on a free port unless one is given. */
-  async open(part: string, wanted = 0, host = "127.0.0.1"): Promise<ApiDoor> {
+  async open(part: string, wanted = 0, host = "127.0.0.1"): Promise<ApiListener> {
     const { port } = await this.#call({ kind: "open", part, host, port: wanted });
     if (port === undefined) throw new Error("the cluster is closed");
-    const leadTo = async (target: ApiTarget | undefined): Promise<void> => {
+    const forwardTo = async (target: ApiTarget | undefined): Promise<void> => {
       if (target?.isTls) this.#tlsParts.add(part);
       else if (target !== undefined) this.#tlsParts.delete(part);
       await this.#call({ kind: "lead", part, target });
     };
-    return { url: `http://${host.includes(":") ? `[${host}]` : host}:${port}`, port, leadTo };
+    return { url: `http://${host.includes(":") ? `[${host}]` : host}:${port}`, port, forwardTo };
   }
 
   /** Why faults cannot be injected at these parts; undefined if they can. */
@@ -50,25 +50,25 @@ export class ApiProxy {
     return part && `${part} serves HTTPS, so the API proxy cannot see its requests: disable tls.http to use API faults`;
   }
 
-  async add(id: string, fault: ApiFault): Promise<void> {
-    const limitation = this.limitation(fault.parts);
+  async add(id: number, rule: RequestRule): Promise<void> {
+    const limitation = this.limitation(rule.processes);
     if (limitation !== undefined) throw new Error(limitation);
     const hits = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
-    this.#faults.set(id, { hits, limit: fault.count ?? Number.POSITIVE_INFINITY });
-    await this.#call({ kind: "add", id, fault, hits });
+    this.#faults.set(id, { hits, limit: rule.count ?? Number.POSITIVE_INFINITY });
+    await this.#call({ kind: "add", id, rule, hits });
   }
 
-  async remove(id: string): Promise<void> {
+  async remove(id: number): Promise<void> {
     if (this.#faults.delete(id)) await this.#call({ kind: "remove", id });
   }
 
   /** False once the fault is removed, or its count is used up. */
-  isActive(id: string): boolean {
+  isActive(id: number): boolean {
     return this.hits(id) < (this.#faults.get(id)?.limit ?? 0);
   }
 
   /** How many requests the fault has hit. */
-  hits(id: string): number {
+  hits(id: number): number {
     return this.#faults.get(id)?.hits[0] ?? 0;
   }
 

@@ -1,6 +1,7 @@
+import { STATUS_CODES } from "node:http";
 import { connect, type Socket } from "node:net";
-import type { Target } from "../network/network.ts";
-import { type ApiFault, type ApiFaults, matches } from "./api-faults.ts";
+import type { Target } from "../links/proxy.ts";
+import { type ApiFaults, matches, type RequestAction, type RequestRule } from "./api-faults.ts";
 import { type ApiWrite, isWrite, WriteRecorder } from "./api-write.ts";
 import { type Head, MessageReader, Truncated } from "./http-messages.ts";
 
@@ -10,6 +11,8 @@ export interface Route {
   readonly faults: ApiFaults;
   readonly onWrite: (write: ApiWrite) => void;
 }
+
+type Rejection = Extract<RequestAction, { action: "reject" }>;
 
 /** A forwarded request whose response has not ended. */
 interface Exchange {
@@ -39,8 +42,8 @@ export class ProxyConnection {
   }
 
   /** Resets the connection if the fault matches an open request, such as a stream. Returns whether it did. */
-  interrupt(fault: ApiFault): boolean {
-    const isHit = this.#open.some(({ request }) => matches(fault, this.#route.part, request));
+  interrupt(rule: RequestRule): boolean {
+    const isHit = this.#open.some(({ request }) => matches(rule, this.#route.part, request));
     if (isHit) this.#reset();
     return isHit;
   }
@@ -63,11 +66,11 @@ export class ProxyConnection {
     await faults.delay(part, request);
     if (!this.#client.writable) return this.#reset();
     const failure = faults.takeFailure(part, request);
-    if (failure === "reset" || failure === "refuse") {
+    if (failure?.action === "reset" || failure?.action === "reject") {
       await this.#earlierResponses();
-      return failure === "reset" ? this.#reset() : this.#refuse(request, reader);
+      return failure.action === "reject" ? this.#reject(request, reader, failure) : this.#reset();
     }
-    this.#open.push({ request, recorder, losesResponse: failure === "lose-response" });
+    this.#open.push({ request, recorder, losesResponse: failure?.action === "lose-response" });
     await send(this.#agent, request.bytes);
     for await (const { bytes, isContent } of reader.body(request, 0)) {
       if (isContent) recorder?.addRequest(bytes);
@@ -92,10 +95,10 @@ export class ProxyConnection {
     if (losesResponse) this.#reset();
   }
 
-  async #refuse({ words: [method] }: Head, reader: MessageReader): Promise<void> {
-    const text = `Injected fault api-refuse: the request was not forwarded to ${this.#route.part}`;
+  async #reject({ words: [method] }: Head, reader: MessageReader, { status, name }: Rejection): Promise<void> {
+    const text = `Injected fault ${name}: the request was not forwarded to ${this.#route.part}`;
     const head = [
-      "HTTP/1.1 503 Service Unavailable",
+      `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
       "Content-Type: text/plain; charset=utf-8",
       `Content-Length: ${Buffer.byteLength(text)}`,
       "Connection: close",

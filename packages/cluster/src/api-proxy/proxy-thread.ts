@@ -2,17 +2,17 @@
 import { on, once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { type MessagePort, parentPort } from "node:worker_threads";
-import type { Target } from "../network/network.ts";
-import { reservePort } from "../reserve-port.ts";
-import { type ApiFault, ApiFaults, countHit } from "./api-faults.ts";
+import { reservePort } from "../host/ports.ts";
+import type { Target } from "../links/proxy.ts";
+import { ApiFaults, countHit, type RequestRule } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";
 import { ProxyConnection } from "./proxy-connection.ts";
 
 export type Call =
   | { readonly kind: "open"; readonly part: string; readonly host: string; readonly port: number }
   | { readonly kind: "lead"; readonly part: string; readonly target: Target | undefined }
-  | { readonly kind: "add"; readonly id: string; readonly fault: ApiFault; readonly hits: Float64Array }
-  | { readonly kind: "remove"; readonly id: string }
+  | { readonly kind: "add"; readonly id: number; readonly rule: RequestRule; readonly hits: Float64Array }
+  | { readonly kind: "remove"; readonly id: number }
   | { readonly kind: "flush" };
 
 export interface Reply {
@@ -39,7 +39,7 @@ for await (const [call] of on(parent, "message")) {
 async function perform(call: Call): Promise<Reply> {
   if (call.kind === "open") return { port: await open(call.part, call.host, call.port) };
   if (call.kind === "lead") await lead(call.part, call.target);
-  if (call.kind === "add") add(call.id, call.fault, call.hits);
+  if (call.kind === "add") add(call.id, call.rule, call.hits);
   if (call.kind === "remove") faults.remove(call.id);
   return {};
 }
@@ -64,10 +64,10 @@ async function lead(part: string, target: Target | undefined): Promise<void> {
   if (!server.listening) await once(server.listen({ port, host, backlog: BACKLOG }), "listening");
 }
 
-function add(id: string, fault: ApiFault, hits: Float64Array): void {
-  faults.add(id, fault, hits);
-  if (fault.kind !== "reset" || fault.count !== undefined) return;
-  for (const connection of connections) if (connection.interrupt(fault)) countHit(hits);
+function add(id: number, rule: RequestRule, hits: Float64Array): void {
+  faults.add(id, rule, hits);
+  if (rule.action !== "reset" || rule.count !== undefined) return;
+  for (const connection of connections) if (connection.interrupt(rule)) countHit(hits);
 }
 
 function onWrite(write: ApiWrite): void {

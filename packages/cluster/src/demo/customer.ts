@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiAt } from "../api.ts";
-import { addressOf } from "../chaos/service-probe.ts";
-import { request } from "../http.ts";
+import { apiAt } from "../http/api.ts";
+import { request } from "../http/request.ts";
 import { until } from "../until.ts";
 
 const PAUSE_MS = 50;
@@ -46,7 +45,7 @@ export class Customer implements AsyncDisposable {
     const instances = await apiAt(api, undefined, TIMEOUT_MS).call("GET /v1/service/{id}", lookup);
     const instance = instances[this.answered % instances.length];
     if (instance === undefined) return false;
-    const url = `http://${addressOf(instance)}/`;
+    const url = `http://${instance.Address}:${instance.Port}/`;
     const { status, text } = await request("GET", url, undefined, { timeoutMs: TIMEOUT_MS });
     if (status === 200) this.#last = { region: text, url };
     return status === 200;

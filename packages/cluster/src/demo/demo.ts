@@ -1,7 +1,7 @@
 // Regional failover, told while it happens: a service in three regions loses one of them, and gets it back.
 import type { ApiClient } from "@steppe/api-client";
-import { apiAt } from "../api.ts";
-import { Cluster } from "../cluster.ts";
+import { Cluster } from "../backends/process/cluster.ts";
+import { apiAt } from "../http/api.ts";
 import { counted } from "../ledger/summary.ts";
 import { until } from "../until.ts";
 import { Customer } from "./customer.ts";

@@ -1,5 +1,5 @@
 // What became of allocations, according to the operating system or the engine. Servers learn of it much later.
-import type { LiveTask } from "../tasks/live-task.ts";
+import type { LiveTask } from "../process.ts";
 import type { RegionView } from "./views.ts";
 
 export interface SeenTask extends LiveTask {

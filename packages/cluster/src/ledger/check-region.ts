@@ -1,6 +1,6 @@
 // Reads a region back, and stores the verdicts on its entries.
 import type { ApiClient, JobListStub } from "@steppe/api-client";
-import type { Part } from "../part.ts";
+import type { ClusterProcess } from "../process.ts";
 import { directApi, fromAnyServer, readLog } from "./direct.ts";
 import { findUnansweredDispatches } from "./dispatches.ts";
 import { type Entries, type Entry, keyOf, type Subject, type Verdict } from "./entries.ts";
@@ -9,7 +9,7 @@ import type { CheckedRegion } from "./summary.ts";
 import type { RegionView } from "./views.ts";
 
 interface Reading extends Contents {
-  readonly server: Part;
+  readonly server: ClusterProcess;
   readonly jobs: readonly JobListStub[];
 }
 
@@ -39,7 +39,7 @@ export async function checkRegion(
   return { region: region.name, wasAsked: true, entries: [...judged, ...queued] };
 }
 
-async function readRegion(region: RegionView, server: Part): Promise<Reading> {
+async function readRegion(region: RegionView, server: ClusterProcess): Promise<Reading> {
   const api = directApi(region, server).with({ namespace: "*" });
   const log = await readLog(region, server);
   const jobs = await api.reply("GET /v1/jobs");

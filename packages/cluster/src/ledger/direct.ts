@@ -1,37 +1,44 @@
 // How observers reach a region: past the API proxy, with the management token.
 
 import type { ApiClient } from "@steppe/api-client";
-import { apiAt } from "../api.ts";
-import { qualityOf } from "../network/rules.ts";
-import type { Part } from "../part.ts";
+import { apiAt } from "../http/api.ts";
+import { qualityOf } from "../links/rules.ts";
+import type { ClusterProcess } from "../process.ts";
 import type { RegionView } from "./views.ts";
 
 const TIMEOUT_MS = 10_000;
 
-export function directApi(region: RegionView, server: Part, timeoutMs = TIMEOUT_MS): ApiClient {
+export function directApi(region: RegionView, server: ClusterProcess, timeoutMs = TIMEOUT_MS): ApiClient {
   return apiAt(server.directHttp, region.token, timeoutMs);
 }
 
 /** Identifies the log that a server follows. Empty for a release that does not tell. */
-export async function readLog(region: RegionView, server: Part, options = { timeoutMs: TIMEOUT_MS }): Promise<string> {
+export async function readLog(
+  region: RegionView,
+  server: ClusterProcess,
+  options = { timeoutMs: TIMEOUT_MS },
+): Promise<string> {
   const { ServerName, Members } = await directApi(region, server).call("GET /v1/agent/members", options);
   return Members.find(({ Name }) => Name === ServerName)?.Tags.log ?? "";
 }
 
 /** The first result from any server that may have one. */
-export function fromAnyServer<T>(region: RegionView, attempt: (server: Part) => Promise<T>): Promise<T | undefined> {
+export function fromAnyServer<T>(
+  region: RegionView,
+  attempt: (server: ClusterProcess) => Promise<T>,
+): Promise<T | undefined> {
   return Promise.any(viableServers(region).map(attempt)).catch(() => undefined);
 }
 
 /** The servers that the faults in effect leave able to serve. Waiting for any other is pointless. */
-export function viableServers(region: RegionView): readonly Part[] {
+export function viableServers(region: RegionView): readonly ClusterProcess[] {
   if (region.nats.length === 0) return region.runningServers;
   const nats = region.nats.filter(({ state }) => state === "running");
-  const peersOf = (node: Part) => nats.filter((other) => other === node || areLinked(region, node, other));
+  const peersOf = (node: ClusterProcess) => nats.filter((other) => other === node || areLinked(region, node, other));
   const quorate = nats.filter((node) => peersOf(node).length > region.nats.length / 2);
   return region.runningServers.filter((server) => quorate.some((node) => areLinked(region, server, node)));
 }
 
-export function areLinked({ cluster: { rules } }: RegionView, a: Part, b: Part): boolean {
+export function areLinked({ cluster: { rules } }: RegionView, a: ClusterProcess, b: ClusterProcess): boolean {
   return qualityOf(rules, a.id, b.id) !== "cut" && qualityOf(rules, b.id, a.id) !== "cut";
 }

@@ -1,7 +1,7 @@
 // The ledger's entries and their file. They hold names and indexes, never bodies, keys or tokens.
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { hasManifest, reserveEntry } from "../cluster-folder.ts";
+import { hasManifest, reserveEntry } from "../folder/manifest.ts";
 
 export type Verdict = "confirmed" | "lost" | "unchecked";
 

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { tokenHeader } from "@steppe/api-client";
-import { type Answer, request } from "../http.ts";
+import { type HttpResponse, request } from "../http/request.ts";
 
 /**
  * The outcome of a request. `ok`: it got a final response, as decided by `isFinal`. `failed`: it had no effect.
@@ -14,7 +14,7 @@ export interface Sent<Body = unknown> {
   readonly end: number;
   readonly outcome: Outcome;
   /** The final response. */
-  readonly answer?: Answer<Body>;
+  readonly answer?: HttpResponse<Body>;
   /** The server that sent the final response. */
   readonly server?: string;
 }
@@ -48,7 +48,7 @@ export interface FailoverOptions {
   /** How long to keep retrying; 0 disables retries. Default: 60 s, well within the time that servers remember a key. */
   readonly retryForMs?: number;
   /** Whether a response ends the request. Default: any 2xx. */
-  readonly isFinal?: (answer: Answer<unknown>, method: string) => boolean;
+  readonly isFinal?: (answer: HttpResponse<unknown>, method: string) => boolean;
 }
 
 const ROUND_PAUSE_MS = 20;
@@ -104,7 +104,7 @@ export class FailoverClient {
   }
 }
 
-function hadNoEffect({ status, text, headers }: Answer<unknown>): boolean {
+function hadNoEffect({ status, text, headers }: HttpResponse<unknown>): boolean {
   if (headers["steppe-outcome"] === "unknown") return false;
   return status < 500 || status === 503 || /No cluster leader|No path to region/.test(text);
 }

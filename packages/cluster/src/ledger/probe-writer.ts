@@ -1,4 +1,4 @@
-import type { Part } from "../part.ts";
+import type { ClusterProcess } from "../process.ts";
 import { readLog } from "./direct.ts";
 import type { Entries } from "./entries.ts";
 import type { FailoverClient, Sent } from "./failover-client.ts";
@@ -13,7 +13,7 @@ const SAVE_EVERY = 25;
 
 /** The ledger's test writes through one server, or through its peers while that fails. */
 export class ProbeWriter {
-  readonly server: Part;
+  readonly server: ClusterProcess;
   readonly writer: Writer;
   /** The start of the last write that this server itself acknowledged. */
   servedAt = 0;
@@ -23,7 +23,7 @@ export class ProbeWriter {
   readonly #region: RegionView;
   readonly #entries: Entries;
 
-  constructor(region: RegionView, server: Part, entries: Entries) {
+  constructor(region: RegionView, server: ClusterProcess, entries: Entries) {
     this.server = server;
     this.#region = region;
     this.#entries = entries;

@@ -1,6 +1,6 @@
 // Whether regions reach each other, and their nodes. Only what the faults in effect allow to recover is waited for.
 import { ApiError } from "@steppe/api-client";
-import type { Part } from "../part.ts";
+import type { ClusterProcess } from "../process.ts";
 import { until } from "../until.ts";
 import { areLinked, directApi } from "./direct.ts";
 import { RECOVERY_MS, type Watch } from "./watch.ts";
@@ -44,7 +44,7 @@ async function checkPair(from: Watch, to: Watch): Promise<Reachability> {
   return { unreachable: [{ ...example, from: from.region.name }], partlyUnreachable: [] };
 }
 
-async function checkServer({ region, serving }: Watch, server: Part, to: Watch): Promise<Unreachable[]> {
+async function checkServer({ region, serving }: Watch, server: ClusterProcess, to: Watch): Promise<Unreachable[]> {
   const isStalled = to.serving.length === 0 && to.region.runningServers.length > 0;
   const timeoutMs = isStalled ? STALLED_TIMEOUT_MS : RECOVERY_MS;
   const shouldReach = serving.includes(server) && to.serving.some((other) => areLinked(region, server, other));
@@ -66,9 +66,9 @@ export async function awaitNodes({ region, serving }: Watch): Promise<string[]> 
   const expected = region.clients.filter(
     (node) => node.state === "running" && serving.some((server) => areLinked(region, node, server)),
   );
-  let missing: Part[] = [];
+  let missing: ClusterProcess[] = [];
   const areReady = async (): Promise<boolean> => {
-    const nodes = await directApi(region, serving[0] as Part).call("GET /v1/nodes");
+    const nodes = await directApi(region, serving[0] as ClusterProcess).call("GET /v1/nodes");
     missing = expected.filter(({ name }) => !nodes.some(({ Name, Status }) => Name === name && Status === "ready"));
     return missing.length === 0;
   };

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
-import { claimFolder } from "../cluster-folder.ts";
+import { claimFolder } from "../folder/manifest.ts";
 import { findUnansweredDispatches } from "./dispatches.ts";
 import { Entries } from "./entries.ts";
 import { Recorder } from "./recorder.ts";

@@ -1,4 +1,4 @@
-import type { Operation } from "../operations.ts";
+import { OPERATIONS, type Operation } from "../faults/operations.ts";
 import { compareTasks, listTasks, type Running } from "./allocations.ts";
 import { failoverJobs } from "./failover-jobs.ts";
 import { type Effect, observeSteps, STALL_MS } from "./observe.ts";
@@ -26,7 +26,6 @@ export interface FaultReport extends Observations {
   readonly lines: readonly string[];
 }
 
-const RECOVERIES: readonly Operation["kind"][] = ["heal", "undo", "restart", "resume"];
 /** In a region whose own parts and links were left alone, a shorter gap is blamed on the machine. */
 const BYSTANDER_STALL_MS = 3_000;
 
@@ -41,7 +40,9 @@ export async function reportOn(
 ): Promise<FaultReport> {
   const { regions } = cluster;
   const before = await Promise.all(regions.map(listTasks));
-  const isRecovery = RECOVERIES.includes(operation.kind);
+  const { group, scope } = OPERATIONS[operation.kind];
+  // The end of a drain brings back no process or link.
+  const isRecovery = group === "Recovery" && scope !== "region";
   const mayRecover = (region: RegionView): boolean => isRecovery && actsInside(operation, region);
   const inspect = (watches: readonly Watch[]) =>
     Promise.all([findUnreachable(watches), Promise.all(isRecovery ? watches.map(awaitNodes) : [])]);
@@ -62,6 +63,8 @@ export async function reportOn(
 
 function actsInside(operation: Operation, { name }: RegionView): boolean {
   if (!("target" in operation)) return true;
-  if (operation.kind !== "cut" && operation.kind !== "slow") return operation.target.split("/")[0] === name;
-  return [operation.target, operation.from].some((end) => end?.startsWith(`${name}/`));
+  if (OPERATIONS[operation.kind].scope !== "links") return operation.target.split("/")[0] === name;
+  return [operation.target, "from" in operation ? operation.from : undefined].some((end) =>
+    end?.startsWith(`${name}/`),
+  );
 }

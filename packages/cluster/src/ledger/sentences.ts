@@ -1,5 +1,5 @@
 // Every sentence that a report can print. Each row returns its sentence if the observations support it.
-import { describeOperation, type Operation } from "../operations.ts";
+import { OPERATIONS, type Operation } from "../faults/operations.ts";
 import type { Running } from "./allocations.ts";
 import type { Effect } from "./observe.ts";
 import { NO_RESPONSE, type Unreachable } from "./reachability.ts";
@@ -15,10 +15,11 @@ type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | fal
 const NOTABLE_GAP_MS = 300;
 
 const OPERATION: Table<Facts> = {
-  done: (facts) => !isReunited(facts) && describeOperation(facts.operation),
+  done: (facts) => !isReunited(facts) && OPERATIONS[facts.operation.kind].describe(facts.operation),
   reunited: (facts) => isReunited(facts) && "Removed all network and API faults. All regions can reach each other.",
   apiFault: ({ operation }) =>
-    operation.kind.startsWith("api-") && "The test writes below bypass this fault: it affects only your own clients.",
+    OPERATIONS[operation.kind].scope === "requests" &&
+    "The test writes below bypass this fault: it affects only your own clients.",
 };
 
 const REGION: Table<Effect> = {
@@ -154,7 +155,11 @@ function hadNoOutage({ isWritable, wasWritable, longestPauseMs }: Effect): boole
 
 function isReunited({ operation, effects, unreachable, partlyUnreachable }: Facts): boolean {
   const isConnected = unreachable.length + partlyUnreachable.length === 0;
-  return operation.kind === "heal" && isConnected && effects.every(({ isWritable }) => isWritable);
+  return (
+    OPERATIONS[operation.kind].undoes?.includes("links") === true &&
+    isConnected &&
+    effects.every(({ isWritable }) => isWritable)
+  );
 }
 
 /** One route for all sources that got the same answer about a region. */

@@ -1,8 +1,8 @@
-// What the ledger needs of `Regions` and `Region`, which own it.
+// What the ledger needs of `BaseCluster` and `Region`, which own it.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
-import type { Fault } from "../faults.ts";
-import type { Rule } from "../network/network.ts";
-import type { Part } from "../part.ts";
+import type { Fault } from "../faults/active-faults.ts";
+import type { Rule } from "../links/rules.ts";
+import type { ClusterProcess } from "../process.ts";
 import type { Ledger } from "./ledger.ts";
 
 /** @internal */
@@ -21,8 +21,8 @@ export interface RegionView {
   readonly name: string;
   readonly cluster: ClusterView;
   readonly token: string | undefined;
-  readonly nats: readonly Part[];
-  readonly servers: readonly Part[];
-  readonly runningServers: readonly Part[];
-  readonly clients: readonly Part[];
+  readonly nats: readonly ClusterProcess[];
+  readonly servers: readonly ClusterProcess[];
+  readonly runningServers: readonly ClusterProcess[];
+  readonly clients: readonly ClusterProcess[];
 }

@@ -1,7 +1,8 @@
 // What a region's clients notice of an action. Each server has a writer of its own, so that one server's trouble is
 // not taken for the region's.
 import { ignoreApiError } from "@steppe/api-client";
-import type { Part } from "../part.ts";
+import { OPERATIONS } from "../faults/operations.ts";
+import type { ClusterProcess } from "../process.ts";
 import { until } from "../until.ts";
 import { directApi, fromAnyServer, viableServers } from "./direct.ts";
 import type { ProbeWriter } from "./probe-writer.ts";
@@ -57,7 +58,7 @@ export class Watch {
   }
 
   /** The servers that have taken a write. */
-  get serving(): readonly Part[] {
+  get serving(): readonly ClusterProcess[] {
     const served = this.#writers.filter(({ servedAt }) => servedAt > this.#since);
     return served.map(({ server }) => server).filter(({ state }) => state === "running");
   }
@@ -137,15 +138,17 @@ export class Watch {
 }
 
 /** A full disk acknowledges nothing. */
-function writableServers(region: RegionView): readonly Part[] {
-  const full = region.cluster.faults.flatMap(({ operation, parts }) => (operation.kind === "fill-disk" ? parts : []));
+function writableServers(region: RegionView): readonly ClusterProcess[] {
+  const full = region.cluster.faults.flatMap(({ operation, parts }) =>
+    OPERATIONS[operation.kind].blocksWrites ? parts : [],
+  );
   if (region.nats.filter(({ id }) => full.includes(id)).length > region.nats.length / 2) return [];
   return viableServers(region).filter(({ id }) => !full.includes(id));
 }
 
 /** A leader that is cut off is still named until its lease expires, so only one that serves counts. */
-async function agreedLeader(region: RegionView, serving: readonly Part[]): Promise<string | undefined> {
-  const ask = (server: Part) => directApi(region, server).call("GET /v1/status/leader").catch(ignoreApiError);
+async function agreedLeader(region: RegionView, serving: readonly ClusterProcess[]): Promise<string | undefined> {
+  const ask = (server: ClusterProcess) => directApi(region, server).call("GET /v1/status/leader").catch(ignoreApiError);
   const named = await Promise.all(serving.map(ask));
   return serving.find(({ rpc }) => named.every((address) => address === rpc))?.id;
 }

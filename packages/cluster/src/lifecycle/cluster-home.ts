@@ -3,14 +3,13 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder, reserveEntry } from "../cluster-folder.ts";
-import { steppeCommand } from "../command.ts";
-import { endProcesses } from "../end-processes.ts";
+import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder, reserveEntry } from "../folder/manifest.ts";
+import { steppeCommand } from "../host/command.ts";
+import { startWatchdog } from "../host/watchdog.ts";
+import { KeptLogs, type PartLog } from "../logs/kept-logs.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
-import { KeptLogs, type PartLog } from "./kept-logs.ts";
-import type { ClusterOptions } from "./options.ts";
-import { killRecorded } from "./part-process.ts";
-import { startWatchdog } from "./watchdog.ts";
+import type { ClusterOptions } from "../topology/options.ts";
+import { endProcesses, killRecorded } from "./end-processes.ts";
 
 /** Marks the data that a cluster of the library has kept. Its state is with the caller. */
 const SUSPENDED = ".suspended";

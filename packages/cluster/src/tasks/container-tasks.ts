@@ -1,5 +1,5 @@
 // The tasks of a node agent that runs in a container: processes inside it, and docker tasks beside it.
-import type { LiveTask } from "./live-task.ts";
+import type { LiveTask } from "../process.ts";
 import { dockerLines, dockerLinesSync, TaskContainers } from "./task-containers.ts";
 
 /** Its value is the name of the agent's container. */

@@ -3,8 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, lstatSync, rmSync, statfsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { readJson } from "../folders.ts";
-import { namesIn } from "./process-groups.ts";
+import { namesIn, readJson } from "../host/files.ts";
 
 /** As packages/client/src/networks/cni.ts records it. */
 interface PluginCall {

@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { readWithTools } from "../host/process-table.ts";
 import { NodeTasks } from "./node-tasks.ts";
-import { readWithTools } from "./process-table.ts";
 
 /** A group leader that has made its records in a new data directory, and has then run `then`. */
 async function leader(then = ":", records = "alloc/.supervisor/a1") {

@@ -1,9 +1,9 @@
 // Everything that a node agent on this machine runs, found from its data directory alone: the agent may be dead.
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { readJson } from "../folders.ts";
+import { readJson } from "../host/files.ts";
+import type { LiveTask } from "../process.ts";
 import { clearKernelState } from "./kernel-state.ts";
-import type { LiveTask } from "./live-task.ts";
 import { liveGroups } from "./process-groups.ts";
 import { reclaimFiles } from "./reclaim-files.ts";
 import { TaskContainers } from "./task-containers.ts";

@@ -1,7 +1,7 @@
 // The process groups that a node agent has started, read from the records that their leaders keep
 // (packages/client/src/drivers/group-record.ts). Needs no process table.
-import { closeSync, constants, fstatSync, openSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { isHeldOpen, namesIn } from "../host/files.ts";
 
 export interface ProcessGroup {
   /** The leader's PID. */
@@ -33,25 +33,4 @@ function groupsIn(dir: string, allocation: string): ProcessGroup[] {
     // To kill(2), groups 0 and 1 mean the caller's own and everybody.
     return Number(id) > 1 && isHeldOpen(join(dir, name)) ? [{ id: Number(id), allocation, task }] : [];
   });
-}
-
-/** Whether a process, even a stopped one, has the FIFO open for reading. */
-export function isHeldOpen(fifo: string): boolean {
-  try {
-    const fd = openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
-    const isFifo = fstatSync(fd).isFIFO();
-    closeSync(fd);
-    return isFifo;
-  } catch {
-    return false;
-  }
-}
-
-/** Empty for what is missing, no directory, or another user's. */
-export function namesIn(dir: string): string[] {
-  try {
-    return readdirSync(dir);
-  } catch {
-    return [];
-  }
 }

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync } from "node:fs";
 import { join } from "node:path";
-import { namesIn } from "./process-groups.ts";
+import { namesIn } from "../host/files.ts";
 import { dockerLinesSync } from "./task-containers.ts";
 
 /** The docker driver's image without files. The host's own programs run in it, so nothing is pulled. */

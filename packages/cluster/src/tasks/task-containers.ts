@@ -1,8 +1,8 @@
 // The containers that one node agent has created, told from all others on the engine by a label.
 import { execFileSync } from "node:child_process";
-import { docker, linesOf } from "../docker.ts";
+import { docker, linesOf } from "../host/docker.ts";
+import type { LiveTask } from "../process.ts";
 import { until } from "../until.ts";
-import type { LiveTask } from "./live-task.ts";
 
 const FORMAT = '{{.ID}} {{.State}} {{.Names}} {{.Label "com.hashicorp.nomad.alloc_id"}}';
 /** The name of a container that only holds a group's network. */

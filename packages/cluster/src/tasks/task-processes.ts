@@ -1,7 +1,7 @@
 // Signals for every process of a node's tasks. Synchronous, because exit handlers call it too.
 import { existsSync, realpathSync } from "node:fs";
+import { familyOf, type ProcessEntry, readProcessTable, sendSignal } from "../host/process-table.ts";
 import { liveGroups } from "./process-groups.ts";
-import { familyOf, type ProcessEntry, readProcessTable, sendSignal } from "./process-table.ts";
 
 /** Reached only by a process that hangs in the kernel. It runs no more code of its own. */
 const EXIT_TIMEOUT_MS = 5_000;

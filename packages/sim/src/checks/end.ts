@@ -1,8 +1,7 @@
 /** What must hold once all faults are over and things had time to settle. */
+
+import { checkExactlyOnce, checkLinearizable, describeFaults, jobRegister } from "@steppe/checkers";
 import { LOG_VERSION } from "@steppe/state";
-import { checkExactlyOnce, describeFaults } from "../checkers/exactly-once.ts";
-import { jobRegister } from "../checkers/job-register.ts";
-import { checkLinearizable } from "../checkers/linearizable.ts";
 import { PERIOD_S } from "../workload/jobs.ts";
 import type { Workload } from "../workload/workload.ts";
 import type { Region, World } from "../world/world.ts";

@@ -2,10 +2,9 @@
  * What clients do while faults come and go, and the histories that the checkers judge. Every register and
  * compare-and-set carries a mark of its own.
  */
+
+import type { JobCall, JobResult, MarkedWrite, Operation } from "@steppe/checkers";
 import type { Job, WriteOptions } from "@steppe/proto";
-import type { MarkedWrite } from "../checkers/exactly-once.ts";
-import type { Operation } from "../checkers/history.ts";
-import type { JobCall, JobResult } from "../checkers/job-register.ts";
 import type { Region, World } from "../world/world.ts";
 import { Client, type Result } from "./client.ts";
 import { batchJob, periodicJob, serviceJob } from "./jobs.ts";

@@ -1,6 +1,5 @@
 // Which cluster a run takes: the one that is up, or a new one.
 import { resolve } from "node:path";
-import { defaultFolder, findControls, NoCluster, readState } from "@steppe/cluster";
 import {
   type ChaosOptions,
   type ChaosResult,
@@ -11,7 +10,8 @@ import {
   RemoteTarget,
   runPlan,
   shapeDifferences,
-} from "@steppe/cluster/chaos";
+} from "@steppe/chaos";
+import { defaultFolder, findControls, NoCluster, readState } from "@steppe/cluster";
 import { UsageError } from "../../command-line.ts";
 import { checkUpFlags, givenUpFlags, start } from "../cluster/up-flags.ts";
 import { type ChaosFlags, upFlagsOf } from "./flags.ts";

@@ -1,6 +1,6 @@
 // The command's flags as a scenario. A flag has the name of the scenario file's option, with dashes.
 
-import { type ClusterShape, FIELDS, type Fields, readFields, type Scenario } from "@steppe/cluster/chaos";
+import { type ClusterShape, FIELDS, type Fields, readFields, type Scenario } from "@steppe/chaos";
 import { assignmentOf, type Flags, readArguments, UsageError } from "../../command-line.ts";
 import { flag, section } from "../../flag.ts";
 import { httpPortFlag, UP_FLAGS, type UpFlags } from "../cluster/up-flags.ts";

@@ -10,7 +10,7 @@ import {
   readScenario,
   temporaryReportFolder,
   writeReport,
-} from "@steppe/cluster/chaos";
+} from "@steppe/chaos";
 import { command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { chooseCluster } from "./choose-cluster.ts";

@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { tokenHeader } from "@steppe/api-client";
-import { findControls, hold, NoCluster, readState, request, startHolder, takeDown } from "@steppe/cluster";
+import { findControls, hold, NoCluster, readState, request, startDaemon, takeDown } from "@steppe/cluster";
 import type { NodeListStub } from "@steppe/proto";
 import { flag } from "../../flag.ts";
 import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
@@ -32,7 +32,7 @@ export const up = clusterCommand({
     const signal = interruption(() => progress("Interrupted: stopping what was started"));
     progress(`${isResumed ? "Resuming the" : "Creating a"} cluster in ${folder}`);
     try {
-      await startHolder(folder, args, {
+      await startDaemon(folder, args, {
         signal,
         onMessage({ kind, text }) {
           if (kind === "progress") progress(text);

@@ -1,5 +1,5 @@
 import type { ClusterStatus } from "@steppe/cluster";
-import { formatOperation, isLinkFault, OPERATIONS } from "@steppe/cluster/operations";
+import { formatOperation, isUndoneBy, OPERATIONS } from "@steppe/cluster/operations";
 import { type ClusterEvent, cluster, events, perform, underWay } from "../../api/faults.ts";
 import { Action } from "../../parts/action.tsx";
 import { Ago } from "../../parts/times.tsx";
@@ -45,7 +45,7 @@ function InEffect({ faults }: Pick<ClusterStatus, "faults">) {
           </li>
         ))}
       </ul>
-      {faults.some(({ operation }) => isLinkFault(operation.kind)) && (
+      {faults.some(({ operation }) => isUndoneBy(operation.kind, "heal")) && (
         <Action run={() => perform({ kind: "heal" })}>Heal all links</Action>
       )}
     </>

@@ -70,7 +70,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
 /** Undefined where the value is typed. */
 function choicesOf({ regions }: ClusterStatus, kind: OperationKind, parameter: Parameter): string[] | undefined {
   if (parameter.type !== "name") return undefined;
-  if (OPERATIONS[kind].drains !== undefined) return regions.map(({ name }) => name);
+  if (OPERATIONS[kind].scope === "region") return regions.map(({ name }) => name);
   const parts = regions
     .flatMap((it) => it.parts)
     .filter(({ role }) => OPERATIONS[kind].roles?.some((it) => it === role) ?? true);

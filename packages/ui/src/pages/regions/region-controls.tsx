@@ -1,4 +1,4 @@
-import type { PartStatus } from "@steppe/cluster";
+import type { ProcessStatus } from "@steppe/cluster";
 import { OPERATIONS } from "@steppe/cluster/operations";
 import { cluster, killLeader, perform } from "../../api/faults.ts";
 import { Action } from "../../parts/action.tsx";
@@ -38,7 +38,7 @@ export function RegionControls({ name }: { readonly name: string }) {
   );
 }
 
-function BrokenPart({ part: { id, state } }: { readonly part: PartStatus }) {
+function BrokenPart({ part: { id, state } }: { readonly part: ProcessStatus }) {
   const isStalled = OPERATIONS.resume.states?.some((it) => it === state);
   const verb = isStalled ? "Resume" : "Restart";
   return (
@@ -58,10 +58,12 @@ function BrokenPart({ part: { id, state } }: { readonly part: PartStatus }) {
 /** For when the agent that serves this page fails: a reload would lose the page, but other servers have it too. */
 export function OtherServers() {
   const { regions = [], faults = [] } = cluster.value ?? {};
-  const unusable = faults.flatMap(({ operation, parts }) => (OPERATIONS[operation.kind].requests ? parts : []));
-  const isUsable = ({ id, role, state }: PartStatus) =>
+  const unusable = faults.flatMap(({ operation, parts }) =>
+    OPERATIONS[operation.kind].scope === "requests" ? parts : [],
+  );
+  const isUsable = ({ id, role, state }: ProcessStatus) =>
     role === "server" && state === "running" && !unusable.includes(id);
-  const isOwn = ({ http }: PartStatus) => http.endsWith(`:${location.port}`);
+  const isOwn = ({ http }: ProcessStatus) => http.endsWith(`:${location.port}`);
   const own = regions.flatMap(({ parts }) => parts).find(isOwn);
   if (own === undefined || (own.state === "running" && !unusable.includes(own.id))) return null;
   const others = regions.flatMap(({ parts }) => parts.find(isUsable) ?? []);

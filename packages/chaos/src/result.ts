@@ -1,0 +1,132 @@
+// What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
+import type { WriteCounts } from "@steppe/cluster";
+
+/** The outcome of a run. `error` means that it could not be carried out as written, regardless of its expectations. */
+export type Verdict = "passed" | "violated" | "error" | "interrupted";
+
+/** The result of a chaos run, as plain JSON. Every `atMs`, `startMs` and `endMs` in it is relative to `startedAt`. */
+export interface ChaosResult {
+  readonly name: string;
+  readonly verdict: Verdict;
+  /** Why the verdict is `error`. May have several lines. */
+  readonly error?: string | undefined;
+  /** When the probes first passed and the test began, in ISO 8601. If it never began, when the run was started. */
+  readonly startedAt: string;
+  /** The length of the test; 0 if it never began. */
+  readonly durationMs: number;
+  readonly seed?: number | undefined;
+  /** The text of a scenario file that replays the run. */
+  readonly scenario: string;
+  readonly expectations: readonly ExpectationResult[];
+  readonly faults: readonly FaultRecord[];
+  readonly probes: readonly ProbeResult[];
+  readonly regions: readonly RegionTimeline[];
+  /** The acknowledged writes of this run. Absent if they were not checked. */
+  readonly ledger?: WriteSummary | undefined;
+  /** Remarks that are not violations, such as writes that could not be checked. */
+  readonly notes: readonly string[];
+  readonly logs: readonly LogFile[];
+  /** The report's directory, if a report was written. */
+  readonly report?: string | undefined;
+}
+
+/** The outcome of one limit or check. */
+export interface ExpectationResult {
+  /** Such as `service:shop/health: no outage longer than 5s`. */
+  readonly name: string;
+  /** `unchecked` means that the run did not observe enough to decide. */
+  readonly status: "held" | "violated" | "unchecked";
+  /** Such as `longest outage 1.2s`. */
+  readonly observed: string;
+  /** For a check that held: when it first passed. */
+  readonly heldAtMs?: number | undefined;
+  readonly violations: readonly Violation[];
+}
+
+/** A moment or period in which an expectation was violated. */
+export interface Violation {
+  readonly atMs: number;
+  readonly endMs?: number | undefined;
+  readonly text: string;
+}
+
+/** A step that was applied or attempted. */
+export interface FaultRecord {
+  /** The operation, such as `crash eu`, or the step's name. */
+  readonly text: string;
+  /** The region of its target, if it has one. */
+  readonly region?: string | undefined;
+  readonly startMs: number;
+  /** When it was undone, or when it finished if it creates no fault, like `restart`. Absent if it lasted to the end. */
+  readonly endMs?: number | undefined;
+  /** Why it could not be applied or undone. */
+  readonly error?: string | undefined;
+}
+
+/** The attempts and outages of one probe. */
+export interface ProbeResult {
+  readonly name: string;
+  /** Ordered by start time. They may overlap. */
+  readonly samples: readonly ProbeSample[];
+  readonly outages: readonly Outage[];
+  /** The fraction of the run without an outage, 0 to 1. */
+  readonly availability: number;
+}
+
+/** One attempt of a probe. */
+export interface ProbeSample {
+  /** When the attempt began. */
+  readonly atMs: number;
+  readonly latencyMs: number;
+  readonly ok: boolean;
+  /** Why it failed, or which instance responded. */
+  readonly detail?: string | undefined;
+}
+
+/** The period from the start of a failed attempt until a later attempt has passed. */
+export interface Outage {
+  readonly startMs: number;
+  readonly endMs: number;
+  /** The probe was still failing when the run ended. */
+  readonly isOpen: boolean;
+  /** Why its first attempt failed. */
+  readonly detail?: string | undefined;
+}
+
+/** A region's leader and allocation count over the run. */
+export interface RegionTimeline {
+  readonly name: string;
+  /** Changes only: each sample holds until the next, and the last one to the end. */
+  readonly samples: readonly RegionSample[];
+}
+
+/** A region's state at one moment. */
+export interface RegionSample {
+  readonly atMs: number;
+  /** Such as `eu/server-1`; `none` if the servers report no leader; `unknown` if none of them responded. */
+  readonly leader: string;
+  /** How many allocations its servers list as running; `unknown` if none of them responded. */
+  readonly allocations: number | "unknown";
+}
+
+export type { WriteCounts };
+
+/** The acknowledged writes of a run, in total and by region. */
+export interface WriteSummary extends WriteCounts {
+  readonly regions: readonly (WriteCounts & { readonly region: string })[];
+  /** As in `Finding`. */
+  readonly findings: readonly {
+    readonly kind: string;
+    readonly region: string;
+    readonly time: string;
+    readonly text: string;
+  }[];
+}
+
+/** A log in a report. */
+export interface LogFile {
+  /** Such as `eu/server-1`. */
+  readonly name: string;
+  /** Relative to the report's directory, with forward slashes: `logs/eu/server-1.log`. */
+  readonly path: string;
+}

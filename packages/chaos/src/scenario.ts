@@ -1,0 +1,159 @@
+// A chaos run as its author describes it. Scenario files and the command's flags are read into this form.
+import type { Operation } from "@steppe/cluster";
+
+/** Describes a chaos run. Scenario files and the flags of `steppe chaos run` are read into this form. */
+export interface Scenario {
+  /** The report's title. */
+  readonly name?: string;
+  /** The required shape of the cluster. `runChaos` rejects a cluster that differs. */
+  readonly cluster?: ClusterShape;
+  /** The jobs to run. A string is the path of a job file. */
+  readonly jobs?: readonly (string | JobSource)[];
+  /** A string is a URL, `service:NAME/PATH` or a shell command. */
+  readonly probes?: readonly (string | Probe)[];
+  /** A string is an operation, such as `crash eu`, which may be followed by `-at 5s` and `-for 10s`. */
+  readonly steps?: readonly (string | Step)[];
+  /** Generates random faults from this seed. Cannot be combined with `steps`. */
+  readonly seed?: number;
+  /** With `seed`: the kinds of fault to choose from. */
+  readonly kinds?: readonly string[];
+  /** With `seed`: allows faults in several regions at once. */
+  readonly overlap?: boolean;
+  /** Default: until 10 s after the last step or check, and at least 30 s with a seed or an untimed step. */
+  readonly durationMs?: number;
+  /** How long to wait for jobs to run and probes to pass before the test. Default: 2 minutes. */
+  readonly readyTimeoutMs?: number;
+  /** Limits for the whole run. */
+  readonly expect?: Expectations;
+  /** Assertions about particular moments of the run. */
+  readonly checks?: readonly Check[];
+}
+
+/** The cluster that a scenario requires, in the terms of `ClusterOptions` and `ContainerOptions`. */
+export interface ClusterShape {
+  readonly regions?: readonly string[];
+  readonly servers?: number;
+  readonly workers?: number;
+  readonly clients?: number;
+  readonly natsNodes?: number;
+  readonly httpPort?: number;
+  readonly acl?: boolean;
+  readonly docker?: boolean;
+  readonly dockerJobs?: boolean;
+  readonly diskSizeMb?: number;
+  readonly image?: string;
+}
+
+/** An item that may come from a scenario file. */
+export interface Located {
+  /** Its position, such as `scenario.hcl:12:1`, for error messages. */
+  readonly origin?: string;
+}
+
+/** A job to run. Set either `file` or `job`. */
+export interface JobSource extends Located {
+  /** The path of a job file, in HCL or JSON. */
+  readonly file?: string;
+  /** Values for the file's variables, as with `-var`. */
+  readonly vars?: Readonly<Record<string, string>>;
+  /** Paths of variable files, as with `-var-file`. */
+  readonly varFiles?: readonly string[];
+  /** The job as an object, in the format of the HTTP API. */
+  readonly job?: object;
+  /** Overrides the job's own region. */
+  readonly region?: string;
+}
+
+/**
+ * A health check that is repeated throughout the run. Set one of `url`, `service`, `command` and `run`. Its limits
+ * override those of the scenario.
+ */
+export interface Probe extends ProbeLimits, Located {
+  /** Default: the URL, service or command. */
+  readonly name?: string;
+  /** Passes on a 2xx response. Redirects are not followed. */
+  readonly url?: string;
+  /** `NAME/PATH`. Passes if any instance in a reachable region responds to `GET /PATH` with 2xx. */
+  readonly service?: string;
+  /** The service's namespace. Default: the namespace of the job that declares it. */
+  readonly namespace?: string;
+  /** A shell command. Passes on exit code 0. */
+  readonly command?: string;
+  /** The command's working directory. */
+  readonly dir?: string;
+  /** Looks up the service only in this region, or points the command's `NOMAD_ADDR` at it. */
+  readonly region?: string;
+  /** Fails by throwing or by returning `false`. */
+  readonly run?: (signal: AbortSignal) => unknown;
+  /** Default: 200 ms, or 500 ms for a command. */
+  readonly intervalMs?: number;
+  /** Default: 2 s, or 5 s for a command, and at least twice `maxLatencyMs`. */
+  readonly timeoutMs?: number;
+}
+
+/** Limits on a probe's results. */
+export interface ProbeLimits {
+  /**
+   * The longest allowed outage; `Infinity` for no limit. Default: 5 s, unless the probe has a limit on availability or
+   * recovery, or a check expects it to fail.
+   */
+  readonly maxOutageMs?: number;
+  /** The minimum fraction of the run without an outage, 0 to 1. */
+  readonly minAvailability?: number;
+  /** The maximum 99th percentile latency. */
+  readonly maxLatencyMs?: number;
+  /** How long an outage may continue while no fault is active. */
+  readonly maxRecoveryMs?: number;
+}
+
+/** Limits for a whole run. Those of `ProbeLimits` apply to every probe. */
+export interface Expectations extends ProbeLimits {
+  /** How many acknowledged writes may be lost. Default: 0. */
+  readonly maxLostWrites?: number;
+  /** How many acknowledged writes may be applied twice. Default: 0. */
+  readonly maxDoubledWrites?: number;
+  /** How many acknowledged writes may remain unverified. Default: unlimited. */
+  readonly maxUncheckedWrites?: number;
+}
+
+/** A fault or other action during the run. Set either `do` or `run`. */
+export interface Step extends Located {
+  /** When to apply it. By default, steps are spread evenly over the run. */
+  readonly atMs?: number;
+  /** Any operation except `undo`, such as `crash eu`. */
+  readonly do?: string | Operation;
+  /** A custom action. If it returns a function, the step is a fault and that function undoes it. */
+  readonly run?: (signal: AbortSignal) => unknown;
+  /** Its label in the report. */
+  readonly name?: string;
+  /** Undo the fault after this long. Default: at the end of the run. */
+  readonly forMs?: number;
+  /** First wait until jobs and probes have recovered from earlier faults. */
+  readonly settle?: boolean;
+}
+
+/** An assertion about one moment of the run. Set one of `probe`, `running`, `minRunning` and `run`. */
+export interface Check extends Located {
+  /** When to check. */
+  readonly atMs: number;
+  /** Keep trying for this long. Default: one attempt. */
+  readonly withinMs?: number;
+  /** Its label in the report. */
+  readonly name?: string;
+  /** The name of a probe that must pass. */
+  readonly probe?: string;
+  /** Set to `false` to require that the probe fails. */
+  readonly passes?: boolean;
+  /** The exact number of allocations that must be running. */
+  readonly running?: number;
+  /** The minimum number of allocations that must be running. */
+  readonly minRunning?: number;
+  /** Count allocations by what the operating system or Docker runs, not by what the servers list. */
+  readonly live?: boolean;
+  /** Count only this job's allocations. */
+  readonly job?: string;
+  /** Count only allocations in this region. */
+  readonly region?: string;
+  /** Fails by throwing or by returning `false`. */
+  readonly run?: (signal: AbortSignal) => unknown;
+}

@@ -1,0 +1,4 @@
+export { checkExactlyOnce, describeFaults, type EffectFaults, type MarkedWrite } from "./exactly-once.ts";
+export { formatHistory, type Operation, parseHistory } from "./history.ts";
+export { type JobCall, type JobRegister, type JobResult, jobRegister } from "./job-register.ts";
+export { checkLinearizable, type Model, type Verdict } from "./linearizable.ts";

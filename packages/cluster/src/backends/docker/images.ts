@@ -1,0 +1,55 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { docker } from "../../host/docker.ts";
+import type { ClusterOptions } from "../../topology/options.ts";
+import { deployPath } from "./installation.ts";
+import { type Plan, partsWithRole } from "./plan.ts";
+
+/** Lines of a failed build or pull that its error shows. */
+const LAST_LINES = 12;
+
+type Progress = Pick<ClusterOptions, "onProgress" | "signal">;
+
+/** The names are those of `deploy/compose.yaml`. */
+export function defaultImages(): { readonly steppe: string; readonly nats: string } {
+  return { steppe: process.env.STEPPE_IMAGE || "steppe:dev", nats: process.env.STEPPE_NATS_IMAGE || "steppe-nats:dev" };
+}
+
+export function imagesOf(plan: Plan): string[] {
+  const { steppe, nats } = defaultImages();
+  return [plan.image ?? steppe, ...(partsWithRole(plan, "nats").length > 0 ? [nats] : [])];
+}
+
+/** Builds a missing default image, and pulls any other. */
+export async function ensureImage(image: string, progress: Progress): Promise<void> {
+  if (await docker("image", "inspect", "--format={{.Id}}", "--", image).catch(() => "")) return;
+  const source = sourceOf(image);
+  progress.onProgress?.(`${source ? "Building" : "Pulling"} the image ${image}`);
+  const failure = await runVisibly(source ? ["build", `--tag=${image}`, ...source] : ["pull", "--", image], progress);
+  if (failure === undefined) return;
+  const advice = source ? `\nWithout a registry, ${deployPath("local-base/build.sh")} builds it from local files.` : "";
+  throw new Error(`could not ${source ? "build" : "pull"} the image ${image}:\n${failure}${advice}`);
+}
+
+function sourceOf(image: string): string[] | undefined {
+  const { steppe, nats } = defaultImages();
+  const base = (variable: "NODE_IMAGE" | "NATS_IMAGE") => (process.env[variable] ? [`--build-arg=${variable}`] : []);
+  if (image === steppe) return [...base("NODE_IMAGE"), `--file=${deployPath("Dockerfile")}`, deployPath("..")];
+  return image === nats ? [...base("NATS_IMAGE"), deployPath("nats")] : undefined;
+}
+
+/** Resolves with the end of the output if it failed. */
+async function runVisibly(args: readonly string[], { onProgress, signal }: Progress): Promise<string | undefined> {
+  const child = spawn("docker", args, { stdio: ["ignore", "pipe", "pipe"], signal });
+  const lines: string[] = [];
+  for (const input of [child.stdout, child.stderr]) {
+    createInterface({ input }).on("line", (line) => {
+      lines.push(line);
+      // The steps of the classic builder, of BuildKit, and of a pull.
+      if (/^Step \d|^#\d+ \[.*\d\]|: Pull complete$/.test(line)) onProgress?.(`  ${line.slice(0, 100)}`);
+    });
+  }
+  const [code] = await once(child, "close");
+  return code === 0 ? undefined : lines.slice(-LAST_LINES).join("\n");
+}

@@ -1,0 +1,152 @@
+// All that a cluster has in the engine is named and labelled after its folder, so it can be found without any state.
+// Names and labels are those of Compose, by which Docker Desktop groups containers and which earlier releases used.
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readManifest, reserveEntry } from "../../folder/manifest.ts";
+import { docker, engineAddress, linesOf } from "../../host/docker.ts";
+import { removeTaskContainers } from "../../tasks/container-tasks.ts";
+import { gatewayOf, upperHalf } from "./subnet.ts";
+
+/** Marks a folder whose cluster may have something in the engine. */
+const PROJECT_FILE = "docker-project";
+/** Has the address of that engine. */
+const ENGINE_FILE = "docker-engine";
+const LEGACY_PROJECT_FILE = "compose.json";
+const ATTEMPTS = 5;
+
+type Kind = "container" | "volume" | "network";
+
+export class Project {
+  /** Also the name of its network. */
+  readonly name: string;
+  readonly label: string;
+  readonly #folder: string;
+
+  constructor(folder: string) {
+    this.name = `steppe-${createHash("sha256").update(folder).digest("hex").slice(0, 8)}`;
+    this.#folder = folder;
+    this.label = `com.docker.compose.project=${this.name}`;
+  }
+
+  /** The name of a service's container. */
+  nameOf(service: string): string {
+    return `${this.name}-${service}-1`;
+  }
+
+  /** Arguments of `docker create` that make a container a member. */
+  member(service: string): string[] {
+    return [
+      `--name=${this.nameOf(service)}`,
+      `--hostname=${service}`,
+      `--label=${this.label}`,
+      `--label=com.docker.compose.service=${service}`,
+      `--network=${this.name}`,
+      `--network-alias=${service}`,
+    ];
+  }
+
+  /** The argument that mounts a volume, which is created when it is first named. */
+  mount(volume: string, target: string, ...options: readonly string[]): string {
+    const fields = [`source=${this.name}_${volume}`, `target=${target}`, `volume-label=${this.label}`, ...options];
+    return `--mount=type=volume,volume-nocopy,${fields.join(",")}`;
+  }
+
+  /** The engine's state of each container, by its name. */
+  async statuses(): Promise<Map<string, string>> {
+    const output = await docker("ps", "--all", `--filter=label=${this.label}`, "--format={{.Names}} {{.State}}");
+    return new Map(linesOf(output).map((line) => line.split(" ") as [string, string]));
+  }
+
+  /** Resolves with its subnet. Fixed addresses need one given by name, so a first network finds out which is free. */
+  async createNetwork(): Promise<string> {
+    if ((await this.#list("network")).includes(this.name)) return await this.#subnet();
+    const create = (...args: string[]) => docker("network", "create", `--label=${this.label}`, ...args, this.name);
+    for (let attempt = 1; ; attempt++) {
+      await create();
+      const subnet = await this.#subnet();
+      await docker("network", "rm", this.name);
+      try {
+        await create(`--subnet=${subnet}`, `--gateway=${gatewayOf(subnet)}`, `--ip-range=${upperHalf(subnet)}`);
+        return subnet;
+      } catch (error) {
+        // Another cluster may have taken it in between.
+        if (attempt === ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  /** Notes in the folder that it is in this engine. Call it before anything is created. */
+  async record(): Promise<void> {
+    await this.#refuseOtherEngine();
+    const engine = await engineAddress();
+    writeFileSync(reserveEntry(this.#folder, ENGINE_FILE), engine);
+    writeFileSync(reserveEntry(this.#folder, PROJECT_FILE), `${this.name}\n`);
+  }
+
+  /** Rejects with what is left. */
+  async remove(): Promise<void> {
+    await this.#refuseOtherEngine();
+    await this.#removeAll("container", "--force", "--volumes");
+    removeTaskContainers(this.name);
+    await this.#removeAll("volume");
+    await this.#removeAll("network").catch((error: Error) => this.#tolerateMiscount(error));
+  }
+
+  /** In another engine there is nothing to find, which would look like a cluster that was removed. */
+  async #refuseOtherEngine(): Promise<void> {
+    const file = join(this.#folder, ENGINE_FILE);
+    if (!existsSync(file)) return;
+    const [recorded, current] = [readFileSync(file, "utf8"), await engineAddress()];
+    // One engine may have several addresses.
+    if (recorded === current || (await this.#list("volume")).length > 0) return;
+    const advice = `set DOCKER_HOST to it, or delete ${file} if that engine is gone`;
+    throw new Error(`this cluster is in the Docker engine at ${recorded}, not ${current}: ${advice}`);
+  }
+
+  /** Looks again after each round, since the `docker create` of a process that died may still be under way. */
+  async #removeAll(kind: Kind, ...flags: readonly string[]): Promise<void> {
+    let reason = "";
+    for (let attempt = 0; ; attempt++) {
+      const names = await this.#list(kind);
+      if (names.length === 0) return;
+      if (attempt === ATTEMPTS) throw new Error(`could not remove the ${kind}s ${names.join(", ")}: ${reason}`);
+      await docker(kind, "rm", ...flags, ...names).catch(async (error: Error) => {
+        reason = error.message;
+        await new Promise((resolve) => setTimeout(resolve, 200 * attempt));
+      });
+    }
+  }
+
+  /** Engines before 28 can lose count of a network's endpoints: https://github.com/moby/moby/issues/42119. */
+  async #tolerateMiscount(error: Error): Promise<void> {
+    if (!error.message.includes("has active endpoints")) throw error;
+    const names = await this.#list("network");
+    const counts = linesOf(await docker("network", "inspect", "--format={{len .Containers}}", ...names));
+    if (counts.some((count) => count !== "0")) throw error;
+    process.emitWarning(
+      `the empty network ${names.join(", ")} can only be removed after the Docker engine is restarted`,
+    );
+  }
+
+  async #list(kind: Kind): Promise<string[]> {
+    const flags = kind === "container" ? ["--all", "--format={{.Names}}"] : ["--format={{.Name}}"];
+    const names = linesOf(await docker(kind, "ls", `--filter=label=${this.label}`, ...flags));
+    // The label alone is no proof: any container inherits it from an image that Compose built for this project.
+    return names.filter((name) => name.startsWith(this.name));
+  }
+
+  async #subnet(): Promise<string> {
+    const all = await docker("network", "inspect", "--format={{range .IPAM.Config}}{{.Subnet}} {{end}}", this.name);
+    const subnet = all.split(" ").find((it) => it.includes("."));
+    if (subnet === undefined) throw new Error(`the Docker network ${this.name} has no IPv4 subnet`);
+    return subnet;
+  }
+}
+
+/** Removes what the cluster in that folder has in the engine. Does nothing for a cluster of processes. */
+export async function removeContainers(folder: string): Promise<void> {
+  const has = (file: string) => readManifest(folder)?.entries.includes(file) && existsSync(join(folder, file));
+  if (has(PROJECT_FILE)) await new Project(realpathSync(folder)).remove();
+  if (has(LEGACY_PROJECT_FILE)) await new Project(folder).remove();
+}

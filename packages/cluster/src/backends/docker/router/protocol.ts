@@ -1,0 +1,43 @@
+// What the host and the router container agree on.
+import type { Rule } from "../../../links/rules.ts";
+import type { ClusterProcess } from "../../../process.ts";
+
+export const CONTROL_PORT = 7000;
+/** Holds the secret that every request to the control port must carry. */
+export const SECRET_VARIABLE = "STEPPE_ROUTER_SECRET";
+/** Where the router has the volumes of all parts, each under the part's name. */
+export const DISKS = "/disks";
+export const CONFIGS = "/configs";
+/** Where the images have the bundled programs. */
+export const CODE = "/app/dist";
+
+/** A port of the router that leads to a port of a part. */
+export interface Forward {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Route {
+  /** `eu/server-1`. */
+  readonly id: string;
+  readonly address: string;
+  readonly forwards: readonly Forward[];
+}
+
+export interface Commands {
+  ping(): void;
+  /** Opens the ports that are not open yet. Tunnels may lead into the subnet only. */
+  route(subnet: string, routes: readonly Route[]): Promise<void>;
+  /** Connections to a part that is down are refused. */
+  setUp(id: string, isUp: boolean): void;
+  setRules(rules: readonly Rule[]): void;
+  writeFiles(name: string, files: Readonly<Record<string, string>>): void;
+  /** Runs `script`, the text of `deploy/certificates.sh`, and gives each part its certificate, unless all have one. */
+  issueCertificates(script: string, parts: readonly Pick<ClusterProcess, "name" | "region" | "role">[]): void;
+  /** Whether any part has something on its disk. */
+  hasData(): boolean;
+  wipe(name: string): void;
+  setDiskFull(name: string, isFull: boolean): Promise<void>;
+  /** Copies the disks, which are in memory, to where the router's next start finds them. */
+  saveDisks(): Promise<void>;
+}

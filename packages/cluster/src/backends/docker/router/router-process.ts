@@ -1,0 +1,69 @@
+// The program of the router container.
+import { execFileSync } from "node:child_process";
+import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Network, type ProxyListener } from "../../../links/proxy.ts";
+import { GOOD, type Rule } from "../../../links/rules.ts";
+import { isContainerAddress } from "../subnet.ts";
+import { createControlPort } from "./control-port.ts";
+import { Disks } from "./disks.ts";
+import { CODE, CONFIGS, CONTROL_PORT, type Commands, type Route, SECRET_VARIABLE } from "./protocol.ts";
+
+const CERTIFICATES = "/certificates";
+
+const secret = process.env[SECRET_VARIABLE];
+if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
+// The code was copied with the modes that it has on the host, and the parts run it as another user.
+execFileSync("chmod", ["-R", "a+rX", CODE]);
+
+let subnet: string | undefined;
+let routes: readonly Route[] = [];
+const doors = new Map<number, ProxyListener>();
+const network = new Network("0.0.0.0", { callerAt: (address) => routes.find((it) => it.address === address)?.id });
+const disks = new Disks();
+
+const commands: Commands = {
+  ping() {},
+  async route(newSubnet, newRoutes) {
+    subnet = newSubnet;
+    routes = newRoutes;
+    for (const { id, forwards } of routes) {
+      for (const { from } of forwards) if (!doors.has(from)) doors.set(from, await network.open(id, from));
+    }
+  },
+  setUp(id, isUp) {
+    for (const { address, forwards } of routes.filter((route) => route.id === id)) {
+      for (const { from, to } of forwards) doors.get(from)?.forwardTo(isUp ? { host: address, port: to } : undefined);
+    }
+  },
+  setRules: (rules) => network.setRules(rules.map(withRate)),
+  writeFiles(name, files) {
+    for (const [file, text] of Object.entries(files)) {
+      const path = join(CONFIGS, name, file);
+      writeFileSync(`${path}.new`, text);
+      renameSync(`${path}.new`, path);
+    }
+  },
+  issueCertificates(script, parts) {
+    if (parts.every(({ name }) => existsSync(join(CONFIGS, name, "cert.pem")))) return;
+    const all = (key: "region" | "role"): string => [...new Set(parts.map((part) => part[key]))].join(" ");
+    const env = { ...process.env, REGIONS: all("region"), ROLES: all("role") };
+    execFileSync("sh", ["-s", CERTIFICATES], { env, input: script });
+    for (const { name, region, role } of parts) {
+      execFileSync("cp", ["-a", `${CERTIFICATES}/${region}-${role}/.`, join(CONFIGS, name)]);
+    }
+  },
+  hasData: () => disks.hasData(),
+  wipe: (name) => disks.wipe(name),
+  setDiskFull: (name, isFull) => disks.setFull(name, isFull),
+  saveDisks: () => disks.save(),
+};
+
+const mayReach = (host: string): boolean => subnet !== undefined && isContainerAddress(subnet, host);
+createControlPort({ secret, commands, mayReach }).listen(CONTROL_PORT, "0.0.0.0");
+
+/** JSON turns an unlimited rate into null. */
+function withRate(rule: Rule): Rule {
+  const { quality } = rule;
+  return quality === "cut" ? rule : { ...rule, quality: { ...quality, rate: quality.rate ?? GOOD.rate } };
+}

@@ -1,0 +1,101 @@
+// The host's end of the router: the container that all links between parts pass through, and that has all their volumes.
+import { randomUUID } from "node:crypto";
+import { request as send } from "node:http";
+import type { Duplex } from "node:stream";
+import { codedError } from "../../../host/coded-error.ts";
+import { docker, dockerWith, inspect, isUp } from "../../../host/docker.ts";
+import { request } from "../../../http/request.ts";
+import type { Links, Rule } from "../../../links/rules.ts";
+import { createSerial } from "../../../serial.ts";
+import { until } from "../../../until.ts";
+import { bundleFolder } from "../installation.ts";
+import { CODE, type Commands, SECRET_VARIABLE } from "./protocol.ts";
+
+const TIMEOUT_MS = 120_000;
+const CONNECT_TIMEOUT_MS = 30_000;
+
+/** @internal */
+export class Router implements Links {
+  readonly container: string;
+  readonly #inOrder = createSerial();
+  /** Undefined: a router that was taken over keeps those that it has. */
+  #rules: readonly Rule[] | undefined;
+  #control: { readonly url: string; readonly headers: Record<string, string> } | undefined;
+
+  constructor(container: string) {
+    this.container = container;
+  }
+
+  /** Starts the container unless it runs, with this installation's code, and resolves once it takes commands. */
+  async start(createArguments: readonly string[]): Promise<void> {
+    const found = await inspect(this.container);
+    if (found.status === "removed") {
+      await dockerWith({ [SECRET_VARIABLE]: randomUUID() }, "create", `--env=${SECRET_VARIABLE}`, ...createArguments);
+    }
+    if (found.status === "paused") await docker("unpause", this.container);
+    if (!isUp(found)) {
+      await docker("cp", `${await bundleFolder()}/.`, `${this.container}:${CODE}`);
+      await docker("start", this.container);
+    }
+    const { publishedPort, env } = await inspect(this.container);
+    const secret = env.find((it) => it.startsWith(`${SECRET_VARIABLE}=`))?.split("=")[1];
+    this.#control = { url: `http://127.0.0.1:${publishedPort}`, headers: { authorization: `Bearer ${secret}` } };
+    const hasEnded = async () => !isUp(await inspect(this.container));
+    const what = `${this.container} responds at ${this.#control.url} (the Docker engine must publish ports on this machine)`;
+    await until(what, async () => (await this.answers()) || hasEnded(), { timeoutMs: TIMEOUT_MS, pauseMs: 100 });
+    if (!(await this.answers()))
+      throw new Error(`${this.container} exited during startup: check that its image is a Steppe image`);
+    if (this.#rules !== undefined) await this.setRules(this.#rules);
+  }
+
+  answers(): Promise<boolean> {
+    return this.call("ping").then(
+      () => true,
+      () => false,
+    );
+  }
+
+  setRules(rules: readonly Rule[]): Promise<void> {
+    return this.#inOrder(async () => {
+      await this.call("setRules", rules);
+      this.#rules = rules;
+    });
+  }
+
+  async call<Name extends keyof Commands>(
+    name: Name,
+    ...args: Parameters<Commands[Name]>
+  ): Promise<Awaited<ReturnType<Commands[Name]>>> {
+    if (this.#control === undefined) throw new Error("the cluster is not running");
+    const { url, headers } = this.#control;
+    const options = { headers: { ...headers, connection: "close" }, timeoutMs: TIMEOUT_MS };
+    const { status, text } = await request("POST", `${url}/${name}`, args, options).catch((cause: Error) => {
+      throw new Error(`${this.container} is not responding: ${cause.message}`, { cause });
+    });
+    if (status !== 200) throw new Error(`${this.container}: ${name} failed: ${text}`);
+    return JSON.parse(text);
+  }
+
+  /** A TCP connection to an address on the cluster's network. */
+  connect(host: string, port: number): Promise<Duplex> {
+    return new Promise((resolve, reject) => {
+      if (this.#control === undefined) throw new Error("the cluster is not running");
+      const { url, headers } = this.#control;
+      const path = `${host}:${port}`;
+      const failure = (code = ""): Error => codedError(`connect ${code} ${path}`, code);
+      const sent = send(url, { method: "CONNECT", path, headers, agent: false, timeout: CONNECT_TIMEOUT_MS });
+      sent.on("error", reject).on("timeout", () => sent.destroy(failure("ETIMEDOUT")));
+      sent.end().on("connect", ({ statusCode, statusMessage }, socket, head) => {
+        socket.setTimeout(0).unshift(head);
+        if (statusCode === 200) return resolve(socket);
+        socket.destroy();
+        reject(failure(statusMessage));
+      });
+    });
+  }
+
+  /** The container runs on. */
+  close(): void {
+    this.#control = undefined;
+  }
+}

@@ -1,0 +1,146 @@
+// A cluster that outlives the command that started it: how commands start, find and stop its holder.
+import { type ChildProcess, spawn } from "node:child_process";
+import { closeSync, openSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { answers, NoCluster, readHolder } from "../folder/daemon-file.ts";
+import {
+  claimFolder,
+  FolderInUse,
+  isInUse,
+  leaveFolder,
+  readManifest,
+  reserveEntry,
+  resetFolder,
+} from "../folder/manifest.ts";
+import { steppeCommand } from "../host/command.ts";
+import { isRunning } from "../host/identity.ts";
+import { killParts, refuseSuspended } from "../lifecycle/cluster-home.ts";
+import type { HolderMessage } from "./daemon.ts";
+import { readState } from "./state-file.ts";
+import { discardFailedStart, endEverything, terminate } from "./take-down.ts";
+
+export interface HolderOptions {
+  /** Undoes the start. */
+  readonly signal?: AbortSignal;
+  readonly onMessage?: (message: HolderMessage) => void;
+}
+
+const HOLDER_TIMEOUT_MS = 60_000;
+
+/** Address of the controls of the cluster in that folder. Replaces a holder that has died. */
+export async function findControls(folder: string): Promise<string> {
+  const deadline = performance.now() + HOLDER_TIMEOUT_MS;
+  for (;;) {
+    const [state, holder] = [readState(folder), readHolder(folder)];
+    if (holder !== undefined && (await answers(holder, state?.holder))) return holder.url;
+    if (state?.holder === undefined) throw new NoCluster(isChanging(folder) ? "changing" : state && "stopped");
+    if (performance.now() > deadline) {
+      throw new Error(
+        `the cluster's background process (PID ${state.holder.pid}) is not responding: kill it, and a new one will take over`,
+      );
+    }
+    if (!isRunning(state.holder)) await replaceHolder(state.folder);
+    await sleep(50);
+  }
+}
+
+/** Starts a cluster with these flags of `up`, or resumes the one that was stopped. Resolves when it is ready. */
+export async function startDaemon(folder: string, args: readonly string[], options: HolderOptions = {}): Promise<void> {
+  refuseSuspended(folder);
+  claimFolder(folder, { forChild: true });
+  const state = readState(folder);
+  if (state === undefined && readHolder(folder) !== undefined) {
+    leaveFolder(folder);
+    throw new Error(
+      `${folder} contains a cluster from an older release, which cannot be resumed: replace it with \`steppe cluster up -fresh\``,
+    );
+  }
+  try {
+    // An earlier start may have been killed halfway.
+    if (state === undefined) await endEverything(folder).then(() => resetFolder(folder));
+    else if (state.holder === undefined) await killParts(folder);
+    if (!(await runHolder(folder, args, options))) throw new Error("the start was cancelled");
+  } catch (error) {
+    await discardFailedStart(folder);
+    throw error;
+  }
+}
+
+/** Stops the cluster with its tasks, and keeps its data. */
+export async function suspendCluster(folder: string): Promise<void> {
+  try {
+    await findControls(folder);
+  } catch (error) {
+    if (error instanceof NoCluster && error.reason === "stopped") return;
+    throw error;
+  }
+  const state = readState(folder);
+  if (state === undefined)
+    throw new Error(
+      "this cluster was started by an older release, which does not support -keep: delete it with `steppe cluster down`",
+    );
+  if (state.holder !== undefined) await terminate(state.holder);
+  if (readState(folder)?.holder !== undefined) throw new Error(`the cluster did not stop: see ${folder}/log`);
+}
+
+/** Whether a command or a holder is at work in the folder. */
+function isChanging(folder: string): boolean {
+  const manifest = readManifest(folder);
+  return manifest?.isHeld === true && isInUse(folder, manifest);
+}
+
+async function replaceHolder(folder: string): Promise<void> {
+  try {
+    claimFolder(folder, { forChild: true });
+  } catch (error) {
+    if (error instanceof FolderInUse) return;
+    throw error;
+  }
+  try {
+    // It may have been stopped or erased just before the claim.
+    if (readState(folder)?.holder !== undefined) await runHolder(folder, [], {});
+  } finally {
+    await discardFailedStart(folder);
+  }
+}
+
+/** Resolves with whether the holder serves the cluster. Otherwise it has ended. */
+async function runHolder(folder: string, args: readonly string[], options: HolderOptions): Promise<boolean> {
+  const [command = "", ...first] = await steppeCommand();
+  if (options.signal?.aborted) return false;
+  const log = openSync(reserveEntry(folder, "log"), "a", 0o600);
+  const child = spawn(command, [...first, "cluster", "hold", "-dir", folder, ...args], {
+    detached: true,
+    stdio: ["ignore", log, log, "ipc"],
+  });
+  closeSync(log);
+  return await untilReady(child, options);
+}
+
+function untilReady(child: ChildProcess, { signal, onMessage }: HolderOptions): Promise<boolean> {
+  const disconnect = () => child.connected && child.disconnect();
+  signal?.addEventListener("abort", disconnect);
+  return new Promise((resolve, reject) => {
+    let failure: string | undefined;
+    child.on("message", (message: HolderMessage) => {
+      onMessage?.(message);
+      if (message.kind === "failed") failure = message.text;
+      if (message.kind !== "ready" || !child.connected) return;
+      child.send("keep", () => {
+        disconnect();
+        child.unref();
+        resolve(true);
+      });
+    });
+    child.once("error", reject);
+    child.once("exit", (code, killedBy) => {
+      if (code === 0 || signal?.aborted) resolve(false);
+      else
+        reject(
+          new Error(
+            failure ?? `the cluster's background process exited during startup (${killedBy ?? `exit ${code}`})`,
+          ),
+        );
+    });
+  });
+}

@@ -1,0 +1,15 @@
+import { expect, onTestFinished, test } from "vitest";
+import { request } from "../http/request.ts";
+import { openControls } from "./control-server.ts";
+import type { Controls } from "./controls.ts";
+
+test("an idle connection has no timeout, which a chaos run's next request could race with", async () => {
+  const server = await openControls();
+  onTestFinished(() => server.close());
+  server.serve({ events: [] } as unknown as Controls, () => undefined);
+
+  const { status, headers } = await request("GET", `${server.url}/v1/events`);
+
+  // Node announces a timeout in the header Keep-Alive.
+  expect([status, headers.connection, headers["keep-alive"]]).toEqual([200, "keep-alive", undefined]);
+});

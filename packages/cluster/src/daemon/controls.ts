@@ -1,0 +1,118 @@
+// What can be done to a cluster that is up, as data: for the command line, for a page, for any other language.
+
+import type { BaseCluster, ContainerSettings } from "../base-cluster.ts";
+import type { Fault } from "../faults/active-faults.ts";
+import type { Operation, OperationKind } from "../faults/operations.ts";
+import { type FaultReport, reportOn } from "../ledger/report.ts";
+
+/** Something that was done, with what came of it. */
+export interface ClusterEvent extends FaultReport {
+  readonly id: number;
+  /** ISO 8601. */
+  readonly time: string;
+  readonly operation: Operation;
+  /** What it left in effect, for `undo`. */
+  readonly fault: Fault | undefined;
+}
+
+export interface ClusterStatus {
+  readonly regions: readonly {
+    readonly name: string;
+    readonly leader: string | undefined;
+    readonly parts: readonly ProcessStatus[];
+  }[];
+  /** Links that are cut or slow. */
+  readonly links: readonly {
+    readonly from: string;
+    readonly to: string;
+    readonly cut: boolean;
+    readonly latencyMs: number;
+    readonly loss: number;
+  }[];
+  readonly faults: readonly Fault[];
+  /** The kinds that this cluster has. */
+  readonly operations: readonly OperationKind[];
+  readonly containers: ContainerSettings | undefined;
+  readonly warnings: readonly string[];
+}
+
+export interface ProcessStatus {
+  readonly id: string;
+  readonly role: string;
+  readonly state: string;
+  readonly pid: number | undefined;
+  /** `http://host:port`; empty: it has no HTTP API. */
+  readonly http: string;
+  readonly directHttp: string;
+  readonly rpc: string;
+  readonly logFile: string;
+}
+
+export class Controls {
+  readonly cluster: BaseCluster;
+  readonly #events: ClusterEvent[] = [];
+  readonly #listeners = new Set<(event: ClusterEvent) => void>();
+  /** One thing at a time, so that what it did can be told. */
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(cluster: BaseCluster) {
+    this.cluster = cluster;
+  }
+
+  /** Oldest first. */
+  get events(): readonly ClusterEvent[] {
+    return this.#events;
+  }
+
+  /** Returns what ends it. */
+  onEvent(listener: (event: ClusterEvent) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Without `leaders` no server is asked, so that none can delay it. */
+  async status({ leaders = true }: { readonly leaders?: boolean } = {}): Promise<ClusterStatus> {
+    await this.cluster.refresh();
+    const regions = this.cluster.regions.map(async (region) => ({
+      name: region.name,
+      leader: leaders ? await region.leader() : undefined,
+      parts: region.parts.map(({ id, role, state, pid, http, directHttp, rpc, logFile }) => ({
+        id,
+        role,
+        state,
+        pid,
+        http,
+        directHttp,
+        rpc,
+        logFile,
+      })),
+    }));
+    const links = this.cluster.rules.map(({ from, to, quality }) => {
+      const { latencyMs, loss } = quality === "cut" ? { latencyMs: 0, loss: 0 } : quality;
+      return { from, to, cut: quality === "cut", latencyMs, loss };
+    });
+    const { faults, operations, containers, warnings } = this.cluster;
+    return { regions: await Promise.all(regions), links, faults, operations, containers, warnings };
+  }
+
+  /** Resolves once it is known what came of it. Rejects when it makes no sense, and nothing was done. */
+  perform(operation: Operation): Promise<ClusterEvent> {
+    const done = this.#last.then(() => this.#perform(operation));
+    this.#last = done.catch(() => undefined);
+    return done;
+  }
+
+  async #perform(operation: Operation): Promise<ClusterEvent> {
+    const { cluster } = this;
+    await cluster.refresh();
+    cluster.check(operation, { now: true });
+    let fault: Fault | undefined;
+    const report = await reportOn(cluster, operation, async () => {
+      fault = await cluster.apply(operation);
+    });
+    const event = { id: this.#events.length + 1, time: new Date().toISOString(), operation, fault, ...report };
+    this.#events.push(event);
+    for (const listener of this.#listeners) listener(event);
+    return event;
+  }
+}

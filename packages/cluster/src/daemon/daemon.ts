@@ -1,0 +1,132 @@
+// The background process that runs a cluster's proxies and controls. The parts do not depend on it.
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ContainerCluster, type ContainerClusterState } from "../backends/docker/container-cluster.ts";
+import { Cluster, type ClusterState } from "../backends/process/cluster.ts";
+import type { BaseCluster } from "../base-cluster.ts";
+import { HOLDER_FILE } from "../folder/daemon-file.ts";
+import { leaveFolder, readManifest, reserveEntry } from "../folder/manifest.ts";
+import { steppeCommand } from "../host/command.ts";
+import { identify, openFifo } from "../host/identity.ts";
+import { startWatchdog } from "../host/watchdog.ts";
+import type { ClusterOptions, RestoreOptions } from "../topology/options.ts";
+import { type ControlServer, openControls } from "./control-server.ts";
+import { Controls } from "./controls.ts";
+import { type HeldState, readState, writeState } from "./state-file.ts";
+import { discardFailedStart } from "./take-down.ts";
+
+export type AnyCluster = Cluster | ContainerCluster;
+
+/** What a holder tells the command that started it. The command answers "ready" with any message to keep the cluster. */
+export interface HolderMessage {
+  readonly kind: "progress" | "warning" | "failed" | "ready";
+  readonly text: string;
+}
+
+/** How to start a cluster where the folder has none. */
+export interface Recipe {
+  start(options: ClusterOptions): Promise<AnyCluster>;
+  settings(cluster: BaseCluster): HeldState["settings"];
+}
+
+type Ending = "suspend" | "erase";
+
+/** Starts, resumes or adopts the cluster in the folder, and serves it until it is stopped or erased. */
+export async function hold(folder: string, recipe: Recipe): Promise<void> {
+  const saved = readState(folder);
+  const ending = new AbortController();
+  const end = (how: Ending): void => ending.abort(how);
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => end("suspend"));
+  if (saved?.holder === undefined) onAbandoned(() => end(saved === undefined ? "erase" : "suspend"));
+  process.on("warning", ({ name, message }) => name === "SteppeWarning" && tell("warning", message));
+  // The agents' web pages know the old address.
+  const server = await openControls(saved?.controlsPort).catch(() => openControls());
+  try {
+    const options = {
+      controls: server.url,
+      signal: ending.signal,
+      onProgress: (line: string) => void tell("progress", line),
+    };
+    const cluster = saved === undefined ? await recipe.start({ ...options, folder }) : await restore(saved, options);
+    // Nothing has survived, as after a reboot. Starting it all again is for `up` to decide.
+    if (saved?.holder !== undefined && saved.hadLiveParts && !hasLiveParts(cluster)) end("suspend");
+    await serve(cluster, saved?.settings ?? recipe.settings(cluster), server, ending);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    await tell("failed", ending.signal.aborted ? "the start was cancelled" : reason);
+    await discardFailedStart(folder);
+    throw error;
+  } finally {
+    server.close();
+  }
+}
+
+async function restore(saved: HeldState, options: RestoreOptions): Promise<AnyCluster> {
+  const adopt = saved.holder !== undefined;
+  const cluster =
+    saved.kind === "processes"
+      ? await Cluster.restore(saved.folder, saved.cluster as ClusterState, { ...options, adopt })
+      : await ContainerCluster.restore(saved.folder, saved.cluster as ContainerClusterState, { ...options, adopt });
+  if (adopt && (hasLiveParts(cluster) || !saved.hadLiveParts)) await cluster.restoreFaults(saved.faults);
+  return cluster;
+}
+
+async function serve(
+  cluster: AnyCluster,
+  settings: HeldState["settings"],
+  server: ControlServer,
+  ending: AbortController,
+): Promise<void> {
+  const { folder } = cluster;
+  const { signal } = ending;
+  const holder = { ...identify(process.pid), fifo: openFifo(reserveEntry(folder, ".holder"))?.path };
+  const state = (): HeldState => ({
+    folder,
+    kind: cluster instanceof Cluster ? "processes" : "containers",
+    settings,
+    holder,
+    controlsPort: Number(new URL(server.url).port),
+    token: cluster.token,
+    hadLiveParts: hasLiveParts(cluster),
+    faults: cluster.faults,
+    cluster: cluster.state(),
+  });
+  const steppe = await steppeCommand();
+  if (!signal.aborted) {
+    writeFileSync(reserveEntry(folder, HOLDER_FILE), JSON.stringify({ pid: holder.pid, url: server.url }), {
+      mode: 0o600,
+    });
+    writeState(state());
+    cluster.onChange(() => signal.aborted || readManifest(folder)?.owner !== process.pid || writeState(state()));
+    server.serve(new Controls(cluster), () => ending.abort("erase" satisfies Ending));
+    // Any command replaces a holder that has died.
+    const dismiss = startWatchdog([...steppe, "cluster", "status", "-dir", folder]);
+    void tell("ready");
+    await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    dismiss();
+  }
+  server.close();
+  const manifest = readManifest(folder);
+  // The folder was deleted while the cluster ran, and another cluster has it now.
+  if (manifest !== undefined && manifest.owner !== process.pid) return;
+  if (signal.reason === "erase" || (manifest === undefined && cluster instanceof Cluster)) return await cluster.close();
+  await cluster.suspend();
+  rmSync(join(folder, HOLDER_FILE), { force: true });
+  writeState({ ...state(), holder: undefined, faults: [] });
+  leaveFolder(folder);
+}
+
+function hasLiveParts({ parts }: BaseCluster): boolean {
+  return parts.some(({ pid }) => pid !== undefined);
+}
+
+/** The command that started this process was interrupted, or died, before it accepted the cluster. */
+function onAbandoned(listener: () => void): void {
+  if (process.connected === false) listener();
+  process.once("disconnect", listener);
+  process.once("message", () => process.off("disconnect", listener));
+}
+
+async function tell(kind: HolderMessage["kind"], text = ""): Promise<void> {
+  if (process.connected) await new Promise((resolve) => process.send?.({ kind, text }, resolve));
+}

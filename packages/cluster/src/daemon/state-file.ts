@@ -1,0 +1,55 @@
+// `state.json`: all that a new holder needs to take over a cluster, or to start it again.
+import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Fault } from "../faults/active-faults.ts";
+import { readManifest, reserveEntry, STATE_FILE } from "../folder/manifest.ts";
+import { isSameFolder, readJson } from "../host/files.ts";
+import type { Identity } from "../host/identity.ts";
+
+const VERSION = 1;
+
+export interface HeldState {
+  /** As it was spelled at the start: configuration files and container names depend on it. */
+  readonly folder: string;
+  readonly kind: "processes" | "containers";
+  /** The value of each flag of `up`. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** The last holder, dead or alive. Undefined: the cluster was stopped. */
+  readonly holder: Identity | undefined;
+  readonly controlsPort: number;
+  readonly token: string | undefined;
+  readonly hadLiveParts: boolean;
+  readonly faults: readonly Fault[];
+  /** The cluster's own `state()`. */
+  readonly cluster: unknown;
+}
+
+export class DamagedState extends Error {}
+
+/** Undefined when no cluster has become ready in the folder. */
+export function readState(folder: string): HeldState | undefined {
+  const path = join(folder, STATE_FILE);
+  if (!readManifest(folder)?.entries.includes(STATE_FILE)) return undefined;
+  const { version, ...state } = readJson<HeldState & { version: number }>(path) ?? {};
+  if (!existsSync(path)) return undefined;
+  if (version !== undefined && version !== VERSION) {
+    throw new Error(
+      `${path} has format version ${version}, but this release of Steppe reads version ${VERSION}: use the release that wrote it`,
+    );
+  }
+  if (state.folder === undefined)
+    throw new DamagedState(`${path} is corrupt: delete the cluster with \`steppe cluster down\``);
+  // A copy names the processes of the original.
+  if (!isSameFolder(state.folder, folder)) {
+    throw new Error(
+      `${folder} was moved or copied from ${state.folder}, and works only there: move it back or delete it`,
+    );
+  }
+  return state as HeldState;
+}
+
+export function writeState(state: HeldState): void {
+  const draft = reserveEntry(state.folder, `${STATE_FILE}.new`);
+  writeFileSync(draft, JSON.stringify({ version: VERSION, ...state }), { mode: 0o600 });
+  renameSync(draft, reserveEntry(state.folder, STATE_FILE));
+}

@@ -1,0 +1,133 @@
+// Erasing a cluster, with or without its holder.
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { removeContainers } from "../backends/docker/project.ts";
+import { answers, type Holder, NoCluster, readHolder } from "../folder/daemon-file.ts";
+import { hasOtherFiles } from "../folder/legacy.ts";
+import {
+  claimFolder,
+  FolderInUse,
+  hasManifest,
+  isInUse,
+  leaveFolder,
+  MANIFEST,
+  type Manifest,
+  readManifest,
+  releaseFolder,
+} from "../folder/manifest.ts";
+import { type Identity, identify, isVerifiable, sendSignal, untilEnded } from "../host/identity.ts";
+import { request } from "../http/request.ts";
+import { killParts, partLogs } from "../lifecycle/cluster-home.ts";
+import { endProcesses } from "../lifecycle/end-processes.ts";
+import { KeptLogs } from "../logs/kept-logs.ts";
+import { DamagedState, type HeldState, readState } from "./state-file.ts";
+
+const HOLDER_GRACE_MS = 120_000;
+
+/** Erases the cluster in that folder, whatever state it is in. Resolves with the names that remain in the folder. */
+export async function takeDown(given: string): Promise<string[]> {
+  const state = intactState(given);
+  const folder = state?.folder ?? given;
+  const manifest = readManifest(folder);
+  const holder = readHolder(folder);
+  // A folder that is in use without a holder is a test's.
+  if (manifest === undefined || (holder === undefined && !manifest.isHeld && isInUse(folder, manifest)))
+    throw new NoCluster();
+  if (holder !== undefined && (await answers(holder, state?.holder))) await dismissHolder(folder, manifest, holder);
+  const deadline = performance.now() + 2 * HOLDER_GRACE_MS;
+  // A watchdog or another command may start a holder at any moment, until the folder is ours.
+  while (!(await ifUnused(folder, erase))) await endOwner(folder, deadline);
+  return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
+}
+
+/** Cleans up after a process that died with a cluster of the library. */
+export async function reap(folder: string, logFolder: string | undefined): Promise<void> {
+  if (!hasManifest(folder)) return;
+  claimFolder(folder);
+  new KeptLogs(logFolder ?? false).save(partLogs(folder));
+  await erase(folder);
+}
+
+/** Keeps the data of a cluster that was ever ready. Leaves alone one that another process has started meanwhile. */
+export async function discardFailedStart(folder: string): Promise<void> {
+  leaveFolder(folder);
+  const state = readState(folder);
+  if (state?.holder === undefined) await ifUnused(folder, state === undefined ? erase : killParts);
+}
+
+/** Ends the parts and tasks of a claimed folder, and removes its containers. Throws if a container remains. */
+export async function endEverything(folder: string): Promise<void> {
+  await killParts(folder);
+  endProcesses(folder);
+  await removeContainers(folder);
+}
+
+async function erase(folder: string): Promise<void> {
+  await endEverything(folder);
+  releaseFolder(folder);
+}
+
+/** Runs the action with the folder claimed. Resolves with false when another process has it. */
+async function ifUnused(folder: string, action: (folder: string) => Promise<void>): Promise<boolean> {
+  if (readManifest(folder) === undefined) return true;
+  try {
+    claimFolder(folder, { forChild: true });
+  } catch (error) {
+    if (error instanceof FolderInUse) return false;
+    throw error;
+  }
+  await action(folder).finally(() => leaveFolder(folder));
+  return true;
+}
+
+async function dismissHolder(folder: string, { entries }: Manifest, holder: Holder): Promise<void> {
+  const identity = identify(holder.pid);
+  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyHolder(folder, holder);
+  // Another `down` may have been first.
+  else await request("POST", `${holder.url}/v1/down`).catch(() => undefined);
+  await untilEnded(identity, HOLDER_GRACE_MS);
+}
+
+/** Ends a holder that is still starting, or does not answer. A command that owns the folder is waited for. */
+async function endOwner(folder: string, deadline: number): Promise<void> {
+  const { owner: pid, ownerStart: start = "", isHeld, forChild } = readManifest(folder) ?? {};
+  if (pid === undefined) return;
+  if (!isHeld || performance.now() > deadline)
+    throw new Error(`${folder} is in use by process ${pid}: stop that process first`);
+  const holder = intactState(folder)?.holder;
+  const owner = holder?.pid === pid && holder.start === start ? holder : { pid, start };
+  if (!forChild && isVerifiable(owner)) await terminate(owner);
+  await sleep(50);
+}
+
+/** A holder that gets SIGTERM stops its cluster and keeps the data. */
+export async function terminate(holder: Identity): Promise<void> {
+  sendSignal(holder, "SIGTERM");
+  sendSignal(holder, "SIGCONT");
+  if (await untilEnded(holder, HOLDER_GRACE_MS)) return;
+  sendSignal(holder, "SIGKILL");
+  await untilEnded(holder, HOLDER_GRACE_MS);
+}
+
+function intactState(folder: string): HeldState | undefined {
+  try {
+    return readState(folder);
+  } catch (error) {
+    if (error instanceof DamagedState) return undefined;
+    throw error;
+  }
+}
+
+/** Asked to end, the holder of a release without manifests would remove the whole folder, with the user's files. */
+function killLegacyHolder(folder: string, { pid }: Holder): void {
+  const commandLine = `/proc/${pid}/cmdline`;
+  const isHolder = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
+  // Only the holder can end containers, or processes on a system without /proc.
+  if (!isHolder || existsSync(join(folder, "compose.json"))) {
+    throw new Error(
+      `this cluster was started by an older release, which would delete all of ${folder}: move your files out first`,
+    );
+  }
+  process.kill(pid, "SIGKILL");
+}

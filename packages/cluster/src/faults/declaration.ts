@@ -1,0 +1,107 @@
+// What an operation declares about itself. Code outside `families/` reads these properties, never an operation's kind.
+import type { ApiProxy } from "../api-proxy/api-proxy.ts";
+import type { Links, Rule } from "../links/rules.ts";
+import type { ClusterProcess, ProcessState, Role } from "../process.ts";
+import type { Parameter } from "./parameters.ts";
+
+/** An operation on a region or process. */
+export interface Targeted<Kind extends string> {
+  readonly kind: Kind;
+  /** A region (`eu`) or a process (`eu/server-1`). */
+  readonly target: string;
+}
+
+export const TARGET: Parameter = {
+  field: "target",
+  type: "name",
+  isRequired: true,
+  help: "The region or process to act on.",
+};
+
+/** Processes, the links between them, clients' requests to their HTTP APIs, a whole region, or other faults. */
+export type Scope = "processes" | "links" | "requests" | "region" | "faults";
+
+/** An operation with the IDs of the processes that it acts on. Only a fault has an ID other than 0. */
+export interface Applied<Op> {
+  readonly id: number;
+  readonly operation: Op;
+  readonly parts: readonly string[];
+  readonly hits?: number;
+}
+
+/** The cluster, as operations see it. */
+export interface Targets {
+  readonly links: Links;
+  readonly apiProxy: ApiProxy;
+  readonly containers: { readonly diskSizeMb?: number | undefined } | undefined;
+  process(id: string): ClusterProcess;
+  setDraining(region: string, isDraining: boolean): Promise<void>;
+}
+
+/** The cluster's active faults. Each family adds its own, since only it knows when one has taken effect. */
+export interface FaultList<Op> {
+  readonly rules: readonly Rule[];
+  add(fault: Applied<Op>): void;
+  remove(id: number): void;
+  /** Oldest first. */
+  withEffect(effect: string): readonly Applied<Op>[];
+  /** Throws if the fault is not active. */
+  get(id: number): unknown;
+  undo(id: number): Promise<void>;
+  undoAll(scopes: readonly Scope[]): Promise<void>;
+}
+
+export interface Context<Op> extends Targets {
+  readonly faults: FaultList<Op>;
+}
+
+export interface Declaration<Op> {
+  readonly group: "Processes" | "Machines" | "Network" | "HTTP API" | "Regions" | "Recovery";
+  readonly summary: string;
+  readonly parameters: readonly Parameter[];
+  /** What was done, as a sentence. It claims no effect: effects are observed. */
+  describe(operation: Op): string;
+
+  readonly scope: Scope;
+  /** Of the target's processes, it acts on those with these roles and in these states. Default: all. */
+  readonly roles?: readonly Role[];
+  readonly states?: readonly ProcessState[];
+  /** The state of those processes afterwards. Default: unchanged. */
+  readonly leavesState?: ProcessState;
+  /** It also hits the tasks of a node agent that runs on this machine. */
+  readonly reachesTasks?: boolean;
+  /** Its processes keep running, but cannot store a write. */
+  readonly blocksWrites?: boolean;
+  /** It destroys data, and requires all of the target's processes to be in one of `states`. */
+  readonly isDestructive?: boolean;
+  /** It undoes every fault with one of these scopes. */
+  readonly undoes?: readonly Scope[];
+  readonly needsContainers?: boolean;
+  /** Chaos runs draw it when they are given no kinds. Setting this on another fault changes what every seed gives. */
+  readonly isRandomByDefault?: boolean;
+  /** Its effect on links. */
+  rules?(operation: Op): readonly Rule[];
+
+  /** Why this cluster cannot do it to these processes; undefined if it can. */
+  limitation?(context: Context<Op>, processes: readonly string[]): string | undefined;
+  /** Throws if it cannot be applied right now, for a reason other than `states`. */
+  check?(context: Context<Op>, operation: Op): void;
+  apply(context: Context<Op>, applied: Applied<Op>): Promise<unknown>;
+  /** Present if the operation is a fault: it stays active, has an ID, and can be undone. */
+  readonly fault?: FaultBehavior<Op>;
+}
+
+export interface FaultBehavior<Op> {
+  /** Faults with the same effect can overlap, as `kill eu/server-1` and `crash eu` do. */
+  readonly effect: string;
+  undo(context: Context<Op>, fault: Applied<Op>): Promise<unknown>;
+  /** What is still active of it; undefined if it has ended without `undo`. Default: all of it. */
+  remainder?(context: Context<Op>, fault: Applied<Op>): Applied<Op> | undefined;
+  /** Takes it over from a daemon that died, and with it the proxies. Default: it is still in effect. */
+  restore?(context: Context<Op>, fault: Applied<Op>): Promise<unknown>;
+}
+
+/** A declaration for each kind of operation in the union. */
+export type Family<Op extends { readonly kind: string }> = {
+  readonly [Kind in Op["kind"]]: Declaration<Op & { readonly kind: Kind }>;
+};

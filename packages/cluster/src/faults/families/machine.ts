@@ -1,0 +1,77 @@
+// Faults of the machine that a process runs on: its power, its disk and its clock.
+import { formatDuration } from "../../duration.ts";
+import { onEach } from "../../process.ts";
+import { type Family, TARGET, type Targeted } from "../declaration.ts";
+import { actionOnProcesses, DOWN, faultOnProcesses, STALLS, TAKES_DOWN } from "./process.ts";
+
+/** A fault of the machine that a process runs on. */
+export type MachineFault =
+  | Targeted<"crash" | "freeze" | "wipe" | "fill-disk">
+  | (Targeted<"clock"> & { readonly offsetMs: number });
+
+export const MACHINE_FAULTS: Family<MachineFault> = {
+  crash: {
+    ...faultOnProcesses(TAKES_DOWN, (processes) => onEach(processes, (it) => it.crash())),
+    group: "Machines",
+    summary: "Simulate a machine crash: kill the process and its tasks. Data on disk is kept.",
+    describe: ({ target }) => `Crashed ${target}.`,
+    leavesState: "crashed",
+    reachesTasks: true,
+    isRandomByDefault: true,
+  },
+  freeze: {
+    ...faultOnProcesses(STALLS, (processes) => onEach(processes, (it) => it.freeze())),
+    group: "Machines",
+    summary: "Simulate a hung machine: suspend the process and its tasks.",
+    describe: ({ target }) => `Froze ${target}.`,
+    states: ["running", "paused", "stopped", "killed", "failed"],
+    leavesState: "frozen",
+    reachesTasks: true,
+    isRandomByDefault: true,
+  },
+  wipe: {
+    ...actionOnProcesses((processes) => onEach(processes, (it) => it.wipe())),
+    group: "Machines",
+    summary: "Delete all data on disk. The target must be stopped, killed or crashed first.",
+    describe: ({ target }) => `Deleted the data of ${target}.`,
+    states: DOWN,
+    reachesTasks: true,
+    isDestructive: true,
+  },
+  clock: {
+    ...faultOnProcesses({ name: "clock", revert: (it) => it.setClock?.(0) }, (processes, { offsetMs }) =>
+      onEach(processes, (it) => it.setClock?.(offsetMs)),
+    ),
+    group: "Machines",
+    summary: "Shift the wall clock. Containers only.",
+    parameters: [
+      TARGET,
+      {
+        field: "offsetMs",
+        flag: "offset",
+        type: "offset",
+        isRequired: true,
+        help: "Offset from the real time. A negative value, such as -90s, sets the clock back.",
+      },
+    ],
+    describe: ({ target, offsetMs }) =>
+      `Set the clock of ${target} ${formatDuration(Math.abs(offsetMs))} ${offsetMs < 0 ? "behind" : "ahead"}.`,
+    roles: ["server", "worker", "client"],
+    needsContainers: true,
+  },
+  "fill-disk": {
+    ...faultOnProcesses({ name: "full disk", revert: (it) => it.setDiskFull?.(false) }, (processes) =>
+      onEach(processes, (it) => it.setDiskFull?.(true)),
+    ),
+    group: "Machines",
+    summary: "Fill the disk, so that writes fail with ENOSPC. Containers only.",
+    describe: ({ target }) => `Filled the disk of ${target}.`,
+    roles: ["nats", "server", "client"],
+    blocksWrites: true,
+    needsContainers: true,
+    limitation: ({ containers }) =>
+      containers?.diskSizeMb === undefined
+        ? "fill-disk would fill the host's disk: start the cluster with -disk-size (diskSizeMb in the library)"
+        : undefined,
+  },
+};

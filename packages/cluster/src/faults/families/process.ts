@@ -1,0 +1,100 @@
+// Faults of a process alone, and the two effects that they share with the faults of its machine.
+import { type ClusterProcess, onEach, type ProcessState, STOP_ORDER } from "../../process.ts";
+import { type Declaration, type Family, TARGET, type Targeted } from "../declaration.ts";
+
+/** A fault that sends a signal to a process. */
+export type ProcessFault = Targeted<"kill" | "stop" | "pause">;
+
+export const DOWN: readonly ProcessState[] = ["stopped", "killed", "crashed", "failed"];
+export const STALLED: readonly ProcessState[] = ["paused", "frozen"];
+
+type Action<Op> = (processes: readonly ClusterProcess[], operation: Op) => Promise<unknown>;
+type Behavior<Op> = Pick<Declaration<Op>, "scope" | "parameters" | "apply" | "fault">;
+
+interface Effect {
+  readonly name: string;
+  /** The fault is over for a process that leaves these states. Default: it lasts until it is undone. */
+  readonly lastsWhile?: readonly ProcessState[];
+  revert(process: ClusterProcess): Promise<unknown> | undefined;
+}
+
+export const TAKES_DOWN: Effect = {
+  name: "down",
+  // A process that is frozen while it is down is still down afterwards.
+  lastsWhile: [...DOWN, "frozen"],
+  async revert(process) {
+    const isFrozen = process.state === "frozen";
+    await process.start();
+    if (isFrozen) await process.freeze();
+  },
+};
+
+export const STALLS: Effect = { name: "stalled", lastsWhile: STALLED, revert: (process) => process.resume() };
+
+export const PROCESS_FAULTS: Family<ProcessFault> = {
+  kill: {
+    ...faultOnProcesses(TAKES_DOWN, (processes) => onEach(processes, (it) => it.kill())),
+    group: "Processes",
+    summary: "Kill the process (SIGKILL). A node agent's tasks may keep running.",
+    describe: ({ target }) => `Killed ${target}.`,
+    leavesState: "killed",
+    isRandomByDefault: true,
+  },
+  stop: {
+    ...faultOnProcesses(TAKES_DOWN, stopInOrder),
+    group: "Processes",
+    summary: "Shut the process down gracefully (SIGTERM).",
+    describe: ({ target }) => `Stopped ${target}.`,
+    leavesState: "stopped",
+    isRandomByDefault: true,
+  },
+  pause: {
+    ...faultOnProcesses(STALLS, (processes) => onEach(processes, (it) => it.pause())),
+    group: "Processes",
+    summary: "Suspend the process. Its connections stay open, but it does not respond.",
+    describe: ({ target }) => `Paused ${target}.`,
+    states: ["running"],
+    leavesState: "paused",
+    isRandomByDefault: true,
+  },
+};
+
+/** An operation that acts on processes and leaves nothing to undo. */
+export function actionOnProcesses<Op>(action: Action<Op>): Behavior<Op> {
+  return {
+    scope: "processes",
+    parameters: [TARGET],
+    apply: ({ process }, { parts, operation }) => action(parts.map(process), operation),
+  };
+}
+
+export function faultOnProcesses<Op>({ name, lastsWhile, revert }: Effect, inject: Action<Op>): Behavior<Op> {
+  return {
+    ...actionOnProcesses(inject),
+    async apply({ process, faults }, fault) {
+      // A fault that succeeded on only some processes must be undoable, too.
+      await inject(fault.parts.map(process), fault.operation).finally(() => faults.add(fault));
+    },
+    fault: {
+      effect: name,
+      async undo({ process, faults }, { id, parts }) {
+        const others = faults.withEffect(name).filter((other) => other.id !== id);
+        await onEach(parts.map(process), async (it) => {
+          const other = others.findLast((fault) => fault.parts.includes(it.id));
+          if (other === undefined) await revert(it);
+          // The other fault's setting, such as its clock offset, applies again.
+          else if (lastsWhile === undefined) await inject([it], other.operation);
+        });
+        faults.remove(id);
+      },
+      remainder({ process }, fault) {
+        const parts = fault.parts.filter((id) => lastsWhile?.includes(process(id).state) ?? true);
+        return parts.length === 0 ? undefined : { ...fault, parts };
+      },
+    },
+  };
+}
+
+export async function stopInOrder(processes: readonly ClusterProcess[]): Promise<void> {
+  for (const role of STOP_ORDER) await onEach(processes, (it) => (it.role === role ? it.stop() : undefined));
+}

@@ -1,0 +1,42 @@
+// Every operation on a cluster. The command and its help, the control API, the web UI, scenario files and the library
+// all read this table. The web UI loads it in a browser, so it must not import Node's modules.
+import type { Declaration, Family } from "./declaration.ts";
+import { API_FAULTS, type ApiFault } from "./families/api.ts";
+import { DRAINS, type Drain } from "./families/drain.ts";
+import { LINK_FAULTS, type LinkFault } from "./families/link.ts";
+import { MACHINE_FAULTS, type MachineFault } from "./families/machine.ts";
+import { DOWN, PROCESS_FAULTS, type ProcessFault } from "./families/process.ts";
+import { RECOVERIES, type Recovery } from "./families/recovery.ts";
+
+/** A fault or a recovery action as an object, such as `{ kind: "cut", target: "eu", from: "us" }`. */
+export type Operation = ProcessFault | MachineFault | LinkFault | ApiFault | Drain | Recovery;
+
+/** The name of an operation, such as `crash` or `api-delay`. */
+export type OperationKind = Operation["kind"];
+
+/** Random faults are drawn by their position here, so a different order would change what every seed gives. */
+export const OPERATIONS = {
+  ...PROCESS_FAULTS,
+  ...MACHINE_FAULTS,
+  ...LINK_FAULTS,
+  ...API_FAULTS,
+  ...DRAINS,
+  ...RECOVERIES,
+} satisfies Family<Operation> as Readonly<Record<OperationKind, Declaration<Operation>>>;
+
+export const OPERATION_KINDS: readonly OperationKind[] = Object.keys(OPERATIONS) as OperationKind[];
+
+/** Whether it stays active, has an ID, and can be undone. */
+export function isFault(kind: OperationKind): boolean {
+  return OPERATIONS[kind].fault !== undefined;
+}
+
+/** Whether it leaves processes down, so that undoing it starts them. */
+export function takesDown(kind: OperationKind): boolean {
+  return DOWN.some((state) => state === OPERATIONS[kind].leavesState);
+}
+
+/** Whether `recovery` undoes every fault of this kind, as `heal` does for `cut`. */
+export function isUndoneBy(kind: OperationKind, recovery: OperationKind): boolean {
+  return OPERATIONS[recovery].undoes?.includes(OPERATIONS[kind].scope) ?? false;
+}

@@ -1,0 +1,97 @@
+// The parameters of operations: how each is written on a command line, and which values it may have in JSON.
+import { formatDuration, parseDuration } from "../duration.ts";
+
+export type Value = string | number | boolean;
+
+export interface Parameter {
+  /** Its name in JSON. */
+  readonly field: string;
+  /** Its name on a command line, without the dash; undefined: it is positional. */
+  readonly flag?: string;
+  readonly type: keyof typeof VALUE_TYPES;
+  readonly isRequired?: boolean;
+  readonly default?: Value;
+  readonly help: string;
+}
+
+interface ValueType {
+  /** Stands for the value in help. */
+  readonly placeholder: string;
+  /** Completes "FIELD must be …". */
+  readonly expected: string;
+  /** Completes "-FLAG needs …", where text is written differently from JSON. */
+  readonly expectedText?: string;
+  accepts(value: unknown): boolean;
+  /** What is returned for bad text is not accepted. */
+  parse(text: string): unknown;
+  format(value: Value): string;
+}
+
+const LATENCY_MAX_MS = 60_000;
+const OFFSET_MAX_MS = 10 * 365 * 86_400_000;
+const NUMBER = /^\d+(\.\d+)?$/;
+
+export const VALUE_TYPES: Readonly<
+  Record<"name" | "switch" | "latency" | "offset" | "share" | "count" | "path", ValueType>
+> = {
+  name: {
+    placeholder: "NAME",
+    expected: "a region or part, such as eu or eu/server-1",
+    accepts: (value) => typeof value === "string" && value !== "",
+    parse: (text) => text,
+    format: String,
+  },
+  switch: {
+    placeholder: "",
+    expected: "true or false",
+    accepts: (value) => typeof value === "boolean",
+    parse: (text) => (/^(1|0|t|f|true|false)$/i.test(text) ? /^[1t]/i.test(text) : undefined),
+    format: String,
+  },
+  latency: {
+    placeholder: "80ms",
+    expected: `a number from 0 to ${LATENCY_MAX_MS}`,
+    expectedText: "a duration such as 80ms, at most 1m",
+    accepts: (value) => isBetween(value, 0, LATENCY_MAX_MS),
+    parse: (text) => (NUMBER.test(text) ? Number(text) : parseDuration(text)),
+    format: (ms) => formatDuration(Number(ms)),
+  },
+  offset: {
+    placeholder: "90s",
+    expected: "a number of milliseconds other than 0, at most ten years either way",
+    expectedText: "a duration such as 90s or -2h, other than 0 and at most ten years either way",
+    accepts: (value) => value !== 0 && isBetween(value, -OFFSET_MAX_MS, OFFSET_MAX_MS),
+    parse: parseDuration,
+    format: (ms) => formatDuration(Number(ms)),
+  },
+  share: {
+    placeholder: "5%",
+    expected: "a number from 0 to 1",
+    expectedText: "a percentage such as 5%",
+    accepts: (value) => isBetween(value, 0, 1),
+    parse: (text) => (text.endsWith("%") ? parseNumber(text.slice(0, -1)) / 100 : parseNumber(text)),
+    format: (share) => `${Number((Number(share) * 100).toFixed(6))}%`,
+  },
+  count: {
+    placeholder: "N",
+    expected: "a whole number of at least 1",
+    accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 1,
+    parse: parseNumber,
+    format: String,
+  },
+  path: {
+    placeholder: "PREFIX",
+    expected: "a URL path prefix, such as /v1/job/",
+    accepts: (value) => typeof value === "string" && /^\/\S*$/.test(value),
+    parse: (text) => text,
+    format: String,
+  },
+};
+
+function parseNumber(text: string): number {
+  return NUMBER.test(text) ? Number(text) : Number.NaN;
+}
+
+function isBetween(value: unknown, min: number, max: number): boolean {
+  return typeof value === "number" && value >= min && value <= max;
+}

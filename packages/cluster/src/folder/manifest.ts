@@ -1,0 +1,195 @@
+// A cluster's folder may be named by its user, so a manifest lists what Steppe created in it. Nothing else is removed.
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { uptime } from "node:os";
+import { dirname, join } from "node:path";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { readJson } from "../host/files.ts";
+import { identify, isAlive, isRunning } from "../host/identity.ts";
+import { legacyEntries } from "./legacy.ts";
+
+export const MANIFEST = ".steppe-cluster";
+/** Exists from the moment a cluster of `steppe cluster up` is ready until it is erased. */
+export const STATE_FILE = "state.json";
+/** Of the manifest, and of the files in the folder that have no version of their own. */
+const VERSION = 1;
+const LOCK = `${MANIFEST}.lock`;
+/** A claim takes a few system calls, so a lock this old was left by a process that died. */
+const LOCK_STALE_MS = 10_000;
+
+export class FolderInUse extends Error {}
+
+export interface Manifest {
+  /** Whether Steppe created the folder itself. */
+  readonly created: boolean;
+  /** Paths relative to the folder. */
+  readonly entries: readonly string[];
+  /** PID of the process that uses the folder. */
+  readonly owner?: number;
+  /** Its start time. */
+  readonly ownerStart?: string;
+  /** The owner is a holder or a `steppe cluster` command. */
+  readonly isHeld?: boolean;
+  /** The owner only prepared the folder, for its child process to take over. */
+  readonly forChild?: boolean;
+}
+
+/** Undefined when the folder is not a cluster's. */
+export function readManifest(folder: string): Manifest | undefined {
+  const stored = readJson<Manifest & { version: number }>(join(folder, MANIFEST));
+  if ((stored?.version ?? VERSION) !== VERSION) {
+    throw new Error(
+      `${folder} has format version ${stored?.version}, but this release of Steppe reads version ${VERSION}: use the release that wrote it`,
+    );
+  }
+  if (Array.isArray(stored?.entries)) return stored as Manifest;
+  const entries = legacyEntries(folder);
+  return entries && { created: true, entries };
+}
+
+export function hasManifest(folder: string): boolean {
+  return existsSync(join(folder, MANIFEST));
+}
+
+/** Whether the cluster runs in the background, and so must outlive the process that holds it. */
+export function isHeld(folder: string): boolean {
+  return readManifest(folder)?.isHeld === true;
+}
+
+export function isInUse(folder: string, { owner, ownerStart }: Manifest): boolean {
+  if (owner !== undefined && ownerStart !== undefined) return isRunning({ pid: owner, start: ownerStart });
+  // After a reboot the PID is another process's.
+  return (
+    owner !== undefined && isAlive(owner) && statSync(join(folder, MANIFEST)).mtimeMs > Date.now() - uptime() * 1000
+  );
+}
+
+/** Takes a folder that is new, empty, or left by a cluster that has ended. Throws for any other. */
+export function claimFolder(folder: string, { forChild = false, isNew = false } = {}): void {
+  const created = mkdirSync(folder, { recursive: true }) !== undefined || isNew;
+  withLock(folder, () => {
+    const found = readManifest(folder);
+    if (found === undefined && readdirSync(folder).some((name) => name !== LOCK)) {
+      throw new Error(`${folder} is not empty and is not a cluster directory: choose a new or empty directory`);
+    }
+    const isHandedOver = found?.forChild === true && found.owner === process.ppid;
+    if (found !== undefined && isInUse(folder, found) && !isHandedOver) {
+      throw new FolderInUse(
+        `${folder} is in use by the cluster of process ${found.owner}: stop that cluster, or choose another directory`,
+      );
+    }
+    const isHeld = forChild || isHandedOver;
+    if (found?.entries.includes(STATE_FILE) && !isHeld) {
+      throw new Error(
+        `${folder} contains a stopped cluster: delete it with \`steppe cluster down\`, or choose another directory`,
+      );
+    }
+    const { pid: owner, start: ownerStart } = identify(process.pid);
+    writeManifest(folder, { created, entries: [], ...found, owner, ownerStart, isHeld, forChild });
+  });
+}
+
+/** Gives up this process's claim, and keeps the data. */
+export function leaveFolder(folder: string): void {
+  const manifest = readManifest(folder);
+  if (manifest?.owner === process.pid) writeManifest(folder, { created: manifest.created, entries: manifest.entries });
+}
+
+function withLock(folder: string, action: () => void): void {
+  const lock = join(folder, LOCK);
+  while (!tryLock(lock)) {
+    const takenMs = statSync(lock, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+    if (Math.abs(Date.now() - takenMs) > LOCK_STALE_MS) removeIfEmpty(lock);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+  }
+  try {
+    action();
+  } finally {
+    removeIfEmpty(lock);
+  }
+}
+
+function tryLock(lock: string): boolean {
+  try {
+    mkdirSync(lock);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
+    throw error;
+  }
+}
+
+/** Records an entry before it is created, and returns its path. Throws when someone else's file is in the way. */
+export function reserveEntry(folder: string, entry: string): string {
+  const path = join(folder, entry);
+  const manifest = readManifest(folder);
+  if (manifest === undefined) throw new Error(`${folder} is no longer a cluster directory`);
+  if (!isInside(folder, entry)) throw new Error(`${JSON.stringify(entry)} is not a path inside ${folder}`);
+  if (manifest.entries.includes(entry)) return path;
+  if (existsSync(path)) throw new Error(`${path} was not created by Steppe: move it, or choose another directory`);
+  writeManifest(folder, { ...manifest, entries: [...manifest.entries, entry] });
+  return path;
+}
+
+/** Removes the data of an earlier cluster from a claimed folder. */
+export function resetFolder(folder: string): void {
+  const manifest = readManifest(folder);
+  if (manifest !== undefined) writeManifest(folder, { ...manifest, entries: removeEntries(folder, manifest) });
+}
+
+/** Removes what Steppe created, and gives up the folder. */
+export function releaseFolder(folder: string, manifest: Manifest | undefined = readManifest(folder)): void {
+  if (manifest === undefined || !existsSync(folder)) return;
+  const entries = removeEntries(folder, manifest);
+  if (entries.length > 0) {
+    writeManifest(folder, { created: manifest.created, entries });
+    return;
+  }
+  rmSync(join(folder, MANIFEST), { force: true });
+  if (manifest.created) removeIfEmpty(folder);
+}
+
+/** Returns those that remain, because they hold a mount or another user's files. */
+function removeEntries(folder: string, { entries }: Manifest): string[] {
+  const inside = entries.filter((entry) => isInside(folder, entry));
+  for (const entry of inside) {
+    try {
+      removeTreeSync(join(folder, entry));
+    } catch (error) {
+      // Files that a container wrote as root must not block every later cluster.
+      if (!["EACCES", "EPERM", "ENOTEMPTY"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    }
+    if (dirname(entry) !== ".") removeIfEmpty(join(folder, dirname(entry)));
+  }
+  return inside.filter((entry) => existsSync(join(folder, entry)));
+}
+
+/** Neither `..` nor a symbolic link on the way leads elsewhere. */
+function isInside(folder: string, entry: string): boolean {
+  if (entry.split("/").some((name) => ["", ".", ".."].includes(name))) return false;
+  const parent = join(realpathSync(folder), dirname(entry));
+  return !existsSync(parent) || realpathSync(parent) === parent;
+}
+
+function removeIfEmpty(folder: string): void {
+  try {
+    rmdirSync(folder);
+  } catch {
+    // It holds other files, or is a link or a mount point.
+  }
+}
+
+function writeManifest(folder: string, manifest: Manifest): void {
+  const path = join(folder, MANIFEST);
+  writeFileSync(`${path}.new`, JSON.stringify({ version: VERSION, ...manifest }));
+  renameSync(`${path}.new`, path);
+}

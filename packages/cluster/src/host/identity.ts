@@ -1,0 +1,99 @@
+// A PID that is read from a file may belong to another process by now, so it is stored with the process's start time.
+import { execFileSync, spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { chmodSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { readProcessStat } from "@steppe/runtime/process-stat";
+import { isHeldOpen } from "./files.ts";
+
+export interface Identity {
+  readonly pid: number;
+  readonly start: string;
+  /** Without /proc: a FIFO that only this process holds open. */
+  readonly fifo?: string | undefined;
+}
+
+/** The start time on a system with neither /proc nor a working `ps`. */
+const UNKNOWN = "unknown";
+const HAS_PROC = existsSync("/proc/self/stat");
+
+export function identify(pid: number): Identity {
+  return { pid, start: startOf(pid) ?? "ended" };
+}
+
+/** Creates and opens the FIFO of an `Identity`. Polling adopted processes with `ps` would stall the proxies. */
+export function openFifo(folder: string): { readonly path: string; readonly fd: number } | undefined {
+  if (HAS_PROC) return undefined;
+  const path = join(folder, `${randomUUID()}.fifo`);
+  mkdirSync(folder, { recursive: true });
+  execFileSync("mkfifo", [path]);
+  // GNU `mkfifo -m` needs /proc.
+  chmodSync(path, 0o600);
+  return { path, fd: openSync(path, "r+") };
+}
+
+export function isRunning(identity: Identity | undefined): boolean {
+  if (identity?.fifo !== undefined) return isHeldOpen(identity.fifo);
+  return identity !== undefined && startOf(identity.pid) === identity.start;
+}
+
+export function isVerifiable({ start, fifo }: Identity): boolean {
+  return start !== UNKNOWN || fifo !== undefined;
+}
+
+/** Does nothing if the process has ended. */
+export function sendSignal(identity: Identity, signal: NodeJS.Signals): void {
+  if (!isRunning(identity)) return;
+  if (!isVerifiable(identity)) {
+    throw new Error(
+      `cannot verify that process ${identity.pid} belongs to this cluster, because neither /proc nor ps is available: stop it manually`,
+    );
+  }
+  try {
+    process.kill(identity.pid, signal);
+  } catch {
+    // It has just ended.
+  }
+}
+
+/** Resolves with whether it ended in time. */
+export async function untilEnded(identity: Identity, timeoutMs: number): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
+  while (isRunning(identity) && performance.now() < deadline) await sleep(20);
+  return !isRunning(identity);
+}
+
+export function isAlive(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Undefined for a process that has ended, including a zombie. */
+function startOf(pid: number): string | undefined {
+  if (!(pid > 0 && isAlive(pid))) return undefined;
+  return HAS_PROC ? startFromProc(pid) : startFromPs(pid);
+}
+
+function startFromProc(pid: number): string | undefined {
+  const stat = readProcessStat(pid);
+  // Ports and locks are held until the last thread has gone.
+  if (stat === undefined || (stat.state === "Z" && stat.threads <= 1)) return undefined;
+  try {
+    return `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${stat.startTicks}`;
+  } catch {
+    return undefined;
+  }
+}
+
+function startFromPs(pid: number): string | undefined {
+  const env = { ...process.env, LC_ALL: "C", TZ: "UTC" };
+  const { status, stdout } = spawnSync("ps", ["-o", "state=", "-o", "lstart=", "-p", String(pid)], { env });
+  if (status !== 0) return UNKNOWN;
+  const [state = "", ...start] = String(stdout).trim().split(/\s+/);
+  return state.startsWith("Z") ? undefined : start.join(" ");
+}

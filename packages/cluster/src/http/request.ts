@@ -1,0 +1,34 @@
+// The raw request of `steppe/testing`. Its types are declared here, because the published ones must stand alone.
+import type { IncomingHttpHeaders } from "node:http";
+import { rawRequest } from "@steppe/api-client";
+import { transport } from "./api.ts";
+
+/** An HTTP response. */
+export interface HttpResponse<Body> {
+  readonly status: number;
+  /** The parsed body, if it is JSON. */
+  readonly body: Body;
+  /** The raw body. */
+  readonly text: string;
+  /** The value of the `X-Nomad-Index` header. */
+  readonly index: number;
+  readonly headers: IncomingHttpHeaders;
+}
+
+/** Options of `request`. */
+export interface RequestOptions {
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Default: 30 s. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Sends an HTTP request. Resolves for any status code, and rejects only if there is no response. */
+export function request<Body = unknown>(
+  method: string,
+  url: string,
+  body?: unknown,
+  options?: RequestOptions,
+): Promise<HttpResponse<Body>> {
+  return rawRequest(transport, method, url, body, options);
+}

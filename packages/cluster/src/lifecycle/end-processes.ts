@@ -1,0 +1,46 @@
+import { join } from "node:path";
+import { readManifest } from "../folder/manifest.ts";
+import { isSameFolder, readJson } from "../host/files.ts";
+import { type Identity, sendSignal as signalProcess, untilEnded } from "../host/identity.ts";
+import { readProcessTable, sendSignal } from "../host/process-table.ts";
+import { NodeTasks } from "../tasks/node-tasks.ts";
+
+export const PID_FILE = "process.json";
+const KILL_TIMEOUT_MS = 30_000;
+/** Tells whose a process is, in its environment. */
+export const FOLDER_VARIABLE = "STEPPE_CLUSTER_FOLDER";
+
+/**
+ * Kills what is left of the cluster in that folder: parts whose holder is gone, and tasks, which outlive their node agent so
+ * that it can be upgraded. Parts are found only where there is /proc; tasks are found everywhere.
+ */
+export function endProcesses(folder: string): void {
+  const isOfCluster = (variable: string): boolean => variable === `${FOLDER_VARIABLE}=${folder}`;
+  const isOfTask = (variable: string): boolean => variable.startsWith(`NOMAD_ALLOC_DIR=${folder}/`);
+  // Agents go first, or they would restart their tasks. Those must stay whole until their children are found.
+  killWhere((environment) => environment.some(isOfCluster) && !environment.some(isOfTask));
+  const manifest = readManifest(folder);
+  for (const entry of manifest?.entries ?? []) {
+    try {
+      new NodeTasks(join(folder, entry, "data")).discardSync();
+    } catch (error) {
+      // An engine that is down must not keep the rest of the cluster alive.
+      process.emitWarning(`could not remove the containers of ${entry}: ${(error as Error).message}`);
+    }
+  }
+  // Beside a manifest's entries there may be the data of the user's own agent, or of another cluster.
+  killWhere((environment) => environment.some(manifest === undefined ? isOfTask : isOfCluster));
+}
+
+function killWhere(matches: (environment: readonly string[]) => boolean): void {
+  for (const { pid, environment } of readProcessTable()) if (matches(environment)) sendSignal(pid, "SIGKILL");
+}
+
+/** Kills the process that was last started in a part's folder, for a cleanup that has no saved state. */
+export async function killRecorded(folder: string): Promise<void> {
+  const record = readJson<{ folder: string; identity: Identity }>(join(folder, PID_FILE));
+  if (record?.identity === undefined || !isSameFolder(record.folder ?? "", folder)) return;
+  signalProcess(record.identity, "SIGKILL");
+  if (!(await untilEnded(record.identity, KILL_TIMEOUT_MS)))
+    throw new Error(`process ${record.identity.pid} of ${folder} did not exit after SIGKILL`);
+}

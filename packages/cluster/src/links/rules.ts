@@ -1,0 +1,47 @@
+/** How `slow` degrades a link, in each direction. */
+export interface LinkQuality {
+  /** The added latency. */
+  readonly latencyMs: number;
+  /**
+   * The fraction of packets that are lost, 0 to 1. As with a TCP retransmission, a lost packet arrives 200 ms late and
+   * delays those behind it.
+   */
+  readonly loss: number;
+  /** The bandwidth limit per connection, in bytes per second. */
+  readonly rate: number;
+}
+
+/**
+ * A network fault in one direction. `from` and `to` are each a part (`eu/server-1`), a region (`eu`), or `*` for
+ * everything except the other end.
+ */
+export interface Rule {
+  readonly from: string;
+  readonly to: string;
+  /** `"cut"` silently drops all traffic. */
+  readonly quality: LinkQuality | "cut";
+}
+
+/** @internal Whatever carries the connections between a cluster's processes. */
+export interface Links {
+  /** Replaces all rules. A connection that lost bytes is reset once no cut covers it. */
+  setRules(rules: readonly Rule[]): void | Promise<void>;
+  close(): void | Promise<void>;
+}
+
+export const GOOD: LinkQuality = { latencyMs: 0, loss: 0, rate: Number.POSITIVE_INFINITY };
+
+/** The link from one part to another. Any cut wins; among slow rules, the last does. */
+export function qualityOf(rules: readonly Rule[], from: string, to: string): LinkQuality | "cut" {
+  const qualities = rules.filter((rule) => concerns(rule, from, to)).map(({ quality }) => quality);
+  return qualities.includes("cut") ? "cut" : (qualities.at(-1) ?? GOOD);
+}
+
+function concerns(rule: Rule, from: string, to: string): boolean {
+  const sends = rule.from === "*" ? !isIn(rule.to, from) : isIn(rule.from, from);
+  return sends && (rule.to === "*" ? !isIn(rule.from, to) : isIn(rule.to, to));
+}
+
+function isIn(name: string, part: string): boolean {
+  return part === name || part.startsWith(`${name}/`);
+}

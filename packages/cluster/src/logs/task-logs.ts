@@ -1,0 +1,64 @@
+// The tasks' stdout and stderr, read from a node's disk. Its API would not do: the node that crashed matters most.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, type Dirent, mkdirSync, writeFileSync } from "node:fs";
+import { copyFile, readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import type { AllocDir } from "../process.ts";
+
+/** The names on the way from `alloc_dir` to a log file. */
+const LAYOUT: readonly RegExp[] = [/^[\da-f-]{36}$/, /^alloc$/, /^logs$/, /\.std(out|err)\.\d+$/];
+
+/** Copies each log file to `target/ALLOCATION/TASK.stdout.0.log`, by short allocation ID. Links are not followed. */
+export async function saveTaskLogs({ path, container }: AllocDir, target: string): Promise<void> {
+  await (container === undefined ? copyFromDisk(path, [], target) : copyFromContainer(`${container}:${path}`, target));
+}
+
+async function copyFromDisk(root: string, parents: readonly string[], target: string): Promise<void> {
+  for (const entry of await readdir(join(root, ...parents), { withFileTypes: true }).catch(unlessGone)) {
+    const names = [...parents, entry.name];
+    if (entry.isDirectory() && LAYOUT[parents.length]?.test(entry.name)) await copyFromDisk(root, names, target);
+    if (entry.isFile() && isLog(names)) await copyFile(join(root, ...names), prepare(target, names)).catch(unlessGone);
+  }
+}
+
+/** Filters the engine's archive as it comes, so that the tasks' data and secrets never reach this machine's disk. */
+async function copyFromContainer(source: string, target: string): Promise<void> {
+  const { Parser } = await import("tar");
+  const parser = new Parser({
+    onReadEntry(entry) {
+      const names = entry.path.split("/").slice(1);
+      if (entry.type !== "File" || !isLog(names)) return entry.resume();
+      const file = prepare(target, names);
+      writeFileSync(file, "");
+      return entry.on("data", (chunk) => appendFileSync(file, chunk));
+    },
+  });
+  const child = spawn("docker", ["cp", source, "-"], { stdio: ["ignore", "pipe", "pipe"] });
+  const parse = async () => {
+    for await (const chunk of child.stdout) parser.write(chunk);
+  };
+  const [[code], message] = await Promise.all([once(child, "close"), text(child.stderr), parse()]);
+  // A node that was wiped, or never ran a task, has no such directory.
+  if (code !== 0 && !/could not find the file|no such container:path/i.test(message)) {
+    throw new Error(`docker cp ${source}: ${message.trim()}`);
+  }
+}
+
+function isLog(names: readonly string[]): boolean {
+  return names.length === LAYOUT.length && names.every((name, n) => LAYOUT[n]?.test(name));
+}
+
+/** Creates the directory for a log file's copy, and returns the copy's path. */
+function prepare(target: string, [allocation = "", , , file]: readonly string[]): string {
+  const directory = join(target, allocation.slice(0, 8));
+  mkdirSync(directory, { recursive: true });
+  return join(directory, `${file}.log`);
+}
+
+/** A running agent rotates logs and collects allocations meanwhile. */
+function unlessGone(error: NodeJS.ErrnoException): Dirent[] {
+  if (error.code !== "ENOENT") throw error;
+  return [];
+}

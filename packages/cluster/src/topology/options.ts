@@ -1,0 +1,150 @@
+// The options that both kinds of cluster take.
+import { networkInterfaces } from "node:os";
+import type { Role } from "../process.ts";
+import type { AgentConfig } from "./agent-config.ts";
+
+/** One region. Counts that it omits are taken from the cluster's options. */
+export interface RegionOptions {
+  readonly name: string;
+  /** The number of servers. Default: 2. Always 1 on the embedded log. */
+  readonly servers?: number | undefined;
+  /** The number of scheduler worker processes. With 0, the servers schedule. Default: 0. */
+  readonly workers?: number | undefined;
+  /** The number of node agents. Default: 1. */
+  readonly clients?: number | undefined;
+  /**
+   * The number of NATS nodes. With 0, the region has one server on its embedded log. Default: 1, or 0 if no nats-server
+   * is available.
+   */
+  readonly natsNodes?: 0 | 1 | 3 | undefined;
+  /** The HTTP port of its first server; each further server adds 10. Default: 0, which picks free ports. */
+  readonly httpPort?: number | undefined;
+}
+
+/**
+ * Options of `Cluster.start`. `servers`, `workers`, `clients` and `natsNodes` are as in `RegionOptions`, and apply to
+ * every region.
+ */
+export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort"> {
+  /** Names, or objects with options for one region. Default: `us`, `eu`, `ap`. */
+  readonly regions?: readonly (string | RegionOptions)[] | undefined;
+  /**
+   * Enables and bootstraps access control. `cluster.token` is then a management token for all regions. Default: false.
+   */
+  readonly acl?: boolean | undefined;
+  /**
+   * The network interface whose address tasks get: its name, or one of its IPv4 addresses. Only for `Cluster`. Default:
+   * `127.0.0.1`, or the interface of the default route for an agent that `config` makes listen beyond loopback.
+   */
+  readonly networkInterface?: string | undefined;
+  /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
+  readonly folder?: string | undefined;
+  /**
+   * `close()` copies the logs to a new subdirectory of this one; `false` disables that. Default:
+   * `~/.cache/steppe/logs`.
+   */
+  readonly logFolder?: string | false | undefined;
+  /** The URL of a control API, through which the agents' web UI injects faults. */
+  readonly controls?: string | undefined;
+  /**
+   * Returns additional configuration for a server, worker or node agent, such as `{ server: { heartbeat_grace: "3s" }
+   * }`.
+   */
+  readonly config?: ((part: ProcessName) => AgentConfig) | undefined;
+  /** Returns additional environment variables for a server, worker or node agent. */
+  readonly env?: ((part: ProcessName) => NodeJS.ProcessEnv) | undefined;
+  /** Cancels the start. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called with a line for each step of the start. */
+  readonly onProgress?: ((line: string) => void) | undefined;
+}
+
+/** Options of `Cluster.restore` and `ContainerCluster.restore`. */
+export interface RestoreOptions
+  extends Pick<ClusterOptions, "logFolder" | "controls" | "config" | "env" | "signal" | "onProgress"> {
+  /** Takes over the parts in their current state, running or not. By default, all parts are restarted. */
+  readonly adopt?: boolean | undefined;
+}
+
+/** Identifies the part for which `config` or `env` is called. */
+export interface ProcessName {
+  /** Such as `eu/server-1`. */
+  readonly id: string;
+  readonly role: Role;
+}
+
+export const DEFAULT_REGIONS: readonly string[] = ["us", "eu", "ap"];
+
+const COUNTS = ["servers", "workers", "clients", "natsNodes"] as const;
+const REGION_KEYS = ["name", ...COUNTS, "httpPort"];
+const KEYS = [
+  "regions",
+  ...COUNTS,
+  "acl",
+  "networkInterface",
+  "folder",
+  "logFolder",
+  "controls",
+  "config",
+  "env",
+  "signal",
+  "onProgress",
+];
+
+/** Throws for a value that cannot work. Returns a warning for each unknown option. */
+export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): string[] {
+  checkCounts(options);
+  if (!["boolean", "undefined"].includes(typeof options.acl)) {
+    throw new Error("acl must be true or false: set other ACL options with config");
+  }
+  if (options.networkInterface !== undefined) checkNetworkInterface(options.networkInterface);
+  if (!Array.isArray(options.regions ?? [])) throw new Error('regions must be a list, such as ["us", "eu"]');
+  return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...checkRegions(options.regions ?? [])];
+}
+
+/** The same for regions that join those named in `existing`. */
+export function checkRegions(regions: readonly (string | RegionOptions)[], existing: readonly string[] = []): string[] {
+  const names = new Set(existing);
+  return regions.flatMap((it) => {
+    const region = typeof it === "string" ? { name: it } : it;
+    const { name } = region;
+    if (typeof name !== "string" || !/^[^/*]+$/.test(name)) {
+      throw new Error(`a region name must be a non-empty string without "/" or "*", got ${JSON.stringify(name)}`);
+    }
+    if (names.has(name)) throw new Error(`two regions are named ${name}`);
+    names.add(name);
+    checkCounts(region);
+    return unknownKeys(region, REGION_KEYS, `region ${name}`);
+  });
+}
+
+/** Throws unless it names an interface of this machine that has an IPv4 address, or is such an address. */
+export function checkNetworkInterface(wanted: string): void {
+  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
+    addresses.filter(({ family }) => family === "IPv4").map(({ address }) => ({ name, address })),
+  );
+  if (all.some(({ name, address }) => wanted === name || wanted === address)) return;
+  const choices = all.map(({ name, address }) => `${name} (${address})`).join(", ");
+  throw new Error(
+    `this machine has no network interface ${JSON.stringify(wanted)} with an IPv4 address: choose from ${choices}`,
+  );
+}
+
+function checkCounts(options: Partial<RegionOptions>): void {
+  for (const key of [...COUNTS, "httpPort"] as const) {
+    const value = options[key] ?? 0;
+    if (!Number.isInteger(value) || value < 0) {
+      throw new Error(`${key} must be a whole number of 0 or more, got ${JSON.stringify(value)}`);
+    }
+  }
+  const { natsNodes = 1 } = options;
+  if (![0, 1, 3].includes(natsNodes)) throw new Error(`natsNodes must be 0, 1 or 3, got ${natsNodes}`);
+}
+
+function unknownKeys(options: object, known: readonly string[], owner: string): string[] {
+  return Object.entries(options)
+    .filter(([key, value]) => value !== undefined && !known.includes(key))
+    .map(
+      ([key]) => `Unknown option ${JSON.stringify(key)} of ${owner} is ignored. Valid options: ${known.join(", ")}.`,
+    );
+}
