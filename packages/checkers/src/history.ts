@@ -1,32 +1,36 @@
+// A history is the list of operations that clients performed. On disk it is JSON lines, in any order:
+//
+//   {"client":"c1","region":"eu","key":"web","call":{"op":"read"},"start":10.5,"end":12,"outcome":"ok","result":7}
+//   {"client":"c2","key":"web","call":{"op":"write","value":8},"start":11,"outcome":"unknown","error":"timeout"}
+
 /**
- * What clients did and what they were told, as the checkers read it: one record an operation.
- *
- * On disk a history is JSON lines, one record a line, in any order:
- *
- * {"client":"c1","key":"eu/web","call":{"op":"register","mark":"c1-7"},"start":1021.5,"end":1030.2,"outcome":"ok","result":{"applied":true,"index":14}}
- *     {"client":"c2","key":"eu/web","call":{"op":"read"},"start":1022,"outcome":"unknown"}
- *
- * - `client`: who called. A client waits for one answer before its next call, so its operations do not overlap.
- * - `key`: the object. Objects are judged one by one, so a call must concern exactly one.
- * - `start`, `end`: when the call began and when its answer was there, on one clock for the whole history, in any unit.
- * - `outcome`: "ok" with a `result`; "failed", when the call is known to have had no effect and never to have one
- *   (HTTP 503 "No cluster leader", connection refused); "unknown" for everything else (time-out, 504, cut connection),
- *   then it may take effect at any time after `start`, or never. A refusal by a rule is "ok" with a result that tells
- * it.
+ * - `ok`: the system responded. A rejection by one of its rules, such as a lost compare-and-set, is `ok` too, and the
+ *   result says so.
+ * - `failed`: the operation certainly had no effect and never will, as when the connection was refused.
+ * - `unknown`: anything else, such as a timeout. It may take effect at any time after its start, or never.
  */
-export interface Operation<Call, Result> {
+export type Outcome = "ok" | "failed" | "unknown";
+
+/** One call of one client, and how it ended. */
+export interface Operation<Call = unknown, Result = unknown> {
   readonly client: string;
+  /** Where the client ran. Undefined for a client outside all regions. */
+  readonly region?: string | undefined;
+  /** The one object that the call concerns. */
   readonly key: string;
   readonly call: Call;
+  /** When the call was invoked, in milliseconds. A history has one clock. */
   readonly start: number;
-  /** Not needed for "unknown". */
+  /** When the response arrived or the client gave up. Only an `unknown` operation may have none. */
   readonly end?: number;
-  readonly outcome: "ok" | "failed" | "unknown";
-  /** Of an operation that is "ok". */
+  readonly outcome: Outcome;
+  /** Present if the outcome is `ok`; `null` if there is nothing to return. */
   readonly result?: Result;
+  /** Why the outcome is not `ok`. */
+  readonly error?: string | undefined;
 }
 
-export function formatHistory(history: readonly Operation<unknown, unknown>[]): string {
+export function formatHistory(history: readonly Operation[]): string {
   return history.map((operation) => `${JSON.stringify(operation)}\n`).join("");
 }
 
@@ -42,17 +46,21 @@ function parseLine<Call, Result>(line: string, number: number): Operation<Call, 
   } catch (error) {
     throw new Error(`line ${number} of the history is not JSON`, { cause: error });
   }
-  const fault = faultOf(record ?? {});
-  if (fault !== undefined) throw new Error(`line ${number} of the history ${fault}`);
+  const problem = validate(record ?? {});
+  if (problem !== undefined) throw new Error(`line ${number} of the history ${problem}`);
   return record as Operation<Call, Result>;
 }
 
-function faultOf({ client, key, call, start, end, outcome, result }: Partial<Operation<unknown, unknown>>) {
+function validate({ client, region, key, call, start, end, outcome, result, error }: Partial<Operation>) {
   if (typeof client !== "string" || typeof key !== "string") return "has no client or no key";
+  if (region !== undefined && typeof region !== "string") return "has a region that is not a string";
+  if (error !== undefined && typeof error !== "string") return "has an error that is not a string";
   if (call === undefined) return "has no call";
   if (typeof start !== "number") return "has no start";
-  if (outcome === "unknown") return undefined;
-  if (outcome !== "ok" && outcome !== "failed") return `has the outcome ${JSON.stringify(outcome)}`;
+  if (outcome !== "ok" && outcome !== "failed" && outcome !== "unknown") {
+    return `has the outcome ${JSON.stringify(outcome)}`;
+  }
+  if (outcome === "unknown" && end === undefined) return undefined;
   if (typeof end !== "number" || end < start) return "has no end, or one before its start";
   if (outcome === "ok" && result === undefined) return "has no result";
   return undefined;

@@ -1,4 +1,19 @@
+export {
+  type Attempt,
+  availabilityOf,
+  findOutages,
+  gapsBetween,
+  latencies,
+  lengthOf,
+  longest,
+  longestGap,
+  type Outage,
+  outsideFaults,
+  percentile,
+  type Span,
+  seconds,
+} from "./availability.ts";
 export { checkExactlyOnce, describeFaults, type EffectFaults, type MarkedWrite } from "./exactly-once.ts";
-export { formatHistory, type Operation, parseHistory } from "./history.ts";
+export { formatHistory, type Operation, type Outcome, parseHistory } from "./history.ts";
 export { type JobCall, type JobRegister, type JobResult, jobRegister } from "./job-register.ts";
 export { checkLinearizable, type Model, type Verdict } from "./linearizable.ts";

@@ -1,13 +1,13 @@
 // What a region's clients notice of an action. Each server has a writer of its own, so that one server's trouble is
 // not taken for the region's.
 import { ignoreApiError } from "@steppe/api-client";
+import { gapsBetween, longest } from "@steppe/checkers";
 import { OPERATIONS } from "../faults/operations.ts";
 import type { ClusterProcess } from "../process.ts";
 import { until } from "../until.ts";
 import { directApi, fromAnyServer, viableServers } from "./direct.ts";
 import type { ProbeWriter } from "./probe-writer.ts";
 import type { RegionView } from "./views.ts";
-import { type Gap, gapsBetween, longest } from "./writer.ts";
 
 /** A region's availability for writes during an action. */
 export interface Availability {
@@ -92,13 +92,13 @@ export class Watch {
   }
 
   /** A gap is an outage if the region was down, if every writer failed, or if it lasted `stallMs`. */
-  result([from, to]: Gap, stallMs: number): Availability {
+  result([from, to]: readonly [number, number], stallMs: number): Availability {
     const { serving, region } = this;
     const isWritable = serving.length > 0;
     const failures = this.#writers.map(({ writer }) => writer.failedAttempts);
     const acknowledged = this.#writers.flatMap(({ writer }) => writer.acknowledged);
     const gaps = gapsBetween(acknowledged, from, to);
-    const outages = gaps.filter(([start, end]) => {
+    const outages = gaps.filter(({ startMs: start, endMs: end }) => {
       const isInside = (time: number): boolean => time > start && time < end;
       if (end - start >= stallMs || (end === to && !isWritable) || (start === from && !this.#wasWritable)) return true;
       return this.#downTimes.some(isInside) || failures.every((some) => some.some(({ time }) => isInside(time)));

@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { latencies, longestGap } from "@steppe/checkers";
 import { until } from "../until.ts";
 import { type FailedAttempt, FailoverClient, type FailoverOptions, type Outcome } from "./failover-client.ts";
 
@@ -60,12 +61,12 @@ export class Writer implements AsyncDisposable {
 
   /** Returns the latencies, in milliseconds, of the acknowledged writes that started in this period. */
   tookBetween(from: number, to: number): number[] {
-    return this.acknowledged.filter(({ start }) => start >= from && start < to).map(({ start, end }) => end - start);
+    return latencies(this.writes, from, to);
   }
 
   /** Returns the longest time in this period without an acknowledgement, in milliseconds. */
   longestGap(from: number, to: number): number {
-    return longest(gapsBetween(this.acknowledged, from, to));
+    return longestGap(this.writes, from, to);
   }
 
   /** Stops writing. Writes in flight get `graceMs` to finish, by default 2 s, and are then aborted. */
@@ -96,17 +97,4 @@ export class Writer implements AsyncDisposable {
       this.writes.push({ start, end: performance.now(), outcome });
     }
   }
-}
-
-export type Gap = readonly [from: number, to: number];
-
-/** Splits a period at the end of each write. */
-export function gapsBetween(writes: readonly Pick<Written, "end">[], from: number, to: number): Gap[] {
-  const ends = writes.map(({ end }) => end).filter((end) => end > from && end < to);
-  ends.sort((a, b) => a - b);
-  return [from, ...ends].map((start, n) => [start, ends[n] ?? to]);
-}
-
-export function longest(gaps: readonly Gap[]): number {
-  return gaps.reduce((most, [from, to]) => Math.max(most, to - from), 0);
 }
