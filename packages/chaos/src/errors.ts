@@ -1,4 +1,4 @@
-import type { Located } from "./scenario.ts";
+import type { Located } from "./schema/scenario.ts";
 
 /** Also of `Promise.any` and of a failed connection to several addresses, whose own messages say nothing. */
 export function messageOf(error: unknown): string {

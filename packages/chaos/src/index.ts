@@ -1,14 +1,14 @@
 // The stages of `runChaos` one by one, for the command, which starts or finds its cluster between them.
 export { messageOf } from "./errors.ts";
-export { emptyResult } from "./experiment.ts";
-export { FIELDS, type Fields, readFields } from "./fields.ts";
-export { checkForNewCluster } from "./fit.ts";
-export { formatScenario } from "./format-scenario.ts";
-export { shapeDifferences } from "./layout.ts";
-export { type Plan, planScenario } from "./plan.ts";
-export { chooser, dealer } from "./random-steps.ts";
-export { RemoteTarget } from "./remote-target.ts";
 export { beginReport, writeReport } from "./report/write-report.ts";
-export { checkPlan, runPlan, temporaryReportFolder } from "./run-chaos.ts";
-export { layoutOf } from "./target.ts";
+export { emptyResult } from "./run/experiment.ts";
+export { checkPlan, runPlan, temporaryReportFolder } from "./run/run-chaos.ts";
+export { checkForNewCluster } from "./scenario/fit.ts";
+export { formatScenario } from "./scenario/format.ts";
+export { chooser, dealer } from "./scenario/generate.ts";
+export { type Plan, planScenario } from "./scenario/plan.ts";
+export { FIELDS, type Fields, readFields } from "./schema/fields.ts";
+export { shapeDifferences } from "./target/layout.ts";
+export { RemoteTarget } from "./target/remote.ts";
+export { layoutOf } from "./target/target.ts";
 export * from "./testing.ts";

@@ -1,6 +1,7 @@
 // Chaos runs in `steppe/testing`: see docs/chaos.md.
-export { describeResult } from "./describe-result.ts";
-export { readScenario } from "./files.ts";
+export { describeResult } from "./report/text.ts";
+export { type ChaosOptions, runChaos } from "./run/run-chaos.ts";
+export { readScenario } from "./scenario/files.ts";
 export type {
   ChaosResult,
   ExpectationResult,
@@ -12,7 +13,15 @@ export type {
   RegionTimeline,
   Verdict,
   Violation,
-} from "./result.ts";
-export { type ChaosOptions, runChaos } from "./run-chaos.ts";
-export type { Check, ClusterShape, Expectations, JobSource, Probe, ProbeLimits, Scenario, Step } from "./scenario.ts";
-export type { ChaosTarget } from "./target.ts";
+} from "./schema/result.ts";
+export type {
+  Check,
+  ClusterShape,
+  Expectations,
+  JobSource,
+  Probe,
+  ProbeLimits,
+  Scenario,
+  Step,
+} from "./schema/scenario.ts";
+export type { ChaosTarget } from "./target/target.ts";

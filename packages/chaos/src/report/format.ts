@@ -1,4 +1,4 @@
-import type { Violation } from "../result.ts";
+import type { Violation } from "../schema/result.ts";
 
 /** `40ms`, `1.25s`, `12m3.5s`. Seconds are rounded up, as in the expectations' texts. */
 export function formatTime(ms: number): string {

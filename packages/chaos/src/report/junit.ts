@@ -1,4 +1,4 @@
-import type { ChaosResult, ExpectationResult } from "../result.ts";
+import type { ChaosResult, ExpectationResult } from "../schema/result.ts";
 import { formatViolation } from "./format.ts";
 import { type Content, markup } from "./markup.ts";
 

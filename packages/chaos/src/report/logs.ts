@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { LogFile } from "../result.ts";
+import type { LogFile } from "../schema/result.ts";
 import { addFile, isTaken, LOGS } from "./folder.ts";
 import { redact, redactBytes, type Secrets } from "./redact.ts";
 

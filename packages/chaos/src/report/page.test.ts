@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { ChaosResult, ExpectationResult, FaultRecord, RegionSample } from "../result.ts";
+import type { ChaosResult, ExpectationResult, FaultRecord, RegionSample } from "../schema/result.ts";
 import { formatTime } from "./format.ts";
 import { renderJunit } from "./junit.ts";
 import { renderPage } from "./page.ts";

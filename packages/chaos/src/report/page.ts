@@ -1,5 +1,5 @@
 // The report as one HTML file. It has no script, and its content security policy allows no request.
-import type { ChaosResult, LogFile, Verdict } from "../result.ts";
+import type { ChaosResult, LogFile, Verdict } from "../schema/result.ts";
 import { FILES } from "./folder.ts";
 import { formatTime } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";

@@ -1,5 +1,5 @@
 // What the timeline shows, as intervals. Time that no observation covers is `unknown`.
-import type { FaultRecord, ProbeResult, RegionSample, RegionTimeline } from "../result.ts";
+import type { FaultRecord, ProbeResult, RegionSample, RegionTimeline } from "../schema/result.ts";
 
 export interface Span {
   readonly kind: "fault" | "passing" | "failing" | "value" | "unknown";

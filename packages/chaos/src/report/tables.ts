@@ -1,5 +1,5 @@
 // The page's tables: the exact figures behind the timeline.
-import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteCounts, WriteSummary } from "../result.ts";
+import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteCounts, WriteSummary } from "../schema/result.ts";
 import { formatShare, formatTime, formatViolation } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { faultSpan, percentile } from "./spans.ts";

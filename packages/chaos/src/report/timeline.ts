@@ -1,5 +1,5 @@
 // Faults, probes and regions on one time axis. Positions are percentages, so the page zooms without a script.
-import type { ChaosResult, ProbeResult } from "../result.ts";
+import type { ChaosResult, ProbeResult } from "../schema/result.ts";
 import { formatPeriod, formatTime } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { allocationSpans, faultSpan, leaderSpans, packRows, percentile, probeSpans, type Span } from "./spans.ts";

@@ -1,5 +1,5 @@
 // The report folder of a chaos run: see docs/chaos-report.md.
-import type { ChaosResult } from "../result.ts";
+import type { ChaosResult } from "../schema/result.ts";
 import { addFile, clearFolder, FILES } from "./folder.ts";
 import { renderJunit } from "./junit.ts";
 import { addLogs, type SaveLogs } from "./logs.ts";

@@ -1,0 +1,90 @@
+import { expect, test } from "vitest";
+import type { Expectations, ProbeLimits } from "../schema/scenario.ts";
+import { isUndecided, judgeProbe, judgeWrites, limitsOf, measureProbe } from "./probes.ts";
+
+/** One attempt a second: `.` passes, `s` passes slowly, `x` fails. A fault lasts from 1 s to 3 s. */
+function judge(trace: string, given: ProbeLimits, isComplete = true) {
+  const samples = [...trace].map((it, n) => ({ atMs: n * 1_000, latencyMs: it === "s" ? 900 : 0, ok: it !== "x" }));
+  const limits = limitsOf({ name: "shop" }, { expect: given, checks: [] });
+  const faults = [{ text: "crash eu", startMs: 1_000, endMs: 3_000 }];
+  return judgeProbe(measureProbe("shop", samples, limits, trace.length * 1_000), limits, { faults, isComplete });
+}
+
+test.each<[string, ProbeLimits, ...string[]]>([
+  ["....", {}, "held: no outage"],
+  [".xxxxx.", {}, "held: longest outage 5s"],
+  [".xxxxxx.", {}, "violated: longest outage 6s"],
+  ["...x", {}, "violated: longest outage 1s"],
+  [".", {}, "held: no outage"],
+  [".", { maxOutageMs: 500 }, 'unchecked: no attempt during "crash eu": shorten the interval'],
+  ["", {}, "unchecked: not measured"],
+  [".xxx", { maxOutageMs: Infinity }],
+  [".s.", { maxOutageMs: 0 }, "held: no outage"],
+  [".x.", { maxOutageMs: 0 }, "violated: longest outage 1s"],
+  [".s.", { maxOutageMs: 500 }, "violated: longest outage 900ms"],
+  [".x..", { minAvailability: 0.75 }, "held: 75%"],
+  [".x.x", { minAvailability: 0.75 }, "violated: 50%"],
+  [".xxx.", { maxRecoveryMs: 1_000 }, "held: slowest recovery 1s"],
+  [".xxxx.", { maxRecoveryMs: 1_000 }, "violated: slowest recovery 2s"],
+  [".x", { maxRecoveryMs: 9_000 }, "violated: did not recover"],
+  [".s.", { maxLatencyMs: 100 }, "held: no outage", "violated: p99 900ms"],
+  [`s${".".repeat(99)}`, { maxLatencyMs: 100 }, "held: no outage", "held: p99 0ms"],
+  ["xx", { maxLatencyMs: 100, maxOutageMs: Infinity }, "violated: no response"],
+])("probe %s under %j", (trace, limits, ...expected) => {
+  expect(judge(trace, limits).map(({ status, observed }) => `${status}: ${observed}`)).toEqual(expected);
+});
+
+test.each<[ProbeLimits, boolean]>([
+  [{ maxOutageMs: 60_000 }, true],
+  [{ maxOutageMs: 30_000 }, false],
+  [{ maxOutageMs: 30_000, maxRecoveryMs: 30_000 }, true],
+  [{ maxRecoveryMs: 29_000 }, false],
+  [{ maxOutageMs: Infinity, minAvailability: 0.5 }, false],
+])("under %j, an outage of 40 s whose fault ended 30 s ago is waited for: %s", (limits, expected) => {
+  const probe = measureProbe("shop", [{ atMs: 0, latencyMs: 0, ok: false }], limits, 40_000);
+  expect(isUndecided(probe, limits, [{ text: "crash eu", startMs: 0, endMs: 10_000 }])).toBe(expected);
+});
+
+test("a violation says when, and whether the outage ended", () => {
+  expect(judge(".xx.x", { maxOutageMs: 1_000 })[0]?.violations).toEqual([
+    { atMs: 1_000, endMs: 3_000, text: "down for 2s" },
+    { atMs: 4_000, endMs: 5_000, text: "down for 1s and still down at the end" },
+  ]);
+});
+
+test("in a run that was cut short nothing holds, and only an exceeded limit is violated", () => {
+  const statuses = (trace: string) =>
+    judge(trace, { maxOutageMs: 1_000, minAvailability: 0.9 }, false).map((it) => it.status);
+  expect(statuses("..x")).toEqual(["unchecked", "unchecked"]);
+  expect(statuses(".xx")).toEqual(["violated", "unchecked"]);
+});
+
+test("a probe that is expected to fail has no default limit, and its own limit wins", () => {
+  const checks = [{ atMs: 0, probe: "a", passes: false }];
+  expect(["a", "b"].map((name) => limitsOf({ name }, { expect: {}, checks }).maxOutageMs)).toEqual([undefined, 5_000]);
+  expect(limitsOf({ maxOutageMs: 1 }, { expect: { maxOutageMs: 2 }, checks }).maxOutageMs).toBe(1);
+});
+
+test.each<[object | undefined, Expectations, string]>([
+  [{}, {}, "held held"],
+  [{ lost: 1 }, {}, "violated held"],
+  [{ doubled: 1 }, {}, "held violated"],
+  [{ lost: 1 }, { maxLostWrites: 1 }, "held held"],
+  [{ unchecked: 1 }, {}, "unchecked unchecked"],
+  [{ unchecked: 1 }, { maxUncheckedWrites: 0 }, "unchecked unchecked violated"],
+  [{ acknowledged: 0 }, {}, "unchecked unchecked"],
+  [undefined, {}, "unchecked unchecked"],
+])("writes %j under %j: %s", (counts, limits, expected) => {
+  const ledger = counts && {
+    acknowledged: 9,
+    confirmed: 8,
+    lost: 0,
+    doubled: 0,
+    unchecked: 0,
+    regions: [],
+    findings: [],
+    ...counts,
+  };
+  const results = judgeWrites(ledger, limits, { startedAt: new Date(0).toISOString(), durationMs: 1_000 });
+  expect(results.map(({ status }) => status).join(" ")).toBe(expected);
+});

@@ -1,0 +1,150 @@
+// One run, from submitting its jobs to its verdict. Whatever goes wrong, it ends with a result and no writer or probe left.
+import { setMaxListeners } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { formatDuration } from "@steppe/cluster";
+import { messageOf } from "../errors.ts";
+import { judgeWrites } from "../expectations/probes.ts";
+import { caveatsOf } from "../scenario/caveats.ts";
+import { formatScenario } from "../scenario/format.ts";
+import type { Plan } from "../scenario/plan.ts";
+import type { ChaosResult, ExpectationResult, Verdict, WriteSummary } from "../schema/result.ts";
+import type { ChaosTarget } from "../target/target.ts";
+import { unlessAborted } from "../workloads/attempt.ts";
+import type { RunContext } from "./context.ts";
+import { submitJobs } from "./submit-jobs.ts";
+import { Timeline } from "./timeline.ts";
+
+/** The options that control a run while it is in progress. */
+export interface ExperimentOptions {
+  /** Ends the run early, with the verdict `interrupted`. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called with each line of progress. */
+  readonly onProgress?: ((line: string) => void) | undefined;
+  /** Set this if the cluster is closed after the run: an interrupted run then does not undo its faults. */
+  readonly isDisposable?: boolean | undefined;
+}
+
+/** For regions that were just restarted to answer. */
+const LEDGER_PATIENCE_MS = 20_000;
+const LEDGER_POLL_MS = 500;
+
+export class Experiment {
+  readonly #context: RunContext;
+  readonly #interrupt: AbortSignal;
+  readonly #isDisposable: boolean;
+  readonly #over = new AbortController();
+  readonly #errors: string[] = [];
+  readonly #notes: string[] = [];
+  #start: { readonly time: string; readonly clockMs: number } | undefined;
+
+  constructor(target: ChaosTarget, plan: Plan, { signal, onProgress, isDisposable = false }: ExperimentOptions) {
+    this.#interrupt = signal ?? new AbortController().signal;
+    this.#isDisposable = isDisposable;
+    const now = (): number => (this.#start === undefined ? 0 : Math.round(performance.now() - this.#start.clockMs));
+    this.#context = {
+      target,
+      plan,
+      signal: AbortSignal.any([this.#interrupt, this.#over.signal]),
+      now,
+      tell: (text) =>
+        onProgress?.(this.#start === undefined ? text : `${(now() / 1000).toFixed(1).padStart(6)}s  ${text}`),
+      note: (text) => this.#notes.push(text),
+    };
+    setMaxListeners(Infinity, this.#context.signal);
+  }
+
+  async run(): Promise<ChaosResult> {
+    const { target, plan } = this.#context;
+    const timeline = new Timeline(this.#context);
+    const since = new Date().toISOString();
+    await this.#guard(() => this.#prepare(timeline));
+    const writing = this.#start && target.ledger.startWriting();
+    if (writing) await this.#guard(() => timeline.play());
+    const seen = { startedAt: this.#start?.time ?? since, ...timeline.observations() };
+    this.#over.abort();
+    await Promise.all([this.#guard(async () => await writing?.stop()), this.#undoFaults(timeline)]);
+    const ledger = writing && (await this.#guard(() => unlessAborted(this.#interrupt, () => this.#checkLedger(since))));
+    const expectations = [...seen.expectations, ...judgeWrites(ledger, plan.expect, seen)];
+    // Writes may stay unchecked, unless nothing else has held.
+    const required = expectations.some(({ status }) => status === "held") ? seen.expectations : expectations;
+    if (this.#verdict(expectations) === "passed") this.#requireChecked(required);
+    const error = this.#errors.join("\n") || undefined;
+    return {
+      ...emptyResult(plan, this.#verdict(expectations), error),
+      ...seen,
+      expectations,
+      ledger,
+      notes: this.#notes,
+    };
+  }
+
+  async #prepare({ steadyState }: Timeline): Promise<void> {
+    const { target, plan, tell, note } = this.#context;
+    for (const caveat of caveatsOf(plan, target)) note(caveat);
+    await submitJobs(this.#context);
+    await steadyState.reach();
+    tell(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
+    this.#start = { time: new Date().toISOString(), clockMs: performance.now() };
+  }
+
+  /** Also on a disposable cluster: a region must be up for its writes to be checked. */
+  async #undoFaults({ injector }: Timeline): Promise<void> {
+    for (const step of injector.undoOrder) {
+      if (this.#interrupt.aborted && this.#isDisposable) return;
+      injector.noticeEnded();
+      await injector.undo(step).catch((error) => this.#errors.push(messageOf(error)));
+    }
+  }
+
+  async #checkLedger(since: string): Promise<WriteSummary> {
+    const { target, now, tell, note } = this.#context;
+    tell("checking acknowledged writes");
+    let ledger = await target.ledger.check({ since });
+    for (const endMs = now() + LEDGER_PATIENCE_MS; ledger.unchecked > 0 && now() < endMs; ) {
+      await sleep(LEDGER_POLL_MS, undefined, { signal: this.#interrupt });
+      ledger = await target.ledger.check({ since });
+    }
+    if (ledger.unchecked > 0)
+      note(`${ledger.unchecked} of the acknowledged writes could not be checked, and may be lost.`);
+    return ledger;
+  }
+
+  /** Keeps the error for the result. */
+  async #guard<T>(action: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await action();
+    } catch (error) {
+      if (!this.#interrupt.aborted) this.#errors.push(messageOf(error));
+      return undefined;
+    }
+  }
+
+  /** A run does not pass on what it could not judge. */
+  #requireChecked(expectations: readonly ExpectationResult[]): void {
+    for (const { name, status, observed } of expectations) {
+      if (status === "unchecked") this.#errors.push(`could not check "${name}": ${observed}`);
+    }
+  }
+
+  #verdict(expectations: readonly ExpectationResult[]): Verdict {
+    if (this.#errors.length > 0) return "error";
+    if (this.#interrupt.aborted) return "interrupted";
+    return expectations.some(({ status }) => status === "violated") ? "violated" : "passed";
+  }
+}
+
+/** Of a run that has observed nothing. */
+export function emptyResult(plan: Plan, verdict: Verdict, error?: string): ChaosResult {
+  const { name, seed } = plan;
+  const head = { name, verdict, error, startedAt: new Date().toISOString(), durationMs: 0, seed };
+  return {
+    ...head,
+    expectations: [],
+    notes: [],
+    faults: [],
+    probes: [],
+    regions: [],
+    logs: [],
+    scenario: formatScenario(plan),
+  };
+}

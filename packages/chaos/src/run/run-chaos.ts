@@ -1,0 +1,61 @@
+import { mkdtemp } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { errorIn } from "../errors.ts";
+import { beginReport, writeReport } from "../report/write-report.ts";
+import { readScenario } from "../scenario/files.ts";
+import { fitPlan } from "../scenario/fit.ts";
+import { formatScenario } from "../scenario/format.ts";
+import { type Plan, planScenario } from "../scenario/plan.ts";
+import { nameOf } from "../scenario/steps.ts";
+import type { ChaosResult } from "../schema/result.ts";
+import type { Scenario } from "../schema/scenario.ts";
+import { type ChaosTarget, layoutOf } from "../target/target.ts";
+import { Experiment, type ExperimentOptions } from "./experiment.ts";
+
+/** Options of `runChaos`. */
+export interface ChaosOptions extends ExperimentOptions {
+  /** The directory for the report. By default, only a run that does not pass writes one, to a temporary directory. */
+  readonly report?: string | undefined;
+}
+
+/**
+ * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. `scenario` may be the
+ * path of a scenario file. Rejects if the scenario is invalid or the report cannot be written. Every other outcome is a
+ * result, so assert on its `verdict`.
+ */
+export async function runChaos(
+  cluster: ChaosTarget,
+  scenario: Scenario | string,
+  options: ChaosOptions = {},
+): Promise<ChaosResult> {
+  const plan = await planScenario(typeof scenario === "string" ? await readScenario(scenario) : scenario);
+  return await runPlan(cluster, await checkPlan(cluster, plan), options);
+}
+
+/** The plan as it will run on this cluster. Rejects if the cluster cannot do all of it. */
+export async function checkPlan(target: ChaosTarget, plan: Plan): Promise<Plan> {
+  await target.refresh();
+  const fitted = fitPlan(plan, layoutOf(target));
+  for (const step of fitted.steps) {
+    try {
+      if (step.do !== undefined) await target.check(step.do);
+    } catch (error) {
+      throw errorIn(step, `step "${nameOf(step)}"`, error);
+    }
+  }
+  return fitted;
+}
+
+export async function runPlan(target: ChaosTarget, plan: Plan, options: ChaosOptions): Promise<ChaosResult> {
+  const secrets = [target.token];
+  if (options.report !== undefined) await beginReport(options.report, formatScenario(plan), secrets);
+  const result = await new Experiment(target, plan, options).run();
+  if (options.report === undefined && result.verdict === "passed") return result;
+  const report = options.report ?? (await temporaryReportFolder());
+  return { ...(await writeReport(result, report, { saveLogs: (folder) => target.saveLogs(folder), secrets })), report };
+}
+
+export function temporaryReportFolder(): Promise<string> {
+  return mkdtemp(join(tmpdir(), "steppe-chaos-"));
+}

@@ -1,0 +1,49 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { isOfJob } from "../schema/job.ts";
+import type { RegionSample, RegionTimeline } from "../schema/result.ts";
+import { callServer, readRegion } from "../target/servers.ts";
+import { type ChaosTarget, onAnyServer } from "../target/target.ts";
+import type { RunContext } from "./context.ts";
+
+const POLL_MS = 500;
+/** Listing thousands of allocations twice a second would slow the recovery that is being watched. */
+const PAUSE_PER_ALLOCATION_MS = 1;
+
+/** The timeline grows until the run is over. */
+export function watchRegion({ target, signal, now }: RunContext, name: string): RegionTimeline {
+  const samples: RegionSample[] = [];
+  const watch = async (): Promise<void> => {
+    while (!signal.aborted) {
+      const atMs = now();
+      const [leader, allocations] = await Promise.all([leaderOf(target, name), countRunning(target, name)]);
+      const last = samples.at(-1);
+      const hasChanged = leader !== last?.leader || allocations !== last.allocations;
+      if (hasChanged && !signal.aborted) samples.push({ atMs, leader, allocations });
+      const pauseMs = allocations === "unknown" ? 0 : allocations * PAUSE_PER_ALLOCATION_MS;
+      await sleep(Math.max(POLL_MS, pauseMs), undefined, { ref: false });
+    }
+  };
+  void watch();
+  return { name, samples };
+}
+
+/** As the region's servers see it: they learn of a dead node only when it misses its heartbeat. */
+export async function countRunning(target: ChaosTarget, region: string, job?: string): Promise<number | "unknown"> {
+  const query = { namespace: "*", task_states: false, filter: 'ClientStatus == "running"' };
+  const read = (stale?: true) => readRegion(target, region, "GET /v1/allocations", { query: { ...query, stale } });
+  // A server that is cut off from the log has an old count, so its word is taken only if no other answers.
+  const running = await read()
+    .catch(() => read(true))
+    .catch(() => undefined);
+  return running?.filter(({ JobID }) => job === undefined || isOfJob(JobID, job)).length ?? "unknown";
+}
+
+async function leaderOf(target: ChaosTarget, region: string): Promise<string> {
+  let fallback = "unknown";
+  return await onAnyServer(target, region, async (server) => {
+    const address = await callServer(target, server, "GET /v1/status/leader");
+    fallback = "none";
+    if (address === "") throw new Error("another server may know a leader");
+    return target.parts.find(({ rpc }) => rpc === address)?.id ?? address;
+  }).catch(() => fallback);
+}

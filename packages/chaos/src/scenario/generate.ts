@@ -1,0 +1,105 @@
+// Random faults as a pure function of the seed, the duration and the cluster's parts.
+import { createHash } from "node:crypto";
+import {
+  isFault,
+  OPERATION_KINDS,
+  OPERATIONS,
+  type Operation,
+  type OperationKind,
+  readOperation,
+} from "@steppe/cluster";
+import { requireKnown } from "../errors.ts";
+import type { Scenario } from "../schema/scenario.ts";
+import { type Layout, regionNames } from "../target/layout.ts";
+import { leadIn, type PlannedStep } from "./steps.ts";
+
+export interface RandomOptions extends Pick<Scenario, "kinds" | "overlap"> {
+  readonly seed: number;
+  readonly durationMs: number;
+}
+
+type Choose = <T>(items: readonly T[]) => T;
+
+/** The longest outlast a node's heartbeat, so that its allocations are replaced. */
+const FAULT_SECONDS: readonly number[] = [6, 8, 10, 12, 15, 20, 30];
+const CALM_SECONDS: readonly number[] = [4, 6, 8];
+/** Values of parameters, by their type. Parameters of other types keep their defaults. */
+const VALUES: Readonly<Record<string, readonly unknown[]>> = {
+  switch: [false, false, true],
+  latency: [50, 150, 400],
+  share: [0, 0.02, 0.1],
+  offset: [-90_000, -10_000, 10_000, 90_000],
+};
+
+export function randomSteps(options: RandomOptions, layout: Layout): PlannedStep[] {
+  const choose = chooser(options.seed);
+  const regions = regionNames(layout);
+  const lanes = options.overlap ? regions.map((region) => [region]) : [regions];
+  return lanes.flatMap((lane) => drawLane(options, layout, lane, choose)).sort((a, b) => a.atMs - b.atMs);
+}
+
+/** One fault after another in these regions, each undone before the next and before the end. */
+function drawLane(options: RandomOptions, layout: Layout, regions: readonly string[], choose: Choose): PlannedStep[] {
+  const { durationMs, overlap } = options;
+  const nextKind = dealer(kindsOf(options, layout), choose);
+  const nextRegion = dealer(regions, choose);
+  // Runs below 30 s get shorter faults rather than none.
+  const secondMs = Math.min(1_000, Math.ceil(durationMs / 30));
+  const endMs = durationMs - 4 * secondMs;
+  const steps: PlannedStep[] = [];
+  for (let atMs = leadIn(durationMs); atMs + 6 * secondMs <= endMs; ) {
+    const forMs = Math.min(choose(FAULT_SECONDS) * secondMs, endMs - atMs);
+    const operation = drawOperation(nextKind(), nextRegion(), layout, choose);
+    const timing = { atMs, forMs, ...(!overlap && steps.length > 0 && { settle: true }) };
+    if (OPERATIONS[operation.kind].isDestructive && "target" in operation)
+      steps.push({ ...timing, do: { kind: "crash", target: operation.target } }, { atMs, do: operation });
+    else steps.push({ ...timing, do: operation });
+    atMs += forMs + choose(CALM_SECONDS) * secondMs;
+  }
+  return steps;
+}
+
+function kindsOf({ kinds }: RandomOptions, { shape }: Layout): OperationKind[] {
+  const possible = OPERATION_KINDS.filter(
+    (kind) => (isFault(kind) || OPERATIONS[kind].isDestructive) && (shape.docker || !OPERATIONS[kind].needsContainers),
+  );
+  for (const kind of kinds ?? []) requireKnown("kind of random fault", kind, possible);
+  if (kinds?.length) return possible.filter((kind) => kinds.includes(kind));
+  return possible.filter((kind) => OPERATIONS[kind].isRandomByDefault);
+}
+
+function drawOperation(kind: OperationKind, region: string, layout: Layout, choose: Choose): Operation {
+  const { parameters, scope, reachesTasks } = OPERATIONS[kind];
+  // On a part without tasks these would be no more than `kill` and `pause`.
+  const roles = reachesTasks && isFault(kind) ? ["client"] : OPERATIONS[kind].roles;
+  const parts = layout.parts.filter((it) => it.region === region && (roles?.includes(it.role) ?? true));
+  const others = regionNames(layout).filter((name) => name !== region);
+  // A lone region has no links to others.
+  const isWhole =
+    scope === "region" || parts.length === 0 || ((scope !== "links" || others.length > 0) && choose([true, false]));
+  const target = isWhole ? region : choose(parts.map(({ id }) => id).sort());
+  const fields = parameters.map(({ field, type, isRequired }) => {
+    if (field === "target") return [field, target];
+    if (type === "name" && isRequired) return [field, isWhole ? choose(others) : "*"];
+    return [field, choose(VALUES[type] ?? [undefined])];
+  });
+  return readOperation({ kind, ...Object.fromEntries(fields) });
+}
+
+/** Deals every item once before any comes again, so that a short run is varied too. */
+export function dealer<T>(items: readonly T[], choose: Choose): () => T {
+  let deck: readonly T[] = [];
+  return () => {
+    if (deck.length === 0) deck = items;
+    const item = choose(deck);
+    deck = deck.filter((it) => it !== item);
+    return item;
+  };
+}
+
+/** The same choices for the same seed, on every machine. */
+export function chooser(seed: number): Choose {
+  let draws = 0;
+  return <T>(items: readonly T[]) =>
+    items[createHash("sha256").update(`${seed}/${draws++}`).digest().readUInt32BE() % items.length] as T;
+}

@@ -1,0 +1,75 @@
+import { dirname, parse, resolve } from "node:path";
+import { type Body, BodyReader, EMPTY_SCOPE, errorAt, evaluate, formatPlace, parseHcl } from "@steppe/jobspec";
+import { FIELDS, type Fields, readFields } from "../schema/fields.ts";
+import type { Check, JobSource, Probe, Scenario, Step } from "../schema/scenario.ts";
+
+const BLOCKS = ["cluster", "job", "probe", "step", "check", "expect"] as const;
+
+type BlockType = (typeof BLOCKS)[number];
+
+/** Paths in the file count from its own folder. Throws with the file, line and column of what is wrong. */
+export function parseScenario(text: string, filename: string): Scenario {
+  const body = parseHcl(text, filename);
+  const path = (name: string): string => resolve(dirname(filename), name);
+  return {
+    name: parse(filename).name,
+    ...readOptions(body, FIELDS.scenario, BLOCKS),
+    cluster: readSingle(body, "cluster"),
+    expect: readSingle(body, "expect"),
+    jobs: readBlocks<JobSource>(body, "job").map((job) => ({
+      ...job,
+      ...(job.file !== undefined && { file: path(job.file) }),
+      ...(job.varFiles !== undefined && { varFiles: job.varFiles.map(path) }),
+    })),
+    probes: readBlocks<Probe>(body, "probe").map((probe) =>
+      probe.command === undefined ? probe : { ...probe, dir: path(probe.dir ?? ".") },
+    ),
+    steps: readBlocks<Step>(body, "step"),
+    checks: readBlocks<Check>(body, "check"),
+  };
+}
+
+/** The names of the variables that a job file declares. */
+export function declaredVariables(text: string, filename: string): string[] {
+  const reader = new BodyReader(parseHcl(text, filename));
+  return [
+    ...reader.blocks("variable", 1).flatMap(({ labels }) => labels),
+    ...reader.blocks("variables").flatMap(({ body }) => [...body.attributes.keys()]),
+  ];
+}
+
+/** The names that a file of variables assigns to. */
+export function assignedVariables(text: string, filename: string): string[] {
+  return [...parseHcl(text, filename).attributes.keys()];
+}
+
+function readBlocks<T>(file: Body, type: BlockType): T[] {
+  const unnamed = file.blocks.find((it) => it.type === "probe" && it.labels.length === 0);
+  if (unnamed !== undefined) throw errorAt(unnamed.at, 'a probe block requires a name: probe "shop" { … }');
+  return new BodyReader(file).blocks(type, type === "probe" ? 1 : 0).map(({ labels: [name], body, at }) => {
+    return { ...(name !== undefined && { name }), ...readOptions(body, FIELDS[type]), origin: formatPlace(at) } as T;
+  });
+}
+
+function readSingle(file: Body, type: BlockType): object {
+  const [first, second] = new BodyReader(file).blocks(type);
+  if (second !== undefined) throw errorAt(second.at, `only one "${type}" block is allowed`);
+  return first === undefined ? {} : readOptions(first.body, FIELDS[type]);
+}
+
+function readOptions(body: Body, fields: Fields, blocks: readonly string[] = []): object {
+  const reader = new BodyReader(body);
+  const known = [...Object.keys(fields), ...blocks];
+  const unknown = reader.names().find(({ name }) => !known.includes(name));
+  if (unknown !== undefined)
+    throw errorAt(unknown.at, `unknown key "${unknown.name}": expected one of ${known.join(", ")}`);
+  const written = (name: string): unknown => {
+    const attribute = reader.attribute(name);
+    // The parser gives large whole numbers, such as a year in nanoseconds, as bigints, which JSON cannot hold.
+    const plain = (_: string, value: unknown): unknown => (typeof value === "bigint" ? Number(value) : value);
+    return attribute && JSON.parse(JSON.stringify(evaluate(attribute.value, EMPTY_SCOPE), plain));
+  };
+  return readFields(fields, written, (name, problem) =>
+    errorAt((reader.attribute(name) ?? body).at, `${name} ${problem}`),
+  );
+}

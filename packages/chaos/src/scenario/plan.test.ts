@@ -1,0 +1,157 @@
+import { isFault, OPERATION_KINDS } from "@steppe/cluster";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { ClusterShape, Scenario } from "../schema/scenario.ts";
+import { expectedLayout } from "../target/layout.ts";
+import { caveatsOf } from "./caveats.ts";
+import { checkForNewCluster, fitPlan } from "./fit.ts";
+import { formatScenario } from "./format.ts";
+import { parseScenario } from "./parse.ts";
+import { type Plan, planScenario } from "./plan.ts";
+import { nameOf } from "./steps.ts";
+
+const fitted = async (scenario: Scenario): Promise<Plan> =>
+  fitPlan(await planScenario(scenario), expectedLayout(scenario.cluster ?? {}));
+const replayed = (plan: Plan): Promise<Plan> => fitted(parseScenario(formatScenario(plan), "/elsewhere/scenario.hcl"));
+const schedule = ({ steps }: Plan): string[] => steps.map((it) => `${it.atMs}+${it.forMs ?? ""} ${nameOf(it)}`);
+
+test.each<[string[], string[], number]>([
+  [["crash eu"], ["2000+ crash eu"], 30_000],
+  [["crash eu", "wipe eu", "restart eu"], ["2000+ crash eu", "11333+ wipe eu", "20666+ restart eu"], 30_000],
+  [["cut eu -at 1m -from us -for=5s"], ["60000+5000 cut eu -from us"], 75_000],
+  [["crash eu -at 0s", "wipe eu", "restart eu -at 4s"], ["0+ crash eu", "2000+ wipe eu", "4000+ restart eu"], 30_000],
+])("the steps %j are timed", async (steps, expected, durationMs) => {
+  const plan = await fitted({ steps });
+  expect([schedule(plan), plan.durationMs]).toEqual([expected, durationMs]);
+});
+
+test.each<[object, string]>([
+  [{}, "nothing to test"],
+  [{ steps: ["explode eu"] }, 'unknown operation "explode"'],
+  [{ steps: ["crash mars"] }, "unknown region mars: expected one of us, eu, ap"],
+  [{ steps: ["cut eu -from us/server-3"] }, "unknown part us/server-3"],
+  [{ steps: ["clock eu -offset 1m"] }, "requires a cluster in containers"],
+  [{ steps: ["api-reset eu/nats-1"] }, "only to a server or client"],
+  [{ steps: ["crash *"] }, "unknown region *"],
+  [{ steps: ["crash eu/nats-1", "wipe eu"] }, "eu/server-1 will be running"],
+  [{ steps: ["crash eu -for 1s", "wipe eu"] }, "will be running"],
+  [{ steps: ["freeze eu", "restart eu", "resume eu"] }, "must be paused or frozen"],
+  [{ steps: ["crash eu", "freeze eu"] }, "will be crashed"],
+  [{ steps: ["restart eu -for 1s"] }, "cannot be undone"],
+  [{ steps: ["undo 1"] }, 'set "for" on the fault'],
+  [{ steps: ["crash eu -at 5"] }, "-at must be a duration"],
+  [{ steps: ["crash eu -at 4s -for 2s"], durationMs: 5_000 }, "it lasts until 6s, but the run ends at 5s"],
+  [{ steps: ["crash eu"], seed: 1 }, "either a seed or faults"],
+  [{ steps: ["crash eu"], kinds: ["cut"] }, "set a seed"],
+  [{ seed: 1, kinds: ["heal"] }, "unknown kind of random fault heal"],
+  [{ seed: 1, expect: { maxOutageMs: 1 } }, "require a probe"],
+  [{ seed: 1, expect: { maxOutage: "1s" } }, "unknown option maxOutage"],
+  [{ seed: 1, durationMs: "5s" }, "durationMs must be milliseconds"],
+  [{ seed: 1, jobs: ["missing.hcl"] }, "cannot read missing.hcl"],
+  [{ seed: 1, jobs: [{ job: { ID: "a", Region: "mars" } }] }, "job a: unknown region mars"],
+  [{ probes: ["service:shop/"] }, "unknown service shop"],
+  [{ probes: ["service:/health"] }, "NAME/PATH"],
+  [{ probes: ["tcp://shop"] }, "not a valid http or https URL"],
+  [{ probes: ["true", "true"] }, "two probes are named true"],
+  [
+    { probes: [{ command: "true", timeoutMs: 5, maxLatencyMs: 9 }] },
+    "its timeout (5ms) must be longer than its latency limit (9ms)",
+  ],
+  [{ checks: [{ atMs: 0, probe: "shop" }] }, "unknown probe shop"],
+  [{ checks: [{ atMs: 0, job: "shop", running: 0 }] }, "unknown job shop"],
+  [{ checks: [{ running: 1 }] }, '"at" must be a time'],
+  [{ checks: [{ atMs: 0, run: () => true, live: true }] }, "live requires running"],
+  [{ steps: ["drain eu/client-1"] }, "drain applies to a whole region"],
+])("%j is refused", async (scenario, message) => {
+  await expect(planScenario(scenario).then(checkForNewCluster)).rejects.toThrow(message);
+});
+
+test.each([
+  ['expect {\n  max_outgae = "1s"\n}', 'a.hcl:2:3: unknown key "max_outgae"'],
+  ["\nfault {}", 'a.hcl:2:1: unknown key "fault"'],
+  ["duration = 30", "a.hcl:1:1: duration must be a duration"],
+  ["cluster {}\ncluster {}", 'a.hcl:2:1: only one "cluster"'],
+  ['probe { command = "true" }', "a.hcl:1:1: a probe block requires a name"],
+  ['probe "a" {}', 'a.hcl:1:1: probe "a": requires exactly one of'],
+  ['\nstep { do = "wipe eu" }', 'a.hcl:2:1: step "wipe eu": eu/nats-1 will be running'],
+])("the file %j is refused with its line", async (text, message) => {
+  await expect(async () => await fitted(parseScenario(text, "a.hcl"))).rejects.toThrow(message);
+});
+
+test.each([
+  ["crash us", false, /^$/],
+  ["freeze us/client-1", false, /^$/],
+  ["kill us/client-1", true, /^$/],
+  ["kill us/client-1", false, /^No fault affects running tasks/],
+  ["crash us/server-1", false, /^No fault affects running tasks/],
+  ["cut us", true, /^No fault affects running tasks/],
+  ["crash eu", false, /^The jobs run in us, where no fault/],
+])("%s (in containers: %s) against a job that names no region has the caveat %s", async (step, docker, caveat) => {
+  const plan = await fitted({ jobs: [{ job: { ID: "shop" } }], probes: ["service:shop/"], steps: [step] });
+  const parts = expectedLayout({}).parts.map((part) => ({ ...part, http: "", directHttp: "", rpc: "" }));
+  expect(caveatsOf(plan, { parts, faults: [], containers: docker ? {} : undefined }).join()).toMatch(caveat);
+});
+
+test("paths in a file count from its folder", () => {
+  const text = 'job {\nfile = "j.hcl"\nvar_files = ["../v"]\nvars = { n = [1] }\n}\nprobe "p" { command = "./p" }';
+  expect(parseScenario(text, "/a/b/s.hcl")).toMatchObject({
+    jobs: [{ file: "/a/b/j.hcl", varFiles: ["/a/v"], vars: { n: "[1]" } }],
+    probes: [{ dir: "/a/b" }],
+  });
+});
+
+test("a written scenario reads back the same, whatever text it holds", async () => {
+  const texts = fc.string({ unit: fc.constantFrom(...'$$%%{{}}"\\\n\r\t\0\b\f~ bé😀\u2028') }).map((it) => `x${it}`);
+  await fc.assert(
+    fc.asyncProperty(texts, async (text) => {
+      const plan = await fitted({
+        name: text,
+        cluster: { regions: ["eu", "us"], docker: true, diskSizeMb: 2048 },
+        jobs: [{ job: { ID: text, Meta: { for: "", [text]: text }, Odd: [null, -1.5, 3e16, {}, []] } }],
+        probes: [{ name: text, command: text, minAvailability: 0.995 }],
+        steps: ["slow us eu -latency 80ms -loss 5% -for 1.5s"],
+        checks: [{ atMs: 0, probe: text, passes: false }],
+        expect: { maxOutageMs: Infinity, maxLostWrites: 2 },
+      });
+      expect(await replayed(plan)).toMatchObject(plan);
+    }),
+  );
+});
+
+test("a seed always gives the same faults", async () => {
+  const plan = await fitted({ seed: 7, durationMs: 120_000 });
+  expect(schedule(await replayed(plan))).toEqual(schedule(plan));
+  expect(schedule(await fitted({ seed: 8, durationMs: 120_000 }))).not.toEqual(schedule(plan));
+  expect(schedule(plan)).toMatchInlineSnapshot(`
+    [
+      "2000+8000 crash ap/client-1",
+      "14000+30000 freeze eu/client-1",
+      "48000+15000 slow us ap -latency 400ms",
+      "69000+6000 pause ap",
+      "79000+20000 cut eu/server-1",
+      "103000+10000 kill us",
+    ]
+  `);
+});
+
+test.each<ClusterShape>([{}, { regions: ["one"], natsNodes: 0, clients: 0 }, { servers: 3, natsNodes: 3 }])(
+  "random faults on %j are valid, come one at a time, end before the run does, and wipe only if asked",
+  async (cluster) => {
+    for (let seed = 0; seed < 20; seed++) {
+      const { steps, durationMs } = await fitted({ cluster, seed, durationMs: 1_000 + seed ** 2 * 1_000 });
+      expect(steps.length).toBeGreaterThan(0);
+      expect(
+        steps.filter(({ atMs, forMs = Infinity }, n) => atMs + forMs >= (steps[n + 1]?.atMs ?? durationMs)),
+      ).toEqual([]);
+    }
+    const kinds = [...OPERATION_KINDS.filter(isFault), "wipe"];
+    const all = await fitted({
+      cluster: { ...cluster, docker: true },
+      seed: 1,
+      kinds,
+      overlap: true,
+      durationMs: 900_000,
+    });
+    expect(new Set((await replayed(all)).steps.map((it) => it.do?.kind))).toEqual(new Set(kinds));
+  },
+);

@@ -1,0 +1,80 @@
+// A scenario with its files read, its defaults filled in, and everything checked that needs no cluster.
+import { formatDuration } from "@steppe/cluster";
+import { about, requireKnown, requireOne } from "../errors.ts";
+import { checkFields, FIELDS } from "../schema/fields.ts";
+import { type JobSpec, namespaceOf } from "../schema/job.ts";
+import type { Check, ClusterShape, Expectations, Scenario, Step } from "../schema/scenario.ts";
+import { readJobs } from "./files.ts";
+import { type PlannedProbe, planProbe } from "./probes.ts";
+import { type PlannedStep, readStep, timeSteps } from "./steps.ts";
+
+export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap"> {
+  readonly name: string;
+  readonly cluster: ClusterShape;
+  readonly durationMs: number;
+  readonly readyTimeoutMs: number;
+  readonly jobs: readonly JobSpec[];
+  readonly probes: readonly PlannedProbe[];
+  readonly steps: readonly PlannedStep[];
+  readonly checks: readonly Check[];
+  readonly expect: Expectations;
+}
+
+const DURATION_MS = 30_000;
+/** Time to see what the last step does. */
+const TAIL_MS = 10_000;
+/** Enough to pull a small image. */
+const READY_TIMEOUT_MS = 120_000;
+
+export async function planScenario(scenario: Scenario): Promise<Plan> {
+  checkFields(FIELDS.scenario, scenario, ["cluster", "jobs", "probes", "steps", "checks", "expect"]);
+  const { name = "chaos run", cluster = {}, expect = {}, checks = [], readyTimeoutMs = READY_TIMEOUT_MS } = scenario;
+  checkFields(FIELDS.cluster, cluster);
+  checkFields(FIELDS.expect, expect);
+  checkCombination(scenario);
+  const untimed = (scenario.steps ?? []).map(readStep);
+  const durationMs = scenario.durationMs ?? defaultDuration(scenario, untimed);
+  const steps = timeSteps(untimed, durationMs);
+  const probes = (scenario.probes ?? []).map((probe) => planProbe(probe, expect));
+  const names = probes.map((probe) => probe.name);
+  const twice = names.find((it, index) => names.indexOf(it) !== index);
+  if (twice !== undefined) throw new Error(`two probes are named ${twice}`);
+  for (const check of checks) about(check, "check", () => validateCheck(check, names, durationMs));
+  const read = await readJobs((scenario.jobs ?? []).map((it) => (typeof it === "string" ? { file: it } : it)));
+  // A later job replaces an earlier one, as it would in the cluster.
+  const jobs = [...new Map(read.map((job) => [`${job.Region ?? ""}/${namespaceOf(job)}/${job.ID}`, job])).values()];
+  return { ...scenario, name, cluster, durationMs, readyTimeoutMs, jobs, probes, steps, checks, expect };
+}
+
+function checkCombination({ seed, kinds, overlap, steps = [], probes = [], checks = [], expect = {} }: Scenario): void {
+  if (seed === undefined) {
+    if (kinds !== undefined || overlap) throw new Error("kinds and overlap apply only to random faults: set a seed");
+    if (steps.length + probes.length + checks.length === 0)
+      throw new Error("nothing to test: specify a probe, and a fault or a seed");
+  } else if (steps.length > 0)
+    throw new Error("a seed generates random faults: specify either a seed or faults, not both");
+  const limit = expect.maxOutageMs ?? expect.minAvailability ?? expect.maxLatencyMs ?? expect.maxRecoveryMs;
+  if (limit !== undefined && probes.length === 0) {
+    throw new Error("limits on outage, availability, latency and recovery require a probe");
+  }
+}
+
+function defaultDuration({ seed, checks = [] }: Scenario, steps: readonly Step[]): number {
+  const ends = [...steps.map(({ atMs = 0, forMs = 0 }) => atMs + forMs), ...checks.map(({ atMs = 0 }) => atMs)];
+  const isTimed = seed === undefined && ends.length > 0 && steps.every(({ atMs }) => atMs !== undefined);
+  return Math.max(isTimed ? 0 : DURATION_MS, ...ends.map((end) => end + TAIL_MS));
+}
+
+function validateCheck(check: Check, probes: readonly string[], durationMs: number): void {
+  checkFields(FIELDS.check, check, ["run"]);
+  const { atMs, probe, passes, running, minRunning, job, region, live, run } = check;
+  requireOne("probe, running and min_running", probe, running, minRunning, run);
+  requireKnown("probe", probe, probes);
+  if (!(atMs <= durationMs))
+    throw new Error(`"at" must be a time within the run's duration of ${formatDuration(durationMs)}`);
+  if (passes !== undefined && probe === undefined) throw new Error("passes requires probe");
+  if (live && (running ?? minRunning) === undefined) throw new Error("live requires running or min_running");
+  if ((job ?? region) !== undefined && (running ?? minRunning) === undefined) {
+    throw new Error("job and region require running or min_running");
+  }
+}

@@ -1,0 +1,90 @@
+import {
+  formatDuration,
+  formatOperation,
+  isFault,
+  type Operation,
+  parseOperation,
+  readOperation,
+} from "@steppe/cluster";
+import { about, requireOne } from "../errors.ts";
+import { checkFields, FIELDS, readFields } from "../schema/fields.ts";
+import type { Check, Step } from "../schema/scenario.ts";
+
+interface ParsedStep extends Step {
+  readonly do?: Operation;
+}
+
+export interface PlannedStep extends ParsedStep {
+  readonly atMs: number;
+}
+
+export type TimelineEvent =
+  | { readonly kind: "apply" | "undo"; readonly atMs: number; readonly step: PlannedStep }
+  | { readonly kind: "check"; readonly atMs: number; readonly check: Check };
+
+/** The report shows this much of the healthy service before the first fault. */
+const LEAD_IN_MS = 2_000;
+const TIMING_FLAG = /\s--?(at|for)(?:=|\s+)(\S+)/g;
+
+export function leadIn(durationMs: number): number {
+  return Math.min(LEAD_IN_MS, Math.floor(durationMs / 10));
+}
+
+export function nameOf(step: ParsedStep): string {
+  return step.name ?? (step.do === undefined ? "function" : formatOperation(step.do));
+}
+
+export function readStep(given: string | Step): ParsedStep {
+  if (typeof given === "string") return readStep(about({}, `step "${given}"`, () => splitTiming(given)));
+  const { do: written, ...step } = given;
+  return about(step, typeof written === "string" ? `step "${written}"` : "step", () => {
+    checkFields(FIELDS.step, given, ["run"]);
+    requireOne("do and run (library only)", written, step.run);
+    if (written === undefined) return step;
+    const operation = typeof written === "string" ? parseOperation(written) : readOperation(written);
+    if ("id" in operation)
+      throw new Error('undo cannot be a step, because fault IDs differ between runs: set "for" on the fault instead');
+    if (step.forMs !== undefined && !isFault(operation.kind)) {
+      throw new Error(`${operation.kind} cannot be undone, so "for" is not allowed`);
+    }
+    return { ...step, do: operation };
+  });
+}
+
+/** A step without a time shares what is left, up to the next timed step or the end, evenly with its like. */
+export function timeSteps(steps: readonly ParsedStep[], durationMs: number): PlannedStep[] {
+  const timed: PlannedStep[] = [];
+  for (const [index, step] of steps.entries()) {
+    const previous = timed.at(-1)?.atMs;
+    const times = [...steps.slice(index).map(({ atMs }) => atMs), durationMs];
+    const untimed = times.findIndex((it) => it !== undefined);
+    const next = times[untimed] ?? durationMs;
+    const spread = previous === undefined ? leadIn(next) : previous + Math.floor((next - previous) / (untimed + 1));
+    const { atMs = spread, forMs = 0 } = step;
+    about(step, `step "${nameOf(step)}"`, () => {
+      if (atMs < durationMs && atMs + forMs <= durationMs) return;
+      throw new Error(
+        `it lasts until ${formatDuration(atMs + forMs)}, but the run ends at ${formatDuration(durationMs)}: increase the duration`,
+      );
+    });
+    timed.push({ ...step, atMs });
+  }
+  return timed;
+}
+
+/** In the order in which they happen. At the same time, faults end first and checks come last. */
+export function timelineOf(steps: readonly PlannedStep[], checks: readonly Check[] = []): TimelineEvent[] {
+  const events: TimelineEvent[] = [
+    ...steps.flatMap((step) => (step.forMs ? { kind: "undo" as const, atMs: step.atMs + step.forMs, step } : [])),
+    ...steps.map((step) => ({ kind: "apply" as const, atMs: step.atMs, step })),
+    ...checks.map((check) => ({ kind: "check" as const, atMs: check.atMs, check })),
+  ];
+  return events.sort((a, b) => a.atMs - b.atMs);
+}
+
+/** `crash eu -at 5s -for 10s`. */
+function splitTiming(text: string): Step {
+  const timing = new Map([...text.matchAll(TIMING_FLAG)].map(([, name, value]) => [name, value]));
+  const refuse = (name: string, problem: string): Error => new Error(`-${name} ${problem}`);
+  return { ...readFields(FIELDS.step, (name) => timing.get(name), refuse), do: text.replace(TIMING_FLAG, "") };
+}

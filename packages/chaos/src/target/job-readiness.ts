@@ -1,0 +1,86 @@
+// Why a job is not up yet.
+import type { AllocListStub, Evaluation, Job, Route, Routes } from "@steppe/api-client";
+import { messageOf } from "../errors.ts";
+import { type JobSpec, namespaceOf } from "../schema/job.ts";
+import { readRegion } from "./servers.ts";
+import { type ChaosTarget, runningServers } from "./target.ts";
+
+export interface Obstacle {
+  /** If it persists, a `minor` one is accepted, a `pending` one is waited for, and a `fatal` one ends the run. */
+  readonly severity: "minor" | "pending" | "fatal";
+  readonly text: string;
+}
+
+type Read = <R extends Route>(route: R) => Promise<Routes[R]>;
+
+const EVENTS_SHOWN = 4;
+
+/** Undefined when all of the job's allocations in that region are running, with their services registered. */
+export async function jobObstacle(target: ChaosTarget, job: JobSpec, region: string): Promise<Obstacle | undefined> {
+  const read: Read = (route) => readRegion(target, region, route, { id: job.ID, namespace: namespaceOf(job) });
+  const found = await inspect(read).catch(
+    (error): Obstacle => ({
+      severity: runningServers(target, region).length > 0 ? "pending" : "minor",
+      text: messageOf(error),
+    }),
+  );
+  return found && { ...found, text: `job ${job.ID} in ${region}: ${found.text}` };
+}
+
+async function inspect(read: Read): Promise<Obstacle | undefined> {
+  const [job, all] = await Promise.all([read("GET /v1/job/{id}"), read("GET /v1/job/{id}/allocations")]);
+  if (job.Periodic || job.ParameterizedJob) return undefined;
+  const current = all.filter((it) => it.JobVersion === job.Version && it.DesiredStatus === "run" && !it.NextAllocation);
+  const withStatus = (status: string): AllocListStub[] => current.filter((it) => it.ClientStatus === status);
+  const [running, pending, failed] = [withStatus("running"), withStatus("pending"), withStatus("failed")];
+  const up = running.length + (job.Type.endsWith("batch") ? withStatus("complete").length : 0);
+  const count = (job.TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
+  const wanted = job.Type.startsWith("sys") ? Math.max(up + pending.length, 1) : count;
+  if (up >= wanted) return await unregistered(read, job, running);
+  const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));
+  const isStuck = pending.length === 0 && unplaced.length + failed.length > 0 && failed.every(hasFailedForGood);
+  const reasons = new Set([...unplaced, ...failed.concat(pending).flatMap(taskEvents)]);
+  const text = [`${up} of ${wanted} allocations are running`, ...reasons].join("\n    ");
+  if (!isStuck) return { severity: "pending", text };
+  return { severity: up === 0 ? "fatal" : "minor", text };
+}
+
+async function unregistered(read: Read, job: Job, running: readonly AllocListStub[]): Promise<Obstacle | undefined> {
+  const serving = (job.TaskGroups ?? [])
+    .filter((group) =>
+      [group, ...(group.Tasks ?? [])].some(({ Services }) => Services?.some(({ Provider }) => Provider === "nomad")),
+    )
+    .map(({ Name }) => Name);
+  const registered = (await read("GET /v1/job/{id}/services")).map(({ AllocID }) => AllocID);
+  const missing = running.find(({ ID, TaskGroup }) => serving.includes(TaskGroup) && !registered.includes(ID));
+  return missing && { severity: "minor", text: `${missing.Name} has registered no service` };
+}
+
+/** Services are rescheduled without end, so it is enough that it could not even start, or is itself a replacement. */
+function hasFailedForGood({ FollowupEvalID, RescheduleTracker, TaskStates }: AllocListStub): boolean {
+  const hasStarted = Object.values(TaskStates ?? {}).some(({ Events }) =>
+    Events?.some(({ Type }) => Type === "Started"),
+  );
+  return !FollowupEvalID || !hasStarted || Boolean(RescheduleTracker?.Events?.length);
+}
+
+function taskEvents({ TaskStates }: AllocListStub): string[] {
+  return Object.entries(TaskStates ?? {}).flatMap(([task, { Events }]) =>
+    (Events ?? []).slice(-EVENTS_SHOWN).map(({ Type, DisplayMessage }) => `task ${task}: ${Type}: ${DisplayMessage}`),
+  );
+}
+
+function placementFailures(evaluations: readonly Evaluation[]): string[] {
+  const [latest] = evaluations
+    .filter(({ Status }) => Status === "complete")
+    .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
+  const blocked = evaluations.filter(({ Status }) => Status === "blocked").map(({ ID }) => ID);
+  const failed = evaluations.find(({ BlockedEval }) => blocked.includes(BlockedEval)) ?? latest;
+  return Object.entries(failed?.FailedTGAllocs ?? {}).map(([group, { ConstraintFiltered, DimensionExhausted }]) => {
+    const reasons = [
+      ...Object.keys(ConstraintFiltered ?? {}).map((it) => `nodes are excluded by "${it}"`),
+      ...Object.keys(DimensionExhausted ?? {}).map((it) => `"${it}" is exhausted`),
+    ];
+    return `group ${group} cannot be placed: ${reasons.join(", ") || "no node is ready in its datacenters and node pool"}`;
+  });
+}

@@ -1,0 +1,101 @@
+import { once } from "node:events";
+import { cp } from "node:fs/promises";
+import { request as send } from "node:http";
+import type { Duplex } from "node:stream";
+import { text } from "node:stream/consumers";
+import { type ClusterStatus, type ContainerSettings, type Fault, type Operation, request } from "@steppe/cluster";
+import { messageOf } from "../errors.ts";
+import type { ChaosTarget, TargetProcess } from "./target.ts";
+
+/** Enough to restart a region of containers on a busy machine. */
+const TIMEOUT_MS = 300_000;
+
+/** A cluster that another process holds, through its controls' API. Call `refresh` first. */
+export class RemoteTarget implements ChaosTarget {
+  readonly token: string | undefined;
+  containers: ContainerSettings | undefined;
+  parts: readonly TargetProcess[] = [];
+  faults: readonly Fault[] = [];
+  readonly ledger: ChaosTarget["ledger"] = {
+    check: ({ since }) => this.#call("GET", `/v1/ledger?since=${encodeURIComponent(since)}`),
+    startWriting: () => this.#startWriting(),
+  };
+  readonly #url: string;
+  #refreshed: Promise<void> = Promise.resolve();
+
+  constructor(url: string, token: string | undefined) {
+    this.#url = url;
+    this.token = token;
+  }
+
+  /** One at a time, so that a late answer cannot replace a newer one. */
+  refresh(): Promise<void> {
+    const read = (): Promise<void> => this.#readStatus();
+    this.#refreshed = this.#refreshed.then(read, read);
+    return this.#refreshed;
+  }
+
+  async check(operation: Operation): Promise<void> {
+    await this.#call("POST", "/v1/operations?check=true", operation);
+  }
+
+  async apply(operation: Operation): Promise<Fault | undefined> {
+    const applied = this.#call<{ fault?: Fault }>("POST", "/v1/operations?observe=false", operation);
+    return (await applied.finally(() => this.refresh())).fault;
+  }
+
+  liveAllocations(region: string): Promise<string[]> {
+    return this.#call("GET", `/v1/allocations?region=${encodeURIComponent(region)}`);
+  }
+
+  async connect(host: string, port: number): Promise<Duplex> {
+    const path = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+    const [response, socket] = await once(send(this.#url, { method: "CONNECT", path, agent: false }).end(), "connect");
+    if (response.statusCode === 200) return socket;
+    socket.destroy();
+    throw new Error(response.statusMessage);
+  }
+
+  async saveLogs(folder: string): Promise<void> {
+    const saved = await this.#call<{ folder: string }>("POST", "/v1/logs");
+    await cp(saved.folder, folder, { recursive: true });
+  }
+
+  async #readStatus(): Promise<void> {
+    const { regions, faults, containers } = await this.#call<ClusterStatus>("GET", "/v1/cluster?leaders=false");
+    // Its holder would also take a request to check an operation for one to apply it.
+    if (faults === undefined)
+      throw new Error(
+        "this cluster was started by an older Steppe release: run `steppe cluster down`, or use another -dir",
+      );
+    this.parts = regions.flatMap(({ name, parts }) =>
+      parts.map((part) => ({ ...part, region: name }) as TargetProcess),
+    );
+    this.faults = faults;
+    this.containers = containers;
+  }
+
+  /** The holder writes for as long as this request is open. */
+  #startWriting(): { stop(): Promise<unknown> } {
+    const open = send(`${this.#url}/v1/ledger/writer`, { method: "POST", agent: false });
+    const ended = new Promise((resolve, reject) => open.on("error", reject).on("response", (it) => resolve(text(it))));
+    // `stop` reports it.
+    ended.catch(() => undefined);
+    open.flushHeaders();
+    return {
+      stop() {
+        open.end();
+        return ended;
+      },
+    };
+  }
+
+  async #call<Body>(method: string, path: string, body?: object): Promise<Body> {
+    const asked = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, { timeoutMs: TIMEOUT_MS });
+    const answer = await asked.catch((cause) => {
+      throw new Error(`the cluster's control API did not respond: ${messageOf(cause)}`, { cause });
+    });
+    if (answer.status !== 200) throw new Error(answer.body.error ?? answer.text);
+    return answer.body;
+  }
+}

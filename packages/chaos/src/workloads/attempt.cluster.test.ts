@@ -1,0 +1,27 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
+import { attemptWithin, type Outcome, runCommand } from "./attempt.ts";
+
+function attempt(command: string, timeoutMs = 3_600_000, stop = new AbortController()): Promise<Outcome> {
+  return attemptWithin(timeoutMs, stop.signal, (signal) => runCommand(command, { cwd: "/", env: process.env, signal }));
+}
+
+test("a command passes by its exit code, and is not waited for past its end or its timeout", async () => {
+  expect(await attempt("sleep 600 & true")).toEqual({ ok: true });
+  expect(await attempt("echo no stock >&2; exit 7")).toEqual({ ok: false, detail: "exit code 7: no stock" });
+  expect(await attempt("sleep 600", 10)).toEqual({ ok: false, detail: "timed out after 10ms" });
+});
+
+test("what a command has started ends with its attempt", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const stop = new AbortController();
+  const script = `net.connect(${(server.address() as AddressInfo).port}, "127.0.0.1")`;
+  const outcome = attempt(`"${process.execPath}" -e '${script}' & wait`, undefined, stop);
+  const [socket] = await once(server, "connection");
+  stop.abort();
+  await once(socket.resume(), "close");
+  expect(await outcome).toMatchObject({ ok: false });
+});
