@@ -1,21 +1,25 @@
 import type { Located } from "./schema/scenario.ts";
 
-/** Also of `Promise.any` and of a failed connection to several addresses, whose own messages say nothing. */
+/** Also unwraps an `AggregateError`, as from `Promise.any`, whose own message gives no reason. */
 export function messageOf(error: unknown): string {
   if (error instanceof AggregateError) return [...new Set(error.errors.map(messageOf))].join("; ");
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The error with the part of the scenario that it is about. */
-export function errorIn({ origin }: Located, subject: string, cause: unknown): Error {
+/** The error, prefixed with the position of the scenario's item and with `subject`. */
+export function withContext({ origin }: Located, subject: string, cause: unknown): Error {
   return new Error(`${origin === undefined ? "" : `${origin}: `}${subject}: ${messageOf(cause)}`, { cause });
 }
 
-export function about<T>(item: Located, subject: string, action: () => T): T {
+/** Applies `withContext` to whatever `action` throws or rejects with. */
+export function inContext<T>(item: Located, subject: string, action: () => T): T {
   try {
-    return action();
+    const result = action();
+    return result instanceof Promise
+      ? (result.catch((it) => Promise.reject(withContext(item, subject, it))) as T)
+      : result;
   } catch (error) {
-    throw errorIn(item, subject, error);
+    throw withContext(item, subject, error);
   }
 }
 

@@ -1,13 +1,19 @@
+import type { Operation } from "@steppe/checkers";
 import { expect, test } from "vitest";
 import type { Expectations, ProbeLimits } from "../schema/scenario.ts";
-import { isUndecided, judgeProbe, judgeWrites, limitsOf, measureProbe } from "./probes.ts";
+import { isUndecided, judgeProbe, limitsOf, probeResult, selectProbe } from "./probes.ts";
+import { judgeWrites } from "./writes.ts";
+
+function attempt(start: number, latencyMs: number, isOk: boolean): Operation {
+  return { client: "c", key: "shop", call: {}, start, end: start + latencyMs, outcome: isOk ? "ok" : "failed" };
+}
 
 /** One attempt a second: `.` passes, `s` passes slowly, `x` fails. A fault lasts from 1 s to 3 s. */
 function judge(trace: string, given: ProbeLimits, isComplete = true) {
-  const samples = [...trace].map((it, n) => ({ atMs: n * 1_000, latencyMs: it === "s" ? 900 : 0, ok: it !== "x" }));
+  const history = [...trace].map((it, n) => attempt(n * 1_000, it === "s" ? 900 : 0, it !== "x"));
   const limits = limitsOf({ name: "shop" }, { expect: given, checks: [] });
   const faults = [{ text: "crash eu", startMs: 1_000, endMs: 3_000 }];
-  return judgeProbe(measureProbe("shop", samples, limits, trace.length * 1_000), limits, { faults, isComplete });
+  return judgeProbe(selectProbe("shop", limits, { history, faults, durationMs: trace.length * 1_000, isComplete }));
 }
 
 test.each<[string, ProbeLimits, ...string[]]>([
@@ -41,8 +47,24 @@ test.each<[ProbeLimits, boolean]>([
   [{ maxRecoveryMs: 29_000 }, false],
   [{ maxOutageMs: Infinity, minAvailability: 0.5 }, false],
 ])("under %j, an outage of 40 s whose fault ended 30 s ago is waited for: %s", (limits, expected) => {
-  const probe = measureProbe("shop", [{ atMs: 0, latencyMs: 0, ok: false }], limits, 40_000);
-  expect(isUndecided(probe, limits, [{ text: "crash eu", startMs: 0, endMs: 10_000 }])).toBe(expected);
+  const faults = [{ text: "crash eu", startMs: 0, endMs: 10_000 }];
+  const recording = { history: [attempt(0, 0, false)], faults, durationMs: 40_000, isComplete: false };
+  expect(isUndecided(selectProbe("shop", limits, recording))).toBe(expected);
+});
+
+test("a probe's samples are its own operations in the history, ordered by their start", () => {
+  const history = [
+    { ...attempt(200, 5, true), result: "10.0.0.1:80 in us" },
+    { ...attempt(100, 5, false), key: "other" },
+    { ...attempt(400, 5, true), result: null },
+    { ...attempt(0, 900, false), error: "timed out" },
+  ];
+  const probe = selectProbe("shop", {}, { history, faults: [], durationMs: 1_000, isComplete: true });
+  expect(probeResult(probe).samples).toEqual([
+    { atMs: 0, latencyMs: 900, ok: false, detail: "timed out" },
+    { atMs: 200, latencyMs: 5, ok: true, detail: "10.0.0.1:80 in us" },
+    { atMs: 400, latencyMs: 5, ok: true },
+  ]);
 });
 
 test("a violation says when, and whether the outage ended", () => {
@@ -85,6 +107,6 @@ test.each<[object | undefined, Expectations, string]>([
     findings: [],
     ...counts,
   };
-  const results = judgeWrites(ledger, limits, { startedAt: new Date(0).toISOString(), durationMs: 1_000 });
+  const results = judgeWrites(limits, { ledger, startedAt: new Date(0).toISOString(), durationMs: 1_000 });
   expect(results.map(({ status }) => status).join(" ")).toBe(expected);
 });

@@ -14,11 +14,11 @@ const MANIFEST = ".steppe-report";
 export async function clearFolder(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const own = await ownFiles(folder);
-  const obstacles: string[] = Object.values(FILES).filter((name) => isTaken(folder, name) && !own.includes(name));
-  if (isTaken(folder, LOGS) && !lstatSync(join(folder, LOGS)).isDirectory()) obstacles.push(LOGS);
-  if (obstacles.length > 0) {
+  const conflicts: string[] = Object.values(FILES).filter((name) => isTaken(folder, name) && !own.includes(name));
+  if (isTaken(folder, LOGS) && !lstatSync(join(folder, LOGS)).isDirectory()) conflicts.push(LOGS);
+  if (conflicts.length > 0) {
     throw new Error(
-      `it would overwrite files that you created or edited: ${obstacles.join(", ")}. Move them, or choose another directory`,
+      `it would overwrite files that you created or edited: ${conflicts.join(", ")}. Move them, or choose another directory`,
     );
   }
   for (const path of own) {

@@ -45,7 +45,7 @@ async function filesUnder(root: string, prefix = ""): Promise<string[]> {
   return files;
 }
 
-/** Users name tasks, and CI systems refuse artifacts with characters such as `:` or `"` in their names. */
+/** Users name tasks, and CI systems reject artifacts with characters such as `:` or `"` in their names. */
 function freePath(folder: string, name: string): string {
   const segments = name.split("/").map((it) => it.slice(-NAME_LENGTH_MAX).replace(/^[.-]|[^\w.-]/gu, "_"));
   for (let n = 1; ; n++) {

@@ -1,4 +1,5 @@
 // What the timeline shows, as intervals. Time that no observation covers is `unknown`.
+import { percentile } from "@steppe/checkers";
 import type { FaultRecord, ProbeResult, RegionSample, RegionTimeline } from "../schema/result.ts";
 
 export interface Span {
@@ -6,16 +7,16 @@ export interface Span {
   readonly startMs: number;
   readonly endMs: number;
   readonly text: string;
-  /** Of a quantity: its share of the lane's height, 0 to 1. */
+  /** For a quantity: its share of the lane's height, 0 to 1. */
   readonly level?: number;
 }
 
-type Look = Omit<Span, "startMs" | "endMs">;
+type Appearance = Omit<Span, "startMs" | "endMs">;
 type Change = Omit<Span, "endMs">;
 
-const UNKNOWN: Look = { kind: "unknown", text: "unknown" };
-const PASSING: Look = { kind: "passing", text: "passing" };
-const FAILING: Look = { kind: "failing", text: "failing" };
+const UNKNOWN: Appearance = { kind: "unknown", text: "unknown" };
+const PASSING: Appearance = { kind: "passing", text: "passing" };
+const FAILING: Appearance = { kind: "failing", text: "failing" };
 /** How overdue a probe's next attempt may be before its last result no longer counts. */
 const OVERDUE_MS = 1000;
 /** The moment before the first sample stays blank: at its minimum width it would look like an incident. */
@@ -54,26 +55,21 @@ export function probeSpans({ samples, outages }: ProbeResult, durationMs: number
 }
 
 export function leaderSpans({ name, samples }: RegionTimeline, durationMs: number): Span[] {
-  const look = ({ leader }: RegionSample): Look => {
+  const appearance = ({ leader }: RegionSample): Appearance => {
     if (leader === "unknown") return UNKNOWN;
     if (leader === "none") return { kind: "failing", text: "no leader" };
     return { kind: "value", text: leader.replace(`${name}/`, "") };
   };
-  const changes = samples.map((it) => ({ ...look(it), startMs: it.atMs }));
+  const changes = samples.map((it) => ({ ...appearance(it), startMs: it.atMs }));
   return spansOf(changes, durationMs);
 }
 
 export function allocationSpans({ samples }: RegionTimeline, durationMs: number): Span[] {
   const most = samples.reduce((max, it) => (it.allocations === "unknown" ? max : Math.max(max, it.allocations)), 1);
-  const look = ({ allocations }: RegionSample): Look =>
+  const appearance = ({ allocations }: RegionSample): Appearance =>
     allocations === "unknown" ? UNKNOWN : { kind: "value", text: String(allocations), level: allocations / most };
-  const changes = samples.map((it) => ({ ...look(it), startMs: it.atMs }));
+  const changes = samples.map((it) => ({ ...appearance(it), startMs: it.atMs }));
   return spansOf(changes, durationMs);
-}
-
-/** By nearest rank. */
-export function percentile(values: readonly number[], share: number): number | undefined {
-  return values.toSorted((a, b) => a - b)[Math.ceil(share * values.length) - 1];
 }
 
 /** Each change holds until the next one that differs. */

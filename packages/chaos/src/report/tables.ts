@@ -1,8 +1,10 @@
 // The page's tables: the exact figures behind the timeline.
-import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteCounts, WriteSummary } from "../schema/result.ts";
+import { lengthOf, longest, percentile } from "@steppe/checkers";
+import type { WriteCounts } from "@steppe/cluster";
+import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteSummary } from "../schema/result.ts";
 import { formatShare, formatTime, formatViolation } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-import { faultSpan, percentile } from "./spans.ts";
+import { faultSpan } from "./spans.ts";
 
 /** A longer list is folded. */
 const ROWS_MAX = 15;
@@ -28,13 +30,13 @@ export function expectationTable({ expectations }: ChaosResult): Content {
 export function probeTable(probes: readonly ProbeResult[]): Content {
   const rows = probes.map(({ name, samples, outages, availability }) => {
     const latencies = samples.filter(({ ok }) => ok).map(({ latencyMs }) => latencyMs);
-    const lengths = outages.map(({ startMs, endMs }) => endMs - startMs);
-    const longest = outages[lengths.indexOf(percentile(lengths, 1) ?? 0)];
+    const longestMs = longest(outages);
+    const worst = outages.find((it) => lengthOf(it) === longestMs);
     return [
       name,
       samples.length === 0 ? "unknown" : formatShare(availability),
       `${samples.length - latencies.length} of ${samples.length}`,
-      longest === undefined ? "–" : lengthOf(longest),
+      worst === undefined ? "–" : formatLength(worst),
       ...[0.5, 0.99, 1].map((share) => (latencies.length === 0 ? "–" : formatTime(percentile(latencies, share) ?? 0))),
     ];
   });
@@ -54,14 +56,14 @@ export function outageTable({ probes, faults, durationMs }: ChaosResult): Conten
       it.name,
       formatTime(it.startMs),
       it.isOpen ? "still failing at the end" : formatTime(it.endMs),
-      lengthOf(it),
+      formatLength(it),
       during(it).join(", ") || "none",
       it.detail,
     ]);
   return longTable("outages", ["Probe", "From", "Until", "Duration", "Active faults", "First error"], rows);
 }
 
-function lengthOf({ startMs, endMs, isOpen }: Outage): string {
+function formatLength({ startMs, endMs, isOpen }: Outage): string {
   return `${isOpen ? "at least " : ""}${formatTime(endMs - startMs)}`;
 }
 

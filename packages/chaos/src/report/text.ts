@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { seconds } from "../expectations/outages.ts";
+import { seconds } from "@steppe/checkers";
 import type { ChaosResult, ExpectationResult } from "../schema/result.ts";
 import { FILES } from "./folder.ts";
 

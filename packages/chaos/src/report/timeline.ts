@@ -1,8 +1,9 @@
 // Faults, probes and regions on one time axis. Positions are percentages, so the page zooms without a script.
+import { lengthOf, percentile } from "@steppe/checkers";
 import type { ChaosResult, ProbeResult } from "../schema/result.ts";
 import { formatPeriod, formatTime } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-import { allocationSpans, faultSpan, leaderSpans, packRows, percentile, probeSpans, type Span } from "./spans.ts";
+import { allocationSpans, faultSpan, leaderSpans, packRows, probeSpans, type Span } from "./spans.ts";
 
 const ZOOMS = [1, 5, 25];
 const TICKS_PER_SCREEN = 12;
@@ -57,10 +58,10 @@ function lane(label: string, track: Content): Markup {
 
 /** A span has a minimum width, and short ones are drawn last, so that a long neighbour cannot cover them. */
 function drawSpans(spans: readonly Span[], durationMs: number): Markup[] {
-  const longestFirst = spans.toSorted((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs));
+  const longestFirst = spans.toSorted((a, b) => lengthOf(b) - lengthOf(a));
   return longestFirst.map(({ kind, startMs, endMs, text, level }) => {
-    const place = `left:${percent(startMs / durationMs)};right:${percent(1 - endMs / durationMs)}`;
-    const style = level === undefined ? place : `${place};--level:${percent(level)}`;
+    const position = `left:${percent(startMs / durationMs)};right:${percent(1 - endMs / durationMs)}`;
+    const style = level === undefined ? position : `${position};--level:${percent(level)}`;
     const title = `${formatPeriod(startMs, endMs)}: ${text}`;
     return markup`<div class="span ${kind}" style="${style}" title="${title}"><b>${text}</b></div>`;
   });

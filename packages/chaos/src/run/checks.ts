@@ -1,17 +1,15 @@
 // Expectations about one moment of a run.
 import { setTimeout as sleep } from "node:timers/promises";
+import { seconds } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
-import { seconds } from "../expectations/outages.ts";
 import type { ExpectationResult } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
-import type { LiveAllocations } from "../target/allocations.ts";
-import { regionNames } from "../target/layout.ts";
+import { countRunning, type LiveAllocations } from "../target/observe.ts";
 import type { ChaosTarget } from "../target/target.ts";
-import { attemptWithin, callFunction, type Outcome } from "../workloads/attempt.ts";
+import { type AttemptResult, attemptWithin, callFunction } from "../workloads/attempt.ts";
+import type { Prober } from "../workloads/prober.ts";
 import type { RunContext } from "./context.ts";
-import type { Prober } from "./prober.ts";
-import { countRunning } from "./watch-region.ts";
 
 const POLL_MS = 200;
 const FUNCTION_TIMEOUT_MS = 60_000;
@@ -30,7 +28,7 @@ export async function runCheck(context: RunContext, check: Check, observers: Obs
   const { now, signal } = context;
   const [name, atMs] = [describeCheck(check), now()];
   for (;;) {
-    const { ok, detail: observed = "passed" } = await look(context, check, observers);
+    const { ok, detail: observed = "passed" } = await attempt(context, check, observers);
     signal.throwIfAborted();
     if (ok) {
       const waited = check.live ? `, after ${seconds(now() - atMs)}` : "";
@@ -50,19 +48,19 @@ function claimOf({ probe, passes = true, running, minRunning, job, region, live,
   return `${running ?? `at least ${minRunning}`} ${live ? "live" : "running"} ${noun}${job ? ` of ${job}` : ""}${region ? ` in ${region}` : ""}`;
 }
 
-async function look({ target, signal }: RunContext, check: Check, { probers, live }: Observers): Promise<Outcome> {
+async function attempt(context: RunContext, check: Check, { probers, live }: Observers): Promise<AttemptResult> {
   const { run, passes = true, withinMs = FUNCTION_TIMEOUT_MS } = check;
-  if (run !== undefined) return await attemptWithin(withinMs, signal, (over) => callFunction(run, over));
+  if (run !== undefined) return await attemptWithin(withinMs, context.signal, (signal) => callFunction(run, signal));
   const prober = probers.find(({ probe }) => probe.name === check.probe);
   if (prober === undefined) {
-    const regions = check.region === undefined ? regionNames(target) : [check.region];
-    return await (check.live ? countLive(live, regions, check) : countListed(target, regions, check));
+    const regions = check.region === undefined ? context.regions : [check.region];
+    return await (check.live ? countLive(live, regions, check) : countListed(context.target, regions, check));
   }
   const { ok, detail } = await prober.attempt();
   return { ok: ok === passes, detail: ok ? "passed" : `failed: ${detail}` };
 }
 
-async function countLive(live: LiveAllocations, regions: readonly string[], check: Check): Promise<Outcome> {
+async function countLive(live: LiveAllocations, regions: readonly string[], check: Check): Promise<AttemptResult> {
   try {
     const counts = await Promise.all(regions.map((name) => live.count(name, check.job)));
     const total = counts.reduce((sum, it) => sum + it);
@@ -72,13 +70,13 @@ async function countLive(live: LiveAllocations, regions: readonly string[], chec
   }
 }
 
-async function countListed(target: ChaosTarget, regions: readonly string[], check: Check): Promise<Outcome> {
+async function countListed(target: ChaosTarget, regions: readonly string[], check: Check): Promise<AttemptResult> {
   const counts = await Promise.all(regions.map((name) => countRunning(target, name, check.job)));
   const known = counts.filter((it) => it !== "unknown");
-  const silence = `${regions.filter((_, index) => counts[index] === "unknown").join(", ")} did not respond`;
-  if (known.length === 0) return { ok: false, detail: silence };
+  const unresponsive = `${regions.filter((_, index) => counts[index] === "unknown").join(", ")} did not respond`;
+  if (known.length === 0) return { ok: false, detail: unresponsive };
   const total = known.reduce((sum, it) => sum + it);
-  const detail = `${total} running${known.length < counts.length ? `; ${silence}` : ""}`;
+  const detail = `${total} running${known.length < counts.length ? `; ${unresponsive}` : ""}`;
   return { ok: isMet(check, total), detail };
 }
 

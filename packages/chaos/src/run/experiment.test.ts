@@ -114,9 +114,9 @@ test("a run undoes its own faults, and leaves earlier ones", async () => {
   expect(notes).toEqual([expect.stringMatching(/before the run.*: cut eu/), expect.stringContaining("no probe")]);
 });
 
-test("at the end, whatever a part needs in order to start is mended before it", async () => {
+test("at the end, whatever a process needs in order to start is restored before it", async () => {
   const cluster = new FakeCluster();
-  cluster.parts = expectedLayout({}).parts.map((part) => ({ ...part, http: "", directHttp: "", rpc: "" }));
+  cluster.parts = expectedLayout({}).processes.map((it) => ({ ...it, http: "", directHttp: "", rpc: "" }));
   await cluster.run({ steps: ["cut eu/nats-1", "pause us", "kill eu/nats-1", "kill eu/server-1", "crash eu"] });
   expect(cluster.applied.slice(5)).toEqual(["undo 2", "undo 1", "undo 3", "undo 4", "undo 5"]);
 });

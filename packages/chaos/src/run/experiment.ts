@@ -3,11 +3,12 @@ import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
-import { judgeWrites } from "../expectations/probes.ts";
+import { judgeWrites } from "../expectations/writes.ts";
 import { caveatsOf } from "../scenario/caveats.ts";
 import { formatScenario } from "../scenario/format.ts";
 import type { Plan } from "../scenario/plan.ts";
 import type { ChaosResult, ExpectationResult, Verdict, WriteSummary } from "../schema/result.ts";
+import { regionNames } from "../target/layout.ts";
 import type { ChaosTarget } from "../target/target.ts";
 import { unlessAborted } from "../workloads/attempt.ts";
 import type { RunContext } from "./context.ts";
@@ -24,8 +25,8 @@ export interface ExperimentOptions {
   readonly isDisposable?: boolean | undefined;
 }
 
-/** For regions that were just restarted to answer. */
-const LEDGER_PATIENCE_MS = 20_000;
+/** How long to wait for regions that were just restarted, before their writes count as unchecked. */
+const LEDGER_TIMEOUT_MS = 20_000;
 const LEDGER_POLL_MS = 500;
 
 export class Experiment {
@@ -43,10 +44,12 @@ export class Experiment {
     const now = (): number => (this.#start === undefined ? 0 : Math.round(performance.now() - this.#start.clockMs));
     this.#context = {
       target,
+      regions: regionNames(target.parts),
       plan,
+      history: [],
       signal: AbortSignal.any([this.#interrupt, this.#over.signal]),
       now,
-      tell: (text) =>
+      log: (text) =>
         onProgress?.(this.#start === undefined ? text : `${(now() / 1000).toFixed(1).padStart(6)}s  ${text}`),
       note: (text) => this.#notes.push(text),
     };
@@ -64,30 +67,23 @@ export class Experiment {
     this.#over.abort();
     await Promise.all([this.#guard(async () => await writing?.stop()), this.#undoFaults(timeline)]);
     const ledger = writing && (await this.#guard(() => unlessAborted(this.#interrupt, () => this.#checkLedger(since))));
-    const expectations = [...seen.expectations, ...judgeWrites(ledger, plan.expect, seen)];
+    const expectations = [...seen.expectations, ...judgeWrites(plan.expect, { ...seen, ledger })];
     // Writes may stay unchecked, unless nothing else has held.
     const required = expectations.some(({ status }) => status === "held") ? seen.expectations : expectations;
-    if (this.#verdict(expectations) === "passed") this.#requireChecked(required);
-    const error = this.#errors.join("\n") || undefined;
-    return {
-      ...emptyResult(plan, this.#verdict(expectations), error),
-      ...seen,
-      expectations,
-      ledger,
-      notes: this.#notes,
-    };
+    const [verdict, error] = this.#verdict(expectations, required);
+    return { ...emptyResult(plan, verdict, error), ...seen, expectations, ledger, notes: this.#notes };
   }
 
   async #prepare({ steadyState }: Timeline): Promise<void> {
-    const { target, plan, tell, note } = this.#context;
+    const { target, plan, log, note } = this.#context;
     for (const caveat of caveatsOf(plan, target)) note(caveat);
     await submitJobs(this.#context);
     await steadyState.reach();
-    tell(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
+    log(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
     this.#start = { time: new Date().toISOString(), clockMs: performance.now() };
   }
 
-  /** Also on a disposable cluster: a region must be up for its writes to be checked. */
+  /** Faults are undone on a disposable cluster too, because a region must be up for its writes to be checked. */
   async #undoFaults({ injector }: Timeline): Promise<void> {
     for (const step of injector.undoOrder) {
       if (this.#interrupt.aborted && this.#isDisposable) return;
@@ -97,10 +93,10 @@ export class Experiment {
   }
 
   async #checkLedger(since: string): Promise<WriteSummary> {
-    const { target, now, tell, note } = this.#context;
-    tell("checking acknowledged writes");
+    const { target, now, log, note } = this.#context;
+    log("checking acknowledged writes");
     let ledger = await target.ledger.check({ since });
-    for (const endMs = now() + LEDGER_PATIENCE_MS; ledger.unchecked > 0 && now() < endMs; ) {
+    for (const endMs = now() + LEDGER_TIMEOUT_MS; ledger.unchecked > 0 && now() < endMs; ) {
       await sleep(LEDGER_POLL_MS, undefined, { signal: this.#interrupt });
       ledger = await target.ledger.check({ since });
     }
@@ -109,7 +105,7 @@ export class Experiment {
     return ledger;
   }
 
-  /** Keeps the error for the result. */
+  /** Records an error for the result instead of throwing it, so that the run still cleans up. */
   async #guard<T>(action: () => Promise<T>): Promise<T | undefined> {
     try {
       return await action();
@@ -119,32 +115,20 @@ export class Experiment {
     }
   }
 
-  /** A run does not pass on what it could not judge. */
-  #requireChecked(expectations: readonly ExpectationResult[]): void {
-    for (const { name, status, observed } of expectations) {
-      if (status === "unchecked") this.#errors.push(`could not check "${name}": ${observed}`);
-    }
-  }
-
-  #verdict(expectations: readonly ExpectationResult[]): Verdict {
-    if (this.#errors.length > 0) return "error";
-    if (this.#interrupt.aborted) return "interrupted";
-    return expectations.some(({ status }) => status === "violated") ? "violated" : "passed";
+  /** A run does not pass if it could not check one of the `required` expectations. */
+  #verdict(all: readonly ExpectationResult[], required: readonly ExpectationResult[]): [Verdict, error?: string] {
+    if (this.#errors.length > 0) return ["error", this.#errors.join("\n")];
+    if (this.#interrupt.aborted) return ["interrupted"];
+    if (all.some(({ status }) => status === "violated")) return ["violated"];
+    const unchecked = required.filter(({ status }) => status === "unchecked");
+    if (unchecked.length === 0) return ["passed"];
+    return ["error", unchecked.map(({ name, observed }) => `could not check "${name}": ${observed}`).join("\n")];
   }
 }
 
-/** Of a run that has observed nothing. */
+/** The result of a run that has observed nothing. */
 export function emptyResult(plan: Plan, verdict: Verdict, error?: string): ChaosResult {
-  const { name, seed } = plan;
-  const head = { name, verdict, error, startedAt: new Date().toISOString(), durationMs: 0, seed };
-  return {
-    ...head,
-    expectations: [],
-    notes: [],
-    faults: [],
-    probes: [],
-    regions: [],
-    logs: [],
-    scenario: formatScenario(plan),
-  };
+  const head = { name: plan.name, verdict, error, startedAt: new Date().toISOString(), durationMs: 0, seed: plan.seed };
+  const lists = { expectations: [], notes: [], faults: [], probes: [], regions: [], logs: [] };
+  return { ...head, ...lists, scenario: formatScenario(plan) };
 }

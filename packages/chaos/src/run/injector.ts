@@ -1,6 +1,6 @@
+import { seconds } from "@steppe/checkers";
 import { formatOperation, OPERATIONS, type Operation, STOP_ORDER, takesDown } from "@steppe/cluster";
-import { errorIn, messageOf } from "../errors.ts";
-import { seconds } from "../expectations/outages.ts";
+import { messageOf, withContext } from "../errors.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord } from "../schema/result.ts";
 import type { RunContext } from "./context.ts";
@@ -26,30 +26,30 @@ export class Injector {
     return [...this.#injections.values()].map(({ record }) => ({ ...record }));
   }
 
-  /** Those whose faults are in effect, oldest first. */
+  /** The steps whose faults are in effect, oldest first. */
   get activeSteps(): PlannedStep[] {
     return [...this.#injections].filter(([, { undo }]) => undo !== undefined).map(([step]) => step);
   }
 
-  /** A server cannot start while its NATS is down, stalled or cut off, so parts start last, and NATS before the others. */
+  /** A server cannot start while its NATS is down, stalled or cut off, so processes start last, and NATS before the others. */
   get undoOrder(): PlannedStep[] {
     const rank = ({ do: operation }: PlannedStep): number => {
       // Only a region that is up again can end its drain.
       if (operation !== undefined && OPERATIONS[operation.kind].scope === "region") return -2;
       if (operation === undefined || !takesDown(operation.kind) || !("target" in operation)) return STOP_ORDER.length;
-      const part = this.#context.target.parts.find(({ id }) => id === operation.target);
-      // A region comes after its parts, so that they all start together.
-      return part === undefined ? -1 : STOP_ORDER.indexOf(part.role);
+      const targeted = this.#context.target.parts.find(({ id }) => id === operation.target);
+      // A region comes after its processes, so that they all start together.
+      return targeted === undefined ? -1 : STOP_ORDER.indexOf(targeted.role);
     };
     return this.activeSteps.sort((a, b) => rank(a) - rank(b)).reverse();
   }
 
   async apply(step: PlannedStep): Promise<void> {
-    const { now, tell, signal } = this.#context;
+    const { now, log, signal } = this.#context;
     const region = step.do !== undefined && "target" in step.do ? step.do.target.split("/", 1)[0] : undefined;
     const injection: Injection = { record: { text: nameOf(step), region, startMs: now() } };
     this.#injections.set(step, injection);
-    tell(nameOf(step));
+    log(nameOf(step));
     try {
       if (step.do !== undefined) return await this.#operate(step.do, injection);
       const undo = await step.run?.(signal);
@@ -57,7 +57,7 @@ export class Injector {
       else if (step.forMs !== undefined) throw new Error("a step with forMs must return a function that undoes it");
     } catch (error) {
       injection.record.error = messageOf(error);
-      throw errorIn(step, `could not apply "${nameOf(step)}"`, error);
+      throw withContext(step, `could not apply "${nameOf(step)}"`, error);
     } finally {
       if (injection.undo === undefined) injection.record.endMs = now();
       this.noticeEnded();
@@ -69,7 +69,7 @@ export class Injector {
     if (injection?.undo === undefined) return;
     const { undo, record, id } = injection;
     injection.undo = undefined;
-    this.#context.tell(`undo ${record.text}`);
+    this.#context.log(`undo ${record.text}`);
     try {
       await this.#noteMisses([injection]);
       await undo();
@@ -78,7 +78,7 @@ export class Injector {
       const isUsedUp = step.do !== undefined && "count" in step.do && !this.#isInEffect(id);
       if (!isUsedUp) {
         record.error = messageOf(error);
-        throw errorIn(step, `could not undo "${record.text}"`, error);
+        throw withContext(step, `could not undo "${record.text}"`, error);
       }
     }
     record.endMs = this.#context.now();
@@ -100,7 +100,7 @@ export class Injector {
     try {
       await target.apply(operation);
     } finally {
-      // An operation that fails on some parts leaves a fault on the others.
+      // An operation that fails on some processes leaves a fault on the others.
       const text = formatOperation(operation);
       const fault = target.faults.find((it) => !earlier.includes(it.id) && formatOperation(it.operation) === text);
       injection.id = fault?.id;
@@ -108,7 +108,7 @@ export class Injector {
     }
   }
 
-  /** For faults that are about to end. An API fault tests nothing unless a client runs into it. */
+  /** Notes those of the ending faults that matched no request: such an API fault has tested nothing. */
   async #noteMisses(ending: readonly Injection[]): Promise<void> {
     const { target, note } = this.#context;
     const hasMissed = ({ id }: Injection): boolean => target.faults.some((it) => it.id === id && it.hits === 0);

@@ -1,7 +1,7 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { errorIn } from "../errors.ts";
+import { inContext } from "../errors.ts";
 import { beginReport, writeReport } from "../report/write-report.ts";
 import { readScenario } from "../scenario/files.ts";
 import { fitPlan } from "../scenario/fit.ts";
@@ -10,7 +10,8 @@ import { type Plan, planScenario } from "../scenario/plan.ts";
 import { nameOf } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
-import { type ChaosTarget, layoutOf } from "../target/target.ts";
+import { layoutOf } from "../target/layout.ts";
+import type { ChaosTarget } from "../target/target.ts";
 import { Experiment, type ExperimentOptions } from "./experiment.ts";
 
 /** Options of `runChaos`. */
@@ -38,11 +39,7 @@ export async function checkPlan(target: ChaosTarget, plan: Plan): Promise<Plan> 
   await target.refresh();
   const fitted = fitPlan(plan, layoutOf(target));
   for (const step of fitted.steps) {
-    try {
-      if (step.do !== undefined) await target.check(step.do);
-    } catch (error) {
-      throw errorIn(step, `step "${nameOf(step)}"`, error);
-    }
+    await inContext(step, `step "${nameOf(step)}"`, () => step.do && target.check(step.do));
   }
   return fitted;
 }

@@ -1,16 +1,16 @@
-// A passing probe is not enough to begin: a fault that hits eu before the copy in us is up would fail a sound service.
+// A passing probe is not enough to begin: a fault that hits eu before the job in us is up would fail a sound service.
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration, OPERATIONS } from "@steppe/cluster";
 import { regionsOf } from "../schema/job.ts";
-import { jobObstacle, type Obstacle } from "../target/job-readiness.ts";
-import { regionNames } from "../target/layout.ts";
+import { kindOf } from "../workloads/probe-kinds.ts";
+import type { Prober } from "../workloads/prober.ts";
 import type { RunContext } from "./context.ts";
-import type { Prober } from "./prober.ts";
+import { jobProblem, type Problem } from "./job-readiness.ts";
 
 const POLL_MS = 200;
-const TELL_EVERY_MS = 5_000;
-/** How long an obstacle must persist to be taken as final. */
-const PATIENCE_MS: Readonly<Record<Obstacle["severity"], number>> = { fatal: 3_000, pending: Infinity, minor: 20_000 };
+const LOG_EVERY_MS = 5_000;
+/** How long a problem must persist to be taken as final. */
+const PATIENCE_MS: Readonly<Record<Problem["severity"], number>> = { fatal: 3_000, pending: Infinity, minor: 20_000 };
 /** Covers a task's default delays before a restart and before rescheduling. */
 const SETTLE_TIMEOUT_MS = 60_000;
 
@@ -36,7 +36,7 @@ export class SteadyState {
     if (this.#acceptsMinor) note(`The test started despite these problems:${listed(left)}`);
   }
 
-  /** After a fault. A service that fails to recover once is not waited for again. */
+  /** Waits for recovery from a fault. A service that fails to recover once is not waited for again. */
   async regain(): Promise<void> {
     if (this.#hasGivenUp) return;
     const left = await this.#wait(SETTLE_TIMEOUT_MS, this.#acceptsMinor ? { minor: 0 } : {});
@@ -48,61 +48,61 @@ export class SteadyState {
     }
   }
 
-  /** Resolves with the obstacles that remain. */
-  async #wait(timeoutMs: number, patienceMs: Partial<typeof PATIENCE_MS>): Promise<Obstacle[]> {
-    const { signal, tell } = this.#context;
+  /** Resolves with the problems that remain. */
+  async #wait(timeoutMs: number, patienceMs: Partial<typeof PATIENCE_MS>): Promise<Problem[]> {
+    const { signal, log } = this.#context;
     const begun = performance.now();
-    let toldAt = begun;
+    let loggedAt = begun;
     let phase = { worst: "", since: begun };
     for (;;) {
-      const obstacles = await this.#look();
+      const problems = await this.#findProblems();
       signal.throwIfAborted();
-      const [worst, now] = [worstOf(obstacles), performance.now()];
-      if (worst === undefined || now - begun >= timeoutMs) return obstacles;
+      const [worst, now] = [worstOf(problems), performance.now()];
+      if (worst === undefined || now - begun >= timeoutMs) return problems;
       if (worst !== phase.worst) phase = { worst, since: now };
-      if (now - phase.since >= (patienceMs[worst] ?? Infinity)) return obstacles;
-      if (now - toldAt >= TELL_EVERY_MS) {
-        tell(`Waiting for ${obstacles[0]?.text.replace(/(\n.*)*\n +/, "; ")}`);
-        toldAt = now;
+      if (now - phase.since >= (patienceMs[worst] ?? Infinity)) return problems;
+      if (now - loggedAt >= LOG_EVERY_MS) {
+        log(`Waiting for ${problems[0]?.text.replace(/(\n.*)*\n +/, "; ")}`);
+        loggedAt = now;
       }
       await sleep(POLL_MS, undefined, { signal });
     }
   }
 
-  /** Jobs first: once their services are registered, the probes see every instance. */
-  async #look(): Promise<Obstacle[]> {
-    const { target, plan } = this.#context;
+  /** Checks jobs first: once their services are registered, the probes see every instance. */
+  async #findProblems(): Promise<Problem[]> {
+    const { target, regions, plan } = this.#context;
     const isInService = (region: string): boolean =>
       !target.faults.some(
         ({ operation, parts }) => OPERATIONS[operation.kind].scope === "region" && parts[0]?.startsWith(`${region}/`),
       );
     const ofJobs = await Promise.all(
       plan.jobs.flatMap((job) =>
-        regionsOf(job, regionNames(target))
+        regionsOf(job, regions)
           .filter(isInService)
-          .map((region) => jobObstacle(target, job, region)),
+          .map((region) => jobProblem(target, job, region)),
       ),
     );
-    return [...ofJobs, ...(await Promise.all(this.#probers.map(probeObstacle)))].filter((it) => it !== undefined);
+    return [...ofJobs, ...(await Promise.all(this.#probers.map(probeProblem)))].filter((it) => it !== undefined);
   }
 }
 
-async function probeObstacle(prober: Prober): Promise<Obstacle | undefined> {
+async function probeProblem(prober: Prober): Promise<Problem | undefined> {
+  const { probe } = prober;
   const { ok, detail = "" } = await prober.attempt();
-  // By these codes the shell says that it cannot find or execute a command.
   if (!ok)
     return {
-      severity: /^exit code 12[67]\b/.test(detail) ? "fatal" : "pending",
-      text: `probe ${prober.probe.name}: ${detail}`,
+      severity: kindOf(probe).isPermanent?.(detail) ? "fatal" : "pending",
+      text: `probe ${probe.name}: ${detail}`,
     };
-  const every = await prober.everyInstance();
-  return every.ok ? undefined : { severity: "minor", text: `an instance of ${prober.probe.name}: ${every.detail}` };
+  const all = await prober.attemptAll();
+  return all.ok ? undefined : { severity: "minor", text: `an instance of ${probe.name}: ${all.detail}` };
 }
 
-function worstOf(obstacles: readonly Obstacle[]): Obstacle["severity"] | undefined {
-  return (["fatal", "pending", "minor"] as const).find((it) => obstacles.some(({ severity }) => severity === it));
+function worstOf(problems: readonly Problem[]): Problem["severity"] | undefined {
+  return (["fatal", "pending", "minor"] as const).find((it) => problems.some(({ severity }) => severity === it));
 }
 
-function listed(obstacles: readonly Obstacle[]): string {
-  return obstacles.map(({ text }) => `\n  ${text}`).join("");
+function listed(problems: readonly Problem[]): string {
+  return problems.map(({ text }) => `\n  ${text}`).join("");
 }

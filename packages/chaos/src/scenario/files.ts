@@ -4,10 +4,11 @@ import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { steppeCommand } from "@steppe/cluster";
-import { errorIn, messageOf, requireKnown, requireOne } from "../errors.ts";
-import { checkFields, FIELDS } from "../schema/fields.ts";
+import { inContext, messageOf, requireKnown, requireOne } from "../errors.ts";
+import { checkFields } from "../schema/field-types.ts";
 import type { JobSpec } from "../schema/job.ts";
 import type { JobSource, Scenario } from "../schema/scenario.ts";
+import { FIELDS } from "./fields.ts";
 
 /** Reads a scenario file. If it is invalid, rejects with the file, line and column of the error. */
 export async function readScenario(file: string): Promise<Scenario> {
@@ -18,7 +19,7 @@ export async function readScenario(file: string): Promise<Scenario> {
 /** Jobs may share variables, so each variable has to be declared by only one of them. */
 export async function readJobs(sources: readonly JobSource[]): Promise<JobSpec[]> {
   const each = <T>(action: (source: JobSource) => Promise<T>): Promise<T[]> =>
-    Promise.all(sources.map((it) => action(it).catch((error) => Promise.reject(errorIn(it, "job", error)))));
+    Promise.all(sources.map((it) => inContext(it, "job", () => action(it))));
   const jobs = await each(readJob);
   if (sources.every(({ vars, varFiles }) => vars === undefined && varFiles === undefined)) return jobs;
   const { assignedVariables, declaredVariables } = await import("./parse.ts");
@@ -45,7 +46,7 @@ async function readJob(source: JobSource): Promise<JobSpec> {
 async function readJobFile(file: string, { vars = {}, varFiles = [] }: JobSource): Promise<object> {
   const json = apiJsonOf(await readText(file));
   if (json !== undefined) return json;
-  // The command has all functions of job files, some of which need a newer Node than a test may run on.
+  // Parsed by the steppe command, because some HCL functions need a newer Node than the caller may run on.
   const [command = "", ...first] = await steppeCommand();
   const flags = [
     ...Object.entries(vars).map(([name, value]) => `-var=${name}=${value}`),

@@ -1,4 +1,5 @@
-import { FIELDS, type Fields } from "../schema/fields.ts";
+import type { Fields } from "../schema/field-types.ts";
+import { FIELDS } from "./fields.ts";
 import type { Plan } from "./plan.ts";
 
 /** A scenario file that needs no other file. Random faults are written out, so that they can be edited. */

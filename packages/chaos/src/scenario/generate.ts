@@ -1,4 +1,4 @@
-// Random faults as a pure function of the seed, the duration and the cluster's parts.
+// Random faults as a pure function of the seed, the duration and the cluster's processes.
 import { createHash } from "node:crypto";
 import {
   isFault,
@@ -33,7 +33,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
 
 export function randomSteps(options: RandomOptions, layout: Layout): PlannedStep[] {
   const choose = chooser(options.seed);
-  const regions = regionNames(layout);
+  const regions = regionNames(layout.processes);
   const lanes = options.overlap ? regions.map((region) => [region]) : [regions];
   return lanes.flatMap((lane) => drawLane(options, layout, lane, choose)).sort((a, b) => a.atMs - b.atMs);
 }
@@ -70,14 +70,16 @@ function kindsOf({ kinds }: RandomOptions, { shape }: Layout): OperationKind[] {
 
 function drawOperation(kind: OperationKind, region: string, layout: Layout, choose: Choose): Operation {
   const { parameters, scope, reachesTasks } = OPERATIONS[kind];
-  // On a part without tasks these would be no more than `kill` and `pause`.
+  // On a process without tasks these would be no more than `kill` and `pause`.
   const roles = reachesTasks && isFault(kind) ? ["client"] : OPERATIONS[kind].roles;
-  const parts = layout.parts.filter((it) => it.region === region && (roles?.includes(it.role) ?? true));
-  const others = regionNames(layout).filter((name) => name !== region);
+  const candidates = layout.processes.filter((it) => it.region === region && (roles?.includes(it.role) ?? true));
+  const others = regionNames(layout.processes).filter((name) => name !== region);
   // A lone region has no links to others.
   const isWhole =
-    scope === "region" || parts.length === 0 || ((scope !== "links" || others.length > 0) && choose([true, false]));
-  const target = isWhole ? region : choose(parts.map(({ id }) => id).sort());
+    scope === "region" ||
+    candidates.length === 0 ||
+    ((scope !== "links" || others.length > 0) && choose([true, false]));
+  const target = isWhole ? region : choose(candidates.map(({ id }) => id).sort());
   const fields = parameters.map(({ field, type, isRequired }) => {
     if (field === "target") return [field, target];
     if (type === "name" && isRequired) return [field, isWhole ? choose(others) : "*"];

@@ -1,13 +1,15 @@
 import { dirname, parse, resolve } from "node:path";
 import { type Body, BodyReader, EMPTY_SCOPE, errorAt, evaluate, formatPlace, parseHcl } from "@steppe/jobspec";
-import { FIELDS, type Fields, readFields } from "../schema/fields.ts";
+import { type Fields, readFields } from "../schema/field-types.ts";
 import type { Check, JobSource, Probe, Scenario, Step } from "../schema/scenario.ts";
+import { kindOf } from "../workloads/probe-kinds.ts";
+import { FIELDS } from "./fields.ts";
 
 const BLOCKS = ["cluster", "job", "probe", "step", "check", "expect"] as const;
 
 type BlockType = (typeof BLOCKS)[number];
 
-/** Paths in the file count from its own folder. Throws with the file, line and column of what is wrong. */
+/** Paths in the file are relative to its directory. Throws with the file, line and column of what is wrong. */
 export function parseScenario(text: string, filename: string): Scenario {
   const body = parseHcl(text, filename);
   const path = (name: string): string => resolve(dirname(filename), name);
@@ -22,7 +24,7 @@ export function parseScenario(text: string, filename: string): Scenario {
       ...(job.varFiles !== undefined && { varFiles: job.varFiles.map(path) }),
     })),
     probes: readBlocks<Probe>(body, "probe").map((probe) =>
-      probe.command === undefined ? probe : { ...probe, dir: path(probe.dir ?? ".") },
+      "dir" in kindOf(probe).fields ? { ...probe, dir: path(probe.dir ?? ".") } : probe,
     ),
     steps: readBlocks<Step>(body, "step"),
     checks: readBlocks<Check>(body, "check"),

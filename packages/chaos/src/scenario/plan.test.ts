@@ -52,6 +52,10 @@ test.each<[object, string]>([
   [{ probes: ["service:shop/"] }, "unknown service shop"],
   [{ probes: ["service:/health"] }, "NAME/PATH"],
   [{ probes: ["tcp://shop"] }, "not a valid http or https URL"],
+  [{ probes: [{ url: "http://shop", command: "true" }] }, "requires exactly one of url, service and command"],
+  [{ probes: [{ url: "http://shop", region: "eu" }] }, "region applies only to a service or command probe"],
+  [{ probes: [{ command: "true", namespace: "shop" }] }, "namespace applies only to a service probe"],
+  [{ probes: [{ service: "shop", dir: "/" }] }, "dir applies only to a command probe"],
   [{ probes: ["true", "true"] }, "two probes are named true"],
   [
     { probes: [{ command: "true", timeoutMs: 5, maxLatencyMs: 9 }] },
@@ -62,7 +66,7 @@ test.each<[object, string]>([
   [{ checks: [{ running: 1 }] }, '"at" must be a time'],
   [{ checks: [{ atMs: 0, run: () => true, live: true }] }, "live requires running"],
   [{ steps: ["drain eu/client-1"] }, "drain applies to a whole region"],
-])("%j is refused", async (scenario, message) => {
+])("%j is rejected", async (scenario, message) => {
   await expect(planScenario(scenario).then(checkForNewCluster)).rejects.toThrow(message);
 });
 
@@ -74,7 +78,7 @@ test.each([
   ['probe { command = "true" }', "a.hcl:1:1: a probe block requires a name"],
   ['probe "a" {}', 'a.hcl:1:1: probe "a": requires exactly one of'],
   ['\nstep { do = "wipe eu" }', 'a.hcl:2:1: step "wipe eu": eu/nats-1 will be running'],
-])("the file %j is refused with its line", async (text, message) => {
+])("the file %j is rejected with its line", async (text, message) => {
   await expect(async () => await fitted(parseScenario(text, "a.hcl"))).rejects.toThrow(message);
 });
 
@@ -88,7 +92,7 @@ test.each([
   ["crash eu", false, /^The jobs run in us, where no fault/],
 ])("%s (in containers: %s) against a job that names no region has the caveat %s", async (step, docker, caveat) => {
   const plan = await fitted({ jobs: [{ job: { ID: "shop" } }], probes: ["service:shop/"], steps: [step] });
-  const parts = expectedLayout({}).parts.map((part) => ({ ...part, http: "", directHttp: "", rpc: "" }));
+  const parts = expectedLayout({}).processes.map((it) => ({ ...it, http: "", directHttp: "", rpc: "" }));
   expect(caveatsOf(plan, { parts, faults: [], containers: docker ? {} : undefined }).join()).toMatch(caveat);
 });
 

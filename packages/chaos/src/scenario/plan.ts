@@ -1,11 +1,14 @@
 // A scenario with its files read, its defaults filled in, and everything checked that needs no cluster.
 import { formatDuration } from "@steppe/cluster";
-import { about, requireKnown, requireOne } from "../errors.ts";
-import { checkFields, FIELDS } from "../schema/fields.ts";
+import { inContext, requireKnown, requireOne } from "../errors.ts";
+import { PROBE_EXPECTATIONS } from "../expectations/probes.ts";
+import { checkFields } from "../schema/field-types.ts";
 import { type JobSpec, namespaceOf } from "../schema/job.ts";
 import type { Check, ClusterShape, Expectations, Scenario, Step } from "../schema/scenario.ts";
+import type { PlannedProbe } from "../workloads/probe-kind.ts";
+import { FIELDS } from "./fields.ts";
 import { readJobs } from "./files.ts";
-import { type PlannedProbe, planProbe } from "./probes.ts";
+import { planProbe } from "./probes.ts";
 import { type PlannedStep, readStep, timeSteps } from "./steps.ts";
 
 export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap"> {
@@ -39,7 +42,7 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   const names = probes.map((probe) => probe.name);
   const twice = names.find((it, index) => names.indexOf(it) !== index);
   if (twice !== undefined) throw new Error(`two probes are named ${twice}`);
-  for (const check of checks) about(check, "check", () => validateCheck(check, names, durationMs));
+  for (const check of checks) inContext(check, "check", () => validateCheck(check, names, durationMs));
   const read = await readJobs((scenario.jobs ?? []).map((it) => (typeof it === "string" ? { file: it } : it)));
   // A later job replaces an earlier one, as it would in the cluster.
   const jobs = [...new Map(read.map((job) => [`${job.Region ?? ""}/${namespaceOf(job)}/${job.ID}`, job])).values()];
@@ -53,8 +56,7 @@ function checkCombination({ seed, kinds, overlap, steps = [], probes = [], check
       throw new Error("nothing to test: specify a probe, and a fault or a seed");
   } else if (steps.length > 0)
     throw new Error("a seed generates random faults: specify either a seed or faults, not both");
-  const limit = expect.maxOutageMs ?? expect.minAvailability ?? expect.maxLatencyMs ?? expect.maxRecoveryMs;
-  if (limit !== undefined && probes.length === 0) {
+  if (probes.length === 0 && PROBE_EXPECTATIONS.some(({ field: [property] }) => expect[property] !== undefined)) {
     throw new Error("limits on outage, availability, latency and recovery require a probe");
   }
 }

@@ -1,63 +1,42 @@
-import { statSync } from "node:fs";
-import { resolve } from "node:path";
 import { formatDuration } from "@steppe/cluster";
-import { about, requireOne } from "../errors.ts";
-import { checkFields, FIELDS } from "../schema/fields.ts";
+import { inContext, requireOne } from "../errors.ts";
+import { checkFields } from "../schema/field-types.ts";
 import type { Probe, ProbeLimits } from "../schema/scenario.ts";
-
-export interface PlannedProbe extends Probe {
-  readonly name: string;
-  readonly intervalMs: number;
-  readonly timeoutMs: number;
-}
+import type { PlannedProbe, ProbeKind } from "../workloads/probe-kind.ts";
+import { kindOf, PROBE_KINDS } from "../workloads/probe-kinds.ts";
+import { FIELDS } from "./fields.ts";
 
 const REQUEST_PACE = { intervalMs: 200, timeoutMs: 2_000 } as const;
-/** Starting a process costs more than a request does. */
-const COMMAND_PACE = { intervalMs: 500, timeoutMs: 5_000 } as const;
 
-/** A probe as `-probe` takes it. */
-function parseProbe(text: string): Probe {
-  if (text.startsWith("service:")) return { service: text.slice("service:".length) };
-  return /^\w+:\/\//.test(text) ? { url: text } : { command: text.replace(/^(cmd|command):/, "") };
-}
-
-/** `shop/health?full` is the service `shop` and the path `/health?full`. */
-export function splitService(service: string): { readonly name: string; readonly path: string } {
-  const [name = ""] = service.split(/[/?]/, 1);
-  const { pathname, search } = new URL(`http://service${service.slice(name.length)}`);
-  return { name, path: `${pathname}${search}` };
-}
-
+/** A string is a probe as `-probe` takes it. */
 export function planProbe(given: string | Probe, limits: ProbeLimits): PlannedProbe {
-  const probe = typeof given === "string" ? parseProbe(given) : given;
-  const { url, service, command } = probe;
-  const name = probe.name ?? url ?? command ?? (service === undefined ? "function" : `service:${service}`);
-  return about(probe, `probe ${JSON.stringify(name)}`, () => {
-    checkFields(FIELDS.probe, probe, ["name", "run"]);
-    checkKind(probe);
-    const pace = command === undefined ? REQUEST_PACE : COMMAND_PACE;
+  const probe = typeof given === "string" ? (PROBE_KINDS.map((it) => it.parse?.(given)).find(Boolean) as Probe) : given;
+  const kind = kindOf(probe);
+  const { pace = REQUEST_PACE } = kind;
+  const name = probe.name ?? kind.defaultName(probe);
+  return inContext(probe, `probe ${JSON.stringify(name)}`, () => {
+    checkOptions(probe, kind);
+    const planned = kind.plan?.(probe) ?? probe;
     const { maxLatencyMs = limits.maxLatencyMs ?? 0, intervalMs = pace.intervalMs } = probe;
     const { timeoutMs = Math.max(pace.timeoutMs, 2 * maxLatencyMs) } = probe;
-    if (timeoutMs <= maxLatencyMs) {
-      throw new Error(
-        `its timeout (${formatDuration(timeoutMs)}) must be longer than its latency limit (${formatDuration(maxLatencyMs)})`,
-      );
-    }
-    return { ...probe, name, intervalMs, timeoutMs, ...(command !== undefined && { dir: resolve(probe.dir ?? ".") }) };
+    if (timeoutMs > maxLatencyMs) return { ...planned, name, intervalMs, timeoutMs };
+    throw new Error(
+      `its timeout (${formatDuration(timeoutMs)}) must be longer than its latency limit (${formatDuration(maxLatencyMs)})`,
+    );
   });
 }
 
-function checkKind({ url, service, command, run, namespace, dir, region }: Probe): void {
-  requireOne("url, service and command", url, service, command, run);
-  if (url !== undefined && !(/^https?:\/\//i.test(url) && URL.canParse(url)))
-    throw new Error("not a valid http or https URL");
-  if (service !== undefined && !/^[\w.-]+$/.test(splitService(service).name)) {
-    throw new Error("service must have the form NAME/PATH, such as shop/health");
+function checkOptions(probe: Probe, kind: ProbeKind): void {
+  checkFields(FIELDS.probe, probe, ["name", "run"]);
+  const inFiles = PROBE_KINDS.filter(({ property }) => property in FIELDS.probe);
+  requireOne(listOf(inFiles, "conjunction"), ...PROBE_KINDS.map(({ property }) => probe[property]));
+  for (const [option, [property]] of Object.entries(FIELDS.probe)) {
+    const owners = PROBE_KINDS.filter((it) => (option === "region" ? it.acceptsRegion : option in it.fields));
+    if (probe[property] === undefined || owners.length === 0 || owners.includes(kind)) continue;
+    throw new Error(`${option} applies only to a ${listOf(owners, "disjunction")} probe`);
   }
-  if (namespace !== undefined && service === undefined) throw new Error("namespace applies only to a service probe");
-  if (region !== undefined && (service ?? command) === undefined)
-    throw new Error("region applies only to a service or command probe");
-  if (dir === undefined) return;
-  if (command === undefined) throw new Error("dir applies only to a command probe");
-  if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`dir ${dir} is not a directory`);
+}
+
+function listOf(kinds: readonly ProbeKind[], type: Intl.ListFormatType): string {
+  return new Intl.ListFormat("en-GB", { type }).format(kinds.map(({ property }) => property));
 }

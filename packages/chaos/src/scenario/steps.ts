@@ -6,9 +6,10 @@ import {
   parseOperation,
   readOperation,
 } from "@steppe/cluster";
-import { about, requireOne } from "../errors.ts";
-import { checkFields, FIELDS, readFields } from "../schema/fields.ts";
+import { inContext, requireOne } from "../errors.ts";
+import { checkFields, readFields } from "../schema/field-types.ts";
 import type { Check, Step } from "../schema/scenario.ts";
+import { FIELDS } from "./fields.ts";
 
 interface ParsedStep extends Step {
   readonly do?: Operation;
@@ -35,9 +36,9 @@ export function nameOf(step: ParsedStep): string {
 }
 
 export function readStep(given: string | Step): ParsedStep {
-  if (typeof given === "string") return readStep(about({}, `step "${given}"`, () => splitTiming(given)));
+  if (typeof given === "string") return readStep(inContext({}, `step "${given}"`, () => splitTiming(given)));
   const { do: written, ...step } = given;
-  return about(step, typeof written === "string" ? `step "${written}"` : "step", () => {
+  return inContext(step, typeof written === "string" ? `step "${written}"` : "step", () => {
     checkFields(FIELDS.step, given, ["run"]);
     requireOne("do and run (library only)", written, step.run);
     if (written === undefined) return step;
@@ -51,7 +52,7 @@ export function readStep(given: string | Step): ParsedStep {
   });
 }
 
-/** A step without a time shares what is left, up to the next timed step or the end, evenly with its like. */
+/** Steps without a time are spread evenly up to the next timed step, or to the end of the run. */
 export function timeSteps(steps: readonly ParsedStep[], durationMs: number): PlannedStep[] {
   const timed: PlannedStep[] = [];
   for (const [index, step] of steps.entries()) {
@@ -61,7 +62,7 @@ export function timeSteps(steps: readonly ParsedStep[], durationMs: number): Pla
     const next = times[untimed] ?? durationMs;
     const spread = previous === undefined ? leadIn(next) : previous + Math.floor((next - previous) / (untimed + 1));
     const { atMs = spread, forMs = 0 } = step;
-    about(step, `step "${nameOf(step)}"`, () => {
+    inContext(step, `step "${nameOf(step)}"`, () => {
       if (atMs < durationMs && atMs + forMs <= durationMs) return;
       throw new Error(
         `it lasts until ${formatDuration(atMs + forMs)}, but the run ends at ${formatDuration(durationMs)}: increase the duration`,
@@ -82,9 +83,9 @@ export function timelineOf(steps: readonly PlannedStep[], checks: readonly Check
   return events.sort((a, b) => a.atMs - b.atMs);
 }
 
-/** `crash eu -at 5s -for 10s`. */
+/** Separates the timing flags from the operation in `crash eu -at 5s -for 10s`. */
 function splitTiming(text: string): Step {
   const timing = new Map([...text.matchAll(TIMING_FLAG)].map(([, name, value]) => [name, value]));
-  const refuse = (name: string, problem: string): Error => new Error(`-${name} ${problem}`);
-  return { ...readFields(FIELDS.step, (name) => timing.get(name), refuse), do: text.replace(TIMING_FLAG, "") };
+  const errorFor = (name: string, problem: string): Error => new Error(`-${name} ${problem}`);
+  return { ...readFields(FIELDS.step, (name) => timing.get(name), errorFor), do: text.replace(TIMING_FLAG, "") };
 }

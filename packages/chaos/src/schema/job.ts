@@ -27,13 +27,13 @@ export function regionsOf({ Region, Multiregion }: JobSpec, regions: readonly st
   return Region && (Region !== "global" || regions.includes(Region)) ? [Region] : regions.slice(0, 1);
 }
 
-/** An empty name is one that the servers will make up. */
+/** The name is empty for a service that the servers will give a default name. */
 export function servicesOf({ TaskGroups }: Pick<JobSpec, "TaskGroups">): string[] {
   const owners = (TaskGroups ?? []).flatMap((group) => [group, ...(group.Tasks ?? [])]);
   return owners.flatMap(({ Services }) => Services ?? []).map(({ Name }) => Name ?? "");
 }
 
-/** A name that is interpolated or left out may turn out to be any. */
+/** A name that is interpolated or omitted is not known yet, so it matches any service. */
 export function mayDeclare(job: JobSpec, service: string): boolean {
   return servicesOf(job).some((name) => name === service || name === "" || name.includes("${"));
 }

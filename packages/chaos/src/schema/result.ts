@@ -43,6 +43,10 @@ export interface ExpectationResult {
   readonly violations: readonly Violation[];
 }
 
+export function unchecked(name: string, observed: string): ExpectationResult {
+  return { name, status: "unchecked", observed, violations: [] };
+}
+
 /** A moment or period in which an expectation was violated. */
 export interface Violation {
   readonly atMs: number;
@@ -108,8 +112,6 @@ export interface RegionSample {
   /** How many allocations its servers list as running; `unknown` if none of them responded. */
   readonly allocations: number | "unknown";
 }
-
-export type { WriteCounts };
 
 /** The acknowledged writes of a run, in total and by region. */
 export interface WriteSummary extends WriteCounts {

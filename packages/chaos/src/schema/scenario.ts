@@ -1,4 +1,3 @@
-// A chaos run as its author describes it. Scenario files and the command's flags are read into this form.
 import type { Operation } from "@steppe/cluster";
 
 /** Describes a chaos run. Scenario files and the flags of `steppe chaos run` are read into this form. */

@@ -10,7 +10,7 @@ import type { ChaosTarget, TargetProcess } from "./target.ts";
 /** Enough to restart a region of containers on a busy machine. */
 const TIMEOUT_MS = 300_000;
 
-/** A cluster that another process holds, through its controls' API. Call `refresh` first. */
+/** A cluster that a daemon runs, reached through its control API. Call `refresh` first. */
 export class RemoteTarget implements ChaosTarget {
   readonly token: string | undefined;
   containers: ContainerSettings | undefined;
@@ -28,7 +28,7 @@ export class RemoteTarget implements ChaosTarget {
     this.token = token;
   }
 
-  /** One at a time, so that a late answer cannot replace a newer one. */
+  /** One at a time, so that a late response cannot replace a newer one. */
   refresh(): Promise<void> {
     const read = (): Promise<void> => this.#readStatus();
     this.#refreshed = this.#refreshed.then(read, read);
@@ -63,23 +63,21 @@ export class RemoteTarget implements ChaosTarget {
 
   async #readStatus(): Promise<void> {
     const { regions, faults, containers } = await this.#call<ClusterStatus>("GET", "/v1/cluster?leaders=false");
-    // Its holder would also take a request to check an operation for one to apply it.
+    // A daemon that old would also apply an operation that it is only asked to check.
     if (faults === undefined)
       throw new Error(
         "this cluster was started by an older Steppe release: run `steppe cluster down`, or use another -dir",
       );
-    this.parts = regions.flatMap(({ name, parts }) =>
-      parts.map((part) => ({ ...part, region: name }) as TargetProcess),
-    );
+    this.parts = regions.flatMap(({ name, parts }) => parts.map((it) => ({ ...it, region: name }) as TargetProcess));
     this.faults = faults;
     this.containers = containers;
   }
 
-  /** The holder writes for as long as this request is open. */
+  /** The daemon writes for as long as this request is open. */
   #startWriting(): { stop(): Promise<unknown> } {
     const open = send(`${this.#url}/v1/ledger/writer`, { method: "POST", agent: false });
     const ended = new Promise((resolve, reject) => open.on("error", reject).on("response", (it) => resolve(text(it))));
-    // `stop` reports it.
+    // Avoids an unhandled rejection: `stop` reports the error.
     ended.catch(() => undefined);
     open.flushHeaders();
     return {
@@ -91,11 +89,11 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async #call<Body>(method: string, path: string, body?: object): Promise<Body> {
-    const asked = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, { timeoutMs: TIMEOUT_MS });
-    const answer = await asked.catch((cause) => {
+    const sent = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, { timeoutMs: TIMEOUT_MS });
+    const response = await sent.catch((cause) => {
       throw new Error(`the cluster's control API did not respond: ${messageOf(cause)}`, { cause });
     });
-    if (answer.status !== 200) throw new Error(answer.body.error ?? answer.text);
-    return answer.body;
+    if (response.status !== 200) throw new Error(response.body.error ?? response.text);
+    return response.body;
   }
 }

@@ -1,5 +1,6 @@
 // Made-up results for the report's tests.
-import type { ChaosResult, ProbeResult, WriteCounts, WriteSummary } from "../../schema/result.ts";
+import type { WriteCounts } from "@steppe/cluster";
+import type { ChaosResult, ProbeResult, WriteSummary } from "../../schema/result.ts";
 
 /** A run of ten seconds that recorded nothing. */
 export function resultWith(fields: Partial<ChaosResult> = {}): ChaosResult {

@@ -17,17 +17,17 @@ import { checkUpFlags, givenUpFlags, start } from "../cluster/up-flags.ts";
 import { type ChaosFlags, upFlagsOf } from "./flags.ts";
 
 type Runner = (options: ChaosOptions) => Promise<ChaosResult>;
-type Tell = (line: string) => void;
+type Log = (line: string) => void;
 
 const USUAL_HTTP_PORT = 4646;
 /** An API address of a cluster on its usual ports: 4646, 4656, 5646 and so on. */
 const USUAL_ADDRESS = /(localhost|127\.0\.0\.1):[4-6]6[4-6]6\b/;
 
 /** Checks the plan against the cluster that it will get. Nothing is started or changed until the result is called. */
-export async function chooseCluster(plan: Plan, flags: ChaosFlags, tell: Tell): Promise<Runner> {
+export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Promise<Runner> {
   const folder = resolve(flags.dir ?? defaultFolder());
   const running = await findRunning(folder, flags);
-  if (running === undefined) return onNewCluster(plan, flags, flags.dir && folder, tell);
+  if (running === undefined) return onNewCluster(plan, flags, flags.dir && folder, log);
   const given = givenUpFlags(flags).join(", ");
   if (given !== "") {
     throw new UsageError(
@@ -36,12 +36,12 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, tell: Tell): 
   }
   const differences = shapeDifferences(plan.cluster, layoutOf(running).shape);
   if (differences.length > 0 && flags.dir === undefined) {
-    tell(`Not using the running cluster, because it does not match the scenario: ${differences.join("; ")}`);
-    return onNewCluster(plan, flags, undefined, tell);
+    log(`Not using the running cluster, because it does not match the scenario: ${differences.join("; ")}`);
+    return onNewCluster(plan, flags, undefined, log);
   }
   const checked = await checkPlan(running, plan);
   return (options) => {
-    tell(`Using the cluster in ${folder}${plan.jobs.length > 0 ? "; the jobs will stay in it" : ""}`);
+    log(`Using the cluster in ${folder}${plan.jobs.length > 0 ? "; the jobs will stay in it" : ""}`);
     return runPlan(running, checked, options);
   };
 }
@@ -59,10 +59,10 @@ async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteT
 }
 
 /** Without a folder it gets a temporary one, so that runs do not collide with each other or with a stopped cluster. */
-function onNewCluster(plan: Plan, given: ChaosFlags, folder: string | undefined, tell: Tell): Runner {
+function onNewCluster(plan: Plan, given: ChaosFlags, folder: string | undefined, log: Log): Runner {
   const { image, docker } = plan.cluster;
   const httpPort = USUAL_ADDRESS.test(JSON.stringify([plan.probes, plan.jobs])) ? USUAL_HTTP_PORT : 0;
-  // The interface belongs to the machine, so it is no part of a scenario.
+  // The interface belongs to the machine, so scenarios do not record it.
   const flags = { ...upFlagsOf({ httpPort, ...plan.cluster }), "network-interface": given["network-interface"] };
   checkUpFlags(flags);
   if (image !== undefined && !docker)
@@ -72,18 +72,18 @@ function onNewCluster(plan: Plan, given: ChaosFlags, folder: string | undefined,
     const cluster = await start(flags, {
       folder,
       signal: options.signal,
-      onProgress: tell,
+      onProgress: log,
       logFolder: false,
       ...(image && { image }),
     });
     try {
       return await runPlan(cluster, await checkPlan(cluster, plan), { ...options, isDisposable: true });
     } finally {
-      tell("Removing the cluster");
-      // The verdict and its report stand.
+      log("Removing the cluster");
+      // A failure here must not replace the verdict, whose report is already written.
       await cluster
         .close()
-        .catch((error) => tell(`Warning: the cluster in ${cluster.folder} was not removed: ${error.message}`));
+        .catch((error) => log(`Warning: the cluster in ${cluster.folder} was not removed: ${error.message}`));
     }
   };
 }

@@ -100,8 +100,8 @@ function jobsOf({ jobs = [] }: Scenario, flags: ChaosFlags): NonNullable<Scenari
 
 function optionsOf(fields: Fields, flags: ChaosFlags): object {
   const given = new Map(Object.entries(flags).filter(([, value]) => !Array.isArray(value) || value.length > 0));
-  const refuse = (name: string, problem: string): Error => new UsageError(`-${flagOf(name)} ${problem}`);
-  return readFields(fields, (name) => given.get(flagOf(name)), refuse);
+  const errorFor = (name: string, problem: string): Error => new UsageError(`-${flagOf(name)} ${problem}`);
+  return readFields(fields, (name) => given.get(flagOf(name)), errorFor);
 }
 
 function flagOf(option: string): string {

@@ -36,11 +36,11 @@ export const run = command({
     }
     if (extra !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(extra)}`);
     const plan = await planScenario(withFlags(file === undefined ? {} : await readScenario(file), flags));
-    const runOnCluster = await chooseCluster(plan, flags, tell);
+    const runOnCluster = await chooseCluster(plan, flags, log);
     const report = flags.report ?? (await temporaryReportFolder());
     await beginReport(report, formatScenario(plan));
     const signal = interruption();
-    const result = await runOnCluster({ report, signal, onProgress: tell }).catch(async (error: unknown) => {
+    const result = await runOnCluster({ report, signal, onProgress: log }).catch(async (error: unknown) => {
       const unstarted = signal.aborted
         ? emptyResult(plan, "interrupted")
         : emptyResult(plan, "error", messageOf(error));
@@ -52,7 +52,7 @@ export const run = command({
   },
 });
 
-function tell(line: string): void {
+function log(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
@@ -64,7 +64,7 @@ function interruption(): AbortSignal {
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     // Not `once`: npm and `timeout` pass on a signal that the whole process group has already received.
     process.on(name, () => {
-      tell("Interrupted: cleaning up and writing the report");
+      log("Interrupted: cleaning up and writing the report");
       controller.abort(128 + constants.signals[name]);
     });
   }

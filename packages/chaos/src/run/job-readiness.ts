@@ -2,10 +2,10 @@
 import type { AllocListStub, Evaluation, Job, Route, Routes } from "@steppe/api-client";
 import { messageOf } from "../errors.ts";
 import { type JobSpec, namespaceOf } from "../schema/job.ts";
-import { readRegion } from "./servers.ts";
-import { type ChaosTarget, runningServers } from "./target.ts";
+import { readRegion, runningServers } from "../target/api.ts";
+import type { ChaosTarget } from "../target/target.ts";
 
-export interface Obstacle {
+export interface Problem {
   /** If it persists, a `minor` one is accepted, a `pending` one is waited for, and a `fatal` one ends the run. */
   readonly severity: "minor" | "pending" | "fatal";
   readonly text: string;
@@ -16,10 +16,10 @@ type Read = <R extends Route>(route: R) => Promise<Routes[R]>;
 const EVENTS_SHOWN = 4;
 
 /** Undefined when all of the job's allocations in that region are running, with their services registered. */
-export async function jobObstacle(target: ChaosTarget, job: JobSpec, region: string): Promise<Obstacle | undefined> {
+export async function jobProblem(target: ChaosTarget, job: JobSpec, region: string): Promise<Problem | undefined> {
   const read: Read = (route) => readRegion(target, region, route, { id: job.ID, namespace: namespaceOf(job) });
   const found = await inspect(read).catch(
-    (error): Obstacle => ({
+    (error): Problem => ({
       severity: runningServers(target, region).length > 0 ? "pending" : "minor",
       text: messageOf(error),
     }),
@@ -27,7 +27,7 @@ export async function jobObstacle(target: ChaosTarget, job: JobSpec, region: str
   return found && { ...found, text: `job ${job.ID} in ${region}: ${found.text}` };
 }
 
-async function inspect(read: Read): Promise<Obstacle | undefined> {
+async function inspect(read: Read): Promise<Problem | undefined> {
   const [job, all] = await Promise.all([read("GET /v1/job/{id}"), read("GET /v1/job/{id}/allocations")]);
   if (job.Periodic || job.ParameterizedJob) return undefined;
   const current = all.filter((it) => it.JobVersion === job.Version && it.DesiredStatus === "run" && !it.NextAllocation);
@@ -38,14 +38,14 @@ async function inspect(read: Read): Promise<Obstacle | undefined> {
   const wanted = job.Type.startsWith("sys") ? Math.max(up + pending.length, 1) : count;
   if (up >= wanted) return await unregistered(read, job, running);
   const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));
-  const isStuck = pending.length === 0 && unplaced.length + failed.length > 0 && failed.every(hasFailedForGood);
+  const isStuck = pending.length === 0 && unplaced.length + failed.length > 0 && failed.every(hasFailedPermanently);
   const reasons = new Set([...unplaced, ...failed.concat(pending).flatMap(taskEvents)]);
   const text = [`${up} of ${wanted} allocations are running`, ...reasons].join("\n    ");
   if (!isStuck) return { severity: "pending", text };
   return { severity: up === 0 ? "fatal" : "minor", text };
 }
 
-async function unregistered(read: Read, job: Job, running: readonly AllocListStub[]): Promise<Obstacle | undefined> {
+async function unregistered(read: Read, job: Job, running: readonly AllocListStub[]): Promise<Problem | undefined> {
   const serving = (job.TaskGroups ?? [])
     .filter((group) =>
       [group, ...(group.Tasks ?? [])].some(({ Services }) => Services?.some(({ Provider }) => Provider === "nomad")),
@@ -56,8 +56,8 @@ async function unregistered(read: Read, job: Job, running: readonly AllocListStu
   return missing && { severity: "minor", text: `${missing.Name} has registered no service` };
 }
 
-/** Services are rescheduled without end, so it is enough that it could not even start, or is itself a replacement. */
-function hasFailedForGood({ FollowupEvalID, RescheduleTracker, TaskStates }: AllocListStub): boolean {
+/** Services are rescheduled forever, so an allocation also counts if it never started or is itself a replacement. */
+function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }: AllocListStub): boolean {
   const hasStarted = Object.values(TaskStates ?? {}).some(({ Events }) =>
     Events?.some(({ Type }) => Type === "Started"),
   );

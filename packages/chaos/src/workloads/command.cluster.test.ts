@@ -1,10 +1,11 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { attemptWithin, type Outcome, runCommand } from "./attempt.ts";
+import { type AttemptResult, attemptWithin } from "./attempt.ts";
+import { runCommand } from "./command.ts";
 
-function attempt(command: string, timeoutMs = 3_600_000, stop = new AbortController()): Promise<Outcome> {
-  return attemptWithin(timeoutMs, stop.signal, (signal) => runCommand(command, { cwd: "/", env: process.env, signal }));
+function attempt(command: string, timeoutMs = 3_600_000, stop = new AbortController()): Promise<AttemptResult> {
+  return attemptWithin(timeoutMs, stop.signal, (signal) => runCommand(command, signal, { cwd: "/" }));
 }
 
 test("a command passes by its exit code, and is not waited for past its end or its timeout", async () => {

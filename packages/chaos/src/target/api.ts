@@ -1,9 +1,25 @@
+// The run's own requests to the servers' HTTP API.
 import { ApiError, type OptionsFor, type Route, type Routes } from "@steppe/api-client";
 import { apiAt } from "@steppe/cluster/api";
 import { messageOf } from "../errors.ts";
-import { type ChaosTarget, onAnyServer, type TargetProcess } from "./target.ts";
+import type { ChaosTarget, TargetProcess } from "./target.ts";
 
 const TIMEOUT_MS = 3_000;
+
+export function runningServers({ parts }: ChaosTarget, region: string): TargetProcess[] {
+  return parts.filter((it) => it.region === region && it.role === "server" && it.state === "running");
+}
+
+/** Tries all of a region's servers at once, so that one that hangs delays nothing. Resolves with the first success. */
+export async function onAnyServer<T>(
+  target: ChaosTarget,
+  region: string,
+  attempt: (server: TargetProcess) => Promise<T>,
+): Promise<T> {
+  const servers = runningServers(target, region);
+  if (servers.length === 0) throw new Error(`no server in ${region} is running`);
+  return await Promise.any(servers.map(attempt));
+}
 
 export function readRegion<R extends Route>(
   target: ChaosTarget,

@@ -1,0 +1,76 @@
+import type { JobSpec } from "../schema/job.ts";
+import { type AttemptResult, attemptWithin } from "./attempt.ts";
+import type { PlannedProbe, ProbeClient } from "./probe-kind.ts";
+import { kindOf } from "./probe-kinds.ts";
+import type { Workload, WorkloadContext } from "./workload.ts";
+
+/** Requests overlap, so that one that hangs does not hide a recovery. The limit spares the server's connections. */
+const OVERLAP_MAX = 20;
+
+/** Repeats a probe. From `start` on, it emits each attempt as an operation whose key is the probe's name. */
+export class Prober implements Workload {
+  readonly probe: PlannedProbe;
+  readonly #context: WorkloadContext;
+  readonly #client: ProbeClient;
+  readonly #overlapMax: number;
+  /** The attempts in progress, by client number. In a history, the operations of one client never overlap. */
+  readonly #pending = new Map<number, Promise<unknown>>();
+  #latest = { start: 0, ok: true };
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(context: WorkloadContext, probe: PlannedProbe, jobs: readonly JobSpec[]) {
+    this.probe = probe;
+    this.#context = context;
+    this.#client = kindOf(probe).createClient(probe, context, jobs);
+    this.#overlapMax = kindOf(probe).runsUserCode ? 1 : OVERLAP_MAX;
+  }
+
+  get isPassing(): boolean {
+    return this.#latest.ok;
+  }
+
+  start(): void {
+    const tick = (): void => {
+      if (this.#pending.size < this.#overlapMax) void this.attempt();
+    };
+    this.#timer = setInterval(tick, this.probe.intervalMs);
+    tick();
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    await Promise.all(this.#pending.values());
+  }
+
+  async attempt(): Promise<AttemptResult> {
+    while (this.#pending.size >= this.#overlapMax) await Promise.race(this.#pending.values());
+    let client = 1;
+    while (this.#pending.has(client)) client++;
+    const result = this.#attemptAs(client).finally(() => this.#pending.delete(client));
+    this.#pending.set(client, result);
+    return await result;
+  }
+
+  /** Stricter than the probe, for which one instance of a service is enough. It is not emitted. */
+  attemptAll(): Promise<AttemptResult> {
+    return attemptWithin(this.probe.timeoutMs, this.#context.signal, async (it) => await this.#client.attemptAll?.(it));
+  }
+
+  async #attemptAs(client: number): Promise<AttemptResult> {
+    const { now, signal, history, log } = this.#context;
+    const { name, timeoutMs } = this.probe;
+    const start = now();
+    const { ok, detail } = await attemptWithin(timeoutMs, signal, this.#client.attempt);
+    if (this.#timer === undefined || signal.aborted) return { ok, detail };
+    const call = { client: `${name}#${client}`, key: name, call: { op: "probe" }, start, end: now() };
+    // A probe changes nothing under its key, so even a timeout is `failed` rather than `unknown`.
+    history.push(
+      ok ? { ...call, outcome: "ok", result: detail ?? null } : { ...call, outcome: "failed", error: detail },
+    );
+    if (start >= this.#latest.start) {
+      if (ok !== this.isPassing) log(`${name} ${ok ? "passes again" : `fails: ${detail}`}`);
+      this.#latest = { start, ok };
+    }
+    return { ok, detail };
+  }
+}
