@@ -1,20 +1,20 @@
 // npm run chaos.
 //
 // Breaks a container cluster for as long as asked: scenarios in an order that the seed gives, each in a region that it
-// gives, each with a report of its own. Ends with 1 when a checker objects.
+// gives, each with a report of its own. Ends with 1 when a checker finds a violation.
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { chooser, dealer } from "@steppe/chaos";
 import type { ContainerCluster } from "@steppe/cluster";
 import { buildImages, findEngine } from "../docker/engine.ts";
-import { describeOutcome, type Outcome, runScenario } from "../docker/run-scenario.ts";
+import { describeScenario, describeWrites, runScenario, type ScenarioResult } from "../docker/run-scenario.ts";
 import { SCENARIOS, type Scenario } from "../docker/scenarios.ts";
 import { REGIONS, startRegions } from "../docker/three-regions.ts";
 
 const HELP = `Usage: npm run chaos -- [options]
 
-Starts three regions in containers, breaks them while clients write, and judges what the clients were told.
-Exits with 1 when a checker objects.
+Starts three regions in containers, breaks them while clients write, and checks their history.
+Exits with 1 when a checker finds a violation.
 
 Options:
   --minutes N        begin scenarios for so long (default 10)
@@ -52,7 +52,7 @@ async function main(): Promise<void> {
   await using cluster = await startRegions(values.shape);
   say("all regions are ready");
   const end = performance.now() + Number(values.minutes) * 60_000;
-  const outcomes: Outcome[] = [];
+  const outcomes: ScenarioResult[] = [];
   const choose = chooser(Number(values.seed));
   const nextScenario = dealer(fitting(), choose);
   let failures = 0;
@@ -61,7 +61,7 @@ async function main(): Promise<void> {
     try {
       const outcome = await runScenario(cluster, scenario, region, { report: join(values.out, String(n)) });
       outcomes.push(outcome);
-      process.stdout.write(describeOutcome(outcome));
+      process.stdout.write(describeScenario(outcome));
     } catch (error) {
       failures += 1;
       say(
@@ -87,14 +87,13 @@ function fitting(): Scenario[] {
   return values.shape === "ha" ? [...named] : named.filter(({ name }) => !/a NATS node|stream leader/.test(name));
 }
 
-function summarize(outcomes: readonly Outcome[], failures: number): void {
-  const sum = (pick: (outcome: Outcome) => number) => outcomes.reduce((total, outcome) => total + pick(outcome), 0);
-  const of = (name: "tried" | "acknowledged" | "refused" | "unknown" | "lost" | "doubled") =>
-    sum(({ figures }) => figures[name]);
-  say(
-    `${outcomes.length} scenarios (${failures} more did not come to an end), seed ${values.seed}: writes tried ${of("tried")}, acknowledged ${of("acknowledged")}, refused ${of("refused")}, ` +
-      `unknown ${of("unknown")}, lost ${of("lost")}, doubled ${of("doubled")}; reports: ${values.out}`,
+function summarize(outcomes: readonly ScenarioResult[], failures: number): void {
+  const writes = describeWrites(
+    outcomes.flatMap(({ history }) => history),
+    outcomes.flatMap(({ violations }) => violations),
   );
+  say(`${outcomes.length} scenarios (${failures} more did not come to an end), seed ${values.seed}`);
+  say(`${writes}; reports: ${values.out}`);
 }
 
 await main();

@@ -1,21 +1,21 @@
-// One scenario as a chaos run, under a load whose history the simulator's checkers judge.
+// One scenario as a chaos run, under a load whose history is checked at the end.
 import { type ChaosResult, describeResult, type Probe, runChaos } from "@steppe/chaos";
+import type { Violation } from "@steppe/checkers";
 import { type ContainerCluster, FailoverClient, type Region } from "@steppe/cluster";
 import { eventually } from "../kit/api.ts";
-import { type Figures, figuresOf, type Moments } from "./figures.ts";
-import { clientOptions, type Done, Load, STEADY, type Steadiness, type Step } from "./load.ts";
-import { judgeTargets, type Scenario } from "./scenarios.ts";
+import { checkHistory, countWrites, type FaultPeriod, type RegionFigures, regionFigures } from "./figures.ts";
+import { clientOptions, type History, Load, select } from "./load.ts";
+import { describeTargets, type Scenario } from "./scenarios.ts";
 
-export interface Outcome {
-  readonly name: string;
-  readonly region: string;
-  /** Its verdict covers the checkers' objections and the cluster's ledger. */
+export interface ScenarioResult {
+  readonly scenario: Scenario;
+  /** `what` was broken. */
+  readonly fault: FaultPeriod & { readonly what: string };
+  /** Its verdict covers the violations and the cluster's ledger. */
   readonly result: ChaosResult;
-  readonly figures: Figures;
-  readonly targets: ReturnType<typeof judgeTargets>;
-  readonly moments: Moments;
-  readonly timeline: readonly { readonly at: number; readonly text: string }[];
-  readonly history: readonly Step[];
+  readonly history: History;
+  readonly violations: readonly Violation[];
+  readonly regions: readonly RegionFigures[];
 }
 
 export const HISTORY_CHECK = "histories are linearizable, and each dispatch took effect once";
@@ -25,7 +25,7 @@ const AFTER_MS = 3_000;
 const RECOVERY_MS = 120_000;
 
 export interface RunOptions {
-  /** False: for versions without. */
+  /** False for releases that cannot dispatch. */
   readonly dispatches?: boolean;
   /** A folder. Default: a temporary one, if the run does not pass. */
   readonly report?: string;
@@ -34,85 +34,57 @@ export interface RunOptions {
 /** Names jobs that no earlier run on the same cluster can have left behind. */
 let runs = 0;
 
-/** Rejects if the scenario could not be carried out and judged. */
+/** Rejects if the scenario could not be carried out and checked. */
 export async function runScenario(
   cluster: ContainerCluster,
   scenario: Scenario,
   region: string,
   { dispatches, report }: RunOptions = {},
-): Promise<Outcome> {
-  const load = new Load(cluster.regions, `run${++runs}`, dispatches);
-  try {
-    await load.start();
-    await steady(cluster, load, performance.now());
-    const outcome = await underLoad(cluster, load, scenario, region, report);
-    await load.cleanUp();
-    return outcome;
-  } finally {
-    await load.stop();
-  }
-}
-
-async function underLoad(
-  cluster: ContainerCluster,
-  load: Load,
-  scenario: Scenario,
-  region: string,
-  report: string | undefined,
-): Promise<Outcome> {
+): Promise<ScenarioResult> {
   const { name, holdMs } = scenario;
-  const timeline: { at: number; text: string }[] = [];
-  const tell = (text: string, at = performance.now()) => timeline.push({ at, text });
-  const moments = { fault: 0, healed: 0, end: 0 };
-  let figures: Figures | undefined;
+  const load = new Load(cluster.regions, `run${++runs}`, dispatches);
+  const fault = { region, what: "", start: 0, healed: 0, end: 0 };
+  let violations: Violation[] | undefined;
 
   const inject = async () => {
-    const asked = performance.now();
-    const { at = asked, what, heal } = await scenario.inject(cluster, cluster.region(region));
-    moments.fault = at;
-    tell(`fault: ${what}`, at);
+    const requested = performance.now();
+    const { at = requested, what, heal } = await scenario.inject(cluster, cluster.region(region));
+    Object.assign(fault, { what, start: at });
     return () => {
-      moments.healed = performance.now();
-      tell("healing");
+      fault.healed = performance.now();
       return heal();
     };
   };
   const recover = async () => {
     await cluster.ready(RECOVERY_MS);
-    await steady(cluster, load, moments.healed);
-    tell("all regions ready, all tasks running");
+    await untilTasksRun(cluster, load, fault.healed);
   };
-  const judge = async () => {
-    moments.end = performance.now();
+  const check = async () => {
+    fault.end = performance.now();
     await load.stop();
-    figures = figuresOf(
-      load,
-      await load.effects(),
-      [region],
-      cluster.regions.map((it) => it.name),
-      moments,
-    );
-    if (figures.objections.length > 0) throw new Error(figures.objections.join("\n"));
+    violations = checkHistory(load.history, await load.effects());
+    if (violations.length > 0) throw new Error(violations.map(({ text }) => text).join("\n"));
   };
 
   const durationMs = BEFORE_MS + holdMs + AFTER_MS;
   const steps = [{ name, atMs: BEFORE_MS, forMs: holdMs, run: inject }];
   const checks = [
     { name: "all regions and tasks are back", atMs: BEFORE_MS + holdMs + 100, withinMs: 2 * RECOVERY_MS, run: recover },
-    { name: HISTORY_CHECK, atMs: durationMs, run: judge },
+    { name: HISTORY_CHECK, atMs: durationMs, run: check },
   ];
-  const probes = cluster.regions.map(readProbe);
-  const result = await runChaos(
-    cluster,
-    { name: `${name} (${region})`, durationMs, probes, steps, checks },
-    { report },
-  );
-  if (figures === undefined) throw new Error(describeResult(result));
-
-  timeline.push(...changes(load.steadiness), ...forwardChanges(load.done.filter(({ to }) => to === region)));
-  timeline.sort((a, b) => a.at - b.at);
-  const targets = judgeTargets(scenario, figures);
-  return { name, region, result, figures, targets, moments, timeline, history: load.history };
+  const run = { name: `${name} (${region})`, durationMs, probes: cluster.regions.map(readProbe), steps, checks };
+  try {
+    await load.start();
+    await untilTasksRun(cluster, load, performance.now());
+    const result = await runChaos(cluster, run, { report });
+    if (violations === undefined) throw new Error(describeResult(result));
+    await load.purgeJobs();
+    const { history } = load;
+    const regions = cluster.regions.map((it) => regionFigures(history, it.name, fault));
+    return { scenario, fault, result, history, violations, regions };
+  } finally {
+    await load.stop();
+  }
 }
 
 /** For the report's plot. Times depend on the machine, so it has no limit. */
@@ -124,60 +96,42 @@ function readProbe(region: Region): Probe {
   return { name: `consistent read in ${region.name}`, run, timeoutMs: 5_000, maxOutageMs: Number.POSITIVE_INFINITY };
 }
 
-/** All tasks of the load run in all regions, as seen after `from`. */
-async function steady({ regions }: ContainerCluster, load: Load, from: number): Promise<void> {
+/** Waits until each region's latest count, made after `from`, has all tasks of the load. */
+async function untilTasksRun({ regions }: ContainerCluster, load: Load, from: number): Promise<void> {
   await eventually("all tasks run", RECOVERY_MS, async () => {
+    const counts = select(load.history, "count-tasks").filter(({ start }) => start >= from);
     for (const { name } of regions) {
-      const last = load.steadiness.findLast((it) => it.region === name);
-      if (last === undefined || last.at < from || last.running < STEADY)
-        throw new Error(`${name}: ${last?.running} run`);
+      const last = counts.findLast((it) => it.region === name);
+      if (last?.outcome !== "ok") throw new Error(`${name}: ${last?.error ?? "not counted yet"}`);
     }
   });
 }
 
-function changes(steadiness: readonly Steadiness[]): { at: number; text: string }[] {
-  const last = new Map<string, number>();
-  return steadiness.flatMap(({ region, at, running }) => {
-    if (last.get(region) === running) return [];
-    last.set(region, running);
-    return [{ at, text: `${region}: ${running} of ${STEADY} tasks run` }];
-  });
-}
-
-/** When requests between regions began and ceased to be answered. */
-function forwardChanges(done: readonly Done[]): { at: number; text: string }[] {
-  const last = new Map<string, string>();
-  return done.flatMap(({ kind, region, to, outcome, text, end }) => {
-    const told = outcome === "ok" ? "answers" : (text ?? "");
-    if (kind !== "forward" || last.get(`${region} ${to}`) === told) return [];
-    last.set(`${region} ${to}`, told);
-    return [{ at: end, text: `from ${region}, ${to}: ${told}` }];
-  });
-}
-
-/** As it is printed. */
-export function describeOutcome({ name, region, result, figures, targets, moments, timeline }: Outcome): string {
-  const at = (time: number) => `${((time - moments.fault) / 1000).toFixed(1).padStart(7)} s`;
-  const { tried, acknowledged, refused, unknown, lost, doubled, objections } = figures;
+export function describeScenario({ scenario, fault, result, history, violations, regions }: ScenarioResult): string {
   const lines = [
-    `== ${name} (${region})`,
-    ...timeline.map((event) => `${at(event.at)}  ${event.text}`),
-    `   writes: tried ${tried}, acknowledged ${acknowledged}, refused ${refused}, unknown ${unknown}, lost ${lost}, doubled ${doubled}`,
-    ...figures.regions.map(
-      (it) =>
-        `   ${it.region}${it.faulted ? " (fault)" : "        "} longest without a write ${ms(it.longestGapMs)} (before ${ms(it.longestGapBeforeMs)}), without an evaluation ${ms(it.longestSchedulingGapMs)}, ` +
-        `all tasks again after ${ms(it.allRunAgainMs)}, p99 ${ms(it.p99BeforeMs)} -> ${ms(it.p99DuringMs)}` +
-        (it.slowestForwardMs > 0
-          ? `, slowest request for the region ${ms(it.slowestForwardMs)} ${it.forwardAnswers.join(" | ")}`
-          : ""),
-    ),
-    ...targets.map(({ line }) => `   ${line}`),
-    ...objections.map((objection) => `   OBJECTION ${objection}`),
-    describeResult(result).replace(/^/gm, "   "),
+    `fault: ${fault.what}`,
+    describeWrites(history, violations),
+    ...regions.map(describeRegion),
+    ...describeTargets(scenario, regions),
+    ...violations.map(({ text }) => `VIOLATION ${text}`),
+    describeResult(result),
   ];
-  return `${lines.join("\n")}\n`;
+  return `== ${scenario.name} (${fault.region})\n${lines.join("\n").replace(/^/gm, "   ")}\n`;
 }
 
-function ms(value: number): string {
-  return `${Math.round(value)} ms`;
+export function describeWrites(history: History, violations: readonly Violation[]): string {
+  const { ok, failed, unknown } = countWrites(history);
+  return `writes: ${ok} acknowledged, ${failed} failed, ${unknown} unknown; ${violations.length} violations`;
+}
+
+function describeRegion(it: RegionFigures): string {
+  const ms = (value: number) => `${Math.round(value)} ms`;
+  const figures = [
+    `longest without a write ${ms(it.longestGapMs)} (before ${ms(it.longestGapBeforeMs)})`,
+    `without an evaluation ${ms(it.longestSchedulingGapMs)}`,
+    `all tasks again after ${ms(it.tasksRecoveredMs)}`,
+    `p99 ${ms(it.p99BeforeMs)} -> ${ms(it.p99DuringMs)}`,
+    ...(it.isFaulted ? [] : [`slowest request for the region ${ms(it.slowestForwardMs)}`, ...it.forwardErrors]),
+  ];
+  return `${it.region}${it.isFaulted ? " (fault)" : "        "} ${figures.join(", ")}`;
 }

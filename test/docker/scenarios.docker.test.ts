@@ -10,7 +10,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { call } from "../kit/api.ts";
 import { dashboardPanels, scraped, seriesOfDashboard, startPrometheus } from "./dashboard.ts";
 import { buildImages, findEngine } from "./engine.ts";
-import { describeOutcome, runScenario } from "./run-scenario.ts";
+import { countWrites } from "./figures.ts";
+import { describeScenario, runScenario } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { REGIONS, startRegions } from "./three-regions.ts";
 
@@ -70,10 +71,10 @@ describe("three regions in containers", () => {
   )("$name: nothing is lost or doubled, and all recovers", async ({ scenario, n }) => {
     const region = REGIONS[n % REGIONS.length] as string;
     const outcome = await runScenario(cluster, scenario, region);
-    process.stdout.write(describeOutcome(outcome));
+    process.stdout.write(describeScenario(outcome));
 
-    expect(outcome.figures.objections).toEqual([]);
+    expect(outcome.violations).toEqual([]);
     expect(outcome.result.verdict).toBe("passed");
-    expect(outcome.figures.acknowledged).toBeGreaterThan(0);
+    expect(countWrites(outcome.history).ok).toBeGreaterThan(0);
   });
 });

@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { type ContainerCluster, type Part, type Region, request, until } from "@steppe/cluster/testing";
 import type { Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
-import type { Figures, RegionFigures } from "./figures.ts";
+import type { RegionFigures } from "./figures.ts";
 import { ask } from "./load.ts";
 
 const run = promisify(execFile);
@@ -261,16 +261,12 @@ function findStreamLeader({ name, nats }: Region, cluster: ContainerCluster): Pr
 }
 
 /** One line a target: met or missed, and by how much. */
-export function judgeTargets(scenario: Scenario, figures: Figures): { readonly met: boolean; readonly line: string }[] {
+export function describeTargets(scenario: Scenario, figures: readonly RegionFigures[]): string[] {
   return scenario.targets.map((target) => {
-    const regions = figures.regions.filter(({ faulted }) => faulted === (target.of === "faulted"));
+    const regions = figures.filter(({ isFaulted }) => isFaulted === (target.of === "faulted"));
     const worst = Math.max(0, ...regions.map(target.figure));
     const isRatio = target.most < 10;
     const show = (value: number) => (isRatio ? value.toFixed(2) : `${Math.round(value)} ms`);
-    const met = worst <= target.most;
-    return {
-      met,
-      line: `${met ? "met   " : "MISSED"} ${target.what}: ${show(worst)} (at most ${show(target.most)})`,
-    };
+    return `${worst <= target.most ? "met   " : "MISSED"} ${target.what}: ${show(worst)} (at most ${show(target.most)})`;
   });
 }

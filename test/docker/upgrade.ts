@@ -5,7 +5,8 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
-import { describeOutcome, HISTORY_CHECK, runScenario } from "./run-scenario.ts";
+import { jobOperations } from "./load.ts";
+import { describeScenario, HISTORY_CHECK, runScenario } from "./run-scenario.ts";
 import { type Scenario, serves } from "./scenarios.ts";
 import { sharedIndexes } from "./shared-index.ts";
 import { REGIONS, startRegions } from "./three-regions.ts";
@@ -13,7 +14,7 @@ import { REGIONS, startRegions } from "./three-regions.ts";
 const HELP = `Usage: npm run test:upgrade -- [options]
 
 Upgrades regions under load, container by container, from images of a commit to images of this checkout.
-Exits with 1 when a checker objects.
+Exits with 1 when a checker finds a violation.
 
 Options:
   --from COMMIT      what to begin with (default 5c748c9)
@@ -68,17 +69,23 @@ await using cluster = await startRegions(values.shape, { image: "steppe:previous
 for (const region of REGIONS.filter((it) => values.region === "" || it === values.region)) {
   // Versions to upgrade from may know no dispatches.
   const outcome = await runScenario(cluster, upgradeTo("steppe:dev"), region, { dispatches: false });
-  process.stdout.write(describeOutcome(outcome));
-  const { shared, explained } = sharedIndexes(outcome.history);
+  process.stdout.write(describeScenario(outcome));
+  const { shared, explained } = sharedIndexes(jobOperations(outcome.history));
   if (shared.length > 0) {
-    const at = shared.map((it) => `${((it.at - outcome.moments.fault) / 1000).toFixed(1)} s`);
+    const at = shared.map(
+      (group) => `${((Math.max(...group.map(({ end = 0 }) => end)) - outcome.fault.start) / 1000).toFixed(1)} s`,
+    );
     process.stdout.write(
-      `   ${shared.length} times registrations of one job were told one index, at ${at.join(", ")}: ${JSON.stringify(shared[0])}\n` +
+      `   ${shared.length} times registrations of one job got one index, at ${at.join(", ")}: ${JSON.stringify(shared[0])}\n` +
         `   with that allowed, as versions before 0227e0e did, the history is ${explained ? "linearizable" : "not linearizable either"}\n`,
     );
   }
   // Of versions from 0227e0e on nothing is excused.
-  const excused = explained && outcome.figures.objections.length === 1 && sharesIndexes(values.from);
+  const excused =
+    explained &&
+    outcome.violations.length > 0 &&
+    outcome.violations.every(({ kind }) => kind === "not linearizable") &&
+    sharesIndexes(values.from);
   const { expectations, verdict } = outcome.result;
   const violated = expectations.filter(
     ({ status, name }) => status === "violated" && !(excused && name.endsWith(HISTORY_CHECK)),

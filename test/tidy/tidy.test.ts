@@ -55,7 +55,9 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   sim: [...CORE, "runtime", "client", "server", "federation", "agent", "checkers"],
 };
 
-const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access"];
+const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access", "checkers"];
+/** Its predicate may start a cluster. */
+const MAY_AWAIT = "packages/checkers/src/shrink.ts";
 const PURE_FILES = ["decide.ts", "queue.ts", "route.ts"];
 
 /** Each with what to use in its place. */
@@ -137,12 +139,19 @@ test("pure code, touches no clock, no randomness, no timers, nothing of Node, an
     .filter((source) => !source.isTest)
     .filter((source) => PURE_PACKAGES.includes(source.package) || PURE_FILES.includes(basename(source.path)))
     .flatMap((source) => {
-      const code = codeOf(source.text);
+      const code = codeOf(source.path === MAY_AWAIT ? source.text.replaceAll("await ", "") : source.text);
       return IMPURE.filter(([pattern]) => pattern.test(code)).map(
         ([pattern, instead]) => `${source.path} has ${pattern.source}: use ${instead}`,
       );
     });
   expect(wrong).toEqual([]);
+});
+
+test("checkers, use no built-in that Node 20 lacks", () => {
+  const newer =
+    /\.(?:groupBy|withResolvers|fromAsync|union|intersection|difference|isSubsetOf)\(|\.(?:keys|values|entries)\(\)\./;
+  const checkers = sources.filter((source) => source.package === "checkers" && !source.isTest);
+  expect(checkers.filter(({ text }) => newer.test(codeOf(text))).map(({ path }) => path)).toEqual([]);
 });
 
 test("file names, say what is inside", () => {

@@ -1,6 +1,14 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Attempt, availabilityOf, findOutages, outsideFaults } from "./availability.ts";
+import {
+  type Attempt,
+  availabilityOf,
+  findOutages,
+  latencies,
+  longestGap,
+  outsideFaults,
+  percentile,
+} from "./availability.ts";
 
 const pass = (start: number, latencyMs = 10): Attempt => ({ start, end: start + latencyMs, outcome: "ok" });
 const fail = (start: number, latencyMs = 10): Attempt => ({ start, end: start + latencyMs, outcome: "failed" });
@@ -48,4 +56,57 @@ test("availability is a share of time, not of attempts", () => {
 test("recovery counts only the time in which no fault is in effect", () => {
   const faults = [{ startMs: 0, endMs: 30 }, { startMs: 20, endMs: 50 }, { startMs: 80 }];
   expect(outsideFaults({ startMs: 10, endMs: 100 }, faults)).toEqual([{ startMs: 50, endMs: 80 }]);
+});
+
+/** Whole milliseconds, so that brute force can visit each of them. No two attempts start together. */
+const END_MS = 60;
+const histories = fc
+  .uniqueArray(fc.tuple(fc.nat(40), fc.integer({ min: 1, max: 15 }), fc.boolean()), { selector: ([start]) => start })
+  .map((drawn) => drawn.map(([start, latencyMs, isOk]) => (isOk ? pass : fail)(start, latencyMs)));
+const MILLISECONDS = [...Array(END_MS).keys()];
+
+test("availability: any history in any order, agrees with a count of each millisecond", () => {
+  fc.assert(
+    fc.property(histories, fc.nat(20), (history, latencyMaxMs) => {
+      const successes = history.filter(({ outcome }) => outcome === "ok");
+      const bad = history.filter((it) => it.outcome !== "ok" || Number(it.end) - it.start > latencyMaxMs);
+      const isDown = (ms: number) =>
+        bad.some(({ start }) => start <= ms && !successes.some((it) => it.start >= start && Number(it.end) <= ms));
+      const outages = findOutages(history, END_MS, latencyMaxMs);
+      const down = MILLISECONDS.filter(isDown);
+      expect(MILLISECONDS.filter((ms) => outages.some((it) => it.startMs <= ms && ms < it.endMs))).toEqual(down);
+      expect(availabilityOf(outages, END_MS)).toBeCloseTo(1 - down.length / END_MS);
+    }),
+  );
+});
+
+test("longest gap: any history, agrees with a count of each millisecond", () => {
+  fc.assert(
+    fc.property(histories, fc.nat(END_MS), (history, fromMs) => {
+      let [gap, most] = [0, 0];
+      for (const ms of MILLISECONDS.slice(fromMs)) {
+        gap = history.some(({ outcome, end }) => outcome === "ok" && end === ms) ? 1 : gap + 1;
+        most = Math.max(most, gap);
+      }
+      expect(longestGap(history, fromMs, END_MS)).toBe(most);
+    }),
+  );
+});
+
+test.each([
+  [[], 1_000],
+  [[1_200, 1_900], 700],
+  [[500, 1_999, 2_500], 999],
+])("longest gap: from 1,000 to 2,000 with acknowledgements at %j, is %i", (ends, expected) => {
+  const history = ends.map((end) => pass(0, end));
+  expect(longestGap(history, 1_000, 2_000)).toBe(expected);
+});
+
+test("latencies: are those of the successes that started in the period", () => {
+  expect(latencies([pass(9, 1), pass(10, 2), fail(11, 3), pass(19, 4), pass(20, 5)], 10, 20)).toEqual([2, 4]);
+});
+
+test("percentile: is the smallest value that the share of all values does not exceed", () => {
+  const hundred = Array.from({ length: 100 }, (_, n) => n + 1);
+  expect([percentile([], 0.99), percentile([3, 1, 2], 0.5), percentile(hundred, 0.99)]).toEqual([undefined, 2, 99]);
 });

@@ -1,42 +1,37 @@
-/** A write that leaves a mark of its own, so that its effects can be counted. */
-export interface MarkedWrite {
-  readonly mark: string;
-  /** As in a history: only "unknown" leaves open whether it acted. */
-  readonly outcome: "ok" | "failed" | "unknown";
-}
+import type { Operation, Violation } from "./history.ts";
 
-/** What writes did, counted wrongly. Empty lists: every acknowledged write acted once, every other at most once. */
-export interface EffectFaults {
-  /** Acknowledged, and not there. */
-  readonly lost: readonly string[];
-  /** There more than once. */
-  readonly doubled: readonly string[];
-  /** Told to have failed for good, and there. */
-  readonly revived: readonly string[];
-  /** There, and nobody wrote it. */
-  readonly invented: readonly string[];
-}
+/** A call with a `value` is a write, and no two writes have the same value. */
+type Call = { readonly op: string; readonly value?: string };
+
+const LISTED_VALUES_MAX = 5;
 
 /**
- * Compares writes with all the effects that can be seen once the dust has settled: the marks in the versions of jobs,
- * in what was launched, in the log. An effect seen twice in one place (by two replicas, say) must be given once.
+ * Checks that each acknowledged write took effect once, each `unknown` one at most once, and no other at all. A write
+ * whose result has `applied: false` was rejected, and counts as failed.
+ *
+ * `effects` are the values found in the system after it has recovered, once for each time that a write took effect.
  */
-export function checkExactlyOnce(writes: readonly MarkedWrite[], effects: readonly string[]): EffectFaults {
-  const seen = new Map<string, number>();
-  for (const mark of effects) seen.set(mark, (seen.get(mark) ?? 0) + 1);
-  const written = new Set(writes.map(({ mark }) => mark));
-  const marksOf = (outcome: MarkedWrite["outcome"], isFault: (times: number) => boolean) =>
-    writes.filter((write) => write.outcome === outcome && isFault(seen.get(write.mark) ?? 0)).map(({ mark }) => mark);
-  return {
-    lost: marksOf("ok", (times) => times === 0),
-    doubled: [...seen].filter(([, times]) => times > 1).map(([mark]) => mark),
-    revived: marksOf("failed", (times) => times > 0),
-    invented: [...seen.keys()].filter((mark) => !written.has(mark)),
+export function checkExactlyOnce(history: readonly Operation<Call>[], effects: readonly string[]): Violation[] {
+  const writes = new Map(history.flatMap((it) => (it.call.value === undefined ? [] : [[it.call.value, it]])));
+  const counts = new Map([...writes.keys()].map((value) => [value, 0]));
+  for (const value of effects) counts.set(value, (counts.get(value) ?? 0) + 1);
+
+  const find = (kind: string, isViolated: (count: number, outcome?: string) => boolean): Violation[] => {
+    const values = [...counts].filter(([value, count]) => isViolated(count, outcomeOf(writes.get(value))));
+    if (values.length === 0) return [];
+    const listed = values.slice(0, LISTED_VALUES_MAX).map(([value]) => value);
+    const text = `${kind}: ${listed.join(", ")}${values.length > listed.length ? `, … (${values.length} in all)` : ""}`;
+    return [{ kind, text, operations: values.flatMap(([value]) => writes.get(value) ?? []) }];
   };
+  return [
+    ...find("lost", (count, outcome) => count === 0 && outcome === "ok"),
+    ...find("doubled", (count) => count > 1),
+    ...find("failed but applied", (count, outcome) => count > 0 && outcome === "failed"),
+    ...find("never written", (_, outcome) => outcome === undefined),
+  ];
 }
 
-/** One line for a report; undefined when nothing is wrong. */
-export function describeFaults(faults: EffectFaults): string | undefined {
-  const told = Object.entries(faults).filter(([, marks]) => marks.length > 0);
-  return told.length === 0 ? undefined : told.map(([fault, marks]) => `${fault}: ${marks.join(", ")}`).join("; ");
+function outcomeOf(write: Operation | undefined): string | undefined {
+  const result = write?.result as { readonly applied?: unknown } | null | undefined;
+  return result?.applied === false ? "failed" : write?.outcome;
 }

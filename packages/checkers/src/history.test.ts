@@ -2,9 +2,17 @@ import { expect, test } from "vitest";
 import { formatHistory, type Operation, parseHistory } from "./history.ts";
 
 const history: Operation<unknown, unknown>[] = [
-  { client: "c1", key: "eu/web", call: { op: "read" }, start: 1, end: 2.5, outcome: "ok", result: { mark: null } },
-  { client: "c2", key: "eu/web", call: { op: "register", mark: "m" }, start: 2, outcome: "unknown" },
-  { client: "c1", key: "eu/web", call: { op: "register", mark: "n" }, start: 3, end: 4, outcome: "failed" },
+  { client: "c1", key: "eu/web", call: { op: "read" }, start: 1, end: 2.5, outcome: "ok", result: { value: null } },
+  {
+    client: "c2",
+    region: "eu",
+    key: "eu/web",
+    call: { op: "register", value: "m" },
+    start: 2,
+    outcome: "unknown",
+    error: "timeout",
+  },
+  { client: "c1", key: "eu/web", call: { op: "register", value: "n" }, start: 3, end: 4, outcome: "failed" },
 ];
 
 test("history: written as JSON lines, is read back", () => {
@@ -14,6 +22,8 @@ test("history: written as JSON lines, is read back", () => {
 test.each([
   ["{", "line 2 of the history is not JSON"],
   ["null", "line 2 of the history has no client or no key"],
+  ['{"client":"c","key":"k","region":1}', "line 2 of the history has a region that is not a string"],
+  ['{"client":"c","key":"k","error":{}}', "line 2 of the history has an error that is not a string"],
   ['{"client":"c","key":"k","start":1}', "line 2 of the history has no call"],
   ['{"client":"c","key":"k","call":1}', "line 2 of the history has no start"],
   ['{"client":"c","key":"k","call":1,"start":1,"outcome":"maybe"}', 'line 2 of the history has the outcome "maybe"'],

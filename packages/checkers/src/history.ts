@@ -14,7 +14,7 @@ export type Outcome = "ok" | "failed" | "unknown";
 /** One call of one client, and how it ended. */
 export interface Operation<Call = unknown, Result = unknown> {
   readonly client: string;
-  /** Where the client ran. Undefined for a client outside all regions. */
+  /** The region that the client belongs to. Undefined for a client outside all regions. */
   readonly region?: string | undefined;
   /** The one object that the call concerns. */
   readonly key: string;
@@ -28,6 +28,15 @@ export interface Operation<Call = unknown, Result = unknown> {
   readonly result?: Result;
   /** Why the outcome is not `ok`. */
   readonly error?: string | undefined;
+}
+
+/** What a checker found wrong. A checker is a function from a history to a list of these, which is empty if it passes. */
+export interface Violation {
+  /** Such as `lost` or `not linearizable`. */
+  readonly kind: string;
+  readonly text: string;
+  /** The operations that show it. */
+  readonly operations: readonly Operation[];
 }
 
 export function formatHistory(history: readonly Operation[]): string {

@@ -13,7 +13,8 @@ export {
   type Span,
   seconds,
 } from "./availability.ts";
-export { checkExactlyOnce, describeFaults, type EffectFaults, type MarkedWrite } from "./exactly-once.ts";
-export { formatHistory, type Operation, type Outcome, parseHistory } from "./history.ts";
+export { checkExactlyOnce } from "./exactly-once.ts";
+export { formatHistory, type Operation, type Outcome, parseHistory, type Violation } from "./history.ts";
 export { type JobCall, type JobRegister, type JobResult, jobRegister } from "./job-register.ts";
-export { checkLinearizable, type Model, type Verdict } from "./linearizable.ts";
+export { checkLinearizable, type Model } from "./linearizable.ts";
+export { shrink } from "./shrink.ts";

@@ -22,10 +22,10 @@ const unknown = (start: number, call: JobCall, client = "u"): JobOperation => ({
   start,
   outcome: "unknown",
 });
-const read = (start: number, end: number, mark: string | null, index: number, stopped = false): JobOperation =>
-  at(start, end, { op: "read" }, { mark, index, stopped }, "r");
-const register = (start: number, end: number, mark: string, index: number): JobOperation =>
-  at(start, end, { op: "register", mark }, { applied: true, index });
+const read = (start: number, end: number, value: string | null, index: number, stopped = false): JobOperation =>
+  at(start, end, { op: "read" }, { value, index, stopped }, "r");
+const register = (start: number, end: number, value: string, index: number): JobOperation =>
+  at(start, end, { op: "register", value }, { applied: true, index });
 
 const GOOD: Record<string, JobOperation[]> = {
   "nothing happened": [],
@@ -33,19 +33,19 @@ const GOOD: Record<string, JobOperation[]> = {
   "a write and a read after it": [register(0, 1, "m1", 5), read(2, 3, "m1", 5)],
   "reads that overlap a write see either": [register(0, 9, "m1", 5), read(1, 2, null, 0), read(3, 4, "m1", 5)],
   "a write with an unknown outcome takes effect late": [
-    unknown(0, { op: "register", mark: "m1" }),
+    unknown(0, { op: "register", value: "m1" }),
     read(1, 2, null, 0),
     read(3, 4, "m1", 7),
   ],
   "a write with an unknown outcome never takes effect": [
-    unknown(0, { op: "register", mark: "m1" }),
+    unknown(0, { op: "register", value: "m1" }),
     register(1, 2, "m2", 7),
     read(3, 4, "m2", 7),
   ],
-  "of two compare-and-sets on one index one is refused": [
+  "of two compare-and-sets on one index one is rejected": [
     register(0, 1, "m1", 5),
-    at(2, 4, { op: "cas", mark: "m2", index: 5 }, { applied: true, index: 6 }),
-    at(2, 4, { op: "cas", mark: "m3", index: 5 }, { applied: false, index: 0 }, "b"),
+    at(2, 4, { op: "cas", value: "m2", index: 5 }, { applied: true, index: 6 }),
+    at(2, 4, { op: "cas", value: "m3", index: 5 }, { applied: false, index: 0 }, "b"),
     read(5, 6, "m2", 6),
   ],
   "a stopped job is there, a purged one is not": [
@@ -54,7 +54,7 @@ const GOOD: Record<string, JobOperation[]> = {
     read(4, 5, "m1", 6, true),
     at(6, 7, { op: "deregister", purge: true }, { applied: true, index: 8 }),
     read(8, 9, null, 0),
-    at(10, 11, { op: "cas", mark: "m2", index: 0 }, { applied: true, index: 9 }),
+    at(10, 11, { op: "cas", value: "m2", index: 0 }, { applied: true, index: 9 }),
   ],
   "a failed write never acted": [{ ...register(0, 1, "m1", 0), outcome: "failed" }, read(2, 3, null, 0)],
 };
@@ -62,7 +62,7 @@ const GOOD: Record<string, JobOperation[]> = {
 const BAD: Record<string, JobOperation[]> = {
   "two registrations with one index": [
     register(0, 9, "m1", 5),
-    at(0, 9, { op: "register", mark: "m2" }, { applied: true, index: 5 }, "b"),
+    at(0, 9, { op: "register", value: "m2" }, { applied: true, index: 5 }, "b"),
     read(10, 11, "m2", 5),
   ],
   "an acknowledged write is not read": [register(0, 1, "m1", 5), read(2, 3, null, 0)],
@@ -70,21 +70,21 @@ const BAD: Record<string, JobOperation[]> = {
     register(0, 1, "m1", 5),
     register(2, 9, "m2", 6),
     read(3, 4, "m2", 6),
-    at(5, 6, { op: "read" }, { mark: "m1", index: 5, stopped: false }, "s"),
+    at(5, 6, { op: "read" }, { value: "m1", index: 5, stopped: false }, "s"),
   ],
   "both of two compare-and-sets on one index": [
     register(0, 1, "m1", 5),
-    at(2, 4, { op: "cas", mark: "m2", index: 5 }, { applied: true, index: 6 }),
-    at(2, 4, { op: "cas", mark: "m3", index: 5 }, { applied: true, index: 7 }, "b"),
+    at(2, 4, { op: "cas", value: "m2", index: 5 }, { applied: true, index: 6 }),
+    at(2, 4, { op: "cas", value: "m3", index: 5 }, { applied: true, index: 7 }, "b"),
   ],
-  "a compare-and-set refused for nothing": [
+  "a compare-and-set rejected for nothing": [
     register(0, 1, "m1", 5),
-    at(2, 3, { op: "cas", mark: "m2", index: 5 }, { applied: false, index: 0 }),
+    at(2, 3, { op: "cas", value: "m2", index: 5 }, { applied: false, index: 0 }),
   ],
-  "a mark that nobody wrote": [read(0, 1, "m1", 5)],
+  "a value that nobody wrote": [read(0, 1, "m1", 5)],
   "a failed write acted": [{ ...register(0, 1, "m1", 0), outcome: "failed" }, read(2, 3, "m1", 5)],
   "a write acted twice": [
-    unknown(0, { op: "register", mark: "m1" }),
+    unknown(0, { op: "register", value: "m1" }),
     read(1, 2, "m1", 5),
     register(3, 4, "m2", 6),
     read(5, 6, "m1", 7),
@@ -98,35 +98,35 @@ const BAD: Record<string, JobOperation[]> = {
 };
 
 test.each(Object.entries(GOOD))("linearizable: %s, is accepted", (_, history) => {
-  expect(checkLinearizable(history, jobRegister)).toEqual({ ok: true });
+  expect(checkLinearizable(history, jobRegister)).toEqual([]);
 });
 
-test.each(Object.entries(BAD))("linearizable: %s, is refused", (_, history) => {
-  expect(checkLinearizable(history, jobRegister)).toMatchObject({ ok: false, reason: "not linearizable", key: "web" });
+test.each(Object.entries(BAD))("linearizable: %s, is rejected", (_, history) => {
+  expect(checkLinearizable(history, jobRegister)).toMatchObject([{ kind: "not linearizable", key: "web" }]);
 });
 
-test("linearizable: a fault in one of many objects, is named with what explains nothing", () => {
+test("linearizable: a violation in one of many keys, names the operations that have no valid order", () => {
   const good = Array.from({ length: 50 }, (_, n) => ({ ...register(n, n + 1, `m${n}`, n + 1), key: `job-${n}` }));
   const bad = [register(0, 1, "x", 5), read(2, 3, null, 0)];
-  const verdict = checkLinearizable([...good, ...bad], jobRegister);
-  expect(verdict).toMatchObject({ ok: false, key: "web", explained: [bad[0]], unexplained: [bad[1]] });
+  const violations = checkLinearizable([...good, ...bad], jobRegister);
+  expect(violations).toMatchObject([{ key: "web", linearized: [bad[0]], operations: [bad[1]] }]);
 });
 
 test("linearizable: 2,000 operations of six clients with unknown ones among them, are decided in a moment", () => {
   const history: JobOperation[] = [];
   let index = 1;
   for (let n = 0; n < 2000; n++) {
-    if (n % 50 === 7) history.push(unknown(n, { op: "register", mark: `lost-${n}` }));
+    if (n % 50 === 7) history.push(unknown(n, { op: "register", value: `lost-${n}` }));
     if (n % 2 === 0) history.push({ ...register(n, n + 5.5, `m${n}`, ++index), client: `c${n % 6}` });
     else history.push({ ...read(n + 4.6, n + 4.7, `m${n - 1}`, index), client: `c${n % 6}` });
   }
-  expect(checkLinearizable(history, jobRegister, 200_000)).toEqual({ ok: true });
+  expect(checkLinearizable(history, jobRegister, 200_000)).toEqual([]);
 });
 
 test("linearizable: a search that is too long, is undecided", () => {
   const history = [...Array(12).keys()].map((n) => ({ ...register(0, 9, `m${n}`, 5), client: `c${n}` }));
-  const verdict = checkLinearizable([...history, read(10, 11, "nobody's", 5)], jobRegister, 100);
-  expect(verdict).toMatchObject({ ok: false, reason: "undecided" });
+  const violations = checkLinearizable([...history, read(10, 11, "nobody's", 5)], jobRegister, 100);
+  expect(violations).toMatchObject([{ kind: "undecided" }]);
 });
 
 /** A register of small numbers, so that random histories are often right. */
@@ -186,7 +186,7 @@ test("linearizable: any small history, is judged as by trying every order", () =
     fc.property(fc.array(cellOperation, { maxLength: 7 }), (history) => {
       const expected = bruteForce(history, cell.initial);
       seen[expected ? "right" : "wrong"] += 1;
-      expect(checkLinearizable(history, cell).ok).toBe(expected);
+      expect(checkLinearizable(history, cell).length === 0).toBe(expected);
     }),
     { numRuns: 2000 },
   );

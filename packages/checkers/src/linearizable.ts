@@ -1,216 +1,188 @@
-/**
- * Whether a history can be explained by one order of its operations that respects real time: Wing and Gong's search,
- * with
- * Lowe's memory of where it has been. Objects are searched apart (a history is linearizable if each object's is).
- *
- * - An operation with an unknown outcome may be put anywhere after its start, or left out.
- * - One that failed must be left out: it is not looked at, so what it would have written counts as never written.
- */
-import type { Operation } from "./history.ts";
+// Searches for a sequential order of the operations that respects real time and explains every result: Wing and Gong's
+// algorithm, with Lowe's cache of visited configurations. A history is linearizable if that of each key is.
+//
+// An `unknown` operation may be placed anywhere after its start, or left out. A `failed` one is always left out.
+import type { Operation, Violation } from "./history.ts";
 
-/** What an object does when operations come one by one. */
+/** The sequential specification of an object. */
 export interface Model<State, Call, Result> {
   readonly initial: State;
   /**
-   * The state after the call, or undefined when the call cannot have given this result in this state. Without a
-   * result, the state when the call took effect.
+   * The state after the call, or undefined if the call cannot return this result in this state. An `unknown` call has
+   * no result, and is assumed to take effect.
    */
   step(state: State, call: Call, result: Result | undefined): State | undefined;
   /** Equal for states that are equal, and only for those. */
   identity(state: State): string;
 }
 
-export type Verdict<Call, Result> =
-  | { readonly ok: true }
-  | {
-      readonly ok: false;
-      readonly key: string;
-      /** "undecided": the search was given up after `stepsMax`. */
-      readonly reason: "not linearizable" | "undecided";
-      /** The longest order that explains something, and the answered operations that it cannot explain. */
-      readonly explained: readonly Operation<Call, Result>[];
-      readonly unexplained: readonly Operation<Call, Result>[];
-    };
+/** Its `operations` are the `ok` ones that are missing from `linearized`. */
+export interface LinearizabilityViolation extends Violation {
+  /** `undecided`: the search gave up after `stepsMax`. */
+  readonly kind: "not linearizable" | "undecided";
+  readonly key: string;
+  /** The longest valid order that was found. */
+  readonly linearized: readonly Operation[];
+}
 
 const STEPS_MAX = 5_000_000;
+const LISTED_OPERATIONS_MAX = 6;
 
+/** Returns one violation for each key whose operations could not be linearized. */
 export function checkLinearizable<State, Call, Result>(
   history: readonly Operation<Call, Result>[],
   model: Model<State, Call, Result>,
   stepsMax: number = STEPS_MAX,
-): Verdict<Call, Result> {
-  const objects = Map.groupBy(
-    history.filter(({ outcome }) => outcome !== "failed"),
-    ({ key }) => key,
-  );
-  for (const [key, operations] of objects) {
-    const verdict = new Search(key, operations, model, stepsMax).run();
-    if (!verdict.ok) return verdict;
+): LinearizabilityViolation[] {
+  const byKey = new Map<string, Operation<Call, Result>[]>(history.map(({ key }) => [key, []]));
+  for (const operation of history.toSorted((a, b) => a.start - b.start)) {
+    if (operation.outcome !== "failed") byKey.get(operation.key)?.push(operation);
   }
-  return { ok: true };
+  return [...byKey].flatMap(([key, all]) => {
+    const { kind, longest } = search(all, model, stepsMax);
+    if (kind === "linearizable") return [];
+    const linearized = new Set(longest.flatMap((n) => all[n] ?? []));
+    const operations = all.filter((it) => it.outcome === "ok" && !linearized.has(it));
+    const listed = operations.slice(0, LISTED_OPERATIONS_MAX).map((it) => `\n  ${JSON.stringify(it)}`);
+    const text = `${key} is ${kind}: ${linearized.size} operations have a valid order, but not${listed.join("")}`;
+    return [{ kind, text, operations, key, linearized: [...linearized] }];
+  });
 }
 
-/** The beginning or the end of an operation, in a ring in the order of time. */
-interface Event {
-  readonly operation: number;
-  /** Of a beginning: the end, unless the outcome is unknown. */
-  end: Event | undefined;
-  readonly isEnd: boolean;
-  before: Event;
-  after: Event;
-}
+/** Depth first, over operations sorted by their start. `longest` holds positions in `operations`. */
+function search<State, Call, Result>(
+  operations: readonly Operation<Call, Result>[],
+  model: Model<State, Call, Result>,
+  stepsMax: number,
+): { kind: LinearizabilityViolation["kind"] | "linearizable"; longest: number[] } {
+  const head = eventList(operations);
+  const placed = new PlacedSet(operations.length);
+  const visited = new Set<string>();
+  /** The operations placed so far, each with the state before it. */
+  const path: { readonly invocation: Event; readonly state: State }[] = [];
+  let longest: number[] = [];
+  let state = model.initial;
+  let remaining = operations.filter(({ outcome }) => outcome === "ok").length;
+  let event = head.next;
 
-class Search<State, Call, Result> {
-  readonly #key: string;
-  readonly #operations: readonly Operation<Call, Result>[];
-  readonly #model: Model<State, Call, Result>;
-  readonly #stepsMax: number;
-  readonly #ring: Event;
-  readonly #placed: Placed;
-  readonly #seen: Set<string> = new Set();
-  /** Operations placed, with the state each met. */
-  readonly #path: { readonly begin: Event; readonly state: State }[] = [];
-  #longest: number[] = [];
-
-  constructor(
-    key: string,
-    operations: readonly Operation<Call, Result>[],
-    model: Model<State, Call, Result>,
-    stepsMax: number,
-  ) {
-    this.#key = key;
-    this.#operations = [...operations].sort((a, b) => a.start - b.start);
-    this.#model = model;
-    this.#stepsMax = stepsMax;
-    this.#ring = ringOf(this.#operations);
-    this.#placed = new Placed(operations.length);
-  }
-
-  run(): Verdict<Call, Result> {
-    let state = this.#model.initial;
-    let toExplain = this.#operations.filter(({ outcome }) => outcome === "ok").length;
-    let event = this.#ring.after;
-    for (let steps = 0; toExplain > 0; steps++) {
-      if (steps > this.#stepsMax) return this.#refuse("undecided");
-      const next = event.isEnd || event === this.#ring ? undefined : this.#try(event, state);
-      if (next !== undefined) {
-        this.#path.push({ begin: event, state });
-        state = next;
-        if (event.end !== undefined) toExplain -= 1;
-        lift(event);
-        event = this.#ring.after;
-      } else if (event.isEnd || event === this.#ring) {
-        // An operation has ended that finds no place before its end: what was placed last is wrong.
-        if (this.#path.length > this.#longest.length) this.#longest = this.#path.map(({ begin }) => begin.operation);
-        const last = this.#path.pop();
-        if (last === undefined) return this.#refuse("not linearizable");
-        state = last.state;
-        if (last.begin.end !== undefined) toExplain += 1;
-        this.#placed.remove(last.begin.operation);
-        unlift(last.begin);
-        event = last.begin.after;
-      } else {
-        event = event.after;
-      }
+  /** Places the operation next, unless its result is impossible here or that configuration was visited before. */
+  const tryPlacing = (invocation: Event): boolean => {
+    const { call, outcome, result } = operations[invocation.operation] as Operation<Call, Result>;
+    const next = model.step(state, call, outcome === "ok" ? result : undefined);
+    if (next === undefined) return false;
+    placed.add(invocation.operation);
+    const configuration = `${placed.identity()} ${model.identity(next)}`;
+    if (visited.has(configuration)) {
+      placed.remove(invocation.operation);
+      return false;
     }
-    return { ok: true };
-  }
+    visited.add(configuration);
+    path.push({ invocation, state });
+    state = next;
+    if (invocation.response !== undefined) remaining -= 1;
+    unlink(invocation);
+    return true;
+  };
 
-  /** Places the operation, unless its result is impossible here or the search has been where that leads. */
-  #try(begin: Event, state: State): State | undefined {
-    const operation = this.#operations[begin.operation] as Operation<Call, Result>;
-    const next = this.#model.step(state, operation.call, operation.outcome === "ok" ? operation.result : undefined);
-    if (next === undefined) return undefined;
-    this.#placed.add(begin.operation);
-    const where = `${this.#placed.identity()} ${this.#model.identity(next)}`;
-    if (this.#seen.has(where)) {
-      this.#placed.remove(begin.operation);
-      return undefined;
+  for (let steps = 0; remaining > 0; steps++) {
+    if (steps > stepsMax) return { kind: "undecided", longest };
+    if (event.isInvocation) {
+      event = tryPlacing(event) ? head.next : event.next;
+      continue;
     }
-    this.#seen.add(where);
-    return next;
+    // An operation has returned without having been placed, so backtrack.
+    if (path.length > longest.length) longest = path.map(({ invocation }) => invocation.operation);
+    const last = path.pop();
+    if (last === undefined) return { kind: "not linearizable", longest };
+    state = last.state;
+    if (last.invocation.response !== undefined) remaining += 1;
+    placed.remove(last.invocation.operation);
+    relink(last.invocation);
+    event = last.invocation.next;
   }
-
-  #refuse(reason: "not linearizable" | "undecided"): Verdict<Call, Result> {
-    const explained = new Set(this.#longest);
-    return {
-      ok: false,
-      key: this.#key,
-      reason,
-      explained: this.#longest.map((n) => this.#operations[n] as Operation<Call, Result>),
-      unexplained: this.#operations.filter(({ outcome }, n) => outcome === "ok" && !explained.has(n)),
-    };
-  }
+  return { kind: "linearizable", longest };
 }
 
-/** Which operations are placed. Those placed are mostly the earliest, so that naming the set is cheap. */
-class Placed {
+/** A set of positions. It is mostly a prefix of all positions, which keeps its identity short. */
+class PlacedSet {
   readonly #has: Uint8Array;
-  /** All below it are placed. */
-  #full = 0;
+  /** All positions below this one are in the set. */
+  #prefix = 0;
 
   constructor(size: number) {
     this.#has = new Uint8Array(size);
   }
 
-  add(operation: number): void {
-    this.#has[operation] = 1;
-    while (this.#has[this.#full] === 1) this.#full += 1;
+  add(position: number): void {
+    this.#has[position] = 1;
+    while (this.#has[this.#prefix] === 1) this.#prefix += 1;
   }
 
-  remove(operation: number): void {
-    this.#has[operation] = 0;
-    this.#full = Math.min(this.#full, operation);
+  remove(position: number): void {
+    this.#has[position] = 0;
+    this.#prefix = Math.min(this.#prefix, position);
   }
 
   identity(): string {
-    let name = String(this.#full);
+    let identity = String(this.#prefix);
     const last = this.#has.lastIndexOf(1);
-    for (let n = this.#full + 1; n <= last; n++) if (this.#has[n] === 1) name += `,${n}`;
-    return name;
+    for (let n = this.#prefix + 1; n <= last; n++) if (this.#has[n] === 1) identity += `,${n}`;
+    return identity;
   }
 }
 
-function ringOf(operations: readonly Operation<unknown, unknown>[]): Event {
-  const events: { readonly at: number; readonly event: Event }[] = [];
-  const make = (operation: number, isEnd: boolean) => {
-    const event = { operation, isEnd, end: undefined } as Omit<Event, "before" | "after"> as Event;
-    event.before = event;
-    event.after = event;
-    return event;
-  };
-  operations.forEach(({ start, end, outcome }, n) => {
-    const begin = make(n, false);
-    events.push({ at: start, event: begin });
-    if (outcome !== "ok") return;
-    begin.end = make(n, true);
-    events.push({ at: end ?? Number.POSITIVE_INFINITY, event: begin.end });
+/** An invocation or a response, in a circular list that is ordered by time. */
+class Event {
+  readonly operation: number;
+  readonly isInvocation: boolean;
+  /** Of an invocation whose outcome is `ok`. */
+  response: Event | undefined;
+  previous: Event = this;
+  next: Event = this;
+
+  constructor(operation: number, isInvocation: boolean) {
+    this.operation = operation;
+    this.isInvocation = isInvocation;
+  }
+}
+
+/** Returns the list's sentinel. */
+function eventList(operations: readonly Operation[]): Event {
+  const events = operations.flatMap(({ start, end = Infinity, outcome }, n): [number, Event][] => {
+    const invocation = new Event(n, true);
+    if (outcome !== "ok") return [[start, invocation]];
+    invocation.response = new Event(n, false);
+    return [
+      [start, invocation],
+      [end, invocation.response],
+    ];
   });
-  // At one moment, beginnings come first: operations that touch may have overlapped.
-  events.sort((a, b) => a.at - b.at || Number(a.event.isEnd) - Number(b.event.isEnd));
-  const ring = make(-1, false);
-  for (const { event } of events) insertBefore(event, ring);
-  return ring;
+  // At equal times invocations come first, since operations that touch may have overlapped.
+  events.sort(([timeA, a], [timeB, b]) => timeA - timeB || Number(b.isInvocation) - Number(a.isInvocation));
+  const head = new Event(-1, false);
+  for (const [, event] of events) {
+    event.previous = head.previous;
+    event.next = head;
+    link(event);
+  }
+  return head;
 }
 
-function insertBefore(event: Event, next: Event): void {
-  event.before = next.before;
-  event.after = next;
-  next.before.after = event;
-  next.before = event;
+function link(event: Event): void {
+  event.previous.next = event;
+  event.next.previous = event;
 }
 
-function lift(begin: Event): void {
-  for (const event of begin.end === undefined ? [begin] : [begin, begin.end]) {
-    event.before.after = event.after;
-    event.after.before = event.before;
+/** Takes an operation's events out of the list. They keep their own pointers, for `relink`. */
+function unlink(invocation: Event): void {
+  for (const event of invocation.response === undefined ? [invocation] : [invocation, invocation.response]) {
+    event.previous.next = event.next;
+    event.next.previous = event.previous;
   }
 }
 
-/** Undoes the newest `lift` that is not undone: lifted events remember their neighbours. */
-function unlift(begin: Event): void {
-  for (const event of begin.end === undefined ? [begin] : [begin.end, begin]) {
-    event.before.after = event;
-    event.after.before = event;
-  }
+/** Undoes the latest `unlink`. */
+function relink(invocation: Event): void {
+  if (invocation.response !== undefined) link(invocation.response);
+  link(invocation);
 }

@@ -5,7 +5,7 @@ import { failoverPlanOf } from "./failover/plan.ts";
 import { runSeeds, type SeedOutcome } from "./pool.ts";
 import { reportFailure, summary } from "./report.ts";
 import { planOf, run } from "./run.ts";
-import { shrink } from "./shrink.ts";
+import { shrinkPlan } from "./shrink.ts";
 
 const HELP = `Usage: npm run sim -- [options]
 
@@ -60,7 +60,7 @@ async function replay(seed: number, trace: boolean): Promise<number> {
   say(`seed ${seed}: ${summary(result)}`);
   say(again.digest === result.digest ? "a second run was the same" : `a second run differed: ${summary(again)}`);
   if (result.failures.length === 0) return again.digest === result.digest ? 0 : 1;
-  say(reportFailure(seed, plan.faults.length, await shrink(plan, result)));
+  say(reportFailure(seed, plan.faults.length, await shrinkPlan(plan, result)));
   return 1;
 }
 

@@ -1,9 +1,9 @@
 // Three servers that run their own NATS cannot reach each other for a while: how soon after that each takes a write.
 import { setTimeout as sleep } from "node:timers/promises";
+import { percentile } from "@steppe/checkers";
 import { replicated } from "../../bench/nomad/leader.ts";
 import { SteadyWrites } from "../../bench/nomad/steady-writes.ts";
 import { dropPackets, Machines } from "../../kit/machines.ts";
-import { percentile } from "../../kit/samples.ts";
 
 export async function droppedPackets(rounds: number, partitionMs: number): Promise<void> {
   await using machines = new Machines();
@@ -24,6 +24,6 @@ export async function droppedPackets(rounds: number, partitionMs: number): Promi
       `round ${n}: every server took a write ${writesMs.toFixed(0)} ms after the network was back\n`,
     );
   }
-  const [median, most] = [percentile(pauses, 0.5), Math.max(...pauses)].map((ms) => `${ms.toFixed(0)} ms`);
+  const [median, most] = [percentile(pauses, 0.5) ?? 0, Math.max(...pauses)].map((ms) => `${ms.toFixed(0)} ms`);
   process.stdout.write(`${rounds} rounds: median ${median}, most ${most}\n`);
 }

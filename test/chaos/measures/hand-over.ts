@@ -1,7 +1,8 @@
 // Servers and workers that leave, in order or not: how long no evaluation is dealt with.
+
+import { percentile } from "@steppe/checkers";
 import { Cluster, type Region, until } from "@steppe/cluster";
 import { eventually } from "../../kit/api.ts";
-import { percentile } from "../../kit/samples.ts";
 import { evaluationWriter } from "../../kit/writers.ts";
 
 const OBSERVED_MS = 12_000;
@@ -23,7 +24,7 @@ export async function handOver(rounds: number): Promise<void> {
     }
   }
   for (const [name, all] of gaps) {
-    const [median, most] = [percentile(all, 0.5), Math.max(...all)].map((ms) => `${ms.toFixed(0)} ms`);
+    const [median, most] = [percentile(all, 0.5) ?? 0, Math.max(...all)].map((ms) => `${ms.toFixed(0)} ms`);
     process.stdout.write(`${name}, ${all.length} rounds: median ${median}, most ${most}\n`);
   }
 }

@@ -4,10 +4,10 @@
 // silent: nobody is told, as with a network that drops everything. Local writes go on at a light, steady rate, and users ask
 // for the other region the whole time.
 
+import { percentile } from "@steppe/checkers";
 import { Cluster, type Writer } from "@steppe/cluster";
 import { readProcessStat } from "@steppe/runtime/process-stat";
 import { call, eventually } from "../../kit/api.ts";
-import { percentile } from "../../kit/samples.ts";
 import { variableWriter } from "../../kit/writers.ts";
 
 const NAMES = ["us", "eu"] as const;
@@ -73,7 +73,7 @@ export async function neighbourCut(rounds: number, phaseMs: number): Promise<voi
   }
   const failed = writers.flatMap((writer) => writer.failedAttempts.map(({ text }) => text));
   process.stdout.write(
-    `neighbour cut, ${rounds} rounds, two regions: p99 (windows) while cut against before: median x ${percentile(ratios, 0.5).toFixed(2)}, most x ${Math.max(...ratios).toFixed(2)}; ` +
+    `neighbour cut, ${rounds} rounds, two regions: p99 (windows) while cut against before: median x ${(percentile(ratios, 0.5) ?? 0).toFixed(2)}, most x ${Math.max(...ratios).toFixed(2)}; ` +
       `${writers.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0)} writes, ${failed.length} failed ${[...new Set(failed)].join(" | ")}\n`,
   );
 }
@@ -103,12 +103,12 @@ function phaseOf(writer: Writer, from: number, to: number): Phase {
   const took = writer.tookBetween(from, to);
   const windows: number[] = [];
   for (let at = from; at + WINDOW_MS <= to + 1; at += WINDOW_MS) {
-    windows.push(percentile(writer.tookBetween(at, at + WINDOW_MS), 0.99));
+    windows.push(percentile(writer.tookBetween(at, at + WINDOW_MS), 0.99) ?? 0);
   }
   return {
-    p50: percentile(took, 0.5),
-    p99: percentile(took, 0.99),
-    p99OfWindows: percentile(windows, 0.5),
+    p50: percentile(took, 0.5) ?? 0,
+    p99: percentile(took, 0.99) ?? 0,
+    p99OfWindows: percentile(windows, 0.5) ?? 0,
     most: Math.max(0, ...took),
   };
 }

@@ -1,13 +1,13 @@
 // Scenarios of the chaos run on one region of the ha shape that has the machine for itself: what is measured then is
 // not what thirty containers do to two cores. Nothing is judged here; the chaos run does that.
 
+import { percentile } from "@steppe/checkers";
 import type { ContainerCluster } from "@steppe/cluster";
 import { scraped, seriesOfDashboard, startPrometheus } from "../../docker/dashboard.ts";
 import { buildImages, findEngine } from "../../docker/engine.ts";
 import { SCENARIOS, type Scenario } from "../../docker/scenarios.ts";
 import { startRegions } from "../../docker/three-regions.ts";
 import { eventually } from "../../kit/api.ts";
-import { percentile } from "../../kit/samples.ts";
 import { evaluationWriter, jobWriter } from "../../kit/writers.ts";
 
 const REGION = "us";
@@ -38,7 +38,7 @@ export async function regionAlone(only: string, rounds: number, monitoring: bool
       );
     }
     const shown = (pick: (gaps: Gaps) => number) =>
-      `median ${ms(percentile(seen.map(pick), 0.5))}, most ${ms(Math.max(...seen.map(pick)))}`;
+      `median ${ms(percentile(seen.map(pick), 0.5) ?? 0)}, most ${ms(Math.max(...seen.map(pick)))}`;
     process.stdout.write(
       `${scenario.name}, a region alone, ${rounds} rounds: no write for ${shown((it) => it.writes)}; no evaluation for ${shown((it) => it.evaluations)}\n`,
     );

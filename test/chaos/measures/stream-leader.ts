@@ -6,9 +6,9 @@
 // server of the region writes again.
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { percentile } from "@steppe/checkers";
 import { Cluster, type Region, type Writer } from "@steppe/cluster";
 import { eventually } from "../../kit/api.ts";
-import { percentile } from "../../kit/samples.ts";
 import { jobWriter } from "../../kit/writers.ts";
 
 const REGION = "us";
@@ -46,7 +46,7 @@ export async function streamLeader(how: "dies" | "hangs", rounds: number): Promi
       `stream leader ${how}, round ${n}: elected after ${s(electedMs)}, bare publish ${s(bareMs)}, writes ${s(writesMs)}, by server ${serversMs.map(s).join(" ")}\n`,
     );
   }
-  const median = (pick: (round: Round) => number) => s(percentile(seen.map(pick), 0.5));
+  const median = (pick: (round: Round) => number) => s(percentile(seen.map(pick), 0.5) ?? 0);
   const most = (pick: (round: Round) => number) => s(Math.max(...seen.map(pick)));
   const added = (round: Round) => round.writesMs - round.electedMs;
   const addedAnywhere = (round: Round) => Math.max(...round.serversMs) - round.electedMs;

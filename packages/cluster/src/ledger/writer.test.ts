@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
+import { formatHistory, parseHistory } from "@steppe/checkers";
 import { expect, onTestFinished, test } from "vitest";
 import { Entries } from "./entries.ts";
 import { FailoverClient } from "./failover-client.ts";
@@ -31,6 +32,17 @@ test("a write fails over with its key, and the next stays with the server that a
   await writer.more(2);
   expect(writer.failedAttempts).toMatchObject([{ status: 503 }]);
   expect(keys.slice(0, 3).map((key) => keys.indexOf(key))).toEqual([0, 0, 2]);
+});
+
+test("a writer's history is in the format of the checkers", async () => {
+  let requests = 0;
+  const servers = [await serve((_, response) => response.writeHead(requests++ === 0 ? 503 : 200).end("busy"))];
+  await using writer = new Writer({ servers, write, retryForMs: 0, timeoutMs });
+  await writer.more(1);
+  expect(parseHistory(formatHistory(writer.history)).slice(0, 2)).toMatchObject([
+    { call: 0, outcome: "failed", error: "busy" },
+    { call: 1, outcome: "ok", result: null },
+  ]);
 });
 
 test.each([

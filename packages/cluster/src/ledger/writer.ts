@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { latencies, longestGap } from "@steppe/checkers";
+import { latencies, longestGap, type Operation } from "@steppe/checkers";
 import { until } from "../until.ts";
 import { type FailedAttempt, FailoverClient, type FailoverOptions, type Outcome } from "./failover-client.ts";
 
@@ -12,10 +12,17 @@ export interface Written {
   readonly outcome: Outcome;
 }
 
+/** What the `write` function of a `Writer` resolves with. A `Sent` will do. */
+export interface WriteResult {
+  readonly outcome: Outcome;
+  /** @internal What the history records about it. By default the call is the write's number, and it has no result. */
+  readonly operation?: Partial<Pick<Operation, "client" | "region" | "key" | "call" | "result" | "error">>;
+}
+
 /** Options of `Writer`. */
 export interface WriterOptions extends FailoverOptions {
   /** Performs write number `n`, in one request or several. If it throws, the writer ends and `stop()` rejects. */
-  readonly write: (client: FailoverClient, n: number) => Promise<{ readonly outcome: Outcome }>;
+  readonly write: (client: FailoverClient, n: number) => Promise<WriteResult>;
   /** The delay between the end of one write and the start of the next. Default: 10 ms. */
   readonly pauseMs?: number;
   /** Starts writes at this fixed rate instead, with at most 32 in flight. */
@@ -27,8 +34,10 @@ const PACED_CONNECTIONS = 32;
 
 /** A load generator. It writes from its construction until it is stopped, and records the outcome of each write. */
 export class Writer implements AsyncDisposable {
+  /** @internal The same objects as `writes`, for the checkers. */
+  readonly history: (Operation & Written)[] = [];
   /** All finished writes, in the order in which they finished. */
-  readonly writes: Written[] = [];
+  readonly writes: Written[] = this.history;
   readonly #client: FailoverClient;
   readonly #stopping = new AbortController();
   readonly #aborting = new AbortController();
@@ -93,8 +102,12 @@ export class Writer implements AsyncDisposable {
       if (signal.aborted) return;
       // A timer may fire slightly early.
       const start = Math.min(due ?? Number.POSITIVE_INFINITY, performance.now());
-      const { outcome } = await write(this.#client, n);
-      this.writes.push({ start, end: performance.now(), outcome });
+      const { outcome, operation } = await write(this.#client, n);
+      const end = performance.now();
+      const failure = this.failedAttempts.at(-1);
+      const error = failure !== undefined && failure.time >= start ? failure.text : undefined;
+      const completion = outcome === "ok" ? { result: null } : { error };
+      this.history.push({ client: "writer", key: "", call: n, start, end, outcome, ...completion, ...operation });
     }
   }
 }

@@ -1,6 +1,6 @@
 /** What must hold once all faults are over and things had time to settle. */
 
-import { checkExactlyOnce, checkLinearizable, describeFaults, jobRegister } from "@steppe/checkers";
+import { checkExactlyOnce, checkLinearizable, jobRegister } from "@steppe/checkers";
 import { LOG_VERSION } from "@steppe/state";
 import { PERIOD_S } from "../workload/jobs.ts";
 import type { Workload } from "../workload/workload.ts";
@@ -83,17 +83,9 @@ export function judge(world: World, workload: Workload, calmMs: number): void {
   if (!workload.isDone) world.fail("settled", "a client still waits for an answer");
   world.blocking.judgeOpen();
   const effects = world.regions.flatMap(({ witness }) => witness.effects.map(({ mark }) => mark));
-  const faults = describeFaults(checkExactlyOnce(workload.writes, effects));
-  if (faults !== undefined) world.fail("exactly once", faults);
+  for (const { text } of checkExactlyOnce(workload.history, effects)) world.fail("exactly once", text);
   for (const region of world.regions) judgeTicks(world, region, calmMs);
-  const verdict = checkLinearizable(workload.history, jobRegister);
-  if (!verdict.ok) {
-    const told = verdict.unexplained.map((operation) => JSON.stringify(operation)).slice(0, 6);
-    world.fail(
-      "linearizable",
-      `${verdict.key} is ${verdict.reason}: explained ${verdict.explained.length}, not\n  ${told.join("\n  ")}`,
-    );
-  }
+  for (const { text } of checkLinearizable(workload.history, jobRegister)) world.fail("linearizable", text);
 }
 
 /** Each tick since a leader has settled was launched; that none was twice is seen as it happens. */

@@ -1,32 +1,23 @@
-/**
- * What clients do while faults come and go, and the histories that the checkers judge. Every register and
- * compare-and-set carries a mark of its own.
- */
-
-import type { JobCall, JobResult, MarkedWrite, Operation } from "@steppe/checkers";
+// What clients do while faults come and go, and the history that the checkers read.
+import type { JobCall, JobResult, Operation } from "@steppe/checkers";
 import type { Job, WriteOptions } from "@steppe/proto";
 import type { Region, World } from "../world/world.ts";
 import { Client, type Result } from "./client.ts";
 import { batchJob, periodicJob, serviceJob } from "./jobs.ts";
 import { setUpAccess, tryToken } from "./tokens.ts";
 
-type History = Operation<JobCall, JobResult>[];
-type Outcome = "ok" | "failed" | "unknown";
-
 const JOBS = 2;
 /** Between two operations of a client. */
 const THINK_MS = [10, 500] as const;
 
 export class Workload {
-  readonly history: History = [];
-  readonly writes: MarkedWrite[] = [];
+  readonly history: Operation<JobCall, JobResult>[] = [];
   readonly #world: World;
-  readonly #clients: Client[] = [];
   /** Largest index that a write was acknowledged with, by region. */
   readonly #indexes: Map<Region, number> = new Map();
   #untilMs = 0;
   #open = 0;
-  #marks = 0;
+  #writes = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -74,40 +65,25 @@ export class Workload {
     }
   }
 
-  #client(region: Region, name: string): Client {
-    const client = new Client(this.#world, `${region.name}-${name}`);
-    this.#clients.push(client);
-    return client;
-  }
-
   #once(region: Region, name: string, act: (client: Client) => Promise<void>): void {
-    const client = this.#client(region, name);
-    client.life.post(this.#world.kernel.nowMs, "begins", () => void this.#counted(act(client)));
+    const client = new Client(this.#world, `${region.name}-${name}`);
+    client.life.post(this.#world.kernel.nowMs, "begins", () => {
+      this.#open += 1;
+      void act(client).finally(() => this.#open--);
+    });
   }
 
   #loop(region: Region, name: string, act: (client: Client) => Promise<void>): void {
-    const client = this.#client(region, name);
-    const run = async () => {
+    this.#once(region, name, async (client) => {
       while (this.#world.kernel.nowMs < this.#untilMs) {
         await client.life.clock.after(client.random.between(...THINK_MS));
         await act(client);
       }
-    };
-    client.life.post(this.#world.kernel.nowMs, "begins", () => void this.#counted(run()));
+    });
   }
 
-  async #counted(work: Promise<void>): Promise<void> {
-    this.#open += 1;
-    try {
-      await work;
-    } finally {
-      this.#open -= 1;
-    }
-  }
-
-  #mark(client: Client): string {
-    this.#marks += 1;
-    return `${client.life.name}/${this.#marks}`;
+  #uniqueValue(client: Client): string {
+    return `${client.life.name}/${++this.#writes}`;
   }
 
   /** Writes and reads jobs as registers. */
@@ -120,88 +96,62 @@ export class Workload {
     else await this.#deregister(client, region, id);
   }
 
+  /** Resolves with the job's modify index, or 0. */
   async #read(client: Client, region: Region, id: string): Promise<number> {
     const Query = client.query(region, { Consistent: client.random.chance(0.6) });
-    const result = await this.#recorded(client, region, id, { op: "read" }, async () => {
-      const got = await client.call("jobs", "get", { Query, JobID: id });
-      return settled(got, ({ Job }) =>
-        Job === undefined
-          ? { mark: null, index: 0, stopped: false }
-          : { mark: Job.Meta.mark ?? "", index: Job.JobModifyIndex, stopped: Job.Stop },
-      );
-    });
+    const response = client.call("jobs", "get", { Query, JobID: id });
+    const result = await this.#record(client, region, id, { op: "read" }, response, ({ Job }) =>
+      Job === undefined
+        ? { value: null, index: 0, stopped: false }
+        : { value: Job.Meta.mark ?? "", index: Job.JobModifyIndex, stopped: Job.Stop },
+    );
     return result?.index ?? 0;
   }
 
-  async #register(client: Client, region: Region, id: string): Promise<void> {
-    const mark = this.#mark(client);
-    const Job = serviceJob(region.name, id, mark, client.random);
-    await this.#recorded(client, region, id, { op: "register", mark }, async () => {
-      const got = await this.#submit(client, region, Job);
-      return this.#noted(
-        mark,
-        settled(got, ({ JobModifyIndex }) => ({ applied: true, index: JobModifyIndex })),
-      );
-    });
-  }
-
-  /** No rule forbids what is registered here without a condition. */
-  async #submit(client: Client, region: Region, Job: Job, Write: WriteOptions = client.write(region)) {
-    const got = await client.call("jobs", "register", { ...BLANK, Write, Job });
-    if (got.kind === "refused") this.#world.fail("workload", `${Job.ID} was refused: ${got.error.message}`);
-    return got;
+  /** With an `index`, it is a compare-and-set. It must get a higher index than any that was acknowledged before. */
+  async #register(client: Client, region: Region, id: string, index?: number): Promise<void> {
+    const value = this.#uniqueValue(client);
+    const call: JobCall = index === undefined ? { op: "register", value } : { op: "cas", value, index };
+    const before = this.#indexes.get(region) ?? 0;
+    const result = await this.#submit(client, region, serviceJob(region.name, id, value, client.random), call);
+    if (result === undefined || !("applied" in result) || !result.applied) return;
+    if (result.index <= before)
+      this.#world.fail("index", `${id} of ${region.name} was acknowledged at ${result.index} after ${before}`);
+    this.#indexes.set(region, Math.max(result.index, this.#indexes.get(region) ?? 0));
   }
 
   /** On what it read just before, as tools do; sometimes on nothing being there. */
   async #compareAndSet(client: Client, region: Region, id: string): Promise<void> {
-    const index = client.random.chance(0.2) ? 0 : await this.#read(client, region, id);
-    const mark = this.#mark(client);
-    const Job = serviceJob(region.name, id, mark, client.random);
-    await this.#recorded(client, region, id, { op: "cas", mark, index }, async () => {
-      const guard = { EnforceIndex: true, JobModifyIndex: index };
-      const got = await client.call("jobs", "register", { ...BLANK, ...guard, Write: client.write(region), Job });
-      if (got.kind === "refused") {
-        this.writes.push({ mark, outcome: "failed" });
-        return { outcome: "ok", result: { applied: false, index: 0 } };
-      }
-      return this.#noted(
-        mark,
-        settled(got, ({ JobModifyIndex }) => ({ applied: true, index: JobModifyIndex })),
-      );
-    });
+    await this.#register(client, region, id, client.random.chance(0.2) ? 0 : await this.#read(client, region, id));
   }
 
   async #deregister(client: Client, region: Region, id: string): Promise<void> {
     const purge = client.random.chance(0.5);
-    await this.#recorded(client, region, id, { op: "deregister", purge }, async () => {
-      const request = { Write: client.write(region), JobID: id, Purge: purge, EvalPriority: 0, NoShutdownDelay: false };
-      const got = await client.call("jobs", "deregister", { ...NO_DEREGISTER, ...request });
-      return settled(got, ({ JobModifyIndex }) => ({ applied: true, index: JobModifyIndex }));
-    });
+    const request = { ...NO_DEREGISTER, Write: client.write(region), JobID: id, Purge: purge };
+    const response = client.call("jobs", "deregister", request);
+    await this.#record(client, region, id, { op: "deregister", purge }, response, applied);
   }
 
   async #submitBatch(client: Client, region: Region): Promise<void> {
     await client.life.clock.after(client.random.between(500, 4000));
-    const mark = this.#mark(client);
-    const Job = batchJob(region.name, `batch-${mark.split("/")[1]}`, mark, client.random);
-    this.#noted(
-      mark,
-      settled(await this.#submit(client, region, Job, client.patientWrite(region)), () => undefined),
-    );
+    const value = this.#uniqueValue(client);
+    const Job = batchJob(region.name, `batch-${this.#writes}`, value, client.random);
+    await this.#submit(client, region, Job, { op: "register", value }, client.patientWrite(region));
   }
 
   async #submitPeriodic(client: Client, region: Region): Promise<void> {
     for (let n = 0; n < 10; n++) {
-      const mark = this.#mark(client);
-      const Job = periodicJob(region.name, "cron", mark);
-      const got = await this.#submit(client, region, Job);
-      this.#noted(
-        mark,
-        settled(got, () => undefined),
-      );
-      if (got.kind === "ok") return;
+      const value = this.#uniqueValue(client);
+      if (await this.#submit(client, region, periodicJob(region.name, "cron", value), { op: "register", value }))
+        return;
       await client.life.clock.after(500);
     }
+  }
+
+  #submit(client: Client, region: Region, Job: Job, call: JobCall, Write: WriteOptions = client.write(region)) {
+    const guard = call.op === "cas" && { EnforceIndex: true, JobModifyIndex: call.index };
+    const response = client.call("jobs", "register", { ...BLANK, ...guard, Write, Job });
+    return this.#record(client, region, Job.ID, call, response, applied);
   }
 
   /** Drains a node for a while, or takes it out of scheduling. */
@@ -244,44 +194,42 @@ export class Workload {
     }
   }
 
-  #noted<R>(mark: string, settledAs: { readonly outcome: Outcome; readonly result?: R }) {
-    this.writes.push({ mark, outcome: settledAs.outcome });
-    return settledAs;
-  }
-
-  /** A registration that was sent when another had been acknowledged has a larger index than that. */
-  #checkIndex(region: Region, id: string, result: JobResult, before: number): void {
-    if (!("applied" in result) || !result.applied) return;
-    const { index } = result;
-    if (index <= before)
-      this.#world.fail("index", `${id} of ${region.name} was acknowledged at ${index} after ${before}`);
-    this.#indexes.set(region, Math.max(index, this.#indexes.get(region) ?? 0));
-  }
-
-  async #recorded(
-    client: Client,
+  /** Adds a call that has just been sent to the history. Resolves with its result, if the outcome is `ok`. */
+  async #record<Response>(
+    { life }: Client,
     region: Region,
     id: string,
     call: JobCall,
-    act: () => Promise<{ readonly outcome: Outcome; readonly result?: JobResult }>,
+    pending: Promise<Result<Response>>,
+    resultOf: (response: Response) => JobResult,
   ): Promise<JobResult | undefined> {
-    const start = this.#world.kernel.nowMs;
-    const indexBefore = this.#indexes.get(region) ?? 0;
-    const { outcome, result } = await act();
-    const end = this.#world.kernel.nowMs;
-    if (result !== undefined && "mark" in call) this.#checkIndex(region, id, result, indexBefore);
-    const operation = { client: client.life.name, key: `${region.name}/${id}`, call, start, end, outcome };
-    this.history.push({ ...operation, ...(result !== undefined && { result }) });
-    this.#world.tell(
-      `${client.life.name} ${JSON.stringify(call)} on ${id}: ${outcome} ${JSON.stringify(result ?? "")}`,
-    );
-    return result;
+    const world = this.#world;
+    const invocation = { client: life.name, region: region.name, key: `${region.name}/${id}`, call };
+    const start = world.kernel.nowMs;
+    const response = await pending;
+    if (response.kind === "refused" && call.op === "register") {
+      world.fail("workload", `${id} was refused: ${response.error.message}`);
+    }
+    const completion = completionOf(call, response, resultOf);
+    this.history.push({ ...invocation, start, end: world.kernel.nowMs, ...completion });
+    world.tell(`${life.name} ${JSON.stringify(call)} on ${id}: ${JSON.stringify(completion)}`);
+    return completion.result;
   }
 }
 
-function settled<T, R>(got: Result<T>, of: (value: T) => R): { readonly outcome: Outcome; readonly result?: R } {
-  if (got.kind === "ok") return { outcome: "ok", result: of(got.value) };
-  return { outcome: got.kind === "unknown" ? "unknown" : "failed" };
+function completionOf<Response>(
+  call: JobCall,
+  response: Result<Response>,
+  resultOf: (response: Response) => JobResult,
+): Pick<Operation<JobCall, JobResult>, "outcome" | "result" | "error"> {
+  if (response.kind === "ok") return { outcome: "ok", result: resultOf(response.value) };
+  if (response.kind === "refused" && call.op === "cas") return { outcome: "ok", result: { applied: false, index: 0 } };
+  return { outcome: response.kind === "unknown" ? "unknown" : "failed", error: response.error.message };
+}
+
+/** A write that was queued for its region has no response yet. */
+function applied(response: { readonly JobModifyIndex: number } | undefined): JobResult {
+  return { applied: true, index: response?.JobModifyIndex ?? 0 };
 }
 
 const BLANK = {

@@ -1,0 +1,36 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { shrink } from "./shrink.ts";
+
+const lists = fc.uniqueArray(fc.nat(99), { maxLength: 30 });
+
+test("shrink: a failure that needs certain items, leaves exactly those", async () => {
+  const cases = lists.chain((items) => fc.tuple(fc.constant(items), fc.subarray(items)));
+  await fc.assert(
+    fc.asyncProperty(cases, async ([items, needed]) => {
+      const shrunk = await shrink(items, (candidate) => needed.every((it) => candidate.includes(it)), Infinity);
+      expect(shrunk.items).toEqual(needed);
+    }),
+  );
+});
+
+test("shrink: any predicate, is called within the limit and has accepted the result", async () => {
+  await fc.assert(
+    fc.asyncProperty(lists, fc.func(fc.boolean()), fc.nat(20), async (items, fails, trialsMax) => {
+      const tried: (readonly number[])[] = [];
+      const stillFails = async (candidate: readonly number[]) => {
+        tried.push(candidate);
+        return fails(candidate);
+      };
+      const shrunk = await shrink(items, stillFails, trialsMax);
+      expect(shrunk).toEqual({ items: tried.findLast((it) => fails(it)) ?? items, trials: tried.length });
+      expect(tried.length).toBeLessThanOrEqual(trialsMax);
+    }),
+  );
+});
+
+test("shrink: one cause among 1,000 items, is found by bisection", async () => {
+  const { items, trials } = await shrink([...Array(1_000).keys()], (candidate) => candidate.includes(637), Infinity);
+  expect(items).toEqual([637]);
+  expect(trials).toBeLessThanOrEqual(20);
+});
