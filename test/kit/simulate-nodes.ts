@@ -1,5 +1,5 @@
 import type { Cluster, Region } from "@steppe/cluster";
-import { FOLDER_VARIABLE, type ProcessPart } from "@steppe/cluster/internal";
+import { FOLDER_VARIABLE, type LocalProcess } from "@steppe/cluster/internal";
 import type { Process } from "./process.ts";
 import { startSteppe } from "./steppe.ts";
 
@@ -13,7 +13,7 @@ export function simulateNodes(
   count: number,
   args: readonly string[] = [],
 ): Promise<Process> {
-  const addresses = servers.map((server) => (server as ProcessPart).ownAddress);
+  const addresses = servers.map((server) => (server as LocalProcess).ownAddress);
   return simulateNodesAt(addresses, count, args, { [FOLDER_VARIABLE]: folder });
 }
 

@@ -1,19 +1,24 @@
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
-import { ApiProxy } from "./api-proxy/api-proxy.ts";
 import { ActiveFaults, type Fault } from "./faults/active-faults.ts";
 import { OPERATION_KINDS, OPERATIONS, type Operation, type OperationKind } from "./faults/operations.ts";
 import { parseOperation, readOperation } from "./faults/read-operation.ts";
-import { processesInState, processesTargeted } from "./faults/targets.ts";
+import { processesInState, processesNamed, processesTargeted } from "./faults/targets.ts";
 import { runningAllocations } from "./ledger/allocations.ts";
 import { setDraining } from "./ledger/drain.ts";
 import { Ledger } from "./ledger/ledger.ts";
+import { Lifecycle } from "./lifecycle/lifecycle.ts";
+import { bootstrapAcl } from "./lifecycle/readiness.ts";
 import type { LinkQuality, Links, Rule } from "./links/rules.ts";
 import { keepTaskLogs, saveLogs } from "./logs/save-logs.ts";
 import type { ClusterProcess } from "./process.ts";
-import { Region } from "./region.ts";
-import { until } from "./until.ts";
+import { ClusterRegion } from "./region.ts";
+import type { ClusterOptions } from "./topology/options.ts";
+import type { RegionPlan } from "./topology/topology.ts";
+
+/** One region of a cluster, with access to its HTTP API. Get it from `cluster.region(name)`. */
+export type Region = ClusterRegion<BaseCluster>;
 
 /** The container options that a cluster was started with, as in `ContainerOptions`. */
 export interface ContainerSettings {
@@ -24,72 +29,42 @@ export interface ContainerSettings {
 
 /** Options of `cut`. */
 export interface CutOptions {
-  /** Partition the target only from this region or part. Default: from all others. */
+  /** Partition the target only from this region or process. Default: from all others. */
   readonly from?: string | undefined;
   /** Drop only the traffic to the target, which can still send. Default: false. */
   readonly oneWay?: boolean | undefined;
 }
 
-const READY_TIMEOUT_MS = 180_000;
 const BOOTSTRAP_AGAIN_MS = 30_000;
-/** Servers that start have better things to do than to answer. */
-const READY_POLL_MS = 100;
 
 /**
- * The base class of `Cluster` and `ContainerCluster`. A `name` is a region (`eu`) or one part of it (`eu/server-1`).
+ * The base class of `Cluster` and `ContainerCluster`, with their faults. A `name` is a region (`eu`) or one of its
+ * processes (`eu/server-1`).
  */
-export abstract class BaseCluster<L extends Links = Links> implements AsyncDisposable {
-  /** The directory with the cluster's data and logs. */
-  readonly folder: string;
-  /** Undefined for a cluster of processes. */
+export abstract class BaseCluster<L extends Links = Links, P extends ClusterProcess = ClusterProcess> extends Lifecycle<
+  L,
+  P,
+  Region
+> {
+  /** Undefined unless the cluster runs in containers. */
   readonly containers: ContainerSettings | undefined;
-  /** How the cluster differs from what was requested. Each is also emitted as a process warning. */
-  readonly warnings: string[] = [];
-  /** @internal */
-  readonly apiProxy: ApiProxy = new ApiProxy();
   /** The record of acknowledged writes. */
   readonly ledger: Ledger;
-  protected readonly network: L;
-  readonly #named = new Map<string, Region>();
   readonly #faults: ActiveFaults;
-  readonly #listeners = new Set<() => void>();
-  #token: string | undefined;
   #mayHaveLostToken = false;
 
-  protected constructor(network: L, folder: string, containers?: ContainerSettings) {
-    this.network = network;
-    this.folder = folder;
+  protected constructor(options: ClusterOptions, createLinks: (folder: string) => L, containers?: ContainerSettings) {
+    super(options, createLinks);
     this.containers = containers;
     this.#faults = new ActiveFaults({
-      links: network,
+      links: this.links,
       apiProxy: this.apiProxy,
       containers,
-      process: (id) => this.part(id),
+      process: (id) => this.process(id),
       setDraining: (name, isDraining) => setDraining(this.region(name), isDraining),
     });
     this.ledger = new Ledger(this);
     this.apiProxy.onWrite((write) => this.ledger.record(write));
-  }
-
-  /** Stops all parts and tasks, and deletes the data. */
-  abstract close(): Promise<void>;
-
-  /** All regions, in the order in which they were added. */
-  get regions(): readonly Region[] {
-    return [...this.#named.values()];
-  }
-
-  /** The parts of all regions. */
-  get parts(): readonly ClusterProcess[] {
-    return this.regions.flatMap(({ parts }) => parts);
-  }
-
-  get processes(): readonly ClusterProcess[] {
-    return this.parts;
-  }
-
-  process(id: string): ClusterProcess {
-    return this.part(id);
   }
 
   /** The network rules of the active `cut` and `slow` faults. */
@@ -107,57 +82,49 @@ export abstract class BaseCluster<L extends Links = Links> implements AsyncDispo
     return OPERATION_KINDS.filter((kind) => this.containers !== undefined || !OPERATIONS[kind].needsContainers);
   }
 
-  /** The management token. If you bootstrap access control yourself, set it so that the cluster can be observed. */
-  get token(): string | undefined {
-    return this.#token;
+  /** Returns a process by its ID, such as `eu/server-1`. Throws if it does not exist. */
+  process(id: string): P {
+    const [found] = this.processesOf(id);
+    if (found?.id !== id) throw new Error(`${id} is a region: expected a process, such as ${found?.id}`);
+    return found;
   }
 
-  set token(secret: string | undefined) {
-    this.#token = secret;
-    for (const region of this.regions) region.token = secret;
+  /** Returns the named process, or all processes of the named region. */
+  processesOf(name: string): readonly P[] {
+    return processesNamed(this.processes, name);
   }
 
-  /** Returns the region. Throws if it does not exist. */
-  region(name: string): Region {
-    const region = this.#named.get(name);
-    if (region === undefined)
-      throw new Error(`unknown region ${name}: expected one of ${[...this.#named.keys()].join(", ")}`);
-    return region;
+  /** Another name for `processes`. */
+  get parts(): readonly P[] {
+    return this.processes;
   }
 
-  /** Returns a part by its ID, such as `eu/server-1`. Throws if it does not exist. */
-  part(id: string): ClusterProcess {
-    const { parts } = this.region(id.split("/", 1)[0] as string);
-    const part = parts.find((it) => it.id === id);
-    if (part === undefined)
-      throw new Error(`unknown part ${id}: expected one of ${parts.map((it) => it.id).join(", ")}`);
-    return part;
+  /** Another name for `process`. */
+  part(id: string): P {
+    return this.process(id);
   }
 
-  /** Returns the named part, or all parts of the named region. */
-  partsOf(name: string): readonly ClusterProcess[] {
-    return name.includes("/") ? [this.part(name)] : this.region(name).parts;
+  /** Another name for `processesOf`. */
+  partsOf(name: string): readonly P[] {
+    return this.processesOf(name);
   }
 
   /**
-   * Throws if this cluster does not support the operation. With `now`, also throws if the current state of its parts
+   * Throws if this cluster does not support the operation. With `now`, also throws if the current state of its processes
    * does not allow it. Changes nothing.
    */
   check(operation: Operation, { now = false }: { readonly now?: boolean } = {}): void {
     const { kind } = operation;
     if (!this.operations.includes(kind))
       throw new Error(`${kind} requires containers: use -docker, or ContainerCluster`);
-    const parts = processesTargeted(this.parts, operation);
     const { context } = this.#faults;
-    const limitation =
-      OPERATIONS[kind].limitation?.(
-        context,
-        parts.map(({ id }) => id),
-      ) ?? this.limitation(operation);
+    const targeted = processesTargeted(this.processes, operation);
+    const ids = targeted.map(({ id }) => id);
+    const limitation = OPERATIONS[kind].limitation?.(context, ids) ?? this.limitation?.(operation, targeted);
     if (limitation !== undefined) throw new Error(limitation);
     if (!now) return;
     OPERATIONS[kind].check?.(context, operation);
-    processesInState(parts, operation);
+    processesInState(targeted, operation);
   }
 
   /**
@@ -166,14 +133,16 @@ export abstract class BaseCluster<L extends Links = Links> implements AsyncDispo
    */
   async apply(asked: Operation | string): Promise<Fault | undefined> {
     const operation = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
-    // A signal to a process goes out before this returns, so that a test can time it.
+    // Nothing is awaited for local processes, so that they get their signal synchronously.
     if (this.containers !== undefined) await this.refresh();
-    if (OPERATIONS[operation.kind].isDestructive) {
+    const { isDestructive = false } = OPERATIONS[operation.kind];
+    if (isDestructive) {
       this.check(operation, { now: true });
-      await keepTaskLogs(this.folder, processesTargeted(this.parts, operation));
+      await keepTaskLogs(this.folder, processesTargeted(this.processes, operation));
     }
     const fault = await this.#apply(operation);
-    await this.#keepAccess(operation);
+    this.#mayHaveLostToken ||= isDestructive && this.token !== undefined;
+    if (this.#mayHaveLostToken) await this.#bootstrapAgain();
     return fault;
   }
 
@@ -245,9 +214,6 @@ export abstract class BaseCluster<L extends Links = Links> implements AsyncDispo
     await this.#faults.restore(faults);
   }
 
-  /** Updates the parts' states after changes from outside, such as `docker stop`. Only containers need it. */
-  async refresh(): Promise<void> {}
-
   /** Lists the IDs of the allocations with a running task, according to the operating system or Docker. */
   async liveAllocations(region: string): Promise<string[]> {
     return runningAllocations((await Promise.all(this.region(region).clients.map((node) => node.tasks()))).flat());
@@ -265,87 +231,24 @@ export abstract class BaseCluster<L extends Links = Links> implements AsyncDispo
     await saveLogs(this, folder);
   }
 
-  /** Calls the listener whenever a part's state or the active faults change. */
-  onChange(listener: () => void): void {
-    this.#listeners.add(listener);
+  /** Why the backend cannot do it to these processes; undefined if it can. */
+  protected limitation?(operation: Operation, targeted: readonly ClusterProcess[]): string | undefined;
+
+  protected override createRegion(plan: RegionPlan): Region {
+    return new ClusterRegion(this, plan, this.token);
   }
 
-  /**
-   * Waits until every running region has a leader, its running nodes are ready, and it knows the other running regions.
-   * Default timeout: 3 minutes.
-   */
-  async ready(timeoutMs: number = READY_TIMEOUT_MS, signal?: AbortSignal): Promise<void> {
-    const running = this.regions.filter(({ runningServers }) => runningServers.length > 0);
-    const names = running.map(({ name }) => name).sort();
-    await Promise.all(
-      running.flatMap((region) =>
-        region.runningServers.map((server) =>
-          until(`${server.id} is ready`, () => region.isReady(server, names), {
-            timeoutMs,
-            pauseMs: READY_POLL_MS,
-            signal,
-          }),
-        ),
-      ),
-    );
+  protected override async closeProxies(): Promise<void> {
+    await super.closeProxies();
+    this.ledger.close();
   }
 
-  /** Calls `close()`, for `await using`. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
-  /** Why this cluster cannot do it, though others of its kind can. */
-  protected limitation(_operation: Operation): string | undefined {
-    return undefined;
-  }
-
-  protected createRegion(name: string, options: { readonly schedules: boolean }): Region {
-    if (this.#named.has(name)) throw new Error(`region ${name} already exists`);
-    const region = new Region(this, name, options);
-    region.token = this.#token;
-    this.#named.set(name, region);
-    return region;
-  }
-
-  /** Makes `token` the first management token, in the first region, unless that knows it already. */
-  protected async bootstrapAcl(signal?: AbortSignal): Promise<void> {
-    const [region] = this.regions;
-    if (region === undefined) return;
-    const bootstrap = async (): Promise<boolean> => {
-      if ((await region.requestDirect("GET", "/v1/acl/token/self")).status === 200) return true;
-      const anonymous = { headers: { "X-Nomad-Token": "" } };
-      const answer = await region.requestDirect(
-        "PUT",
-        "/v1/acl/bootstrap",
-        { BootstrapSecret: this.#token },
-        anonymous,
-      );
-      if (answer.status !== 200) throw new Error(answer.text);
-      return true;
-    };
-    await until("access control is bootstrapped", bootstrap, { timeoutMs: READY_TIMEOUT_MS, signal });
-  }
-
-  protected warn(text: string): void {
-    if (this.warnings.includes(text)) return;
-    this.warnings.push(text);
-    process.emitWarning(text, "SteppeWarning");
-  }
-
-  protected changed(): void {
-    for (const listener of this.#listeners) listener();
-  }
-
-  /** The first region holds the tokens. After a wipe it is bootstrapped again, or nobody could see what was lost. */
-  async #keepAccess({ kind }: Operation): Promise<void> {
-    this.#mayHaveLostToken ||= OPERATIONS[kind].isDestructive === true && this.#token !== undefined;
-    const isUp = this.regions[0]?.parts.every(
-      ({ role, state }) => state === "running" || role === "client" || role === "worker",
-    );
-    if (!this.#mayHaveLostToken || !isUp) return;
+  /** The first region holds the tokens. If its data was deleted, the ledger could not even read what was lost. */
+  async #bootstrapAgain(): Promise<void> {
+    const { nats = [], servers = [] } = this.regions[0] ?? {};
+    if ([...nats, ...servers].some(({ state }) => state !== "running")) return;
     this.#mayHaveLostToken = false;
-    await this.bootstrapAcl(AbortSignal.timeout(BOOTSTRAP_AGAIN_MS)).catch(() => {
+    await bootstrapAcl(this.regions, { timeoutMs: BOOTSTRAP_AGAIN_MS }).catch(() => {
       this.#mayHaveLostToken = true;
       this.warn(
         "access control could not be bootstrapped again after the wipe; this will be retried after the next operation",
@@ -353,10 +256,10 @@ export abstract class BaseCluster<L extends Links = Links> implements AsyncDispo
     });
   }
 
-  /** Not async: `cut` and `slow` throw on a wrong name, also for callers who await nothing. */
+  /** Not async, so that `cut` and `slow` throw on a wrong name even if the caller does not await them. */
   #apply(operation: Operation): Promise<Fault | undefined> {
     this.check(operation);
-    const parts = processesInState(processesTargeted(this.parts, operation), operation);
-    return this.#faults.apply(operation, parts).finally(() => this.changed());
+    const processes = processesInState(processesTargeted(this.processes, operation), operation);
+    return this.#faults.apply(operation, processes).finally(() => this.changed());
   }
 }

@@ -1,7 +1,6 @@
 // Regions of Steppe on this machine, to be broken on purpose: by tests, by `steppe cluster`, by a page that asks its
 // control server.
 
-export { ContainerCluster } from "./backends/docker/container-cluster.ts";
 export type { ContainerSettings } from "./base-cluster.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type ProcessStatus } from "./daemon/controls.ts";
@@ -12,9 +11,10 @@ export { formatDuration, parseDuration } from "./duration.ts";
 export { isFault, OPERATION_KINDS, OPERATIONS, takesDown } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";
-export { processesTargeted } from "./faults/targets.ts";
+export { processesInState, processesTargeted } from "./faults/targets.ts";
 export { steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { STOP_ORDER } from "./process.ts";
 export * from "./testing.ts";
 export { checkNetworkInterface } from "./topology/options.ts";
+export { planTopology } from "./topology/topology.ts";

@@ -1,7 +1,7 @@
 // For this repository's own tests: a lone agent, and what a cluster is made of.
 
-export { ProcessPart } from "./backends/process/local-process.ts";
-export { LINES_KEPT, type LogLine, parseLine } from "./backends/process/log-line.ts";
+export type { LocalProcess } from "./backends/process/local-process.ts";
+export { LINES_KEPT, type LogLine, parseLine } from "./backends/process/log-reader.ts";
 export { steppeCommand } from "./host/command.ts";
 export { identify, isRunning } from "./host/identity.ts";
 export { endProcesses, FOLDER_VARIABLE } from "./lifecycle/end-processes.ts";

@@ -1,12 +1,12 @@
 // A region of real processes to measure. They reach each other directly: the cluster's own links would cost this process
 // CPU, and requests time.
 import { type AgentConfig, Cluster, type Part, type Region } from "@steppe/cluster";
-import type { ProcessPart } from "@steppe/cluster/internal";
+import type { LocalProcess } from "@steppe/cluster/internal";
 
 /** The log it lies on: SQLite in the server, or JetStream on one or three NATS nodes. */
 export type Log = "embedded" | "R1" | "R3";
 
-export type Server = ProcessPart & { readonly pid: number };
+export type Server = LocalProcess & { readonly pid: number };
 
 export interface Live extends AsyncDisposable {
   readonly cluster: Cluster;
@@ -68,4 +68,4 @@ export function pidsOf(parts: readonly Part[]): number[] {
   return parts.flatMap(({ pid }) => pid ?? []);
 }
 
-const ownAddress = (part: Part): string => (part as ProcessPart).ownAddress;
+const ownAddress = (part: Part): string => (part as LocalProcess).ownAddress;

@@ -1,7 +1,7 @@
 // A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of its
 // own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
 import { Worker } from "node:worker_threads";
-import { codedError } from "../host/coded-error.ts";
+import { codedError } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
 import type { RequestRule } from "./api-faults.ts";
 import type { ApiWrite } from "./api-write.ts";

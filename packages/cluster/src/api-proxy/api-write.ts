@@ -84,16 +84,16 @@ export class WriteRecorder {
 }
 
 class SmallBody {
-  readonly #pieces: Buffer[] = [];
+  readonly #chunks: Buffer[] = [];
   #length = 0;
 
   add(bytes: Buffer): void {
     this.#length += bytes.length;
-    if (this.#length <= BODY_MAX) this.#pieces.push(bytes);
+    if (this.#length <= BODY_MAX) this.#chunks.push(bytes);
   }
 
   summary(head: Head | undefined): BodySummary {
-    const bytes = Buffer.concat(this.#pieces);
+    const bytes = Buffer.concat(this.#chunks);
     try {
       const text = head?.headers.has("content-encoding") ? unzipSync(bytes, { maxOutputLength: BODY_MAX }) : bytes;
       const body = JSON.parse(String(text));

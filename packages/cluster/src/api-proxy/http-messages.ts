@@ -9,7 +9,7 @@ export interface Head {
   readonly bytes: Buffer;
 }
 
-export interface Piece {
+export interface Chunk {
   readonly bytes: Buffer;
   /** False for chunk sizes and trailers. */
   readonly isContent: boolean;
@@ -40,16 +40,16 @@ export class MessageReader {
   }
 
   /** The body that follows `head`; `defaultLength` applies if that gives none. Throws `Truncated` if it is incomplete. */
-  body({ headers }: Head, defaultLength: number): AsyncIterable<Piece> {
+  body({ headers }: Head, defaultLength: number): AsyncIterable<Chunk> {
     if (/chunked$/i.test(headers.get("transfer-encoding") ?? "")) return this.#chunks();
     return this.#content(Number(headers.get("content-length") ?? defaultLength));
   }
 
-  rest(): AsyncIterable<Piece> {
+  rest(): AsyncIterable<Chunk> {
     return this.#content(Number.POSITIVE_INFINITY);
   }
 
-  async *#content(length: number): AsyncIterable<Piece> {
+  async *#content(length: number): AsyncIterable<Chunk> {
     let left = Math.floor(length);
     while (left > 0 && (this.#buffer.length > 0 || (await this.#fill()))) {
       const bytes = this.#take(left);
@@ -59,7 +59,7 @@ export class MessageReader {
     if (left > 0 && Number.isFinite(left)) throw new Truncated();
   }
 
-  async *#chunks(): AsyncIterable<Piece> {
+  async *#chunks(): AsyncIterable<Chunk> {
     for (;;) {
       const size = Number.parseInt(yield* this.#line(), 16);
       if (!(size > 0)) break;
@@ -71,7 +71,7 @@ export class MessageReader {
     while (trailer !== "");
   }
 
-  async *#line(): AsyncGenerator<Piece, string> {
+  async *#line(): AsyncGenerator<Chunk, string> {
     while (!this.#buffer.includes("\n")) {
       if (this.#buffer.length > HEAD_MAX || !(await this.#fill())) throw new Truncated();
     }

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { answers, NoCluster, readHolder } from "../folder/daemon-file.ts";
+import { NoCluster, readDaemon, responds } from "../folder/daemon-file.ts";
 import {
   claimFolder,
   FolderInUse,
@@ -14,42 +14,43 @@ import {
 } from "../folder/manifest.ts";
 import { steppeCommand } from "../host/command.ts";
 import { isRunning } from "../host/identity.ts";
-import { killParts, refuseSuspended } from "../lifecycle/cluster-home.ts";
-import type { HolderMessage } from "./daemon.ts";
+import { rejectSuspended } from "../lifecycle/cluster-home.ts";
+import { killRecordedProcesses } from "../lifecycle/end-processes.ts";
+import type { DaemonMessage } from "./daemon.ts";
 import { readState } from "./state-file.ts";
 import { discardFailedStart, endEverything, terminate } from "./take-down.ts";
 
-export interface HolderOptions {
+export interface DaemonOptions {
   /** Undoes the start. */
   readonly signal?: AbortSignal;
-  readonly onMessage?: (message: HolderMessage) => void;
+  readonly onMessage?: (message: DaemonMessage) => void;
 }
 
-const HOLDER_TIMEOUT_MS = 60_000;
+const DAEMON_TIMEOUT_MS = 60_000;
 
 /** Address of the controls of the cluster in that folder. Replaces a holder that has died. */
 export async function findControls(folder: string): Promise<string> {
-  const deadline = performance.now() + HOLDER_TIMEOUT_MS;
+  const deadline = performance.now() + DAEMON_TIMEOUT_MS;
   for (;;) {
-    const [state, holder] = [readState(folder), readHolder(folder)];
-    if (holder !== undefined && (await answers(holder, state?.holder))) return holder.url;
+    const [state, holder] = [readState(folder), readDaemon(folder)];
+    if (holder !== undefined && (await responds(holder, state?.holder))) return holder.url;
     if (state?.holder === undefined) throw new NoCluster(isChanging(folder) ? "changing" : state && "stopped");
     if (performance.now() > deadline) {
       throw new Error(
         `the cluster's background process (PID ${state.holder.pid}) is not responding: kill it, and a new one will take over`,
       );
     }
-    if (!isRunning(state.holder)) await replaceHolder(state.folder);
+    if (!isRunning(state.holder)) await replaceDaemon(state.folder);
     await sleep(50);
   }
 }
 
 /** Starts a cluster with these flags of `up`, or resumes the one that was stopped. Resolves when it is ready. */
-export async function startDaemon(folder: string, args: readonly string[], options: HolderOptions = {}): Promise<void> {
-  refuseSuspended(folder);
+export async function startDaemon(folder: string, args: readonly string[], options: DaemonOptions = {}): Promise<void> {
+  rejectSuspended(folder);
   claimFolder(folder, { forChild: true });
   const state = readState(folder);
-  if (state === undefined && readHolder(folder) !== undefined) {
+  if (state === undefined && readDaemon(folder) !== undefined) {
     leaveFolder(folder);
     throw new Error(
       `${folder} contains a cluster from an older release, which cannot be resumed: replace it with \`steppe cluster up -fresh\``,
@@ -58,8 +59,8 @@ export async function startDaemon(folder: string, args: readonly string[], optio
   try {
     // An earlier start may have been killed halfway.
     if (state === undefined) await endEverything(folder).then(() => resetFolder(folder));
-    else if (state.holder === undefined) await killParts(folder);
-    if (!(await runHolder(folder, args, options))) throw new Error("the start was cancelled");
+    else if (state.holder === undefined) await killRecordedProcesses(folder);
+    if (!(await runDaemon(folder, args, options))) throw new Error("the start was cancelled");
   } catch (error) {
     await discardFailedStart(folder);
     throw error;
@@ -89,7 +90,7 @@ function isChanging(folder: string): boolean {
   return manifest?.isHeld === true && isInUse(folder, manifest);
 }
 
-async function replaceHolder(folder: string): Promise<void> {
+async function replaceDaemon(folder: string): Promise<void> {
   try {
     claimFolder(folder, { forChild: true });
   } catch (error) {
@@ -98,14 +99,14 @@ async function replaceHolder(folder: string): Promise<void> {
   }
   try {
     // It may have been stopped or erased just before the claim.
-    if (readState(folder)?.holder !== undefined) await runHolder(folder, [], {});
+    if (readState(folder)?.holder !== undefined) await runDaemon(folder, [], {});
   } finally {
     await discardFailedStart(folder);
   }
 }
 
 /** Resolves with whether the holder serves the cluster. Otherwise it has ended. */
-async function runHolder(folder: string, args: readonly string[], options: HolderOptions): Promise<boolean> {
+async function runDaemon(folder: string, args: readonly string[], options: DaemonOptions): Promise<boolean> {
   const [command = "", ...first] = await steppeCommand();
   if (options.signal?.aborted) return false;
   const log = openSync(reserveEntry(folder, "log"), "a", 0o600);
@@ -117,12 +118,12 @@ async function runHolder(folder: string, args: readonly string[], options: Holde
   return await untilReady(child, options);
 }
 
-function untilReady(child: ChildProcess, { signal, onMessage }: HolderOptions): Promise<boolean> {
+function untilReady(child: ChildProcess, { signal, onMessage }: DaemonOptions): Promise<boolean> {
   const disconnect = () => child.connected && child.disconnect();
   signal?.addEventListener("abort", disconnect);
   return new Promise((resolve, reject) => {
     let failure: string | undefined;
-    child.on("message", (message: HolderMessage) => {
+    child.on("message", (message: DaemonMessage) => {
       onMessage?.(message);
       if (message.kind === "failed") failure = message.text;
       if (message.kind !== "ready" || !child.connected) return;

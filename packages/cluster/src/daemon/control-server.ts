@@ -156,8 +156,8 @@ function stream(controls: Controls, after: number, response: ServerResponse): vo
 
 async function bodyOf(request: IncomingMessage): Promise<unknown> {
   let text = "";
-  for await (const piece of request.setEncoding("utf8")) {
-    text += piece;
+  for await (const chunk of request.setEncoding("utf8")) {
+    text += chunk;
     if (text.length > BODY_MAX) throw new Error(`the request body exceeds ${BODY_MAX / 1024} KiB`);
   }
   return JSON.parse(text);

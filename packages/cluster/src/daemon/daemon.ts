@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ContainerCluster, type ContainerClusterState } from "../backends/docker/container-cluster.ts";
 import { Cluster, type ClusterState } from "../backends/process/cluster.ts";
 import type { BaseCluster } from "../base-cluster.ts";
-import { HOLDER_FILE } from "../folder/daemon-file.ts";
+import { DAEMON_FILE } from "../folder/daemon-file.ts";
 import { leaveFolder, readManifest, reserveEntry } from "../folder/manifest.ts";
 import { steppeCommand } from "../host/command.ts";
 import { identify, openFifo } from "../host/identity.ts";
@@ -12,13 +12,13 @@ import { startWatchdog } from "../host/watchdog.ts";
 import type { ClusterOptions, RestoreOptions } from "../topology/options.ts";
 import { type ControlServer, openControls } from "./control-server.ts";
 import { Controls } from "./controls.ts";
-import { type HeldState, readState, writeState } from "./state-file.ts";
+import { type DaemonState, readState, writeState } from "./state-file.ts";
 import { discardFailedStart } from "./take-down.ts";
 
 export type AnyCluster = Cluster | ContainerCluster;
 
 /** What a holder tells the command that started it. The command answers "ready" with any message to keep the cluster. */
-export interface HolderMessage {
+export interface DaemonMessage {
   readonly kind: "progress" | "warning" | "failed" | "ready";
   readonly text: string;
 }
@@ -26,7 +26,7 @@ export interface HolderMessage {
 /** How to start a cluster where the folder has none. */
 export interface Recipe {
   start(options: ClusterOptions): Promise<AnyCluster>;
-  settings(cluster: BaseCluster): HeldState["settings"];
+  settings(cluster: BaseCluster): DaemonState["settings"];
 }
 
 type Ending = "suspend" | "erase";
@@ -49,7 +49,7 @@ export async function hold(folder: string, recipe: Recipe): Promise<void> {
     };
     const cluster = saved === undefined ? await recipe.start({ ...options, folder }) : await restore(saved, options);
     // Nothing has survived, as after a reboot. Starting it all again is for `up` to decide.
-    if (saved?.holder !== undefined && saved.hadLiveParts && !hasLiveParts(cluster)) end("suspend");
+    if (saved?.holder !== undefined && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
     await serve(cluster, saved?.settings ?? recipe.settings(cluster), server, ending);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
@@ -61,39 +61,39 @@ export async function hold(folder: string, recipe: Recipe): Promise<void> {
   }
 }
 
-async function restore(saved: HeldState, options: RestoreOptions): Promise<AnyCluster> {
+async function restore(saved: DaemonState, options: RestoreOptions): Promise<AnyCluster> {
   const adopt = saved.holder !== undefined;
   const cluster =
     saved.kind === "processes"
       ? await Cluster.restore(saved.folder, saved.cluster as ClusterState, { ...options, adopt })
       : await ContainerCluster.restore(saved.folder, saved.cluster as ContainerClusterState, { ...options, adopt });
-  if (adopt && (hasLiveParts(cluster) || !saved.hadLiveParts)) await cluster.restoreFaults(saved.faults);
+  if (adopt && (hasLiveProcesses(cluster) || !saved.hadLiveParts)) await cluster.restoreFaults(saved.faults);
   return cluster;
 }
 
 async function serve(
   cluster: AnyCluster,
-  settings: HeldState["settings"],
+  settings: DaemonState["settings"],
   server: ControlServer,
   ending: AbortController,
 ): Promise<void> {
   const { folder } = cluster;
   const { signal } = ending;
   const holder = { ...identify(process.pid), fifo: openFifo(reserveEntry(folder, ".holder"))?.path };
-  const state = (): HeldState => ({
+  const state = (): DaemonState => ({
     folder,
     kind: cluster instanceof Cluster ? "processes" : "containers",
     settings,
     holder,
     controlsPort: Number(new URL(server.url).port),
     token: cluster.token,
-    hadLiveParts: hasLiveParts(cluster),
+    hadLiveParts: hasLiveProcesses(cluster),
     faults: cluster.faults,
     cluster: cluster.state(),
   });
   const steppe = await steppeCommand();
   if (!signal.aborted) {
-    writeFileSync(reserveEntry(folder, HOLDER_FILE), JSON.stringify({ pid: holder.pid, url: server.url }), {
+    writeFileSync(reserveEntry(folder, DAEMON_FILE), JSON.stringify({ pid: holder.pid, url: server.url }), {
       mode: 0o600,
     });
     writeState(state());
@@ -111,12 +111,12 @@ async function serve(
   if (manifest !== undefined && manifest.owner !== process.pid) return;
   if (signal.reason === "erase" || (manifest === undefined && cluster instanceof Cluster)) return await cluster.close();
   await cluster.suspend();
-  rmSync(join(folder, HOLDER_FILE), { force: true });
+  rmSync(join(folder, DAEMON_FILE), { force: true });
   writeState({ ...state(), holder: undefined, faults: [] });
   leaveFolder(folder);
 }
 
-function hasLiveParts({ parts }: BaseCluster): boolean {
+function hasLiveProcesses({ parts }: BaseCluster): boolean {
   return parts.some(({ pid }) => pid !== undefined);
 }
 
@@ -127,6 +127,6 @@ function onAbandoned(listener: () => void): void {
   process.once("message", () => process.off("disconnect", listener));
 }
 
-async function tell(kind: HolderMessage["kind"], text = ""): Promise<void> {
+async function tell(kind: DaemonMessage["kind"], text = ""): Promise<void> {
   if (process.connected) await new Promise((resolve) => process.send?.({ kind, text }, resolve));
 }

@@ -1,6 +1,6 @@
 // What the `steppe cluster` command needs to manage a cluster in the background.
 export { NoCluster } from "../folder/daemon-file.ts";
-export { partLogs } from "../lifecycle/cluster-home.ts";
+export { processLogs } from "../logs/kept-logs.ts";
 export { DEFAULT_REGIONS } from "../topology/options.ts";
 export { findControls, startDaemon, suspendCluster } from "./background.ts";
 export { type AnyCluster, hold } from "./daemon.ts";

@@ -8,7 +8,7 @@ import type { Identity } from "../host/identity.ts";
 
 const VERSION = 1;
 
-export interface HeldState {
+export interface DaemonState {
   /** As it was spelled at the start: configuration files and container names depend on it. */
   readonly folder: string;
   readonly kind: "processes" | "containers";
@@ -27,10 +27,10 @@ export interface HeldState {
 export class DamagedState extends Error {}
 
 /** Undefined when no cluster has become ready in the folder. */
-export function readState(folder: string): HeldState | undefined {
+export function readState(folder: string): DaemonState | undefined {
   const path = join(folder, STATE_FILE);
   if (!readManifest(folder)?.entries.includes(STATE_FILE)) return undefined;
-  const { version, ...state } = readJson<HeldState & { version: number }>(path) ?? {};
+  const { version, ...state } = readJson<DaemonState & { version: number }>(path) ?? {};
   if (!existsSync(path)) return undefined;
   if (version !== undefined && version !== VERSION) {
     throw new Error(
@@ -45,10 +45,10 @@ export function readState(folder: string): HeldState | undefined {
       `${folder} was moved or copied from ${state.folder}, and works only there: move it back or delete it`,
     );
   }
-  return state as HeldState;
+  return state as DaemonState;
 }
 
-export function writeState(state: HeldState): void {
+export function writeState(state: DaemonState): void {
   const draft = reserveEntry(state.folder, `${STATE_FILE}.new`);
   writeFileSync(draft, JSON.stringify({ version: VERSION, ...state }), { mode: 0o600 });
   renameSync(draft, reserveEntry(state.folder, STATE_FILE));

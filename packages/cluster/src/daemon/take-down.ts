@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { removeContainers } from "../backends/docker/project.ts";
-import { answers, type Holder, NoCluster, readHolder } from "../folder/daemon-file.ts";
+import { type Daemon, NoCluster, readDaemon, responds } from "../folder/daemon-file.ts";
 import { hasOtherFiles } from "../folder/legacy.ts";
 import {
   claimFolder,
@@ -18,24 +18,23 @@ import {
 } from "../folder/manifest.ts";
 import { type Identity, identify, isVerifiable, sendSignal, untilEnded } from "../host/identity.ts";
 import { request } from "../http/request.ts";
-import { killParts, partLogs } from "../lifecycle/cluster-home.ts";
-import { endProcesses } from "../lifecycle/end-processes.ts";
-import { KeptLogs } from "../logs/kept-logs.ts";
-import { DamagedState, type HeldState, readState } from "./state-file.ts";
+import { endProcesses, killRecordedProcesses } from "../lifecycle/end-processes.ts";
+import { KeptLogs, processLogs } from "../logs/kept-logs.ts";
+import { type DaemonState, DamagedState, readState } from "./state-file.ts";
 
-const HOLDER_GRACE_MS = 120_000;
+const DAEMON_GRACE_MS = 120_000;
 
 /** Erases the cluster in that folder, whatever state it is in. Resolves with the names that remain in the folder. */
 export async function takeDown(given: string): Promise<string[]> {
   const state = intactState(given);
   const folder = state?.folder ?? given;
   const manifest = readManifest(folder);
-  const holder = readHolder(folder);
+  const holder = readDaemon(folder);
   // A folder that is in use without a holder is a test's.
   if (manifest === undefined || (holder === undefined && !manifest.isHeld && isInUse(folder, manifest)))
     throw new NoCluster();
-  if (holder !== undefined && (await answers(holder, state?.holder))) await dismissHolder(folder, manifest, holder);
-  const deadline = performance.now() + 2 * HOLDER_GRACE_MS;
+  if (holder !== undefined && (await responds(holder, state?.holder))) await dismissDaemon(folder, manifest, holder);
+  const deadline = performance.now() + 2 * DAEMON_GRACE_MS;
   // A watchdog or another command may start a holder at any moment, until the folder is ours.
   while (!(await ifUnused(folder, erase))) await endOwner(folder, deadline);
   return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
@@ -45,7 +44,7 @@ export async function takeDown(given: string): Promise<string[]> {
 export async function reap(folder: string, logFolder: string | undefined): Promise<void> {
   if (!hasManifest(folder)) return;
   claimFolder(folder);
-  new KeptLogs(logFolder ?? false).save(partLogs(folder));
+  new KeptLogs(logFolder ?? false).save(processLogs(folder));
   await erase(folder);
 }
 
@@ -53,12 +52,12 @@ export async function reap(folder: string, logFolder: string | undefined): Promi
 export async function discardFailedStart(folder: string): Promise<void> {
   leaveFolder(folder);
   const state = readState(folder);
-  if (state?.holder === undefined) await ifUnused(folder, state === undefined ? erase : killParts);
+  if (state?.holder === undefined) await ifUnused(folder, state === undefined ? erase : killRecordedProcesses);
 }
 
 /** Ends the parts and tasks of a claimed folder, and removes its containers. Throws if a container remains. */
 export async function endEverything(folder: string): Promise<void> {
-  await killParts(folder);
+  await killRecordedProcesses(folder);
   endProcesses(folder);
   await removeContainers(folder);
 }
@@ -81,12 +80,12 @@ async function ifUnused(folder: string, action: (folder: string) => Promise<void
   return true;
 }
 
-async function dismissHolder(folder: string, { entries }: Manifest, holder: Holder): Promise<void> {
+async function dismissDaemon(folder: string, { entries }: Manifest, holder: Daemon): Promise<void> {
   const identity = identify(holder.pid);
-  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyHolder(folder, holder);
+  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyDaemon(folder, holder);
   // Another `down` may have been first.
   else await request("POST", `${holder.url}/v1/down`).catch(() => undefined);
-  await untilEnded(identity, HOLDER_GRACE_MS);
+  await untilEnded(identity, DAEMON_GRACE_MS);
 }
 
 /** Ends a holder that is still starting, or does not answer. A command that owns the folder is waited for. */
@@ -105,12 +104,12 @@ async function endOwner(folder: string, deadline: number): Promise<void> {
 export async function terminate(holder: Identity): Promise<void> {
   sendSignal(holder, "SIGTERM");
   sendSignal(holder, "SIGCONT");
-  if (await untilEnded(holder, HOLDER_GRACE_MS)) return;
+  if (await untilEnded(holder, DAEMON_GRACE_MS)) return;
   sendSignal(holder, "SIGKILL");
-  await untilEnded(holder, HOLDER_GRACE_MS);
+  await untilEnded(holder, DAEMON_GRACE_MS);
 }
 
-function intactState(folder: string): HeldState | undefined {
+function intactState(folder: string): DaemonState | undefined {
   try {
     return readState(folder);
   } catch (error) {
@@ -120,11 +119,11 @@ function intactState(folder: string): HeldState | undefined {
 }
 
 /** Asked to end, the holder of a release without manifests would remove the whole folder, with the user's files. */
-function killLegacyHolder(folder: string, { pid }: Holder): void {
+function killLegacyDaemon(folder: string, { pid }: Daemon): void {
   const commandLine = `/proc/${pid}/cmdline`;
-  const isHolder = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
+  const isDaemon = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
   // Only the holder can end containers, or processes on a system without /proc.
-  if (!isHolder || existsSync(join(folder, "compose.json"))) {
+  if (!isDaemon || existsSync(join(folder, "compose.json"))) {
     throw new Error(
       `this cluster was started by an older release, which would delete all of ${folder}: move your files out first`,
     );

@@ -4,24 +4,24 @@ import { readJson } from "../host/files.ts";
 import { type Identity, identify, isRunning } from "../host/identity.ts";
 import { request } from "../http/request.ts";
 
-export const HOLDER_FILE = "cluster.json";
+export const DAEMON_FILE = "cluster.json";
 
 /** Written once the cluster is ready. */
-export interface Holder {
+export interface Daemon {
   readonly pid: number;
   /** Of its controls. */
   readonly url: string;
 }
 
 /** Undefined when there is no such file, or it is another program's. */
-export function readHolder(folder: string): Holder | undefined {
-  const { pid = 0, url = "", ...others } = readJson<Holder>(join(folder, HOLDER_FILE)) ?? {};
-  const isHolder = Number.isInteger(pid) && pid > 0 && /^http:\/\/127\.0\.0\.1:\d+$/.test(url);
-  return isHolder && Object.keys(others).length === 0 ? { pid, url } : undefined;
+export function readDaemon(folder: string): Daemon | undefined {
+  const { pid = 0, url = "", ...others } = readJson<Daemon>(join(folder, DAEMON_FILE)) ?? {};
+  const isDaemon = Number.isInteger(pid) && pid > 0 && /^http:\/\/127\.0\.0\.1:\d+$/.test(url);
+  return isDaemon && Object.keys(others).length === 0 ? { pid, url } : undefined;
 }
 
 /** Whether the holder serves its controls. Once it has died, another cluster may have their port. */
-export async function answers({ pid, url }: Holder, identity: Identity = identify(pid)): Promise<boolean> {
+export async function responds({ pid, url }: Daemon, identity: Identity = identify(pid)): Promise<boolean> {
   if (!isRunning(identity)) return false;
   const answer = await request("GET", `${url}/v1/events`, undefined, { timeoutMs: 5_000 }).catch(() => undefined);
   return answer?.status === 200;

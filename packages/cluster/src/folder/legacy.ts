@@ -2,7 +2,7 @@
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { defaultFolder, namesIn, readJson } from "../host/files.ts";
-import { HOLDER_FILE, readHolder } from "./daemon-file.ts";
+import { DAEMON_FILE, readDaemon } from "./daemon-file.ts";
 
 const PART = /^(nats|server|worker|client)-\d+$/;
 const OF_CONTAINERS = /^(compose\.json|certificates|(us|eu|ap)-(nats|server|worker|client)-\d\.log)$/;
@@ -16,12 +16,12 @@ export function legacyEntries(folder: string): string[] | undefined {
       namesIn(join(folder, region)).flatMap((name) => (PART.test(name) ? [`${region}/${name}`] : [])),
     );
   const isDefault = folder === defaultFolder() && names.length > 0;
-  const isHeld = readHolder(folder) !== undefined;
+  const isHeld = readDaemon(folder) !== undefined;
   const hasContainers = JSON.stringify(readJson(join(folder, "compose.json")) ?? "").includes("STEPPE_LOCAL_CONFIG");
   if (!isDefault && parts.length === 0 && !(isHeld && hasContainers)) return undefined;
   return [
     ...parts,
-    ...(isDefault || isHeld ? [HOLDER_FILE, "log"] : []),
+    ...(isDefault || isHeld ? [DAEMON_FILE, "log"] : []),
     ...(isDefault || hasContainers ? names.filter((name) => OF_CONTAINERS.test(name)) : []),
   ];
 }

@@ -1,33 +1,47 @@
+// The programs and files of this installation of Steppe, be it a checkout or a package.
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
 const run = promisify(execFile);
 const DAY_MS = 86_400_000;
 const NO_WARNING = "--disable-warning=ExperimentalWarning";
+const IS_BUNDLED = existsSync(join(import.meta.dirname, "steppe.js"));
+const CHECKOUT = join(import.meta.dirname, "../../../..");
 
 let found: Promise<readonly string[]> | undefined;
 
-/** What to call for `steppe`, as it is published: from there a process is up with half of the work. */
+/** The command line of `steppe`. A checkout is bundled first, because a bundle starts with half the work. */
 export function steppeCommand(): Promise<readonly string[]> {
   found ??= findCommand();
   return found;
+}
+
+/** The directory with `steppe.js` and the other bundled programs. */
+export async function bundleFolder(): Promise<string> {
+  return IS_BUNDLED ? import.meta.dirname : dirname((await steppeCommand()).at(-1) as string);
+}
+
+export function deployPath(...names: readonly string[]): string {
+  // A bundle is in dist/, or in a checkout's .cache/built/DIGEST/.
+  const roots = IS_BUNDLED ? ["..", "../../.."].map((up) => join(import.meta.dirname, up)) : [CHECKOUT];
+  const root = roots.find((it) => existsSync(join(it, "deploy/Dockerfile")));
+  if (root === undefined) throw new Error("the directory deploy/ is missing from this installation of Steppe");
+  return join(root, "deploy", ...names);
 }
 
 async function findCommand(): Promise<readonly string[]> {
   if (process.platform === "win32") {
     throw new Error("clusters do not run on Windows. Run `wsl --install`, and install Node and Steppe inside WSL 2.");
   }
-  const here = import.meta.dirname;
-  if (!existsSync(join(here, "steppe.js")))
-    return [process.execPath, NO_WARNING, await built(join(here, "../../../.."))];
-  return [await nodeForServers(), NO_WARNING, join(here, "steppe.js")];
+  if (!IS_BUNDLED) return [process.execPath, NO_WARNING, await built(CHECKOUT)];
+  return [await nodeForServers(), NO_WARNING, join(import.meta.dirname, "steppe.js")];
 }
 
-/** A test may run on a Node that is too old for servers. A newer one is then downloaded once, before any part starts. */
+/** A test may run on a Node that is too old for servers. A newer one is then downloaded once, before any process starts. */
 async function nodeForServers(): Promise<string> {
   if (Number.parseInt(process.versions.node, 10) >= 24) return process.execPath;
   const finding = run("sh", [join(import.meta.dirname, "../bin/find-node.sh")]);
@@ -35,7 +49,7 @@ async function nodeForServers(): Promise<string> {
   return (await finding).stdout.trim();
 }
 
-/** The command joined from the sources of a checkout, unless that was done since they last changed. */
+/** Bundles the sources of a checkout, unless that was done since they last changed. */
 async function built(root: string): Promise<string> {
   const all = join(root, ".cache/built");
   const folder = join(all, digestOf(root));
@@ -43,13 +57,13 @@ async function built(root: string): Promise<string> {
     await removeOld(all);
     const unfinished = `${folder}.${process.pid}`;
     await run(process.execPath, [join(root, "scripts/build.js"), unfinished]);
-    // Another process may have been as quick.
+    // Another process may have finished the same bundle first.
     await rename(unfinished, folder).catch(() => rm(unfinished, { recursive: true, force: true }));
   }
   return join(folder, "steppe.js");
 }
 
-/** Not those of today: processes may run from them. */
+/** Keeps the bundles of the last day, because processes may still run from them. */
 async function removeOld(folder: string): Promise<void> {
   const names = existsSync(folder) ? readdirSync(folder) : [];
   const old = names.map((name) => join(folder, name)).filter((path) => statSync(path).mtimeMs < Date.now() - DAY_MS);

@@ -1,20 +1,57 @@
-// The engine is reached only through its CLI, which knows the user's contexts and credentials.
-import { execFile } from "node:child_process";
+// The engine is reached only through its CLI, which knows the user's contexts and credentials. An engine that hangs
+// would hang its caller, so every call has a deadline.
+import { type ChildProcessByStdio, execFile, execFileSync, spawn } from "node:child_process";
+import type { Readable } from "node:stream";
+
+export interface DockerOptions {
+  /** More variables for the CLI: `--env NAME` passes one to a container without showing it in the process list. */
+  readonly env?: NodeJS.ProcessEnv;
+  /** Default: 2 minutes, which is enough for a busy engine to create or remove thirty containers. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** For calls whose duration depends on the user's image, command or data. */
+export const LONG: DockerOptions = { timeoutMs: 3_600_000 };
+const TIMEOUT_MS = 120_000;
 
 /** Runs `docker` and resolves with its trimmed output. Rejects with the engine's message. */
 export function docker(...args: readonly string[]): Promise<string> {
   return dockerWith({}, ...args);
 }
 
-/** With more variables for the CLI: `--env NAME` passes one to a container without showing it in the process list. */
-export function dockerWith(variables: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<string> {
-  const options = { env: { ...process.env, ...variables }, maxBuffer: 64 * 1024 * 1024 };
+export function dockerWith(options: DockerOptions, ...args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    execFile("docker", args, options, (error, stdout, stderr) => {
+    execFile("docker", args, { ...limits(options), maxBuffer: 64 * 1024 * 1024 }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout.trim());
       else if (error.code === "ENOENT") reject(new Error("docker is not on PATH: https://docs.docker.com/get-docker"));
+      else if (error.killed) reject(timedOut(args, options));
       else reject(new Error(`docker ${args[0]}: ${stderr.trim() || `exited with ${error.signal ?? error.code}`}`));
     });
+  });
+}
+
+export async function dockerLines(...args: readonly string[]): Promise<string[]> {
+  return linesOf(await docker(...args));
+}
+
+/** For exit handlers. */
+export function dockerLinesSync(args: readonly string[], input: Buffer | string = ""): string[] {
+  return linesOf(execFileSync("docker", args, { ...limits({}), input, encoding: "utf8", stdio: "pipe" }).trim());
+}
+
+/** Runs `docker`, lets `read` consume its output as it comes, and resolves with the exit code. */
+export function streamDocker(
+  options: DockerOptions,
+  args: readonly string[],
+  read: (child: ChildProcessByStdio<null, Readable, Readable>) => void,
+): Promise<number | null> {
+  const child = spawn("docker", args, { ...limits(options), stdio: ["ignore", "pipe", "pipe"] });
+  read(child);
+  return new Promise((resolve, reject) => {
+    // A plugin such as buildx may keep the pipes open after the CLI was killed.
+    child.on("error", reject).once("exit", () => child.killed && reject(timedOut(args, options)));
+    child.once("close", resolve);
   });
 }
 
@@ -22,25 +59,21 @@ export async function engineAddress(): Promise<string> {
   return process.env.DOCKER_HOST || (await docker("context", "inspect", "--format={{.Endpoints.docker.Host}}"));
 }
 
-export function linesOf(output: string): string[] {
-  return output === "" ? [] : output.split("\n");
-}
-
-export interface Inspection {
+export interface ContainerInspection {
   /** `running`, `paused`, `exited` …, or `removed`. */
   readonly status: string;
   readonly exitCode: number;
   readonly pid: number;
   readonly startedAt: string;
-  /** When it last ended, even if it runs again; "0" if it never has. */
+  /** When it last exited, even if it runs again; "0" if it never has. */
   readonly finishedAt: string;
-  /** The host's port for the one that the container publishes; 0: none. */
+  /** The host's port for the one that the container publishes; 0 if it has none. */
   readonly publishedPort: number;
   /** `NAME=value`. */
   readonly env: readonly string[];
 }
 
-export async function inspect(container: string): Promise<Inspection> {
+export async function inspect(container: string): Promise<ContainerInspection> {
   try {
     const [{ State, Config, NetworkSettings }] = JSON.parse(await docker("container", "inspect", container));
     const bindings = Object.values<{ HostPort: string }[] | null>(NetworkSettings.Ports ?? {});
@@ -54,12 +87,20 @@ export async function inspect(container: string): Promise<Inspection> {
   }
 }
 
-export function isUp({ status }: Inspection): boolean {
+export function isUp({ status }: Pick<ContainerInspection, "status">): boolean {
   return status === "running" || status === "paused";
 }
 
-/** Like `Promise.all`, but rejects only once all have ended, so that a clean-up misses nothing that was under way. */
-export async function allEnded(work: readonly Promise<unknown>[]): Promise<void> {
-  await Promise.allSettled(work);
-  await Promise.all(work);
+function limits({ env, timeoutMs: timeout = TIMEOUT_MS, signal }: DockerOptions) {
+  return { env: { ...process.env, ...env }, timeout, killSignal: "SIGKILL", signal } as const;
+}
+
+function timedOut([command]: readonly string[], { timeoutMs = TIMEOUT_MS }: DockerOptions): Error {
+  return new Error(
+    `docker ${command} did not finish within ${timeoutMs / 1000} s: check that the Docker engine responds`,
+  );
+}
+
+function linesOf(output: string): string[] {
+  return output === "" ? [] : output.split("\n");
 }

@@ -1,13 +1,14 @@
-// Ports that stay ours while nothing listens on them, so that an address outlasts a restart.
+// The addresses of proxy listeners. Their ports stay reserved while nothing listens, so that they outlast a restart.
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import type { Server } from "node:net";
-import { codedError } from "./coded-error.ts";
+import { createServer, type Server } from "node:net";
+import { networkInterfaces } from "node:os";
 
 /** Below the dynamic ports of tasks (from 20000) and the ephemeral ports of Linux (32768) and macOS (49152). */
 const RANGE = [10_000, 20_000] as const;
 const ATTEMPTS = 100;
+const PRIVATE_IPV4 = /^(10|172\.(1[6-9]|2\d|3[01])|192\.168)\./;
 
 export interface ReservedPort {
   readonly port: number;
@@ -34,4 +35,37 @@ export async function reservePort(server: Server, host: string, port: number): P
       throw codedError(`port ${candidate} is in use: stop the program or cluster that uses it`, code);
     }
   }
+}
+
+/** For a port that the user chose; 0 is always free. Rejects with the remedy. */
+export async function checkPortIsFree(port: number, host = "127.0.0.1"): Promise<void> {
+  if (port === 0) return;
+  const server = createServer();
+  await once(server.listen(port, host), "listening").catch(({ code }: NodeJS.ErrnoException) => {
+    if (code === "EADDRINUSE") throw portInUse(port);
+    throw new Error(`cannot listen on port ${port} (${code}): choose another with -http-port`);
+  });
+  await once(server.close(), "close");
+}
+
+export function portInUse(port: number): Error {
+  return new Error(
+    `port ${port} is in use: stop the program that listens on it, or start a new cluster on other ports with -http-port`,
+  );
+}
+
+/** An error with a code such as `EADDRINUSE`, like those of Node's sockets. */
+export function codedError(message: string, code: string | undefined): NodeJS.ErrnoException {
+  return Object.assign(new Error(message), code !== undefined && { code });
+}
+
+/** For a listener on all addresses, this has the one that an agent would advertise. */
+export function urlOf(host: string, port: number): string {
+  const reachable = host === "0.0.0.0" || host === "::" ? privateAddress() : host;
+  return `http://${reachable.includes(":") ? `[${reachable}]` : reachable}:${port}`;
+}
+
+function privateAddress(): string {
+  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  return all.find(({ address, internal }) => !internal && PRIVATE_IPV4.test(address))?.address ?? "127.0.0.1";
 }

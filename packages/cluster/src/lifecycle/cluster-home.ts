@@ -1,15 +1,14 @@
 // A cluster's claim on its folder, and the cleanup that is due however its process ends.
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder, reserveEntry } from "../folder/manifest.ts";
 import { steppeCommand } from "../host/command.ts";
 import { startWatchdog } from "../host/watchdog.ts";
-import { KeptLogs, type PartLog } from "../logs/kept-logs.ts";
-import { NodeTasks } from "../tasks/node-tasks.ts";
+import { KeptLogs, processLogs } from "../logs/kept-logs.ts";
 import type { ClusterOptions } from "../topology/options.ts";
-import { endProcesses, killRecorded } from "./end-processes.ts";
+import { endProcesses } from "./end-processes.ts";
 
 /** Marks the data that a cluster of the library has kept. Its state is with the caller. */
 const SUSPENDED = ".suspended";
@@ -32,14 +31,14 @@ export class ClusterHome {
   }
 
   /**
-   * Erases the cluster if this process ends first. A watchdog does that afterwards; with `killParts`, which must be
+   * Erases the cluster if this process ends first. A watchdog does that afterwards; with `killAllSync`, which must be
    * synchronous, an exit handler does it at once.
    */
-  async guard(killParts?: () => void): Promise<void> {
+  async guard(killAllSync?: () => void): Promise<void> {
     if (this.isHeld) return;
     const onExit = (): void => {
-      killParts?.();
-      if (killParts === undefined) this.logs.save(partLogs(this.folder));
+      killAllSync?.();
+      if (killAllSync === undefined) this.logs.save(processLogs(this.folder));
       else this.erase();
     };
     const logs = this.logs.folder === undefined ? [] : [resolve(this.logs.folder, "..")];
@@ -53,7 +52,7 @@ export class ClusterHome {
 
   /** Ends the tasks, and removes data and logs. */
   erase(keepLogs: boolean = !this.isHeld): void {
-    if (keepLogs) this.logs.save(partLogs(this.folder));
+    if (keepLogs) this.logs.save(processLogs(this.folder));
     endProcesses(this.folder);
     if (this.#options.folder === undefined) removeTreeSync(this.folder);
     else releaseFolder(this.folder);
@@ -70,27 +69,9 @@ export class ClusterHome {
 }
 
 /** A new cluster would erase the data that were kept. */
-export function refuseSuspended(folder: string | undefined): void {
+export function rejectSuspended(folder: string | undefined): void {
   if (folder === undefined || !readManifest(folder)?.entries.includes(SUSPENDED)) return;
   throw new Error(
     `${folder} contains a suspended cluster: restore it, or delete it with \`steppe cluster down -dir ${folder}\``,
   );
-}
-
-/** The log files of the cluster in that folder, whether or not it runs. */
-export function partLogs(folder: string): PartLog[] {
-  return (readManifest(folder)?.entries ?? []).flatMap((entry) => {
-    const [, region, part, extension] = /^(.+)[/-]((?:nats|server|worker|client)-\d+)(\.log)?$/.exec(entry) ?? [];
-    if (region === undefined) return [];
-    return { id: `${region}/${part}`, logFile: join(folder, entry, extension === undefined ? "log" : "") };
-  });
-}
-
-export async function killParts(folder: string): Promise<void> {
-  // A container has only a log file here, and no folder.
-  const parts = partLogs(folder)
-    .map(({ logFile }) => dirname(logFile))
-    .filter((it) => it !== folder);
-  await Promise.all(parts.map(killRecorded));
-  await Promise.all(parts.map((part) => new NodeTasks(join(part, "data")).kill()));
 }

@@ -1,8 +1,9 @@
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { readManifest } from "../folder/manifest.ts";
 import { isSameFolder, readJson } from "../host/files.ts";
 import { type Identity, sendSignal as signalProcess, untilEnded } from "../host/identity.ts";
 import { readProcessTable, sendSignal } from "../host/process-table.ts";
+import { processLogs } from "../logs/kept-logs.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
 
 export const PID_FILE = "process.json";
@@ -36,8 +37,17 @@ function killWhere(matches: (environment: readonly string[]) => boolean): void {
   for (const { pid, environment } of readProcessTable()) if (matches(environment)) sendSignal(pid, "SIGKILL");
 }
 
-/** Kills the process that was last started in a part's folder, for a cleanup that has no saved state. */
-export async function killRecorded(folder: string): Promise<void> {
+/** Kills the last process that was started in each subdirectory, with its tasks. This needs no saved state. */
+export async function killRecordedProcesses(folder: string): Promise<void> {
+  // A container has only a log file here, and no subdirectory.
+  const folders = processLogs(folder)
+    .map(({ logFile }) => dirname(logFile))
+    .filter((it) => it !== folder);
+  await Promise.all(folders.map(killRecorded));
+  await Promise.all(folders.map((it) => new NodeTasks(join(it, "data")).kill()));
+}
+
+async function killRecorded(folder: string): Promise<void> {
   const record = readJson<{ folder: string; identity: Identity }>(join(folder, PID_FILE));
   if (record?.identity === undefined || !isSameFolder(record.folder ?? "", folder)) return;
   signalProcess(record.identity, "SIGKILL");

@@ -32,37 +32,37 @@ export class Flow {
     return this.#quality() === "cut";
   }
 
-  #send(piece: Buffer): void {
+  #send(chunk: Buffer): void {
     const quality = this.#quality();
     if (quality === "cut") this.hasGap = true;
-    else if (quality === GOOD && this.#inFlight.length === 0) this.#deliver(piece);
-    else this.#delay(piece, quality);
+    else if (quality === GOOD && this.#inFlight.length === 0) this.#deliver(chunk);
+    else this.#delay(chunk, quality);
     this.#throttle();
   }
 
-  #delay(piece: Buffer, { latencyMs, loss, rate }: LinkQuality): void {
+  #delay(chunk: Buffer, { latencyMs, loss, rate }: LinkQuality): void {
     const nowMs = performance.now();
     const stallMs = Math.random() < loss ? STALL_MS : 0;
-    // The line is taken for as long as the piece needs; what comes after waits behind it.
-    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + stallMs + (piece.length / rate) * 1000;
-    this.#inFlight.push(piece);
-    this.#bytesInFlight += piece.length;
+    // The line is taken for as long as the chunk needs; what comes after waits behind it.
+    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + stallMs + (chunk.length / rate) * 1000;
+    this.#inFlight.push(chunk);
+    this.#bytesInFlight += chunk.length;
     setTimeout(() => this.#arrive(), this.#freeAtMs + latencyMs - nowMs).unref();
   }
 
-  /** Timers of different lengths that are due together fire in any order, so each delivers the oldest piece. */
+  /** Timers of different lengths that are due together fire in any order, so each delivers the oldest chunk. */
   #arrive(): void {
-    const piece = this.#inFlight.shift() as Buffer;
-    this.#bytesInFlight -= piece.length;
+    const chunk = this.#inFlight.shift() as Buffer;
+    this.#bytesInFlight -= chunk.length;
     this.hasGap ||= this.isCut;
-    this.#deliver(piece);
+    this.#deliver(chunk);
     this.#throttle();
   }
 
-  #deliver(piece: Buffer): void {
+  #deliver(chunk: Buffer): void {
     if (this.hasGap || !this.#to.writable) return;
-    if (piece === CLOSE) this.#to.destroySoon();
-    else this.#to.write(piece);
+    if (chunk === CLOSE) this.#to.destroySoon();
+    else this.#to.write(chunk);
   }
 
   #throttle(): void {

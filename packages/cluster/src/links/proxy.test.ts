@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import { Network, type ProxyListener } from "./proxy.ts";
+import { LinkProxy, type ProxyListener } from "./proxy.ts";
 import type { Rule } from "./rules.ts";
 
 const CUT: Rule = { from: "us", to: "eu", quality: "cut" };
@@ -15,7 +15,7 @@ function slow(from: string, to: string, latencyMs: number): Rule {
 
 /** A network whose parts send back what they get. This process is `us/server-1`. */
 async function echo() {
-  const network = new Network("127.0.0.1", { callerAt: () => "us/server-1" });
+  const network = new LinkProxy("127.0.0.1", { callerAt: () => "us/server-1" });
   const server = createServer((socket) => socket.on("error", () => undefined).pipe(socket));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
@@ -136,8 +136,8 @@ test("slow link: bytes stay in order, also when it gets faster under way", async
   const sent = randomBytes(4e6);
   socket.write(sent);
   const back: Buffer[] = [];
-  for await (const piece of socket) {
-    if (back.push(piece) === 3) network.setRules([slow("*", "eu", 0)]);
+  for await (const chunk of socket) {
+    if (back.push(chunk) === 3) network.setRules([slow("*", "eu", 0)]);
     if (back.reduce((sum, { length }) => sum + length, 0) === sent.length) break;
   }
   expect(Buffer.concat(back).equals(sent)).toBe(true);

@@ -7,7 +7,7 @@ import { type Links, qualityOf, type Rule } from "./rules.ts";
 
 export type { ProxyListener, Target } from "./listener.ts";
 
-export interface NetworkOptions {
+export interface ProxyOptions {
   /** The part that has this IP address. Asked again and again, so it may become known after it has connected. */
   readonly callerAt?: (address: string) => string | undefined;
 }
@@ -17,9 +17,9 @@ interface Connection {
   readonly flows: readonly Flow[];
 }
 
-export class Network implements Links {
+export class LinkProxy implements Links {
   readonly #host: string;
-  readonly #options: NetworkOptions;
+  readonly #options: ProxyOptions;
   readonly #onClose: (() => void)[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<Connection>();
@@ -27,7 +27,7 @@ export class Network implements Links {
   #isClosed = false;
 
   /** `host`: address of this machine that all parts reach. */
-  constructor(host: string, options: NetworkOptions = {}) {
+  constructor(host: string, options: ProxyOptions = {}) {
     this.#host = host;
     this.#options = options;
   }

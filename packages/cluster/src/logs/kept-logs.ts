@@ -3,10 +3,11 @@ import { randomBytes } from "node:crypto";
 import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { cacheFolder } from "@steppe/runtime/user-folders";
+import { readManifest } from "../folder/manifest.ts";
 import type { ClusterProcess } from "../process.ts";
 import { saveTaskLogs } from "./task-logs.ts";
 
-export type PartLog = Pick<ClusterProcess, "id" | "logFile">;
+export type ProcessLog = Pick<ClusterProcess, "id" | "logFile">;
 
 const CLUSTERS_KEPT = 20;
 /** A suite with many clusters must not push out the logs of its own first failure. */
@@ -23,7 +24,7 @@ export class KeptLogs {
   }
 
   /** Synchronous, for exit handlers. Never throws, so that the cleanup after it runs. */
-  save(parts: readonly PartLog[]): void {
+  save(parts: readonly ProcessLog[]): void {
     const logs = parts.filter(({ logFile }) => existsSync(logFile));
     if (this.folder === undefined || logs.length === 0) return;
     try {
@@ -93,4 +94,13 @@ function prune(parent: string): void {
     const savedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
     if (savedMs < Date.now() - ALWAYS_KEPT_MS) rmSync(path, { recursive: true, force: true });
   }
+}
+
+/** The log files of the cluster in that folder, whether or not it runs. */
+export function processLogs(folder: string): ProcessLog[] {
+  return (readManifest(folder)?.entries ?? []).flatMap((entry) => {
+    const [, region, name, extension] = /^(.+)[/-]((?:nats|server|worker|client)-\d+)(\.log)?$/.exec(entry) ?? [];
+    if (region === undefined) return [];
+    return { id: `${region}/${name}`, logFile: join(folder, entry, extension === undefined ? "log" : "") };
+  });
 }

@@ -1,10 +1,8 @@
 // The tasks' stdout and stderr, read from a node's disk. Its API would not do: the node that crashed matters most.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { appendFileSync, type Dirent, mkdirSync, writeFileSync } from "node:fs";
 import { copyFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
+import { streamDocker } from "../host/docker.ts";
 import type { AllocDir } from "../process.ts";
 
 /** The names on the way from `alloc_dir` to a log file. */
@@ -35,11 +33,13 @@ async function copyFromContainer(source: string, target: string): Promise<void> 
       return entry.on("data", (chunk) => appendFileSync(file, chunk));
     },
   });
-  const child = spawn("docker", ["cp", source, "-"], { stdio: ["ignore", "pipe", "pipe"] });
-  const parse = async () => {
-    for await (const chunk of child.stdout) parser.write(chunk);
-  };
-  const [[code], message] = await Promise.all([once(child, "close"), text(child.stderr), parse()]);
+  let message = "";
+  const code = await streamDocker({}, ["cp", source, "-"], ({ stdout, stderr }) => {
+    stdout.on("data", (chunk) => parser.write(chunk));
+    stderr.on("data", (chunk) => {
+      message += chunk;
+    });
+  });
   // A node that was wiped, or never ran a task, has no such directory.
   if (code !== 0 && !/could not find the file|no such container:path/i.test(message)) {
     throw new Error(`docker cp ${source}: ${message.trim()}`);

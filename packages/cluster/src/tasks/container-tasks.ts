@@ -1,6 +1,8 @@
 // The tasks of a node agent that runs in a container: processes inside it, and docker tasks beside it.
+
+import { dockerLines, dockerLinesSync } from "../host/docker.ts";
 import type { LiveTask } from "../process.ts";
-import { dockerLines, dockerLinesSync, TaskContainers } from "./task-containers.ts";
+import { TaskContainers } from "./task-containers.ts";
 
 /** Its value is the name of the agent's container. */
 const AGENT_LABEL = "steppe.agent_container";
@@ -59,20 +61,18 @@ export function dockerJobsArguments(): string[] {
 function engineSocket(): string {
   if (process.env.STEPPE_DOCKER_SOCKET) return process.env.STEPPE_DOCKER_SOCKET;
   const host =
-    process.env.DOCKER_HOST || dockerLinesSync("context", "inspect", "--format", "{{.Endpoints.docker.Host}}").join("");
+    process.env.DOCKER_HOST || dockerLinesSync(["context", "inspect", "--format={{.Endpoints.docker.Host}}"]).join("");
   const isHere = process.platform === "linux" && host.startsWith("unix://") && !host.includes("/.docker/desktop/");
   return isHere ? host.slice("unix://".length) : "/var/run/docker.sock";
 }
 
 /** Removes the docker tasks of every node whose container's name starts with `prefix`, even if that container is gone. */
 export function removeTaskContainers(prefix: string): void {
-  const nodes = dockerLinesSync(
+  const nodes = dockerLinesSync([
     "ps",
     "--all",
-    "--filter",
-    `label=${AGENT_LABEL}`,
-    "--format",
-    `{{.Label "${AGENT_LABEL}"}}`,
-  );
+    `--filter=label=${AGENT_LABEL}`,
+    `--format={{.Label "${AGENT_LABEL}"}}`,
+  ]);
   for (const node of new Set(nodes)) if (node.startsWith(prefix)) new ContainerNodeTasks(node).killSync();
 }

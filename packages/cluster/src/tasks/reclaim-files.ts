@@ -1,9 +1,8 @@
 // A container writes as its own user, often root. An ordinary user can remove such directories only through the engine.
-import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync } from "node:fs";
 import { join } from "node:path";
+import { dockerLinesSync } from "../host/docker.ts";
 import { namesIn } from "../host/files.ts";
-import { dockerLinesSync } from "./task-containers.ts";
 
 /** The docker driver's image without files. The host's own programs run in it, so nothing is pulled. */
 const EMPTY_IMAGE = "steppe/network:1";
@@ -13,14 +12,14 @@ const HOST_PROGRAMS = ["/usr", "/bin", "/lib", "/lib64"];
 /** Gives every directory below `dir` to its owner. `engine`: the flags of `docker` that select the engine. */
 export function reclaimFiles(dir: string, engine: readonly string[]): void {
   if (process.getuid?.() === 0 || !hasForeignDirectory(dir)) return;
-  if (dockerLinesSync(...engine, "images", "--quiet", EMPTY_IMAGE).length === 0) {
-    execFileSync("docker", [...engine, "import", "-", EMPTY_IMAGE], { input: EMPTY_ARCHIVE });
+  if (dockerLinesSync([...engine, "images", "--quiet", EMPTY_IMAGE]).length === 0) {
+    dockerLinesSync([...engine, "import", "-", EMPTY_IMAGE], EMPTY_ARCHIVE);
   }
   const programs = HOST_PROGRAMS.filter((path) => existsSync(path)).map((path) => `--volume=${path}:${path}:ro`);
   const run = ["run", "--rm", "--network=none", ...programs, `--volume=${dir}:/files`, EMPTY_IMAGE];
   // The owner is read inside, because a rootless engine maps it to another number.
   const script = 'find /files -xdev -type d -exec chown "$(stat -c %u /files)" {} + -exec chmod u+rwx {} +';
-  dockerLinesSync(...engine, ...run, "/bin/sh", "-c", script);
+  dockerLinesSync([...engine, ...run, "/bin/sh", "-c", script]);
 }
 
 function hasForeignDirectory(path: string): boolean {

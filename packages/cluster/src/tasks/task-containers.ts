@@ -1,6 +1,5 @@
 // The containers that one node agent has created, told from all others on the engine by a label.
-import { execFileSync } from "node:child_process";
-import { docker, linesOf } from "../host/docker.ts";
+import { dockerLines, dockerLinesSync } from "../host/docker.ts";
 import type { LiveTask } from "../process.ts";
 import { until } from "../until.ts";
 
@@ -45,10 +44,10 @@ export class TaskContainers {
   /** As `kill`, for exit handlers. */
   killSync(): void {
     for (let attempt = 1; ; attempt++) {
-      const ids = dockerLinesSync(...this.#list, "--quiet");
+      const ids = dockerLinesSync([...this.#list, "--quiet"]);
       if (ids.length === 0) return;
       try {
-        dockerLinesSync(...this.#engine, ...REMOVE, ...ids);
+        dockerLinesSync([...this.#engine, ...REMOVE, ...ids]);
       } catch (error) {
         if (attempt >= SYNC_ATTEMPTS) throw error;
       }
@@ -69,12 +68,4 @@ export class TaskContainers {
       return ids.length === 0;
     });
   }
-}
-
-export async function dockerLines(...args: readonly string[]): Promise<string[]> {
-  return linesOf(await docker(...args));
-}
-
-export function dockerLinesSync(...args: readonly string[]): string[] {
-  return linesOf(execFileSync("docker", args, { encoding: "utf8", stdio: "pipe", timeout: 120_000 }).trim());
 }

@@ -1,14 +1,47 @@
-/** Agent options, with the names and structure of a JSON configuration file. */
-export interface AgentConfig {
-  readonly [option: string]: unknown;
+// The agent configuration that makes processes one cluster. Each backend adds its own addresses and paths.
+import type { ClusterProcess, Role } from "../process.ts";
+import type { AgentConfig } from "./options.ts";
+import type { ProcessPlan } from "./topology.ts";
+
+/** The cluster at the moment that an agent starts. */
+export interface Peers {
+  readonly processes: readonly Pick<ClusterProcess, "region" | "role" | "rpc">[];
+  /** Whether the servers of the agent's region run the schedulers. */
+  readonly schedules: boolean;
+  /** The management token; undefined without access control. */
+  readonly token: string | undefined;
+  readonly controls: string | undefined;
 }
 
-/** Blocks are joined, all else is replaced. */
-export function overlaid(base: AgentConfig, more: AgentConfig): AgentConfig {
-  const options = new Map(Object.entries(base));
-  for (const [name, value] of Object.entries(more)) {
+export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {
+  const { processes, schedules, token, controls } = peers;
+  const addresses = (of: Role, within?: string): string[] =>
+    processes.filter((it) => it.role === of && it.region === (within ?? it.region)).map(({ rpc }) => rpc);
+  const nats = addresses("nats", region);
+  return mergeConfigs(
+    { name: id.replace("/", "-"), region },
+    role !== "client" && nats.length > 0 && { nats: { servers: nats, replicas: nats.length } },
+    // The API proxy makes all clients look like one address.
+    role !== "worker" && { limits: { http_max_conns_per_client: 0 } },
+    role !== "worker" && controls !== undefined && { ui: { controls } },
+    role === "server" && { server: { join: addresses("server"), ...(schedules && { num_schedulers: 1 }) } },
+    role === "client" && { client: { servers: addresses("server", region) } },
+    token !== undefined && { acl: { enabled: true } },
+    // Tasks can read their node's configuration, so only servers get the token.
+    token !== undefined &&
+      role === "server" && {
+        acl: { replication_token: token },
+        server: { authoritative_region: processes[0]?.region },
+      },
+  );
+}
+
+/** Blocks are merged, and any other option is replaced by the last layer that has it. */
+export function mergeConfigs(...layers: readonly (AgentConfig | false)[]): AgentConfig {
+  const options = new Map<string, unknown>();
+  for (const [name, value] of layers.flatMap((layer) => Object.entries(layer))) {
     const below = options.get(name);
-    options.set(name, isBlock(below) && isBlock(value) ? overlaid(below, value) : value);
+    options.set(name, isBlock(below) && isBlock(value) ? mergeConfigs(below, value) : value);
   }
   return Object.fromEntries(options);
 }

@@ -1,7 +1,11 @@
 // The options that both kinds of cluster take.
 import { networkInterfaces } from "node:os";
 import type { Role } from "../process.ts";
-import type { AgentConfig } from "./agent-config.ts";
+
+/** Agent options, with the names and structure of a JSON configuration file. */
+export interface AgentConfig {
+  readonly [option: string]: unknown;
+}
 
 /** One region. Counts that it omits are taken from the cluster's options. */
 export interface RegionOptions {

@@ -1,26 +1,41 @@
 import { expect, test } from "vitest";
 import { type ClusterOptions, checkOptions } from "./options.ts";
-import { fixedPorts, planRegion, shapeWarning } from "./topology.ts";
+import { type Platform, planTopology } from "./topology.ts";
 
-const MISSING = { reason: "Install it." };
-const nats = (version: string) => ({ path: "nats-server", version });
+const MISSING = { withoutNats: "Install it." };
+const plan = (options: ClusterOptions, platform?: Platform) => planTopology({ regions: ["us"], ...options }, platform);
 
-test("a shape that cannot be had is warned about", () => {
-  expect(shapeWarning({ name: "us" }, MISSING)).toMatch(/no workers\. Install it\.$/);
-  expect(shapeWarning({ name: "us", servers: 3, natsNodes: 3 }, MISSING)).toContain("servers (3) and NATS nodes (3)");
-  expect(shapeWarning({ name: "us", workers: 2, natsNodes: 0 }, nats("2.11.0"))).toContain("workers (2) is ignored");
-  expect(shapeWarning({ name: "us", natsNodes: 3 }, nats("2.9.10"))).toContain("2.10.23");
+test.each<[ClusterOptions, Platform, number[]]>([
+  [{}, {}, [1, 2, 0, 1]],
+  [{ servers: 3, natsNodes: 3 }, {}, [3, 3, 0, 1]],
+  [{ servers: 1, natsNodes: 0 }, MISSING, [0, 1, 0, 1]],
+  [{ servers: 3, regions: [{ name: "us", servers: undefined, clients: 0 }] }, {}, [1, 3, 0, 0]],
+  [{}, { docker: true }, [1, 2, 1, 1]],
+  [{ servers: 3, natsNodes: 3 }, { docker: true }, [3, 3, 2, 2]],
+  [{ servers: 5, workers: 0, clients: 4 }, { docker: true }, [1, 5, 0, 4]],
+  [{ natsNodes: 0 }, { docker: true }, [0, 1, 0, 1]],
+])("%j on %j gives a region %j NATS nodes, servers, workers and nodes", (options, platform, counts) => {
+  const { regions, warnings } = plan(options, platform);
+  const count = (role: string) => regions[0]?.processes.filter((it) => it.role === role).length;
+  expect(["nats", "server", "worker", "client"].map(count)).toEqual(counts);
+  expect(regions[0]?.schedules).toBe(counts[2] === 0);
+  expect(warnings).toEqual([]);
 });
 
-test("a shape that can be had is not", () => {
-  expect(shapeWarning({ name: "us", servers: 1, natsNodes: 0 }, MISSING)).toBeUndefined();
-  expect(shapeWarning({ name: "us", servers: 3 }, nats("2.9.10"))).toBeUndefined();
-  expect(shapeWarning({ name: "us", natsNodes: 3 }, nats("2.10.23"))).toBeUndefined();
+test.each<[ClusterOptions, Platform, RegExp]>([
+  [{}, MISSING, /no workers\. Install it\.$/],
+  [{ servers: 3, natsNodes: 3 }, MISSING, /servers \(3\) and NATS nodes \(3\)/],
+  [{ workers: 2, natsNodes: 0 }, {}, /workers \(2\) is ignored\.$/],
+  [{ servers: 3, natsNodes: 0 }, { docker: true }, /servers \(3\) is ignored\.$/],
+])("%j on %j cannot be had, and is warned about", (options, platform, warning) => {
+  expect(plan(options, platform).warnings).toEqual([expect.stringMatching(warning)]);
 });
 
 test("the HTTP port of every server is checked", () => {
   const ports = (...first: number[]) =>
-    fixedPorts(first.map((httpPort, n) => planRegion({ name: `r${n}`, httpPort }, true)));
+    plan({ regions: first.map((httpPort, n) => ({ name: `r${n}`, httpPort })) })
+      .regions.flatMap(({ processes }) => processes.map(({ httpPort }) => httpPort))
+      .filter(Boolean);
   expect(ports(4646, 0)).toEqual([4646, 4656]);
   expect(() => ports(4646, 4656)).toThrow("r0/server-2 and r1/server-1 would share");
   expect(() => ports(65_530)).toThrow("r0/server-2 would get HTTP port 65540");
@@ -41,6 +56,6 @@ test.each<[object, string]>([
   [{ regions: ["a/b"] }, "a region name must be"],
   [{ regions: "us" }, "must be a list"],
   [{ acl: { enabled: true } }, "true or false"],
-])("%j is refused", (options, message) => {
+])("%j is rejected", (options, message) => {
   expect(() => checkOptions(options as ClusterOptions)).toThrow(message);
 });

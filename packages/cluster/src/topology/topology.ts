@@ -1,64 +1,97 @@
-// Which parts a region of processes gets, and where that differs from what was asked for.
-import { type NatsBinary, natsClusterWarning } from "@steppe/runtime/nats-binary";
+// Which processes a cluster has. This is the only planner: both backends and the chaos runner use it.
 import type { Role } from "../process.ts";
-import type { RegionOptions } from "./options.ts";
+import { type ClusterOptions, DEFAULT_REGIONS, type RegionOptions } from "./options.ts";
 
-export interface PartPlan {
+export interface ProcessPlan {
+  /** `eu/server-1`. */
   readonly id: string;
+  readonly region: string;
   readonly role: Role;
-  /** Default: any free port. */
-  readonly httpPort?: number | undefined;
-  readonly doors?: readonly { readonly port: number }[];
+  /** The port that the user chose for its HTTP API; 0 for any free one. */
+  readonly httpPort: number;
 }
 
-export interface RegionPlan<P extends PartPlan = PartPlan> {
+export interface RegionPlan<P extends ProcessPlan = ProcessPlan> {
   readonly name: string;
+  /** Its servers run the schedulers, because it has no workers. */
   readonly schedules: boolean;
-  readonly parts: readonly P[];
+  readonly processes: readonly P[];
 }
 
-export function planRegion(options: RegionOptions, hasNats: boolean): RegionPlan {
-  const { name, servers = 2, workers = 0, clients = 1, natsNodes = 1, httpPort = 0 } = options;
-  // Only one process can keep an embedded log, so it has to schedule too.
-  const counts =
-    hasNats && natsNodes > 0
+export interface Topology {
+  readonly regions: readonly RegionPlan[];
+  /** How it differs from what was requested. */
+  readonly warnings: readonly string[];
+}
+
+export interface Platform {
+  /** Containers have the defaults of `deploy/compose.yaml`. */
+  readonly docker?: boolean | undefined;
+  /** Why there is no nats-server; undefined if there is one. */
+  readonly withoutNats?: string | undefined;
+}
+
+type Request = Pick<ClusterOptions, "regions" | "servers" | "workers" | "clients" | "natsNodes">;
+
+/** Throws if an HTTP port is out of range or given twice. */
+export function planTopology(options: Request, platform: Platform = {}): Topology {
+  const requested = requestedRegions(options);
+  const regions = requested.map((region) => planRegion(region, platform));
+  checkPorts(regions.flatMap(({ processes }) => processes));
+  return { regions, warnings: requested.flatMap((region) => warningFor(region, platform) ?? []) };
+}
+
+/** Each with the cluster's counts where it has none of its own. */
+export function requestedRegions({ regions = DEFAULT_REGIONS, ...shared }: Request): RegionOptions[] {
+  return regions.map((it) => {
+    const region: RegionOptions = typeof it === "string" ? { name: it } : it;
+    const { servers = shared.servers, workers = shared.workers } = region;
+    const { clients = shared.clients, natsNodes = shared.natsNodes } = region;
+    return { ...region, servers, workers, clients, natsNodes };
+  });
+}
+
+export function regionOf<P extends ProcessPlan>(name: string, processes: readonly P[]): RegionPlan<P> {
+  return { name, schedules: !processes.some(({ role }) => role === "worker"), processes };
+}
+
+function planRegion(options: RegionOptions, { docker, withoutNats }: Platform): RegionPlan {
+  const { name, servers = 2, natsNodes = 1, httpPort = 0 } = options;
+  const usual = docker && servers === 3 && natsNodes === 3 ? 2 : 1;
+  const { workers = docker ? usual : 0, clients = usual } = options;
+  // Only one process can open an embedded log, so it has to schedule too.
+  const counts: Record<Role, number> =
+    withoutNats === undefined && natsNodes > 0
       ? { nats: natsNodes, server: servers, worker: workers, client: clients }
       : { nats: 0, server: 1, worker: 0, client: clients };
-  const parts = (["nats", "server", "worker", "client"] as const).flatMap((role) =>
+  const processes = (["nats", "server", "worker", "client"] as const).flatMap((role) =>
     Array.from({ length: counts[role] }, (_, n) => ({
       id: `${name}/${role}-${n + 1}`,
+      region: name,
       role,
-      httpPort: role === "server" && httpPort > 0 ? httpPort + 10 * n : undefined,
+      httpPort: role === "server" && httpPort > 0 ? httpPort + 10 * n : 0,
     })),
   );
-  return { name, schedules: counts.worker === 0, parts };
+  return regionOf(name, processes);
 }
 
-/** `nats` is undefined where no region needs it. */
-export function shapeWarning(options: RegionOptions, nats: NatsBinary | undefined): string | undefined {
-  const { servers = 1, workers = 0, natsNodes } = options;
-  if (natsNodes !== 0 && nats?.path !== undefined) return natsNodes === 3 ? natsClusterWarning(nats) : undefined;
-  const dropped = [
+function warningFor({ servers = 1, workers = 0, natsNodes }: RegionOptions, platform: Platform): string | undefined {
+  const reason = natsNodes === 0 ? "" : platform.withoutNats;
+  if (reason === undefined) return undefined;
+  const ignored = [
     ...(servers === 1 ? [] : [`servers (${servers})`]),
     ...(workers === 0 ? [] : [`workers (${workers})`]),
     ...(natsNodes ? [`NATS nodes (${natsNodes})`] : []),
-  ];
-  const ignored = dropped.length === 0 ? [] : [`The requested number of ${dropped.join(" and ")} is ignored.`];
-  const reason = natsNodes !== 0 && nats !== undefined && nats.path === undefined ? [nats.reason] : [];
-  if (ignored.length + reason.length === 0) return undefined;
-  return ["Without NATS a region has one server, on its embedded log, and no workers.", ...ignored, ...reason].join(
-    " ",
-  );
+  ].join(" and ");
+  const details = `${ignored && `The requested number of ${ignored} is ignored.`} ${reason}`.trim();
+  return details ? `Without NATS a region has one server, on its embedded log, and no workers. ${details}` : undefined;
 }
 
-/** The HTTP ports that the plans fix. Throws when one is out of range or given twice. */
-export function fixedPorts(regions: readonly Pick<RegionPlan, "parts">[]): number[] {
+function checkPorts(processes: readonly ProcessPlan[]): void {
   const users = new Map<number, string>();
-  for (const { id, httpPort } of regions.flatMap(({ parts }) => parts)) {
-    if (!httpPort) continue;
+  for (const { id, httpPort } of processes.filter((it) => it.httpPort > 0)) {
     if (httpPort > 65_535) throw new Error(`${id} would get HTTP port ${httpPort}, above 65535: choose a lower one`);
     if (users.has(httpPort)) throw new Error(`${users.get(httpPort)} and ${id} would share HTTP port ${httpPort}`);
     users.set(httpPort, id);
   }
-  return [...users.keys()];
 }

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { NoCluster, partLogs } from "@steppe/cluster";
+import { NoCluster, processLogs } from "@steppe/cluster";
 import { flag } from "../../flag.ts";
 import { clusterCommand } from "./arguments.ts";
 
@@ -12,7 +12,7 @@ export const logs = clusterCommand({
   flags: { f: flag.switch("Follow the logs as they grow.") },
   maxNames: 1,
   async run({ folder, flags, names: [name] }) {
-    const parts = partLogs(folder).filter(({ logFile }) => existsSync(logFile));
+    const parts = processLogs(folder).filter(({ logFile }) => existsSync(logFile));
     if (parts.length === 0) throw new NoCluster();
     const wanted = parts.filter(({ id }) => name === undefined || id === name || id.startsWith(`${name}/`));
     if (wanted.length === 0)

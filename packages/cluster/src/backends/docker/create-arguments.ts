@@ -1,7 +1,7 @@
 // The arguments of `docker create` for each container. Only volumes are mounted: the engine may not see the host's files.
 import { dockerJobsArguments } from "../../tasks/container-tasks.ts";
 import { defaultImages } from "./images.ts";
-import { hasApi, hasDisk, linkAddresses, linkHost, type PartPlan, type Plan, partsWithRole } from "./plan.ts";
+import { type ContainerPlan, hasApi, hasDisk, linkAddresses, linkHost, type Plan, withRole } from "./plan.ts";
 import type { Project } from "./project.ts";
 import { CODE, CONFIGS, CONTROL_PORT, DISKS } from "./router/protocol.ts";
 import { fixedAddress } from "./subnet.ts";
@@ -20,14 +20,14 @@ const COMMON = [
 /** Root, with power over files only. */
 const AS_ROOT = ["--user=0:0", "--cap-add=CHOWN", "--cap-add=DAC_OVERRIDE", "--cap-add=FOWNER"];
 
-export interface Site {
+export interface Engine {
   readonly project: Project;
   readonly plan: Plan;
   readonly subnet: string;
 }
 
-/** The router is created first, and all volumes with it. It keeps those in memory mounted while their parts are down. */
-export function routerArguments({ project, plan, subnet }: Site): string[] {
+/** The router is created first, and all volumes with it. It keeps those in memory mounted while their containers are down. */
+export function routerArguments({ project, plan, subnet }: Engine): string[] {
   const { parts, diskSizeMb, image = defaultImages().steppe } = plan;
   const tmpfs = ["volume-opt=type=tmpfs", "volume-opt=device=tmpfs", `"volume-opt=o=size=${diskSizeMb}m,mode=755"`];
   const disk = diskSizeMb === undefined ? [] : tmpfs;
@@ -36,7 +36,7 @@ export function routerArguments({ project, plan, subnet }: Site): string[] {
     ...COMMON,
     ...AS_ROOT,
     `--ip=${fixedAddress(subnet, 0)}`,
-    ...new Set(parts.map((part) => `--network-alias=${linkHost(part)}`)),
+    ...new Set(parts.map((container) => `--network-alias=${linkHost(container)}`)),
     `--publish=127.0.0.1::${CONTROL_PORT}`,
     project.mount("code", CODE),
     ...parts.map(({ name }) => project.mount(`${name}-config`, `${CONFIGS}/${name}`)),
@@ -47,27 +47,28 @@ export function routerArguments({ project, plan, subnet }: Site): string[] {
   ];
 }
 
-export function partArguments(part: PartPlan, site: Site, image: string | undefined): string[] {
-  const { project, plan, subnet } = site;
+export function processArguments(container: ContainerPlan, engine: Engine, image: string | undefined): string[] {
+  const { project, plan, subnet } = engine;
   return [
-    ...project.member(part.name),
+    ...project.member(container.name),
     ...COMMON,
     "--read-only",
     "--tmpfs=/tmp",
-    `--ip=${fixedAddress(subnet, part.index)}`,
-    ...[ETC, "/certs"].map((target) => project.mount(`${part.name}-config`, target, "readonly")),
-    ...(hasDisk(part) ? [project.mount(part.name, "/data")] : []),
-    ...(hasApi(part) ? ["--publish=127.0.0.1::4646"] : []),
-    ...(part.role === "nats" ? natsArguments(part, plan, image) : agentArguments(part, site, image)),
+    `--ip=${fixedAddress(subnet, container.index)}`,
+    ...[ETC, "/certs"].map((target) => project.mount(`${container.name}-config`, target, "readonly")),
+    ...(hasDisk(container) ? [project.mount(container.name, "/data")] : []),
+    ...(container.role === "server" ? [`--network-alias=${container.region.toLowerCase()}-api`] : []),
+    ...(hasApi(container) ? ["--publish=127.0.0.1::4646"] : []),
+    ...(container.role === "nats" ? natsArguments(container, plan, image) : agentArguments(container, engine, image)),
   ];
 }
 
-function natsArguments(part: PartPlan, plan: Plan, image: string = defaultImages().nats): string[] {
-  const nodes = partsWithRole(plan, "nats", part.region);
-  const [forClients, forPeers] = linkAddresses(part);
+function natsArguments(container: ContainerPlan, plan: Plan, image: string = defaultImages().nats): string[] {
+  const nodes = withRole(plan, "nats", container.region);
+  const [forClients, forPeers] = linkAddresses(container);
   const env = {
-    REGION: part.region.toLowerCase(),
-    NODE: String(nodes.findIndex(({ id }) => id === part.id) + 1),
+    REGION: container.region.toLowerCase(),
+    NODE: String(nodes.findIndex(({ id }) => id === container.id) + 1),
     STEPPE_NATS_NODES: String(nodes.length),
     STEPPE_TLS: plan.tls ? "on" : "off",
     CLIENT_ADVERTISE: forClients,
@@ -77,7 +78,7 @@ function natsArguments(part: PartPlan, plan: Plan, image: string = defaultImages
   return [...variables(env), "--user=1000:1000", "--entrypoint=/bin/sh", image, `${ETC}/start.sh`];
 }
 
-function agentArguments({ role, env }: PartPlan, { project, plan }: Site, image: string | undefined): string[] {
+function agentArguments({ role, env }: ContainerPlan, { project, plan }: Engine, image: string | undefined): string[] {
   // The default image may be one that an earlier release built, so it only supplies Node.
   const ownCode = [
     project.mount("code", CODE, "readonly"),

@@ -1,10 +1,8 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { docker } from "../../host/docker.ts";
+import { deployPath } from "./../../host/command.ts";
+import { docker, LONG, streamDocker } from "../../host/docker.ts";
 import type { ClusterOptions } from "../../topology/options.ts";
-import { deployPath } from "./installation.ts";
-import { type Plan, partsWithRole } from "./plan.ts";
+import { type Plan, withRole } from "./plan.ts";
 
 /** Lines of a failed build or pull that its error shows. */
 const LAST_LINES = 12;
@@ -18,7 +16,7 @@ export function defaultImages(): { readonly steppe: string; readonly nats: strin
 
 export function imagesOf(plan: Plan): string[] {
   const { steppe, nats } = defaultImages();
-  return [plan.image ?? steppe, ...(partsWithRole(plan, "nats").length > 0 ? [nats] : [])];
+  return [plan.image ?? steppe, ...(withRole(plan, "nats").length > 0 ? [nats] : [])];
 }
 
 /** Builds a missing default image, and pulls any other. */
@@ -41,15 +39,14 @@ function sourceOf(image: string): string[] | undefined {
 
 /** Resolves with the end of the output if it failed. */
 async function runVisibly(args: readonly string[], { onProgress, signal }: Progress): Promise<string | undefined> {
-  const child = spawn("docker", args, { stdio: ["ignore", "pipe", "pipe"], signal });
   const lines: string[] = [];
-  for (const input of [child.stdout, child.stderr]) {
-    createInterface({ input }).on("line", (line) => {
-      lines.push(line);
-      // The steps of the classic builder, of BuildKit, and of a pull.
-      if (/^Step \d|^#\d+ \[.*\d\]|: Pull complete$/.test(line)) onProgress?.(`  ${line.slice(0, 100)}`);
-    });
-  }
-  const [code] = await once(child, "close");
+  const onLine = (line: string): void => {
+    lines.push(line);
+    // The steps of the classic builder, of BuildKit, and of a pull.
+    if (/^Step \d|^#\d+ \[.*\d\]|: Pull complete$/.test(line)) onProgress?.(`  ${line.slice(0, 100)}`);
+  };
+  const code = await streamDocker({ ...LONG, signal }, args, ({ stdout, stderr }) => {
+    for (const input of [stdout, stderr]) createInterface({ input }).on("line", onLine);
+  });
   return code === 0 ? undefined : lines.slice(-LAST_LINES).join("\n");
 }

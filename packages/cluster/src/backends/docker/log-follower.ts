@@ -1,48 +1,55 @@
-import { spawn } from "node:child_process";
 import { appendFileSync, closeSync, openSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { streamDocker } from "../../host/docker.ts";
 
 const LAST_LINES = 10;
 const DRAIN_MS = 3_000;
 
-/** Appends a container's output to a file, until the container ends. */
+/** Appends a container's output to a file, until the container exits. */
 export class LogFollower {
   readonly ended: Promise<void>;
-  readonly stop: () => void;
   readonly lastLines: string[] = [];
   isOver = false;
-  /** Whether a NATS node or a worker, which have no API to ask, said that it has started. */
+  /** Whether a NATS node or a worker, which have no API to ask, has logged that it is ready. */
   sawReady = false;
   sawFullDisk = false;
+  readonly #stopping = new AbortController();
 
-  /** `since`: a time of the engine. Without it, the file is replaced by all that the engine has. */
+  /** `since` is a time of the engine. Without it, the file is replaced by all that the engine has. */
   constructor(container: string, logFile: string, since: string | undefined) {
     const file = openSync(logFile, since === undefined ? "w" : "a", 0o600);
-    // Through pipes, so that the follower of a holder that died does not write beside the next holder's.
-    const child = spawn("docker", ["logs", "--follow", `--since=${since ?? 0}`, container], {
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    const note = (line: string): void => {
+    const onLine = (line: string): void => {
+      if (this.isOver) return;
       appendFileSync(file, `${line}\n`);
       this.sawReady ||= /Server is ready|worker started/.test(line);
       this.sawFullDisk ||= /no space left|out of .*resources|disk is full/i.test(line);
       if (this.lastLines.push(line) > LAST_LINES) this.lastLines.shift();
     };
-    for (const input of [child.stdout, child.stderr]) createInterface({ input }).on("line", note);
-    child.on("error", ({ message }) => this.lastLines.push(message));
-    this.stop = () => void child.kill();
-    this.ended = new Promise((resolve) => {
-      child.once("close", () => {
+    // The stream lasts as long as the container, so its deadline starts only when somebody waits for it: see `drain`.
+    const options = { timeoutMs: 0, signal: this.#stopping.signal };
+    // Through pipes, so that the follower of a daemon that died does not write beside the next daemon's.
+    this.ended = streamDocker(
+      options,
+      ["logs", "--follow", `--since=${since ?? 0}`, container],
+      ({ stdout, stderr }) => {
+        for (const input of [stdout, stderr]) createInterface({ input }).on("line", onLine);
+      },
+    )
+      .catch(({ message }: Error) => this.#stopping.signal.aborted || this.lastLines.push(message))
+      .then(() => {
         closeSync(file);
         this.isOver = true;
-        resolve();
       });
-    });
   }
 
-  /** Waits for the last lines of a container that has ended. The engine does not always end the stream itself. */
+  stop(): Promise<void> {
+    this.#stopping.abort();
+    return this.ended;
+  }
+
+  /** Waits for the last lines of a container that has exited. The engine does not always end the stream itself. */
   async drain(): Promise<void> {
-    const timer = setTimeout(this.stop, DRAIN_MS);
+    const timer = setTimeout(() => this.stop(), DRAIN_MS);
     await this.ended;
     clearTimeout(timer);
   }

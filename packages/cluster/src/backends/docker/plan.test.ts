@@ -1,34 +1,29 @@
 import { expect, test } from "vitest";
-import { filesOf } from "./config-files.ts";
-import { partArguments } from "./create-arguments.ts";
-import { stateOf } from "./part-state.ts";
-import { type ContainerOptions, type PartPlan, planCluster } from "./plan.ts";
+import { clusterConfig } from "../../topology/agent-config.ts";
+import { configFiles } from "./config-files.ts";
+import { processArguments } from "./create-arguments.ts";
+import { type ContainerOptions, type ContainerPlan, linkAddresses, planContainers } from "./plan.ts";
 import { Project } from "./project.ts";
 import { fixedAddress, isContainerAddress, upperHalf } from "./subnet.ts";
 
 function planned(options: ContainerOptions, id: string, env: NodeJS.ProcessEnv = {}) {
-  const { plan } = planCluster(options, env);
-  const part = plan.parts.find((it) => it.id === id) as PartPlan;
-  const files = filesOf(part, plan, { token: "the-token", controls: "http://127.0.0.1:1" });
-  const args = partArguments(part, { plan, project: new Project("/folder"), subnet: "10.1.0.0/24" }, plan.image);
-  return { part, args, common: files["common.hcl"], config: JSON.parse(files["agent.json"] ?? "{}") };
+  const { plan } = planContainers(options, env);
+  const container = plan.parts.find((it) => it.id === id) as ContainerPlan;
+  const processes = plan.parts.map((it) => ({ ...it, rpc: linkAddresses(it)[0] ?? "" }));
+  const peers = {
+    processes,
+    schedules: false,
+    token: plan.acl ? "the-token" : undefined,
+    controls: "http://127.0.0.1:1",
+  };
+  const files = configFiles(container, plan, clusterConfig(container, peers));
+  const args = processArguments(
+    container,
+    { plan, project: new Project("/folder"), subnet: "10.1.0.0/24" },
+    plan.image,
+  );
+  return { container, args, common: files["common.hcl"], config: JSON.parse(files["agent.json"] ?? "{}") };
 }
-
-test.each<[ContainerOptions, number[]]>([
-  [{}, [1, 2, 1, 1]],
-  [{ servers: 3, natsNodes: 3 }, [3, 3, 2, 2]],
-  [{ servers: 5, workers: 0, clients: 4 }, [1, 5, 0, 4]],
-  [{ natsNodes: 0 }, [0, 1, 0, 1]],
-])("%j gives a region %j NATS nodes, servers, workers and nodes", (options, counts) => {
-  const { plan, warnings } = planCluster({ ...options, regions: ["north"] }, {});
-  const count = (role: string) => plan.parts.filter((part) => part.role === role).length;
-  expect(["nats", "server", "worker", "client"].map(count)).toEqual(counts);
-  expect(warnings).toEqual([]);
-});
-
-test("servers that cannot be had without NATS are warned of", () => {
-  expect(planCluster({ regions: ["us"], natsNodes: 0, servers: 3 }, {}).warnings).toHaveLength(1);
-});
 
 test.each<[ContainerOptions, string]>([
   [{ regions: ["a b"] }, "letters, digits and dashes"],
@@ -39,18 +34,18 @@ test.each<[ContainerOptions, string]>([
   [{ diskSizeMb: 0 }, "16 MB or more"],
   [{ image: "--privileged" }, "image must be a name"],
   [{ config: () => ({ data_dir: "/elsewhere" }) }, "data_dir cannot be changed"],
-])("%j is refused: %s", (options, message) => {
-  expect(() => planCluster(options, {})).toThrow(message);
+])("%j is rejected: %s", (options, message) => {
+  expect(() => planContainers(options, {})).toThrow(message);
 });
 
-test("ports, configuration, environment and controls reach the part", () => {
+test("ports, configuration, environment and controls reach the container", () => {
   const options = {
     regions: [{ name: "us", httpPort: 7000 }],
     config: () => ({ server: { heartbeat_grace: "3s" } }),
     env: () => ({ GREETING: "a b" }),
   };
-  const { part, config, args } = planned(options, "us/server-2");
-  expect(part.httpPort).toBe(7010);
+  const { container, config, args } = planned(options, "us/server-2");
+  expect(container.httpPort).toBe(7010);
   expect(config).toMatchObject({
     server: { heartbeat_grace: "3s", join: ["us-server:7004", "us-server:7006"] },
     ui: { controls: "http://127.0.0.1:1" },
@@ -81,15 +76,4 @@ test("fixed addresses stay clear of the gateway and of those that the engine ass
   expect(() => fixedAddress("10.1.0.0/24", 126)).toThrow("too small");
   const hosts = ["10.1.0.1", "10.1.0.2", "10.1.1.2", "localhost"];
   expect(hosts.filter((host) => isContainerAddress("10.1.0.0/24", host))).toEqual(["10.1.0.2"]);
-});
-
-test.each([
-  ["running", "exited", 0, "stopped"],
-  ["running", "exited", 1, "failed"],
-  ["running", "removed", -1, "failed"],
-  ["running", "paused", 0, "paused"],
-  ["crashed", "exited", 137, "crashed"],
-  ["crashed", "running", 0, "running"],
-] as const)("a part that should be %s, whose container is %s with %i, is %s", (intended, status, exitCode, state) => {
-  expect(stateOf(intended, { status, exitCode })).toBe(state);
 });

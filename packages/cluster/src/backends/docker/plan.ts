@@ -1,9 +1,8 @@
-// From options to the list of containers. A plan is plain JSON, so that a cluster can be taken up again from it.
+// The topology with what containers add to it. A plan is a stored format, from which a cluster is restored.
 
 import type { Role } from "../../process.ts";
-import type { AgentConfig } from "../../topology/agent-config.ts";
-import { type ClusterOptions, checkOptions, DEFAULT_REGIONS, type RegionOptions } from "../../topology/options.ts";
-import { fixedPorts } from "../../topology/topology.ts";
+import { type AgentConfig, type ClusterOptions, checkOptions } from "../../topology/options.ts";
+import { type ProcessPlan, planTopology, type RegionPlan, regionOf } from "../../topology/topology.ts";
 import { CONTROL_PORT, type Forward } from "./router/protocol.ts";
 
 /**
@@ -31,20 +30,14 @@ export interface Plan extends Pick<ContainerOptions, "dockerJobs" | "diskSizeMb"
   readonly publish: string;
   /** Has a `ROLE.hcl` for each role. Undefined: `deploy/config`. */
   readonly configFolder: string | undefined;
-  readonly parts: readonly PartPlan[];
+  readonly parts: readonly ContainerPlan[];
 }
 
-export interface PartPlan {
-  /** `eu/server-1`. */
-  readonly id: string;
+export interface ContainerPlan extends ProcessPlan {
   /** `eu-server-1`. */
   readonly name: string;
-  readonly region: string;
-  readonly role: Role;
   /** Among all containers; the router has 0. */
   readonly index: number;
-  /** On the host. 0: any that is free. */
-  readonly httpPort: number;
   readonly forwards: readonly Forward[];
   readonly config: AgentConfig;
   readonly env: NodeJS.ProcessEnv;
@@ -60,90 +53,78 @@ const PORTS: Readonly<Record<Role, readonly number[]>> = {
 const DISK_SIZE_MB_MIN = 16;
 
 /** Throws for options that cannot work. */
-export function planCluster(options: ContainerOptions, env: NodeJS.ProcessEnv): { plan: Plan; warnings: string[] } {
+export function planContainers(options: ContainerOptions, env: NodeJS.ProcessEnv): { plan: Plan; warnings: string[] } {
   if (options.networkInterface !== undefined) {
     throw new Error(
       "networkInterface does not apply to containers, whose tasks get the address of their node's container",
     );
   }
-  const warnings = checkOptions(options, ["dockerJobs", "diskSizeMb", "image", "tls"]);
-  const regions = (options.regions ?? DEFAULT_REGIONS).map((it) => (typeof it === "string" ? { name: it } : it));
-  checkNames(regions.map(({ name }) => name));
+  const unknown = checkOptions(options, ["dockerJobs", "diskSizeMb", "image", "tls"]);
+  const { regions, warnings } = planTopology(options, { docker: true });
+  checkRegions(regions);
   checkSettings(options);
-  const parts: PartPlan[] = [];
-  for (const region of regions) {
-    for (const [role, count] of Object.entries(shapeOf(region, options, warnings)) as [Role, number][]) {
-      for (let n = 1; n <= count; n++) parts.push(planPart(region, role, n, parts.length + 1, options));
-    }
-  }
-  fixedPorts([{ parts }]);
+  const parts = regions.flatMap(({ processes }) => processes).map((it, n) => planContainer(it, n + 1, options));
   const { dockerJobs, diskSizeMb, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
   const image = options.image ?? (env.STEPPE_IMAGE || undefined);
   const publish = env.STEPPE_PUBLISH || "127.0.0.1";
   const configFolder = env.STEPPE_CONFIG || undefined;
-  return { plan: { dockerJobs, diskSizeMb, image, tls, acl, publish, configFolder, parts }, warnings };
+  return {
+    plan: { dockerJobs, diskSizeMb, image, tls, acl, publish, configFolder, parts },
+    warnings: [...unknown, ...warnings],
+  };
 }
 
-/** A name of the router that the part's certificate is valid for. */
-export function linkHost({ region, role }: PartPlan): string {
+export function regionsOf({ parts }: Plan): RegionPlan[] {
+  const inRegion = (name: string): ContainerPlan[] => parts.filter(({ region }) => region === name);
+  return [...new Set(parts.map(({ region }) => region))].map((name) => regionOf(name, inRegion(name)));
+}
+
+/** A name of the router that the container's certificate is valid for. */
+export function linkHost({ region, role }: ContainerPlan): string {
   return `${region.toLowerCase()}-${role}`;
 }
 
-/** `host:port` of the router for each port that the part listens on. */
-export function linkAddresses(part: PartPlan): string[] {
-  return part.forwards.map(({ from }) => `${linkHost(part)}:${from}`);
+/** `host:port` of the router for each port that the container listens on. */
+export function linkAddresses(container: ContainerPlan): string[] {
+  return container.forwards.map(({ from }) => `${linkHost(container)}:${from}`);
 }
 
-export function partsWithRole({ parts }: Plan, role: Role, region?: string): readonly PartPlan[] {
-  return parts.filter((part) => part.role === role && part.region === (region ?? part.region));
+export function withRole({ parts }: Plan, role: Role, region?: string): readonly ContainerPlan[] {
+  return parts.filter((it) => it.role === role && it.region === (region ?? it.region));
 }
 
-export function hasApi({ role }: PartPlan): boolean {
+export function hasApi({ role }: ContainerPlan): boolean {
   return role === "server" || role === "client";
 }
 
-export function hasDisk({ role }: Pick<PartPlan, "role">): boolean {
+export function hasDisk({ role }: Pick<ContainerPlan, "role">): boolean {
   return role !== "worker";
 }
 
-function shapeOf(region: RegionOptions, shared: ClusterOptions, warnings: string[]): Record<Role, number> {
-  const { servers = shared.servers, workers = shared.workers, clients = shared.clients } = region;
-  const nats = region.natsNodes ?? shared.natsNodes ?? 1;
-  if (servers === 0) throw new Error(`region ${region.name} requires at least one server`);
-  // The two shapes of deploy/compose.yaml.
-  const others = servers === 3 && nats === 3 ? 2 : 1;
-  if (nats > 0) return { nats, server: servers ?? 2, worker: workers ?? others, client: clients ?? others };
-  if ((servers ?? 1) > 1 || (workers ?? 0) > 0) {
-    warnings.push(`Without NATS, region ${region.name} has one server and no workers.`);
-  }
-  return { nats, server: 1, worker: 0, client: clients ?? 1 };
-}
-
-function planPart(region: RegionOptions, role: Role, n: number, index: number, options: ClusterOptions): PartPlan {
-  const id = `${region.name}/${role}-${n}`;
+function planContainer(plan: ProcessPlan, index: number, options: ClusterOptions): ContainerPlan {
+  const { id, role } = plan;
   const agent = role === "nats" ? undefined : options;
   const config = agent?.config?.({ id, role }) ?? {};
   const fixed = ["data_dir", "bind_addr", "addresses", "ports"].find((option) => Object.hasOwn(config, option));
   if (fixed !== undefined) throw new Error(`config of ${id}: ${fixed} cannot be changed in a container`);
   if ((config.tls as AgentConfig | undefined)?.http) throw new Error(`config of ${id}: tls.http is not supported`);
   return {
-    id,
+    ...plan,
     name: id.replace("/", "-"),
-    region: region.name,
-    role,
     index,
-    httpPort: role === "server" && region.httpPort ? region.httpPort + 10 * (n - 1) : 0,
     forwards: PORTS[role].map((to, i) => ({ from: CONTROL_PORT + 2 * index + i, to })),
     config,
     env: agent?.env?.({ id, role }) ?? {},
   };
 }
 
-/** They become part of host names. */
-function checkNames(names: readonly string[]): void {
-  if (names.length === 0) throw new Error("a container cluster requires at least one region");
+function checkRegions(regions: readonly RegionPlan[]): void {
+  if (regions.length === 0) throw new Error("a container cluster requires at least one region");
   const seen = new Set<string>();
-  for (const name of names) {
+  for (const { name, processes } of regions) {
+    if (!processes.some(({ role }) => role === "server"))
+      throw new Error(`region ${name} requires at least one server`);
+    // The name goes into host names.
     if (!/^[a-z0-9][a-z0-9-]{0,49}$/i.test(name)) {
       throw new Error(
         `in containers, a region name must consist of at most 50 letters, digits and dashes, got ${JSON.stringify(name)}`,

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readManifest, reserveEntry } from "../../folder/manifest.ts";
-import { docker, engineAddress, linesOf } from "../../host/docker.ts";
+import { docker, dockerLines, engineAddress } from "../../host/docker.ts";
 import { removeTaskContainers } from "../../tasks/container-tasks.ts";
 import { gatewayOf, upperHalf } from "./subnet.ts";
 
@@ -54,8 +54,8 @@ export class Project {
 
   /** The engine's state of each container, by its name. */
   async statuses(): Promise<Map<string, string>> {
-    const output = await docker("ps", "--all", `--filter=label=${this.label}`, "--format={{.Names}} {{.State}}");
-    return new Map(linesOf(output).map((line) => line.split(" ") as [string, string]));
+    const lines = await dockerLines("ps", "--all", `--filter=label=${this.label}`, "--format={{.Names}} {{.State}}");
+    return new Map(lines.map((line) => line.split(" ") as [string, string]));
   }
 
   /** Resolves with its subnet. Fixed addresses need one given by name, so a first network finds out which is free. */
@@ -78,7 +78,7 @@ export class Project {
 
   /** Notes in the folder that it is in this engine. Call it before anything is created. */
   async record(): Promise<void> {
-    await this.#refuseOtherEngine();
+    await this.#rejectOtherEngine();
     const engine = await engineAddress();
     writeFileSync(reserveEntry(this.#folder, ENGINE_FILE), engine);
     writeFileSync(reserveEntry(this.#folder, PROJECT_FILE), `${this.name}\n`);
@@ -86,15 +86,16 @@ export class Project {
 
   /** Rejects with what is left. */
   async remove(): Promise<void> {
-    await this.#refuseOtherEngine();
+    await this.#rejectOtherEngine();
     await this.#removeAll("container", "--force", "--volumes");
     removeTaskContainers(this.name);
     await this.#removeAll("volume");
+    await this.#disconnectOthers();
     await this.#removeAll("network").catch((error: Error) => this.#tolerateMiscount(error));
   }
 
   /** In another engine there is nothing to find, which would look like a cluster that was removed. */
-  async #refuseOtherEngine(): Promise<void> {
+  async #rejectOtherEngine(): Promise<void> {
     const file = join(this.#folder, ENGINE_FILE);
     if (!existsSync(file)) return;
     const [recorded, current] = [readFileSync(file, "utf8"), await engineAddress()];
@@ -118,11 +119,19 @@ export class Project {
     }
   }
 
+  /** The user's own containers may have joined the network, which cannot be removed while they are on it. */
+  async #disconnectOthers(): Promise<void> {
+    for (const id of await dockerLines("ps", "--quiet", `--filter=network=${this.name}`)) {
+      // It may just have been removed. If not, removing the network reports it.
+      await docker("network", "disconnect", "--force", this.name, id).catch(() => undefined);
+    }
+  }
+
   /** Engines before 28 can lose count of a network's endpoints: https://github.com/moby/moby/issues/42119. */
   async #tolerateMiscount(error: Error): Promise<void> {
     if (!error.message.includes("has active endpoints")) throw error;
     const names = await this.#list("network");
-    const counts = linesOf(await docker("network", "inspect", "--format={{len .Containers}}", ...names));
+    const counts = await dockerLines("network", "inspect", "--format={{len .Containers}}", ...names);
     if (counts.some((count) => count !== "0")) throw error;
     process.emitWarning(
       `the empty network ${names.join(", ")} can only be removed after the Docker engine is restarted`,
@@ -131,7 +140,7 @@ export class Project {
 
   async #list(kind: Kind): Promise<string[]> {
     const flags = kind === "container" ? ["--all", "--format={{.Names}}"] : ["--format={{.Name}}"];
-    const names = linesOf(await docker(kind, "ls", `--filter=label=${this.label}`, ...flags));
+    const names = await dockerLines(kind, "ls", `--filter=label=${this.label}`, ...flags);
     // The label alone is no proof: any container inherits it from an image that Compose built for this project.
     return names.filter((name) => name.startsWith(this.name));
   }

@@ -1,119 +1,93 @@
-// Servers, workers and node agents: how each is configured and started.
+// How servers, workers and node agents run on this machine.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { cacheFolder } from "@steppe/runtime/user-folders";
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
-import type { ProxyListener } from "../../links/proxy.ts";
-import type { Role } from "../../process.ts";
-import { type AgentConfig, isBlock, overlaid } from "../../topology/agent-config.ts";
-import { configuredHttp, usualInterface } from "./http-address.ts";
-import type { HttpTarget, ProcessOptions } from "./local-process.ts";
-import type { LogLine } from "./log-line.ts";
+import { steppeCommand } from "../../host/command.ts";
+import type { ProxyListener } from "../../links/listener.ts";
+import { isBlock, mergeConfigs } from "../../topology/agent-config.ts";
+import type { AgentConfig, ClusterOptions } from "../../topology/options.ts";
+import type { ProcessPlan } from "../../topology/topology.ts";
+import type { Program } from "./local-process.ts";
 
-export interface AgentPlace {
-  /** `eu/server-1`. */
-  readonly id: string;
-  readonly region: string;
-  readonly role: Exclude<Role, "nats">;
+export interface AgentSetup extends ProcessPlan {
   readonly folder: string;
-  /** The proxy in front of its HTTP API; a worker has none. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly rpc: ProxyListener;
+  /** A worker has none. */
   readonly api: ApiListener | undefined;
-  readonly door: ProxyListener;
+  /** An empty `networkInterface` means the interface of the default route. */
+  readonly options: Pick<ClusterOptions, "acl" | "config" | "networkInterface">;
+  clusterConfig(): AgentConfig;
 }
 
-/** What an agent is told of others, as it is when the agent starts. */
-export interface AgentContext {
-  /** `host:port` of the region's NATS nodes; none: the embedded log. */
-  readonly nats: readonly string[];
-  /** `host:port` of the servers to join: those of all regions for a server, its own region's for others. */
-  readonly servers: readonly string[];
-  /** Workers inside of each server. */
-  readonly schedulers: number;
-  readonly controls: string | undefined;
-  /** As in `ClusterOptions`. Empty: the interface of the default route. */
-  readonly networkInterface: string | undefined;
-  /** Laid over the rest. */
-  readonly more: AgentConfig;
-}
+const LOOPBACK = "127.0.0.1";
+/** Access control turns these off by default, but the same jobs should run with it as without. */
+const DRIVERS = { client: { options: { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" } } };
 
-export function agentPart(
-  [command = "", ...first]: readonly string[],
-  place: AgentPlace,
-  context: () => AgentContext,
-  env: NodeJS.ProcessEnv,
-): ProcessOptions {
-  const { id, region, role, folder, door, api } = place;
-  const file = join(folder, "agent.json");
-  const started = role === "worker" ? "worker started" : "agent started";
+export function agentProgram(setup: AgentSetup): Program {
+  const command = setup.role === "worker" ? "worker" : "agent";
   return {
-    id,
-    region,
-    role,
-    folder,
-    env: { NODE_COMPILE_CACHE: join(cacheFolder(), "compile"), ...env },
-    command,
-    async args() {
-      await writeFile(file, `${JSON.stringify(configOf(place, context()), null, 2)}\n`, { mode: 0o600 });
-      return [...first, role === "worker" ? "worker" : "agent", "-config", file];
+    async prepare() {
+      const file = join(setup.folder, "agent.json");
+      await writeFile(file, `${JSON.stringify(configOf(setup), null, 2)}\n`, { mode: 0o600 });
+      return [...(await steppeCommand()), command, "-config", file];
     },
-    isReady: ({ msg }) => msg === started,
-    openings: [{ door, portOf: rpcPort }],
-    api: api && { door: api, targetOf: httpTarget },
+    env: { NODE_COMPILE_CACHE: join(cacheFolder(), "compile"), ...setup.env },
+    ports: [{ listener: setup.rpc, portIn: ({ msg, port }) => (msg === "gRPC listens" ? Number(port) : undefined) }],
+    httpIn: ({ msg, host, port, tls }) =>
+      msg === "HTTP listens" ? { host: String(host), port: Number(port), isTls: tls === true } : undefined,
+    isReady: ({ msg }) => msg === `${command} started`,
   };
 }
 
-function rpcPort({ msg, port }: LogLine): number | undefined {
-  return msg === "gRPC listens" ? Number(port) : undefined;
+/**
+ * Where the user's configuration puts the HTTP API, and so its proxy listener. The port is undefined if any will do, or
+ * if the agent will reject it.
+ */
+export function configuredHttp({ bind_addr, addresses, ports }: AgentConfig): {
+  host: string;
+  port: number | undefined;
+} {
+  const httpOf = (block: unknown): unknown => (block as AgentConfig | undefined)?.http;
+  const host = String(httpOf(addresses) ?? bind_addr ?? LOOPBACK).replace(/^\[(.*)\]$/, "$1");
+  const port = Number(httpOf(ports));
+  return { host, port: Number.isInteger(port) && port > 0 && port < 65_536 ? port : undefined };
 }
 
-function httpTarget({ msg, host, port, tls }: LogLine): HttpTarget | undefined {
-  return msg === "HTTP listens" ? { host: String(host), port: Number(port), isTls: tls === true } : undefined;
+/** Whether it puts an agent's data outside the directory that the cluster gave it. */
+export function movesData({ data_dir, server, client }: AgentConfig): boolean {
+  const blocks = [server, client].flat().filter(isBlock);
+  return data_dir !== undefined || blocks.some((it) => (it.data_dir ?? it.alloc_dir ?? it.state_dir) !== undefined);
 }
 
-function configOf(place: AgentPlace, context: AgentContext): AgentConfig {
-  const { nats, servers, schedulers, controls, more, networkInterface = usualInterface(more) } = context;
-  const { id, region, role, folder, api, door } = place;
-  if (/^(warn|err|error|off|silent)$/i.test(String(more.log_level))) {
+function configOf({ id, role, folder, rpc, api, options, clusterConfig }: AgentSetup): AgentConfig {
+  const own = options.config?.({ id, role }) ?? {};
+  if (/^(warn|err|error|off|silent)$/i.test(String(own.log_level))) {
     throw new Error(
       `${id}: log_level must be info, debug or trace, because the cluster reads the agent's ports from its log`,
     );
   }
-  const common = {
-    name: id.replace("/", "-"),
-    region,
-    data_dir: join(folder, "data"),
-    bind_addr: "127.0.0.1",
-    log_json: true,
-    log_level: process.env.STEPPE_TEST_LOG ?? "info",
-    ports: { http: 0, rpc: 0 },
-    advertise: { rpc: door.address, ...(api && { http: api.url.slice("http://".length) }) },
-    // All who ask are at one address.
-    limits: { http_max_conns_per_client: 0 },
-    ...(controls !== undefined && { ui: { controls } }),
-  };
-  const log =
-    role === "client" || nats.length === 0
-      ? {}
-      : { nats: { servers: nats.map((address) => `nats://${address}`), replicas: nats.length } };
-  // For servers too, since `more` may have one run tasks.
-  const client = { network_interface: networkInterface };
-  const roles = {
-    server: { server: { enabled: true, num_schedulers: schedulers, join: servers }, client },
-    client: { client: { ...client, enabled: true, servers } },
-    worker: {},
-  };
-  const config = overlaid({ ...common, ...log, ...roles[role] }, more);
-  // The proxy has the HTTP port that the user chose.
-  return api && api.port === configuredHttp(more).port ? overlaid(config, { ports: { http: 0 } }) : config;
-}
-
-/** Access control in which all regions replicate from one, with the management token. */
-export function aclConfig(token: string, authoritativeRegion: string): AgentConfig {
-  return { acl: { enabled: true, replication_token: token }, server: { authoritative_region: authoritativeRegion } };
-}
-
-/** Whether it puts an agent's data outside the part's folder. */
-export function movesData({ data_dir, server, client }: AgentConfig): boolean {
-  const blocks = [server, client].flat().filter(isBlock);
-  return data_dir !== undefined || blocks.some((it) => (it.data_dir ?? it.alloc_dir ?? it.state_dir) !== undefined);
+  const http = configuredHttp(own);
+  // Tasks stay on loopback, unless the user's configuration takes their agent off it.
+  const { networkInterface = /^(127\.|::1$|localhost$)/.test(http.host) ? LOOPBACK : "" } = options;
+  return mergeConfigs(
+    {
+      data_dir: join(folder, "data"),
+      bind_addr: LOOPBACK,
+      log_json: true,
+      log_level: process.env.STEPPE_TEST_LOG ?? "info",
+      ports: { http: 0, rpc: 0 },
+      advertise: { rpc: rpc.address, ...(api && { http: api.url.slice("http://".length) }) },
+    },
+    role === "server" && { server: { enabled: true, num_schedulers: 0 } },
+    // Also for servers, since the user's configuration may have one run tasks.
+    role !== "worker" && { client: { network_interface: networkInterface } },
+    role === "client" && { client: { enabled: true } },
+    role === "client" && options.acl === true && DRIVERS,
+    clusterConfig(),
+    own,
+    // The proxy listener has the port that the user chose.
+    api !== undefined && api.port === http.port && { ports: { http: 0 } },
+  );
 }

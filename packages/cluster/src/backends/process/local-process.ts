@@ -1,281 +1,154 @@
+// The backend for a process on this machine. It listens on ports that the system chooses, and its log says which.
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { removeTree } from "@steppe/runtime/remove-tree";
-import type { ApiListener } from "../../api-proxy/api-proxy.ts";
-import type { ProxyListener, Target } from "../../links/proxy.ts";
-import type { AllocDir, ClusterProcess, LiveTask, ProcessState, Role } from "../../process.ts";
+import type { ApiTarget } from "../../api-proxy/api-proxy.ts";
+import type { Backend, Inspection, Signal } from "../../lifecycle/backend.ts";
+import { ManagedProcess } from "../../lifecycle/managed-process.ts";
+import type { ProxyListener, Target } from "../../links/listener.ts";
+import type { AllocDir, ProcessState, Role } from "../../process.ts";
 import { NodeTasks } from "../../tasks/node-tasks.ts";
-import { urlOf } from "./http-address.ts";
-import type { LogLine } from "./log-line.ts";
-import { PartProcess, type SavedProcess } from "./run.ts";
+import type { LogLine } from "./log-reader.ts";
+import { Run, type SavedRun } from "./run.ts";
 
-/** A door, and the port behind it by the part's own word. */
-export interface Opening {
-  readonly door: ProxyListener;
-  readonly portOf: (line: LogLine) => number | undefined;
+/** How to run an agent or a NATS node, and how to read its log. */
+export interface Program {
+  /** Writes its configuration, and resolves with its command line. Called before each start. */
+  prepare(): Promise<readonly string[]>;
+  readonly env: NodeJS.ProcessEnv;
+  /** Its proxy listeners, each with the way to find the port behind it. The first is its `rpc` address. */
+  readonly ports: readonly { readonly listener: ProxyListener; portIn(line: LogLine): number | undefined }[];
+  httpIn?(line: LogLine): ApiTarget | undefined;
+  isReady(line: LogLine): boolean;
 }
 
-export interface HttpTarget extends Target {
-  readonly isTls: boolean;
-}
-
-export interface ProcessOptions {
-  /** `eu/server-1`. */
-  readonly id: string;
-  readonly region: string;
-  readonly role: Role;
-  readonly folder: string;
-  readonly command: string;
-  /** Asked before each start. */
-  readonly args: () => Promise<readonly string[]>;
-  readonly env?: NodeJS.ProcessEnv;
-  /** Whether its cluster runs in the background. */
-  readonly isHeld?: boolean;
-  readonly isReady: (line: LogLine) => boolean;
-  /** Where others connect to; the first is what they are told. */
-  readonly openings: readonly Opening[];
-  /** The proxy in front of its HTTP API. */
-  readonly api?:
-    | { readonly door: ApiListener; readonly targetOf: (line: LogLine) => HttpTarget | undefined }
-    | undefined;
-}
-
-/** What another process needs to adopt a part, or to start it at the same addresses. */
-export interface SavedPart {
+/** A stored format: what is needed to adopt a process, or to start it at the same addresses. */
+export interface SavedProcess {
   readonly id: string;
   readonly role: Role;
   readonly state: ProcessState;
   readonly isFrozen: boolean;
-  readonly process: SavedProcess | undefined;
+  readonly process: SavedRun | undefined;
+  /** Its proxy listeners. */
   readonly doors: readonly { readonly port: number; readonly target: Target | undefined }[];
   readonly httpPort: number | undefined;
-  readonly httpTarget: HttpTarget | undefined;
+  readonly httpTarget: ApiTarget | undefined;
 }
 
-/** For a machine that does ten other things. */
-const START_TIMEOUT_MS = 180_000;
-const STOP_GRACE_MS = 15_000;
+const LOG_POLL_MS = 20;
+const LAST_LINES = 15;
 
-export class ProcessPart implements ClusterProcess {
-  readonly id: string;
-  /** As it calls itself: `eu-server-1`. */
-  readonly name: string;
-  readonly region: string;
-  readonly role: Role;
-  readonly folder: string;
+export class LocalBackend implements Backend {
+  readonly rpc: string;
   readonly logFile: string;
   readonly allocDir: AllocDir;
-  readonly #options: ProcessOptions;
-  readonly #onChange: () => void;
-  readonly #tasks: NodeTasks;
-  #process: PartProcess | undefined;
-  /** Of the process alone: the tasks of an agent that was killed can still be frozen. */
-  #state: ProcessState = "stopped";
-  #isFrozen = false;
-  #httpTarget: HttpTarget | undefined;
-  #starting: Promise<void> | undefined;
-  /** Resolves when the process has ended and its addresses refuse connections. */
-  #gone: Promise<void> | undefined;
-  #isRetired = false;
+  readonly tasks: NodeTasks;
+  readonly program: Program;
+  onChange = (): void => {};
+  run: Run | undefined;
+  http: ApiTarget | undefined;
+  readonly #dataDir: string;
+  #isReady = false;
+  #isPaused = false;
 
-  constructor(options: ProcessOptions, onChange: () => void) {
-    this.id = options.id;
-    this.name = options.id.replace("/", "-");
-    this.region = options.region;
-    this.role = options.role;
-    this.folder = options.folder;
-    this.logFile = join(options.folder, "log");
-    this.allocDir = { path: join(options.folder, "data/alloc") };
-    this.#options = options;
-    this.#onChange = onChange;
-    this.#tasks = new NodeTasks(join(options.folder, "data"));
+  constructor(folder: string, program: Program, saved: SavedProcess | undefined) {
+    this.#dataDir = join(folder, "data");
+    this.rpc = program.ports[0]?.listener.address ?? "";
+    this.logFile = join(folder, "log");
+    this.allocDir = { path: join(this.#dataDir, "alloc") };
+    this.tasks = new NodeTasks(this.#dataDir);
+    this.program = program;
+    if (saved?.process !== undefined) this.#adopt(new Run(saved.process, this.logFile), saved);
   }
 
-  get state(): ProcessState {
-    if (this.#isFrozen) return "frozen";
-    return ["running", "paused"].includes(this.#state) && this.pid === undefined ? "failed" : this.#state;
+  get lastLines(): readonly string[] {
+    const lines = this.run?.log.read().slice(-LAST_LINES) ?? [];
+    return [this.run?.exit ?? "still running", ...lines.map((line) => JSON.stringify(line))];
   }
 
-  get http(): string {
-    return this.#options.api?.door.url ?? "";
+  async create(): Promise<void> {
+    const run = Run.spawn(await this.program.prepare(), this.program.env, this.logFile);
+    this.#follow(run);
+    void this.#watchStart(run);
   }
 
-  get directHttp(): string {
-    return this.#httpTarget === undefined ? "" : urlOf(this.#httpTarget.host, this.#httpTarget.port);
+  async signal(signal: Signal): Promise<void> {
+    this.run?.signal(signal);
+    this.#isPaused = signal === "SIGSTOP";
+    if (signal === "SIGTERM" || signal === "SIGKILL") await this.run?.exited;
   }
 
-  get rpc(): string {
-    return this.#options.openings[0]?.door.address ?? "";
+  async inspect(): Promise<Inspection> {
+    // Only a child's exit status is known, so any exit that no operation accounts for counts as a failure.
+    if (this.run === undefined || this.run.exit !== undefined) return { status: "failed" };
+    const active = this.#isReady ? "running" : "starting";
+    return { status: this.#isPaused ? "paused" : active, pid: this.run.saved.pid, http: this.http };
   }
 
-  /** `host:port` where it listens itself: who connects there passes no link of the cluster. Empty: it does not listen. */
-  get ownAddress(): string {
-    const target = this.#options.openings[0]?.door.knownTarget;
-    return target === undefined ? "" : `${target.host}:${target.port}`;
+  async remove(): Promise<void> {
+    await this.tasks.discard();
+    await removeTree(this.#dataDir);
   }
 
-  get pid(): number | undefined {
-    return this.#process?.isOver === false ? this.#process.saved.pid : undefined;
+  #adopt(run: Run, { state, isFrozen, doors, httpTarget }: SavedProcess): void {
+    if (run.exit !== undefined) return;
+    this.#follow(run);
+    this.#isPaused = isFrozen || state === "paused";
+    if (state === "starting") return void this.#watchStart(run);
+    this.#isReady = true;
+    this.http = httpTarget;
+    for (const [n, { listener }] of this.program.ports.entries()) listener.forwardTo(doors[n]?.target);
   }
 
-  /** What its present or last process wrote. */
-  get lines(): readonly LogLine[] {
-    return this.#process?.lines ?? [];
-  }
-
-  get saved(): SavedPart {
-    const { id, role, openings, api } = this.#options;
-    return {
-      id,
-      role,
-      state: this.#state,
-      isFrozen: this.#isFrozen,
-      process: this.pid === undefined ? undefined : this.#process?.saved,
-      doors: openings.map(({ door }) => ({ port: door.port, target: door.knownTarget })),
-      httpPort: api?.door.port,
-      httpTarget: this.#httpTarget,
-    };
-  }
-
-  /** Takes over the part as another process left it. */
-  async adopt({ state, isFrozen, process, doors, httpTarget }: SavedPart): Promise<void> {
-    const adopted = process && new PartProcess(process, this.logFile);
-    this.#state = state === "starting" ? "failed" : state;
-    this.#isFrozen = isFrozen;
-    this.#httpTarget = httpTarget;
-    if (adopted === undefined || adopted.isOver) return;
-    this.#follow(adopted);
-    if (state === "starting") {
-      this.#state = state;
-      // A failure shows in its state.
-      this.#starting = this.#untilReady(adopted).catch(() => undefined);
-      return;
-    }
-    await this.#options.api?.door.forwardTo(httpTarget);
-    for (const [n, { door }] of this.#options.openings.entries()) door.forwardTo(doors[n]?.target);
-  }
-
-  async start(): Promise<void> {
-    if (this.#state === "starting") return await this.#starting;
-    if (this.pid !== undefined) return;
-    this.#starting = this.#launch();
-    await this.#starting;
-  }
-
-  async stop(graceMs: number = STOP_GRACE_MS): Promise<void> {
-    if (this.#isFrozen) await this.#thaw();
-    await this.#end("stopped", this.#process?.stop(graceMs));
-  }
-
-  async kill(): Promise<void> {
-    await this.#end("killed", this.#process?.kill());
-    if (this.#isFrozen) await this.#thaw();
-  }
-
-  async crash(): Promise<void> {
-    this.#isFrozen = false;
-    await this.#end("crashed", this.#process?.kill());
-    await this.#tasks.kill();
-  }
-
-  /** Kills it for good: a restart that is under way must not outlive the cluster. The signal is sent synchronously. */
-  async retire(): Promise<void> {
-    this.#isRetired = true;
-    await this.#end("killed", this.#process?.kill());
-  }
-
-  async pause(): Promise<void> {
-    if (this.state !== "running") throw new Error(`${this.id} cannot be paused: it is ${this.state}`);
-    this.#process?.signal("SIGSTOP");
-    this.#enter("paused");
-  }
-
-  async freeze(): Promise<void> {
-    this.#process?.signal("SIGSTOP");
-    this.#isFrozen = true;
-    this.#onChange();
-    await this.#tasks.freeze();
-  }
-
-  async resume(): Promise<void> {
-    if (this.#isFrozen) await this.#thaw();
-    else if (this.state !== "paused") throw new Error(`${this.id} cannot be resumed: it is ${this.state}`);
-    this.#process?.signal("SIGCONT");
-    if (this.#state === "paused") this.#enter("running");
-  }
-
-  async wipe(): Promise<void> {
-    if (this.pid !== undefined) throw new Error(`${this.id} cannot be wiped: it is ${this.state}`);
-    await this.#tasks.discard();
-    await removeTree(join(this.folder, "data"));
-  }
-
-  tasks(): Promise<readonly LiveTask[]> {
-    return this.#tasks.list();
-  }
-
-  async #launch(): Promise<void> {
-    const { command, env = {}, openings, isHeld = false } = this.#options;
-    this.#enter("starting");
-    try {
-      if (this.#isFrozen) await this.#thaw();
-      const args = await this.#options.args();
-      if (this.#isRetired || this.#state !== "starting") throw new Error(`${this.id} was stopped before it started`);
-      const started = PartProcess.spawn(command, args, { env, logFile: this.logFile, isHeld });
-      for (const { door } of openings) door.hold();
-      this.#follow(started);
-      await this.#untilReady(started);
-    } catch (error) {
-      if (this.#state === "starting" && this.pid === undefined) this.#enter("failed");
-      throw error;
-    }
-  }
-
-  #follow(process: PartProcess): void {
-    this.#process = process;
-    this.#onChange();
-    this.#gone = process.ended.then(async () => {
-      for (const { door } of this.#options.openings) door.forwardTo(undefined);
-      await this.#options.api?.door.forwardTo(undefined);
+  #follow(run: Run): void {
+    this.run = run;
+    this.http = undefined;
+    this.#isReady = false;
+    this.#isPaused = false;
+    for (const { listener } of this.program.ports) listener.hold();
+    void run.exited.then(() => {
+      for (const { listener } of this.program.ports) listener.forwardTo(undefined);
+      this.onChange();
     });
   }
 
-  /** Opens each door as soon as the log names its port: parts need each other to become ready. */
-  async #untilReady(process: PartProcess): Promise<void> {
-    const { openings, api, isReady } = this.#options;
-    let http: HttpTarget | undefined;
-    const look = async (lines: readonly LogLine[]): Promise<boolean> => {
-      for (const { door, portOf } of openings) {
-        const port = lines.map(portOf).find(Boolean);
-        if (port !== undefined && door.knownTarget === undefined) door.forwardTo({ host: "127.0.0.1", port });
+  /** Forwards each port as soon as the log names it, because processes need each other to become ready. */
+  async #watchStart(run: Run): Promise<void> {
+    const { ports, httpIn, isReady } = this.program;
+    while (run.exit === undefined && !this.#isReady) {
+      const lines = run.log.read();
+      for (const { listener, portIn } of ports.filter(({ listener }) => listener.knownTarget === undefined)) {
+        const port = lines.map(portIn).find(Boolean);
+        if (port !== undefined) listener.forwardTo({ host: "127.0.0.1", port });
       }
-      if (api !== undefined && http === undefined) {
-        http = lines.map(api.targetOf).find(Boolean);
-        this.#httpTarget = http ?? this.#httpTarget;
-        if (http !== undefined) await api.door.forwardTo(http);
+      const http = httpIn && lines.map(httpIn).find(Boolean);
+      this.#isReady = lines.some(isReady);
+      if (this.#isReady || http?.port !== this.http?.port) {
+        this.http = http;
+        this.onChange();
       }
-      return lines.some(isReady);
-    };
-    const failure = await process.watch(look, START_TIMEOUT_MS).catch((error: Error) => error);
-    if (this.#state === "starting" && this.#process === process) this.#enter(failure ? "failed" : "running");
-    if (failure) throw new Error(`${this.id}: ${failure.message}`);
+      await sleep(LOG_POLL_MS);
+    }
+  }
+}
+
+/** @internal */
+export class LocalProcess extends ManagedProcess<LocalBackend> {
+  /** `host:port` where it listens itself, past all faults of links. Empty if it does not listen. */
+  get ownAddress(): string {
+    const target = this.backend.program.ports[0]?.listener.knownTarget;
+    return target === undefined ? "" : `${target.host}:${target.port}`;
   }
 
-  async #end(state: ProcessState, ending: Promise<void> | undefined): Promise<void> {
-    this.#enter(state);
-    await ending;
-    await this.#gone;
-    // A start that was interrupted must be over before the next one begins.
-    await this.#starting?.catch(() => undefined);
+  /** The log of its current or last run. */
+  get lines(): readonly LogLine[] {
+    return this.backend.run?.log.read() ?? [];
   }
 
-  async #thaw(): Promise<void> {
-    await this.#tasks.thaw();
-    this.#isFrozen = false;
-    this.#onChange();
-  }
-
-  #enter(state: ProcessState): void {
-    this.#state = state;
-    this.#onChange();
+  get saved(): SavedProcess {
+    const { run, program, http } = this.backend;
+    const doors = program.ports.map(({ listener }) => ({ port: listener.port, target: listener.knownTarget }));
+    const process = run?.exit === undefined ? run?.saved : undefined;
+    return { id: this.id, role: this.role, ...this.snapshot, process, doors, httpTarget: http };
   }
 }

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { ProcessNetwork } from "./process-links.ts";
+import { ProcessLinks } from "./process-links.ts";
 
 const folder = mkdtempSync(join(tmpdir(), 'steppe "doors" & 100% '));
 const client = join(folder, "client.cjs");
@@ -24,7 +24,7 @@ afterAll(() => {
 
 /** A network in which only callers known to be in `us` reach the door. */
 async function isolated(port = 0) {
-  const network = new ProcessNetwork(join(folder, "doors"));
+  const network = new ProcessLinks(join(folder, "doors"));
   onTestFinished(() => network.close());
   const door = await network.open("us/nats-1", port);
   door.forwardTo(target);
@@ -53,6 +53,6 @@ test("outsiders are served, and an agent's other connections are left alone", as
 });
 
 test.each([undefined, "--no-warnings"])("tasks inherit NODE_OPTIONS as the user gave it: %s", async (NODE_OPTIONS) => {
-  const env = await new ProcessNetwork(folder).environment("us/client-1", { NODE_OPTIONS });
+  const env = await new ProcessLinks(folder).environment("us/client-1", { NODE_OPTIONS });
   expect(await node(env, "-p", "process.env.NODE_OPTIONS")).toBe(`${NODE_OPTIONS}\n`);
 });

@@ -6,11 +6,11 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { steppeCommand } from "../../host/command.ts";
-import { Network, type ProxyListener } from "../../links/proxy.ts";
-import { readLine } from "../../links/read-line.ts";
+import { readLine } from "../../links/listener.ts";
+import { LinkProxy, type ProxyListener } from "../../links/proxy.ts";
 
 /** @internal */
-export class ProcessNetwork extends Network {
+export class ProcessLinks extends LinkProxy {
   readonly #folder: string;
   readonly #doors = new Map<number, ProxyListener>();
   #gateway: Promise<number> | undefined;

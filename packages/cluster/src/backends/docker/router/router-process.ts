@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Network, type ProxyListener } from "../../../links/proxy.ts";
+import { LinkProxy, type ProxyListener } from "../../../links/proxy.ts";
 import { GOOD, type Rule } from "../../../links/rules.ts";
 import { isContainerAddress } from "../subnet.ts";
 import { createControlPort } from "./control-port.ts";
@@ -19,7 +19,7 @@ execFileSync("chmod", ["-R", "a+rX", CODE]);
 let subnet: string | undefined;
 let routes: readonly Route[] = [];
 const doors = new Map<number, ProxyListener>();
-const network = new Network("0.0.0.0", { callerAt: (address) => routes.find((it) => it.address === address)?.id });
+const network = new LinkProxy("0.0.0.0", { callerAt: (address) => routes.find((it) => it.address === address)?.id });
 const disks = new Disks();
 
 const commands: Commands = {

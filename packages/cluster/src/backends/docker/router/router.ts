@@ -2,13 +2,13 @@
 import { randomUUID } from "node:crypto";
 import { request as send } from "node:http";
 import type { Duplex } from "node:stream";
-import { codedError } from "../../../host/coded-error.ts";
+import { bundleFolder } from "../../../host/command.ts";
 import { docker, dockerWith, inspect, isUp } from "../../../host/docker.ts";
+import { codedError } from "../../../host/ports.ts";
 import { request } from "../../../http/request.ts";
 import type { Links, Rule } from "../../../links/rules.ts";
 import { createSerial } from "../../../serial.ts";
 import { until } from "../../../until.ts";
-import { bundleFolder } from "../installation.ts";
 import { CODE, type Commands, SECRET_VARIABLE } from "./protocol.ts";
 
 const TIMEOUT_MS = 120_000;
@@ -30,7 +30,12 @@ export class Router implements Links {
   async start(createArguments: readonly string[]): Promise<void> {
     const found = await inspect(this.container);
     if (found.status === "removed") {
-      await dockerWith({ [SECRET_VARIABLE]: randomUUID() }, "create", `--env=${SECRET_VARIABLE}`, ...createArguments);
+      await dockerWith(
+        { env: { [SECRET_VARIABLE]: randomUUID() } },
+        "create",
+        `--env=${SECRET_VARIABLE}`,
+        ...createArguments,
+      );
     }
     if (found.status === "paused") await docker("unpause", this.container);
     if (!isUp(found)) {
@@ -42,13 +47,13 @@ export class Router implements Links {
     this.#control = { url: `http://127.0.0.1:${publishedPort}`, headers: { authorization: `Bearer ${secret}` } };
     const hasEnded = async () => !isUp(await inspect(this.container));
     const what = `${this.container} responds at ${this.#control.url} (the Docker engine must publish ports on this machine)`;
-    await until(what, async () => (await this.answers()) || hasEnded(), { timeoutMs: TIMEOUT_MS, pauseMs: 100 });
-    if (!(await this.answers()))
+    await until(what, async () => (await this.responds()) || hasEnded(), { timeoutMs: TIMEOUT_MS, pauseMs: 100 });
+    if (!(await this.responds()))
       throw new Error(`${this.container} exited during startup: check that its image is a Steppe image`);
     if (this.#rules !== undefined) await this.setRules(this.#rules);
   }
 
-  answers(): Promise<boolean> {
+  responds(): Promise<boolean> {
     return this.call("ping").then(
       () => true,
       () => false,

@@ -1,0 +1,290 @@
+// How a cluster starts, is taken over, suspends and closes. The two backends differ only in the abstract members.
+import { randomUUID } from "node:crypto";
+import { ApiProxy } from "../api-proxy/api-proxy.ts";
+import { portInUse } from "../host/ports.ts";
+import type { Links } from "../links/rules.ts";
+import { type ClusterProcess, onEach, type Role } from "../process.ts";
+import type { ClusterRegion } from "../region.ts";
+import { createSerial } from "../serial.ts";
+import { clusterConfig } from "../topology/agent-config.ts";
+import type { AgentConfig, ClusterOptions } from "../topology/options.ts";
+import type { ProcessPlan, RegionPlan, Topology } from "../topology/topology.ts";
+import { ClusterHome } from "./cluster-home.ts";
+import { killRecordedProcesses } from "./end-processes.ts";
+import type { ManagedProcess } from "./managed-process.ts";
+import { bootstrapAcl, untilReady } from "./readiness.ts";
+
+const READY_TIMEOUT_MS = 180_000;
+/** Longer, because the whole cluster starts at once. */
+const START_TIMEOUT_MS = 300_000;
+/** A server that is cut off would wait in vain to hand over. */
+const SUSPEND_GRACE_MS = 3_000;
+
+/**
+ * The members of a cluster that concern its regions, its processes and their lifetime. `R` is `Region`, and `P` is
+ * `ClusterProcess` or `ContainerProcess`.
+ */
+export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R extends ClusterRegion<unknown>>
+  implements AsyncDisposable
+{
+  /** The directory with the cluster's data and logs. */
+  readonly folder: string;
+  /** How the cluster differs from what was requested. Each is also emitted as a process warning. */
+  readonly warnings: string[] = [];
+  /** @internal */
+  readonly apiProxy: ApiProxy = new ApiProxy();
+  protected readonly links: L;
+  protected readonly options: ClusterOptions;
+  readonly #home: ClusterHome;
+  readonly #regions = new Map<string, R>();
+  readonly #listeners = new Set<() => void>();
+  readonly #inOrder = createSerial();
+  readonly #managed: ManagedProcess[] = [];
+  #token: string | undefined;
+  /** Remembered, because by a second `close()` the directory may be another cluster's. */
+  #ended: Promise<void> | undefined;
+
+  protected constructor(options: ClusterOptions, createLinks: (folder: string) => L) {
+    this.options = options;
+    this.#home = new ClusterHome(options);
+    this.folder = this.#home.folder;
+    this.links = createLinks(this.folder);
+  }
+
+  protected abstract createRegion(plan: RegionPlan): R;
+  /** Reserves the addresses and storage of a process, or finds those that it had. Does not start it. */
+  protected abstract createProcess(plan: ProcessPlan, region: RegionPlan): Promise<P & ManagedProcess>;
+  /** Ends all processes, and deletes whatever the cluster has outside its directory. */
+  protected abstract removeAll(): Promise<void>;
+  /** Kills all processes from an exit handler. Without it, the watchdog cleans up after this process has exited. */
+  protected killAllSync?(): void;
+  /** Finds out what was changed from outside. */
+  protected refreshAll?(): Promise<void>;
+  /** Stops what is left once all processes are down, and keeps the data. */
+  protected suspendBackend?(): Promise<void>;
+
+  /** All regions, in the order in which they were added. */
+  get regions(): readonly R[] {
+    return [...this.#regions.values()];
+  }
+
+  /** The processes of all regions. */
+  get processes(): readonly P[] {
+    return this.regions.flatMap(({ processes }) => processes as P[]);
+  }
+
+  /** The directory that `close()` copies the logs to. Undefined if the `logFolder` option is `false`. */
+  get logFolder(): string | undefined {
+    return this.#home.logs.folder;
+  }
+
+  /** The management token. If you bootstrap access control yourself, set it so that the cluster can be observed. */
+  get token(): string | undefined {
+    return this.#token;
+  }
+
+  set token(secret: string | undefined) {
+    this.#token = secret;
+    for (const region of this.regions) region.token = secret;
+  }
+
+  /** Returns the region. Throws if it does not exist. */
+  region(name: string): R {
+    const region = this.#regions.get(name);
+    if (region === undefined)
+      throw new Error(`unknown region ${name}: expected one of ${[...this.#regions.keys()].join(", ")}`);
+    return region;
+  }
+
+  /** Calls the listener whenever a process's state or the active faults change. */
+  onChange(listener: () => void): void {
+    this.#listeners.add(listener);
+  }
+
+  /** Updates the processes' states after changes from outside, such as `docker stop`. Only containers need it. */
+  refresh(): Promise<void> {
+    return this.#ended === undefined ? this.#inOrder(async () => await this.refreshAll?.()) : Promise.resolve();
+  }
+
+  /**
+   * Waits until every running region has a leader, its running nodes are ready, and it knows the other running regions.
+   * Default timeout: 3 minutes.
+   */
+  ready(timeoutMs: number = READY_TIMEOUT_MS, signal?: AbortSignal): Promise<void> {
+    return untilReady(this.regions, { timeoutMs, signal });
+  }
+
+  /** Stops all processes and tasks, and keeps the data for `restore`. A later `close()` does nothing. */
+  suspend(): Promise<void> {
+    this.#ended ??= this.#inOrder(() => this.#suspend());
+    return this.#ended;
+  }
+
+  /**
+   * Stops all processes and tasks, saves the logs to `logFolder`, and deletes the data, with any containers and volumes.
+   * If Docker fails, it rejects and keeps the directory.
+   */
+  close(): Promise<void> {
+    this.#ended ??= this.#inOrder(() => this.#erase(!this.#home.isHeld));
+    return this.#ended;
+  }
+
+  /** Calls `close()`, for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** Starts a new cluster. If that fails, only its logs remain. */
+  protected async launch(warnings: readonly string[], prepare: () => Promise<Topology>): Promise<this> {
+    const { acl, signal } = this.options;
+    this.warn(...warnings);
+    if (acl) this.token = randomUUID();
+    try {
+      await this.#home.guard(this.killAllSync?.bind(this));
+      // The watchdog of a test that was killed a moment ago leaves the directory to this one.
+      await killRecordedProcesses(this.folder);
+      await this.startRegions(await prepare(), signal);
+      return this;
+    } catch (error) {
+      await this.#erase(!signal?.aborted).catch(({ message }: Error) => {
+        throw new Error(`${(error as Error).message}\n${message}`, { cause: error });
+      });
+      throw this.#home.logs.mention(error);
+    }
+  }
+
+  /** Takes over a saved cluster, and restarts it unless it is to be adopted as it is. If that fails, the data remains. */
+  protected async reopen(adopt: boolean | undefined, prepare: () => Promise<readonly RegionPlan[]>): Promise<this> {
+    try {
+      // An interrupted restore leaves processes that the saved state does not name.
+      if (!adopt) await killRecordedProcesses(this.folder);
+      const processes = await this.#addRegions(await prepare());
+      await onEach(processes, (it) => it.refresh());
+      if (!adopt) {
+        await onEach(processes, (it) => it.reset());
+        await this.links.setRules([]);
+        await this.#start(processes, this.options.signal);
+      }
+      await this.#home.guard(this.killAllSync?.bind(this));
+      return this;
+    } catch (error) {
+      // The first error is the one that explains the failure.
+      await (adopt ? this.#leave() : this.suspend()).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  protected async startRegions({ regions, warnings }: Topology, signal?: AbortSignal): Promise<void> {
+    this.warn(...warnings);
+    await this.#start(await this.#addRegions(regions), signal);
+  }
+
+  protected async addProcess(plan: ProcessPlan, region: RegionPlan): Promise<P & ManagedProcess> {
+    const created = await this.createProcess(plan, region);
+    this.region(plan.region).processes.push(created);
+    this.#managed.push(created);
+    return created;
+  }
+
+  /** Call it at each start of the agent, so that it learns of processes that were added since. */
+  protected clusterConfig(plan: ProcessPlan): AgentConfig {
+    const { acl, controls } = this.options;
+    const { schedules } = this.region(plan.region);
+    return clusterConfig(plan, { processes: this.processes, schedules, token: acl ? this.token : undefined, controls });
+  }
+
+  /** Opens a proxy listener on `port`. If that is in use, and the user did not choose it, any free port will do. */
+  protected async listen<T>(plan: ProcessPlan, port: number, open: (port: number) => Promise<T>): Promise<T> {
+    return await open(port).catch((error: NodeJS.ErrnoException) => {
+      if (port === 0 || error.code !== "EADDRINUSE") throw error;
+      if (port === plan.httpPort) throw portInUse(port);
+      this.warn(`${plan.id} has a new address, because its port ${port} is in use.`);
+      return open(0);
+    });
+  }
+
+  protected progress(line: string, signal: AbortSignal | undefined): void {
+    signal?.throwIfAborted();
+    this.options.onProgress?.(line);
+  }
+
+  protected warn(...texts: readonly string[]): void {
+    for (const text of texts) {
+      if (this.warnings.includes(text)) continue;
+      this.warnings.push(text);
+      process.emitWarning(text, "SteppeWarning");
+    }
+  }
+
+  protected changed(): void {
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Ends what runs inside this process. */
+  protected async closeProxies(): Promise<void> {
+    await this.links.close();
+    await this.apiProxy.close();
+  }
+
+  /** All addresses are reserved before the first process starts, so that each can be told those of the others. */
+  async #addRegions(plans: readonly RegionPlan[]): Promise<ManagedProcess[]> {
+    const added: ManagedProcess[] = [];
+    for (const plan of plans) {
+      if (this.#regions.has(plan.name)) throw new Error(`region ${plan.name} already exists`);
+      this.#regions.set(plan.name, this.createRegion(plan));
+      for (const it of plan.processes) added.push(await this.addProcess(it, plan));
+    }
+    return added;
+  }
+
+  async #start(processes: readonly ManagedProcess[], signal: AbortSignal | undefined): Promise<void> {
+    const start = (role: Role): Promise<void>[] => withRoles(processes, role).map((it) => it.start(signal));
+    this.progress(`Starting ${[...new Set(processes.map(({ region }) => region))].join(", ")}`, signal);
+    // Servers and workers wait only ten seconds for NATS.
+    await Promise.all(start("nats"));
+    const servers = start("server");
+    // A server that has started waits a second for its peers. Node agents load meanwhile, instead of slowing its start.
+    const nodes = (servers.length > 0 ? Promise.race(servers) : Promise.resolve()).then(() =>
+      Promise.all(start("client")),
+    );
+    await Promise.all([...servers, ...start("worker"), nodes]);
+    this.progress("Waiting for leaders and nodes", signal);
+    if (this.options.acl) await bootstrapAcl(this.regions, { timeoutMs: READY_TIMEOUT_MS, signal });
+    await this.ready(START_TIMEOUT_MS, signal);
+  }
+
+  async #suspend(): Promise<void> {
+    const processes = this.#managed;
+    try {
+      // A node agent that saw its tasks end would report them as failed.
+      await onEach(withRoles(processes, "client", "worker"), (it) => it.crash());
+      await onEach(withRoles(processes, "server"), (it) => it.stop(SUSPEND_GRACE_MS));
+      await onEach(withRoles(processes, "nats"), (it) => it.stop());
+      await this.suspendBackend?.();
+    } finally {
+      await this.#leave();
+    }
+  }
+
+  async #leave(): Promise<void> {
+    await onEach(this.#managed, (it) => it.close());
+    await this.closeProxies();
+    this.#home.leave();
+  }
+
+  async #erase(keepLogs: boolean): Promise<void> {
+    await onEach(this.#managed, (it) => it.close());
+    if (keepLogs) await this.#home.logs.saveTasks(this.processes);
+    try {
+      await this.removeAll().finally(() => this.closeProxies());
+    } catch (cause) {
+      this.#home.leave();
+      throw new Error(`${(cause as Error).message}\nTo try again: steppe cluster down -dir ${this.folder}`, { cause });
+    }
+    this.#home.erase(keepLogs);
+  }
+}
+
+function withRoles(processes: readonly ManagedProcess[], ...roles: readonly Role[]): ManagedProcess[] {
+  return processes.filter(({ role }) => roles.includes(role));
+}

@@ -1,0 +1,215 @@
+// The state machine of one process, whichever backend runs it.
+//
+// 1. Operations run one at a time. Only the wait for a start is outside that queue, so a kill can interrupt it.
+// 2. An operation sets the state that it intends at once, and ends by inspecting the backend, which may overrule it.
+// 3. When the queue is empty, a local process gets its signal synchronously, so that a test can time the fault.
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ApiListener } from "../api-proxy/api-proxy.ts";
+import { urlOf } from "../host/ports.ts";
+import type { AllocDir, ClusterProcess, LiveTask, ProcessState, Role } from "../process.ts";
+import { createSerial } from "../serial.ts";
+import type { ProcessPlan } from "../topology/topology.ts";
+import { until } from "../until.ts";
+import type { Backend, Inspection } from "./backend.ts";
+
+export interface Management {
+  /** The proxy listener in front of its HTTP API. */
+  readonly api: ApiListener | undefined;
+  readonly onChange: () => void;
+  /** For a process that is taken over: its state when it was last seen. */
+  readonly saved?: { readonly state: ProcessState; readonly isFrozen: boolean } | undefined;
+}
+
+/** Thirty processes may start at once, on however few cores there are. */
+const START_TIMEOUT_MS = 180_000;
+const STOP_GRACE_MS = 15_000;
+const UP: readonly ProcessState[] = ["starting", "running", "paused"];
+
+/** @internal */
+export class ManagedProcess<B extends Backend = Backend> implements ClusterProcess {
+  readonly id: string;
+  readonly name: string;
+  readonly region: string;
+  readonly role: Role;
+  readonly http: string;
+  readonly rpc: string;
+  readonly logFile: string;
+  readonly allocDir: AllocDir;
+  protected readonly backend: B;
+  readonly #management: Management;
+  readonly #inOrder = createSerial();
+  /** Of the process alone: the tasks of an agent that was killed can still be frozen. */
+  #state: ProcessState;
+  #isFrozen: boolean;
+  #seen: Inspection = { status: "stopped" };
+  #directHttp = "";
+  /** Ends the grace period of a `stop` that is under way. */
+  #grace: AbortController | undefined;
+  #isClosed = false;
+
+  constructor({ id, region, role }: ProcessPlan, backend: B, management: Management) {
+    this.id = id;
+    this.name = id.replace("/", "-");
+    this.region = region;
+    this.role = role;
+    this.http = management.api?.url ?? "";
+    this.rpc = backend.rpc;
+    this.logFile = backend.logFile;
+    this.allocDir = backend.allocDir;
+    this.backend = backend;
+    this.#management = management;
+    this.#state = management.saved?.state ?? "stopped";
+    this.#isFrozen = management.saved?.isFrozen ?? false;
+    // A failure shows again in the next operation, which has a caller.
+    backend.onChange = () => void this.refresh().catch(() => undefined);
+  }
+
+  get state(): ProcessState {
+    return this.#isFrozen ? "frozen" : this.#state;
+  }
+
+  get directHttp(): string {
+    return this.#directHttp;
+  }
+
+  get pid(): number | undefined {
+    return this.#seen.pid;
+  }
+
+  async start(signal?: AbortSignal): Promise<void> {
+    await this.change(async () => {
+      if (this.#isClosed) throw new Error(`the cluster of ${this.id} is closed`);
+      if (this.pid !== undefined) return;
+      this.#enter("starting");
+      await this.#thaw();
+      await this.backend.create();
+    });
+    const failure = (what: string): Error => new Error([`${this.id} ${what}:`, ...this.backend.lastLines].join("\n"));
+    const options = { timeoutMs: START_TIMEOUT_MS, pauseMs: 10, signal };
+    await until("it is ready", () => this.#isClosed || this.#state !== "starting", options).catch(() => {
+      throw signal?.aborted ? signal.reason : failure(`was not ready within ${START_TIMEOUT_MS / 1000} s`);
+    });
+    if (this.#state === "starting") throw new Error(`the cluster of ${this.id} is closed`);
+    if (!UP.includes(this.#state)) throw failure("exited during startup");
+  }
+
+  stop(graceMs: number = STOP_GRACE_MS): Promise<void> {
+    return this.change(async () => {
+      const grace = new AbortController();
+      this.#grace = grace;
+      this.#enter("stopped");
+      // A suspended process would not handle the signal.
+      await this.#thaw();
+      const graceOver = sleep(graceMs, undefined, { signal: grace.signal }).catch(() => undefined);
+      const exited = this.backend.signal("SIGTERM").then(() => true);
+      if (!(await Promise.race([exited, graceOver]).finally(() => grace.abort()))) await this.backend.signal("SIGKILL");
+    });
+  }
+
+  kill(): Promise<void> {
+    return this.#kill("killed", () => this.#thawTasks());
+  }
+
+  crash(): Promise<void> {
+    return this.#kill("crashed", async () => {
+      this.#isFrozen = false;
+      await this.backend.tasks?.kill();
+    });
+  }
+
+  pause(): Promise<void> {
+    return this.change(async () => {
+      if (this.state !== "running") throw new Error(`${this.id} cannot be paused: it is ${this.state}`);
+      await this.backend.signal("SIGSTOP");
+    });
+  }
+
+  freeze(): Promise<void> {
+    return this.change(async () => {
+      this.#isFrozen = true;
+      // The agent goes first, or it would restart its tasks.
+      if (this.#seen.status !== "paused") await this.backend.signal("SIGSTOP");
+      await this.backend.tasks?.freeze();
+    });
+  }
+
+  resume(): Promise<void> {
+    return this.change(async () => {
+      if (!this.#isFrozen && this.#state !== "paused")
+        throw new Error(`${this.id} cannot be resumed: it is ${this.state}`);
+      await this.#thaw();
+    });
+  }
+
+  wipe(): Promise<void> {
+    return this.change(async () => {
+      const { pid, status } = await this.backend.inspect();
+      if (pid !== undefined) throw new Error(`${this.id} cannot be wiped: it is ${status}`);
+      await this.backend.remove();
+    });
+  }
+
+  async tasks(): Promise<readonly LiveTask[]> {
+    return (await this.backend.tasks?.list()) ?? [];
+  }
+
+  /** Updates its state from the backend. */
+  refresh(): Promise<void> {
+    return this.change(async () => {});
+  }
+
+  /** Leaves it down, and without any fault that would outlast a restart. */
+  reset(): Promise<void> {
+    return this.crash();
+  }
+
+  /** Waits for the operations under way. Afterwards it cannot be started, so that it does not outlive its cluster. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#grace?.abort();
+    return this.#inOrder(async () => await this.backend.close?.());
+  }
+
+  /** What `Management.saved` and the API proxy need to take it over. */
+  protected get snapshot(): { state: ProcessState; isFrozen: boolean; httpPort: number | undefined } {
+    return { state: this.#state, isFrozen: this.#isFrozen, httpPort: this.#management.api?.port };
+  }
+
+  protected change(operation: () => Promise<void>): Promise<void> {
+    return this.#inOrder(() => operation().finally(() => this.#reconcile()));
+  }
+
+  #kill(state: ProcessState, handleTasks: () => Promise<void>): Promise<void> {
+    this.#grace?.abort();
+    return this.change(async () => {
+      this.#enter(state);
+      await this.backend.signal("SIGKILL");
+      await handleTasks();
+    });
+  }
+
+  async #reconcile(): Promise<void> {
+    const seen = await this.backend.inspect();
+    if (seen.http?.port !== this.#seen.http?.port) await this.#management.api?.forwardTo(seen.http);
+    if (seen.http !== undefined) this.#directHttp = urlOf(seen.http.host, seen.http.port);
+    this.#seen = seen;
+    // It was resumed from outside, as by `docker unpause`.
+    if (seen.status === "running") await this.#thawTasks();
+    this.#enter(UP.includes(seen.status) || UP.includes(this.#state) ? seen.status : this.#state);
+  }
+
+  async #thaw(): Promise<void> {
+    if (this.#isFrozen) await this.#thawTasks();
+    if (this.#seen.status === "paused") await this.backend.signal("SIGCONT");
+  }
+
+  async #thawTasks(): Promise<void> {
+    if (this.#isFrozen) await this.backend.tasks?.thaw();
+    this.#isFrozen = false;
+  }
+
+  #enter(state: ProcessState): void {
+    this.#state = state;
+    this.#management.onChange();
+  }
+}
