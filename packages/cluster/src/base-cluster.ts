@@ -151,7 +151,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await this.apply({ kind: "undo", id });
   }
 
-  /** Kills the processes with SIGKILL. In a cluster of processes, a node agent's tasks keep running. */
+  /** Kills the processes with SIGKILL. Outside containers, a node agent's tasks keep running. */
   async kill(name: string): Promise<void> {
     await this.apply({ kind: "kill", target: name });
   }
@@ -161,7 +161,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await this.apply({ kind: "stop", target: name });
   }
 
-  /** Stops the parts that are running, then starts all of them with their existing data. */
+  /** Stops the processes that are running, then starts all of them with their existing data. */
   async restart(name: string): Promise<void> {
     await this.apply({ kind: "restart", target: name });
   }
@@ -171,35 +171,35 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await this.apply({ kind: "pause", target: name });
   }
 
-  /** Resumes paused or frozen parts. */
+  /** Resumes paused or frozen processes. */
   async resume(name: string): Promise<void> {
     await this.apply({ kind: "resume", target: name });
   }
 
-  /** Simulates a machine crash: kills the parts and their tasks, and keeps the data on disk. */
+  /** Simulates a machine crash: kills the processes and their tasks, and keeps the data on disk. */
   async crash(name: string): Promise<void> {
     await this.apply({ kind: "crash", target: name });
   }
 
-  /** Simulates a hung machine: suspends the parts and their tasks. */
+  /** Simulates a hung machine: suspends the processes and their tasks. */
   async freeze(name: string): Promise<void> {
     await this.apply({ kind: "freeze", target: name });
   }
 
-  /** Deletes the data on disk. The parts must be stopped, killed or crashed first. */
+  /** Deletes the data on disk. The processes must be stopped, killed or crashed first. */
   async wipe(name: string): Promise<void> {
     await this.apply({ kind: "wipe", target: name });
   }
 
   /**
-   * Partitions a region or part from the others: its traffic is silently dropped. Like `slow` and `heal`, it takes
-   * effect synchronously in a cluster of processes; in containers, await it.
+   * Partitions a region or process from the others: its traffic is silently dropped. Like `slow` and `heal`, it takes
+   * effect synchronously in a `Cluster`; in containers, await it.
    */
   cut(name: string, { from = "*", oneWay = false }: CutOptions = {}): Promise<void> {
     return this.#apply({ kind: "cut", target: name, from, oneWay }).then(() => undefined);
   }
 
-  /** Adds latency, packet loss or a bandwidth limit between two regions or parts, in both directions. */
+  /** Adds latency, packet loss or a bandwidth limit between two regions or processes, in both directions. */
   slow(name: string, other: string, quality: Partial<LinkQuality>): Promise<void> {
     return this.#apply({ ...quality, kind: "slow", target: name, from: other }).then(() => undefined);
   }
@@ -209,7 +209,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await this.#apply({ kind: "heal" });
   }
 
-  /** @internal For a holder that takes over a running cluster. */
+  /** @internal For a daemon that takes over a running cluster. */
   async restoreFaults(faults: readonly Fault[]): Promise<void> {
     await this.#faults.restore(faults);
   }
@@ -226,7 +226,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return socket;
   }
 
-  /** Copies the logs of all parts, and their tasks' output, into the directory. */
+  /** Copies the logs of all processes, and their tasks' output, into the directory. */
   async saveLogs(folder: string): Promise<void> {
     await saveLogs(this, folder);
   }

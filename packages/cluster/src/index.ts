@@ -1,5 +1,4 @@
-// Regions of Steppe on this machine, to be broken on purpose: by tests, by `steppe cluster`, by a page that asks its
-// control server.
+// Local clusters of several regions, and the faults that tests, `steppe cluster` and the web UI inject into them.
 
 export type { ContainerSettings } from "./base-cluster.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";

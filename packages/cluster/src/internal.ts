@@ -1,4 +1,4 @@
-// For this repository's own tests: a lone agent, and what a cluster is made of.
+// For this repository's own tests: to run a lone agent, and to look inside a cluster.
 
 export type { LocalProcess } from "./backends/process/local-process.ts";
 export { LINES_KEPT, type LogLine, parseLine } from "./backends/process/log-reader.ts";

@@ -5,12 +5,12 @@ import { down } from "./cluster/down.ts";
 import { logs } from "./cluster/logs.ts";
 import { OPERATIONS_HELP, runOperation } from "./cluster/operations.ts";
 import { status } from "./cluster/status.ts";
-import { holder, up } from "./cluster/up.ts";
+import { daemon, up } from "./cluster/up.ts";
 
 const subcommands = { up, status, logs, down };
 
 /** `hold` and `reap` are run by Steppe itself. */
-const COMMANDS = new Map(Object.entries({ ...subcommands, hold: holder, reap: { run: reaper } }));
+const COMMANDS = new Map(Object.entries({ ...subcommands, hold: daemon, reap: { run: reaper } }));
 
 export const cluster: Command = {
   usage: ["cluster <command> [options]", ...Object.values(subcommands).map(({ usage }) => usage)].join("\n"),

@@ -42,8 +42,8 @@ export class ApiFaults {
   }
 
   /** Delays add up. Removing one releases the requests that it holds. */
-  async delay(part: string, request: Head): Promise<void> {
-    const delays = this.#matching(part, request).filter((it) => it.action === "delay");
+  async delay(agent: string, request: Head): Promise<void> {
+    const delays = this.#matching(agent, request).filter((it) => it.action === "delay");
     for (const entry of delays) countHit(entry.hits);
     for (const { latencyMs, removal } of delays) {
       await sleep(latencyMs, undefined, { signal: removal.signal }).catch(() => undefined);
@@ -51,8 +51,8 @@ export class ApiFaults {
   }
 
   /** A request counts for one failure only: the oldest that keeps it from the agent, or else a lost response. */
-  takeFailure(part: string, request: Head): RequestAction | undefined {
-    const entries = this.#matching(part, request);
+  takeFailure(agent: string, request: Head): RequestAction | undefined {
+    const entries = this.#matching(agent, request);
     const entry =
       entries.find(({ action }) => action === "reset" || action === "reject") ??
       entries.find(({ action }) => action === "lose-response" && isWrite(request));
@@ -60,16 +60,16 @@ export class ApiFaults {
     return entry;
   }
 
-  #matching(part: string, request: Head): Entry[] {
+  #matching(agent: string, request: Head): Entry[] {
     return [...this.#entries.values()].filter(
-      (entry) => entry.hits[0] !== entry.count && matches(entry, part, request),
+      (entry) => entry.hits[0] !== entry.count && matches(entry, agent, request),
     );
   }
 }
 
-export function matches({ processes, path = "" }: RequestRule, part: string, { words: [, url = ""] }: Head): boolean {
+export function matches({ processes, path = "" }: RequestRule, agent: string, { words: [, url = ""] }: Head): boolean {
   // Clients differ in what they escape, such as the slash in a dispatched job's ID.
-  return processes.includes(part) && percentDecode(url).startsWith(percentDecode(path));
+  return processes.includes(agent) && percentDecode(url).startsWith(percentDecode(path));
 }
 
 export function countHit(hits: Float64Array): void {

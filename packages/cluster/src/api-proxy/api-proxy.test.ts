@@ -19,9 +19,9 @@ async function behindProxy(server: Server) {
   onTestFinished(() => void server.close());
   const part = `us/server-${++serial}`;
   const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
-  const door = await proxy.open(part);
-  await door.forwardTo(target);
-  return { part, door, target };
+  const listener = await proxy.open(part);
+  await listener.forwardTo(target);
+  return { part, listener, target };
 }
 
 /** An API that echoes bodies. The test itself answers requests under `/held`. */
@@ -31,16 +31,16 @@ async function api() {
     seen.push(`${request.method} ${request.url}`);
     if (!request.url?.startsWith("/held")) response.end(await text(request));
   });
-  const { part, door, target } = await behindProxy(server);
+  const { part, listener, target } = await behindProxy(server);
   return {
     part,
-    door,
+    listener,
     target,
     server,
     seen,
     /** The status, or the error's code. Connections are kept alive. */
     call: (method: string, path: string, body?: unknown, options?: RequestOptions) =>
-      request(method, door.url + path, body, options).then(
+      request(method, listener.url + path, body, options).then(
         ({ status }) => status,
         ({ code }) => code,
       ),
@@ -58,22 +58,22 @@ async function api() {
 }
 
 test("no fault: large bodies, keep-alive and 100-continue work", async () => {
-  const { door, server, call, writes } = await api();
+  const { listener, server, call, writes } = await api();
   let connections = 0;
   server.on("connection", () => connections++);
   const large = "x".repeat(8e6);
-  expect((await request("PUT", door.url, large)).text === large).toBe(true);
+  expect((await request("PUT", listener.url, large)).text === large).toBe(true);
   expect([await call("GET", "/"), await call("GET", "/")]).toEqual([200, 200]);
   expect(connections).toBe(1);
-  const upload = send(door.url, { method: "PUT", headers: { Expect: "100-continue" } });
+  const upload = send(listener.url, { method: "PUT", headers: { Expect: "100-continue" } });
   await once(upload, "continue");
   expect(await text((await once(upload.end("body"), "response"))[0])).toBe("body");
   expect(await writes()).toMatchObject(Array(2).fill({ status: 200, delivered: true }));
 });
 
 test("no fault: a client that gives up ends the agent's request, and its write has no status", async () => {
-  const { door, held, writes } = await api();
-  const client = send(`${door.url}/held`, { method: "PUT" })
+  const { listener, held, writes } = await api();
+  const client = send(`${listener.url}/held`, { method: "PUT" })
     .on("error", () => undefined)
     .end();
   const response = await held();
@@ -91,13 +91,13 @@ test("no fault: an agent that dies breaks off its response", async () => {
 });
 
 test("websocket: frames pass until a reset", async () => {
-  const { door, server, inject } = await api();
+  const { listener, server, inject } = await api();
   server.on("upgrade", (_, socket) => {
     socket.write("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
     socket.pipe(socket);
   });
   const [, socket] = await once(
-    send(door.url, { headers: { Connection: "Upgrade", Upgrade: "websocket" } }).end(),
+    send(listener.url, { headers: { Connection: "Upgrade", Upgrade: "websocket" } }).end(),
     "upgrade",
   );
   const frame = Buffer.from([0x81, 1, 65]);
@@ -108,9 +108,9 @@ test("websocket: frames pass until a reset", async () => {
 });
 
 test("HTTPS: records pass, and faults are refused", async () => {
-  const { part, door, target } = await behindProxy(createTcpServer((socket) => socket.pipe(socket)));
-  await door.forwardTo({ ...target, isTls: true });
-  const socket = connect(door.port, "127.0.0.1");
+  const { part, listener, target } = await behindProxy(createTcpServer((socket) => socket.pipe(socket)));
+  await listener.forwardTo({ ...target, isTls: true });
+  const socket = connect(listener.port, "127.0.0.1");
   const record = Buffer.from([0x16, 3, 1, 0, 0]);
   socket.write(record);
   expect(await once(socket, "data")).toEqual([record]);
@@ -119,11 +119,11 @@ test("HTTPS: records pass, and faults are refused", async () => {
 });
 
 test("part down: connections are refused, and the port is kept for it", async () => {
-  const { door, target, call } = await api();
-  await door.forwardTo(undefined);
+  const { listener, target, call } = await api();
+  await listener.forwardTo(undefined);
   expect(await call("GET", "/")).toBe("ECONNREFUSED");
-  await expect(proxy.open("eu/server-1", door.port)).rejects.toThrow("is in use");
-  await door.forwardTo(target);
+  await expect(proxy.open("eu/server-1", listener.port)).rejects.toThrow("is in use");
+  await listener.forwardTo(target);
   expect(await call("GET", "/")).toBe(200);
 });
 
@@ -142,17 +142,17 @@ test.each([
 });
 
 test("refuse: answers a large upload, and a pipelined request in its turn", async () => {
-  const { door, call, inject } = await api();
+  const { listener, call, inject } = await api();
   await inject("reject", { path: "/b" });
   expect(await call("PUT", "/b", "x".repeat(8e6))).toBe(503);
-  const socket = connect(door.port, "127.0.0.1");
+  const socket = connect(listener.port, "127.0.0.1");
   socket.write("HEAD /a HTTP/1.1\r\nHost: x\r\n\r\nGET /b HTTP/1.1\r\nHost: x\r\n\r\n");
   expect(await text(socket)).toMatch(/^HTTP\/1.1 200.*HTTP\/1.1 503.*not forwarded/s);
 });
 
 test("reset: ends an open stream only without a count, and under its path", async () => {
-  const { door, held, inject } = await api();
-  const client = send(`${door.url}/held`)
+  const { listener, held, inject } = await api();
+  const client = send(`${listener.url}/held`)
     .on("error", () => undefined)
     .end();
   const response = await held();
@@ -211,8 +211,8 @@ test("reported write: has IDs, also from a compressed response, and no secrets",
 });
 
 test("event loop blocked on a client: the proxy still answers", async () => {
-  const { door, inject } = await api();
+  const { listener, inject } = await api();
   await inject("reject");
-  const script = `http.get("${door.url}", (response) => response.pipe(process.stdout))`;
+  const script = `http.get("${listener.url}", (response) => response.pipe(process.stdout))`;
   expect(String(execFileSync(process.execPath, ["-e", script], { timeout: 50_000 }))).toContain("api-refuse");
 });

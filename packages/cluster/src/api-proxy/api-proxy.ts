@@ -1,5 +1,5 @@
-// A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of its
-// own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
+// A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of
+// its own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
 import { Worker } from "node:worker_threads";
 import { codedError } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
@@ -25,29 +25,31 @@ export interface ApiListener {
 export class ApiProxy {
   #thread: Worker | undefined;
   #isClosed = false;
-  /** Unanswered calls, oldest first. */
+  /** Calls that await their reply, oldest first. */
   readonly #waiting: ((reply: Reply) => void)[] = [];
   readonly #listeners: ((write: ApiWrite) => void)[] = [];
   /** The thread counts each fault's hits in shared memory. */
   readonly #faults = new Map<number, { readonly hits: Float64Array; readonly limit: number }>();
-  readonly #tlsParts = new Set<string>();
+  readonly #servingTls = new Set<string>();
 
-  /** Reserves an address for a part's API, on a free port unless one is given. */
-  async open(part: string, wanted = 0, host = "127.0.0.1"): Promise<ApiListener> {
-    const { port } = await this.#call({ kind: "open", part, host, port: wanted });
+  /** Reserves an address for an agent's API, on a free port unless one is given. */
+  async open(agent: string, wanted = 0, host = "127.0.0.1"): Promise<ApiListener> {
+    const { port } = await this.#call({ kind: "open", agent, host, port: wanted });
     if (port === undefined) throw new Error("the cluster is closed");
     const forwardTo = async (target: ApiTarget | undefined): Promise<void> => {
-      if (target?.isTls) this.#tlsParts.add(part);
-      else if (target !== undefined) this.#tlsParts.delete(part);
-      await this.#call({ kind: "lead", part, target });
+      if (target?.isTls) this.#servingTls.add(agent);
+      else if (target !== undefined) this.#servingTls.delete(agent);
+      await this.#call({ kind: "forward", agent, target });
     };
     return { url: `http://${host.includes(":") ? `[${host}]` : host}:${port}`, port, forwardTo };
   }
 
-  /** Why faults cannot be injected at these parts; undefined if they can. */
-  limitation(parts: readonly string[]): string | undefined {
-    const part = parts.find((it) => this.#tlsParts.has(it));
-    return part && `${part} serves HTTPS, so the API proxy cannot see its requests: disable tls.http to use API faults`;
+  /** Why faults cannot be injected at these agents; undefined if they can. */
+  limitation(agents: readonly string[]): string | undefined {
+    const agent = agents.find((it) => this.#servingTls.has(it));
+    return (
+      agent && `${agent} serves HTTPS, so the API proxy cannot see its requests: disable tls.http to use API faults`
+    );
   }
 
   async add(id: number, rule: RequestRule): Promise<void> {
@@ -72,12 +74,12 @@ export class ApiProxy {
     return this.#faults.get(id)?.hits[0] ?? 0;
   }
 
-  /** `listener` is told of every forwarded write, once it is answered or its connection has ended. */
+  /** Calls `listener` for every forwarded write, once it has a response or its connection has ended. */
   onWrite(listener: (write: ApiWrite) => void): void {
     this.#listeners.push(listener);
   }
 
-  /** Resolves when listeners have been told of all writes whose outcome a client has seen. */
+  /** Resolves when listeners have been called for all writes whose outcome a client has seen. */
   async flush(): Promise<void> {
     await this.#call({ kind: "flush" });
   }

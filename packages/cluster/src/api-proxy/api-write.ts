@@ -7,7 +7,7 @@ import type { Head } from "./http-messages.ts";
 export type BodySummary = Readonly<Record<string, unknown>>;
 
 export interface ApiWrite {
-  /** `eu/server-1`. */
+  /** The agent that it was sent to, such as `eu/server-1`. */
   readonly part: string;
   readonly method: string;
   /** Path and query. */
@@ -16,7 +16,7 @@ export interface ApiWrite {
   /** SHA-256 of the request's body, in hex. */
   readonly bodyDigest: string;
   readonly request: BodySummary;
-  /** Undefined: the agent never answered, so the write may or may not have taken effect. */
+  /** Undefined: the agent never responded, so the write may or may not have taken effect. */
   readonly status: number | undefined;
   /** `X-Nomad-Index`, or 0. */
   readonly index: number;
@@ -42,15 +42,15 @@ export function isWrite({ words: [method = "", url = ""] }: Head): boolean {
 
 /** Follows one write through the proxy. */
 export class WriteRecorder {
-  readonly #part: string;
+  readonly #agent: string;
   readonly #head: Head;
   readonly #start = Date.now();
   readonly #hash: Hash = createHash("sha256");
   readonly #request = new SmallBody();
   readonly #response = new SmallBody();
 
-  constructor(part: string, head: Head) {
-    this.#part = part;
+  constructor(agent: string, head: Head) {
+    this.#agent = agent;
     this.#head = head;
   }
 
@@ -66,11 +66,11 @@ export class WriteRecorder {
   finish(response: Head | undefined, delivered: boolean): ApiWrite {
     const [method = "", url = ""] = this.#head.words;
     return {
-      part: this.#part,
+      part: this.#agent,
       method,
       url: withoutSecrets(url),
       idempotencyKey: this.#head.headers.get("idempotency-key"),
-      // Of a copy: an agent may answer while the body is still coming.
+      // The hash is copied, because an agent may respond while the body is still arriving.
       bodyDigest: this.#hash.copy().digest("hex"),
       request: this.#request.summary(this.#head),
       status: response && Number(response.words[1]),

@@ -1,5 +1,5 @@
-// Finds where HTTP/1 messages begin and end in a byte stream. Unlike node:http it changes no byte, answers nothing and
-// has no time-outs, so a client sees the agent's own behaviour, even for a malformed request.
+// Finds where HTTP/1 messages begin and end in a byte stream. Unlike node:http it changes no byte, sends no response
+// and has no time-outs, so a client sees the agent's own behaviour, even for a malformed request.
 
 export interface Head {
   /** The words of the first line: method and URL, or version and status. */
@@ -39,7 +39,7 @@ export class MessageReader {
     return undefined;
   }
 
-  /** The body that follows `head`; `defaultLength` applies if that gives none. Throws `Truncated` if it is incomplete. */
+  /** The body that follows `head`; `defaultLength` applies if that gives none. Throws `Truncated` if it ends early. */
   body({ headers }: Head, defaultLength: number): AsyncIterable<Chunk> {
     if (/chunked$/i.test(headers.get("transfer-encoding") ?? "")) return this.#chunks();
     return this.#content(Number(headers.get("content-length") ?? defaultLength));

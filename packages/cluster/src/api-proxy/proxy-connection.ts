@@ -6,7 +6,7 @@ import { type ApiWrite, isWrite, WriteRecorder } from "./api-write.ts";
 import { type Head, MessageReader, Truncated } from "./http-messages.ts";
 
 export interface Route {
-  readonly part: string;
+  readonly agent: string;
   readonly target: Target;
   readonly faults: ApiFaults;
   readonly onWrite: (write: ApiWrite) => void;
@@ -43,7 +43,7 @@ export class ProxyConnection {
 
   /** Resets the connection if the fault matches an open request, such as a stream. Returns whether it did. */
   interrupt(rule: RequestRule): boolean {
-    const isHit = this.#open.some(({ request }) => matches(rule, this.#route.part, request));
+    const isHit = this.#open.some(({ request }) => matches(rule, this.#route.agent, request));
     if (isHit) this.#reset();
     return isHit;
   }
@@ -61,11 +61,11 @@ export class ProxyConnection {
   }
 
   async #request(request: Head, reader: MessageReader): Promise<void> {
-    const { part, faults } = this.#route;
-    const recorder = isWrite(request) ? new WriteRecorder(part, request) : undefined;
-    await faults.delay(part, request);
+    const { agent, faults } = this.#route;
+    const recorder = isWrite(request) ? new WriteRecorder(agent, request) : undefined;
+    await faults.delay(agent, request);
     if (!this.#client.writable) return this.#reset();
-    const failure = faults.takeFailure(part, request);
+    const failure = faults.takeFailure(agent, request);
     if (failure?.action === "reset" || failure?.action === "reject") {
       await this.#earlierResponses();
       return failure.action === "reject" ? this.#reject(request, reader, failure) : this.#reset();
@@ -96,7 +96,7 @@ export class ProxyConnection {
   }
 
   async #reject({ words: [method] }: Head, reader: MessageReader, { status, name }: Rejection): Promise<void> {
-    const text = `Injected fault ${name}: the request was not forwarded to ${this.#route.part}`;
+    const text = `Injected fault ${name}: the request was not forwarded to ${this.#route.agent}`;
     const head = [
       `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
       "Content-Type: text/plain; charset=utf-8",

@@ -1,4 +1,4 @@
-// The thread behind `ApiProxy`. It carries out calls one at a time, and answers each in order.
+// The thread behind `ApiProxy`. It carries out calls one at a time, and replies to each in order.
 import { on, once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { type MessagePort, parentPort } from "node:worker_threads";
@@ -9,8 +9,8 @@ import type { ApiWrite } from "./api-write.ts";
 import { ProxyConnection } from "./proxy-connection.ts";
 
 export type Call =
-  | { readonly kind: "open"; readonly part: string; readonly host: string; readonly port: number }
-  | { readonly kind: "lead"; readonly part: string; readonly target: Target | undefined }
+  | { readonly kind: "open"; readonly agent: string; readonly host: string; readonly port: number }
+  | { readonly kind: "forward"; readonly agent: string; readonly target: Target | undefined }
   | { readonly kind: "add"; readonly id: number; readonly rule: RequestRule; readonly hits: Float64Array }
   | { readonly kind: "remove"; readonly id: number }
   | { readonly kind: "flush" };
@@ -37,27 +37,27 @@ for await (const [call] of on(parent, "message")) {
 }
 
 async function perform(call: Call): Promise<Reply> {
-  if (call.kind === "open") return { port: await open(call.part, call.host, call.port) };
-  if (call.kind === "lead") await lead(call.part, call.target);
+  if (call.kind === "open") return { port: await open(call.agent, call.host, call.port) };
+  if (call.kind === "forward") await forward(call.agent, call.target);
   if (call.kind === "add") add(call.id, call.rule, call.hits);
   if (call.kind === "remove") faults.remove(call.id);
   return {};
 }
 
-async function open(part: string, host: string, wanted: number): Promise<number> {
+async function open(agent: string, host: string, wanted: number): Promise<number> {
   const server = createServer({ noDelay: true, allowHalfOpen: true });
   const { port } = await reservePort(server, host, wanted);
-  listeners.set(part, { server: server.close(), host, port });
+  listeners.set(agent, { server: server.close(), host, port });
   return port;
 }
 
-async function lead(part: string, target: Target | undefined): Promise<void> {
-  const { server, host, port } = listeners.get(part) as Listener;
+async function forward(agent: string, target: Target | undefined): Promise<void> {
+  const { server, host, port } = listeners.get(agent) as Listener;
   if (target === undefined) return void server.close();
   server.removeAllListeners("connection").on("connection", (client) => {
     // An agent on all addresses checks the Host header only over loopback, so it is called where the client called.
     const agentHost = (["0.0.0.0", "::"].includes(target.host) && client.localAddress) || target.host;
-    const connection = new ProxyConnection(client, { part, target: { ...target, host: agentHost }, faults, onWrite });
+    const connection = new ProxyConnection(client, { agent, target: { ...target, host: agentHost }, faults, onWrite });
     connections.add(connection);
     void connection.ended.then(() => connections.delete(connection));
   });

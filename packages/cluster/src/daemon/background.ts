@@ -1,4 +1,4 @@
-// A cluster that outlives the command that started it: how commands start, find and stop its holder.
+// A cluster that outlives the command that started it: how commands start, find and stop its daemon.
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,12 +28,12 @@ export interface DaemonOptions {
 
 const DAEMON_TIMEOUT_MS = 60_000;
 
-/** Address of the controls of the cluster in that folder. Replaces a holder that has died. */
+/** Resolves with the URL of the control API of the cluster in that directory. Replaces a daemon that has died. */
 export async function findControls(folder: string): Promise<string> {
   const deadline = performance.now() + DAEMON_TIMEOUT_MS;
   for (;;) {
-    const [state, holder] = [readState(folder), readDaemon(folder)];
-    if (holder !== undefined && (await responds(holder, state?.holder))) return holder.url;
+    const [state, daemon] = [readState(folder), readDaemon(folder)];
+    if (daemon !== undefined && (await responds(daemon, state?.holder))) return daemon.url;
     if (state?.holder === undefined) throw new NoCluster(isChanging(folder) ? "changing" : state && "stopped");
     if (performance.now() > deadline) {
       throw new Error(
@@ -60,7 +60,7 @@ export async function startDaemon(folder: string, args: readonly string[], optio
     // An earlier start may have been killed halfway.
     if (state === undefined) await endEverything(folder).then(() => resetFolder(folder));
     else if (state.holder === undefined) await killRecordedProcesses(folder);
-    if (!(await runDaemon(folder, args, options))) throw new Error("the start was cancelled");
+    if (!(await spawnDaemon(folder, args, options))) throw new Error("the start was cancelled");
   } catch (error) {
     await discardFailedStart(folder);
     throw error;
@@ -84,7 +84,7 @@ export async function suspendCluster(folder: string): Promise<void> {
   if (readState(folder)?.holder !== undefined) throw new Error(`the cluster did not stop: see ${folder}/log`);
 }
 
-/** Whether a command or a holder is at work in the folder. */
+/** Whether a command or a daemon is at work in the directory. */
 function isChanging(folder: string): boolean {
   const manifest = readManifest(folder);
   return manifest?.isHeld === true && isInUse(folder, manifest);
@@ -99,14 +99,14 @@ async function replaceDaemon(folder: string): Promise<void> {
   }
   try {
     // It may have been stopped or erased just before the claim.
-    if (readState(folder)?.holder !== undefined) await runDaemon(folder, [], {});
+    if (readState(folder)?.holder !== undefined) await spawnDaemon(folder, [], {});
   } finally {
     await discardFailedStart(folder);
   }
 }
 
-/** Resolves with whether the holder serves the cluster. Otherwise it has ended. */
-async function runDaemon(folder: string, args: readonly string[], options: DaemonOptions): Promise<boolean> {
+/** Resolves with whether the daemon serves the cluster. Otherwise it has ended. */
+async function spawnDaemon(folder: string, args: readonly string[], options: DaemonOptions): Promise<boolean> {
   const [command = "", ...first] = await steppeCommand();
   if (options.signal?.aborted) return false;
   const log = openSync(reserveEntry(folder, "log"), "a", 0o600);

@@ -1,4 +1,4 @@
-// The controls over HTTP, on loopback. docs/faults.md lists the requests.
+// The control API, on loopback. docs/faults.md lists the requests.
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
@@ -16,26 +16,26 @@ const BODY_MAX = 64 * 1024;
 export interface ControlServer {
   /** `http://127.0.0.1:port`. */
   readonly url: string;
-  /** From now on, requests are answered. `down`: what ends the cluster; called after that request was answered. */
+  /** Starts handling requests, which wait until then. `down` ends the cluster, after the response to that request. */
   serve(controls: Controls, down: () => void): void;
   close(): void;
 }
 
-/** Listens before there is a cluster, so that its agents can be told the address. */
+/** Listens before there is a cluster, so that its agents' configuration can have the address. */
 export async function openControls(port = 0): Promise<ControlServer> {
   const serving = Promise.withResolvers<{ readonly controls: Controls; readonly down: () => void }>();
   // The request of a ledger writer lasts as long as a chaos run. Idle connections stay open: a request that is sent just
   // as the server closes one would fail, and an operation is not safe to repeat.
   const server = createServer({ requestTimeout: 0, keepAliveTimeout: 0 }, (request, response) => {
-    const answered = serving.promise.then(({ controls, down }) => answer(controls, down, request, response));
-    answered.catch((error: unknown) => {
+    const handled = serving.promise.then(({ controls, down }) => handle(controls, down, request, response));
+    handled.catch((error: unknown) => {
       if (response.headersSent) response.destroy();
       else reply(response, 400, { error: error instanceof Error ? error.message : String(error) });
     });
   });
-  server.on("connect", ({ url = "" }, near, head) => {
-    near.on("error", () => near.destroy());
-    void serving.promise.then(({ controls }) => tunnel(controls.cluster, url, near, head));
+  server.on("connect", ({ url = "" }, client, head) => {
+    client.on("error", () => client.destroy());
+    void serving.promise.then(({ controls }) => tunnel(controls.cluster, url, client, head));
   });
   await new Promise<void>((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", resolve));
   return {
@@ -48,14 +48,14 @@ export async function openControls(port = 0): Promise<ControlServer> {
   };
 }
 
-async function answer(
+async function handle(
   controls: Controls,
   down: () => void,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const { method = "", headers } = request;
-  // A page of some other site may not ask, whatever name it gives this machine.
+  // Rejects pages of other sites, even if their DNS name resolves to this machine.
   const { origin, host = "" } = headers;
   if (!LOOPBACK.test(host) || (origin !== undefined && !LOOPBACK.test(origin.replace(/^https?:\/\//, "")))) {
     return reply(response, 403, { error: "the Host and Origin headers must name a loopback address" });
@@ -129,25 +129,25 @@ async function writeWhileOpen(
 }
 
 /** Serves `CONNECT host:port`, by which a probe reaches a task in a container. */
-async function tunnel(cluster: BaseCluster, address: string, near: Duplex, head: Buffer): Promise<void> {
+async function tunnel(cluster: BaseCluster, address: string, client: Duplex, head: Buffer): Promise<void> {
   const [, host = "", port = ""] = /^\[?(.+?)\]?:(\d+)$/.exec(address) ?? [];
-  let far: Duplex;
+  let upstream: Duplex;
   try {
-    far = await cluster.connect(host, Number(port));
+    upstream = await cluster.connect(host, Number(port));
   } catch (error) {
     const reason = (error as Error).message.replace(/[^ -~]+/g, " ");
-    near.resume().end(`HTTP/1.1 502 ${reason}\r\n\r\n`);
+    client.resume().end(`HTTP/1.1 502 ${reason}\r\n\r\n`);
     return;
   }
-  near.write("HTTP/1.1 200 Connection Established\r\n\r\n");
-  far.write(head);
+  client.write("HTTP/1.1 200 Connection Established\r\n\r\n");
+  upstream.write(head);
   // Either side learns of a failure by its closed connection.
-  await pipeline(near, far, near).catch(() => far.destroy());
+  await pipeline(client, upstream, client).catch(() => upstream.destroy());
 }
 
 function stream(controls: Controls, after: number, response: ServerResponse): void {
   response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
-  // The first event may be long in coming, and who asks is to know that it is heard.
+  // The first event may take long, and the client should know that it is connected.
   response.flushHeaders();
   const send = (event: object) => response.write(`data: ${JSON.stringify(event)}\n\n`);
   for (const event of controls.events) if (event.id > after) send(event);

@@ -1,17 +1,17 @@
-// What can be done to a cluster that is up, as data: for the command line, for a page, for any other language.
-
+// The data of the control API: what the command line, the web UI and other languages see of a running cluster.
 import type { BaseCluster, ContainerSettings } from "../base-cluster.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { Operation, OperationKind } from "../faults/operations.ts";
 import { type FaultReport, reportOn } from "../ledger/report.ts";
+import { createSerial } from "../serial.ts";
 
-/** Something that was done, with what came of it. */
+/** An operation that was applied, with its report. */
 export interface ClusterEvent extends FaultReport {
   readonly id: number;
   /** ISO 8601. */
   readonly time: string;
   readonly operation: Operation;
-  /** What it left in effect, for `undo`. */
+  /** The fault that it created, for `undo`. */
   readonly fault: Fault | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface ClusterStatus {
     readonly loss: number;
   }[];
   readonly faults: readonly Fault[];
-  /** The kinds that this cluster has. */
+  /** The kinds that this cluster supports. */
   readonly operations: readonly OperationKind[];
   readonly containers: ContainerSettings | undefined;
   readonly warnings: readonly string[];
@@ -41,7 +41,7 @@ export interface ProcessStatus {
   readonly role: string;
   readonly state: string;
   readonly pid: number | undefined;
-  /** `http://host:port`; empty: it has no HTTP API. */
+  /** `http://host:port`; empty if it has no HTTP API. */
   readonly http: string;
   readonly directHttp: string;
   readonly rpc: string;
@@ -52,8 +52,8 @@ export class Controls {
   readonly cluster: BaseCluster;
   readonly #events: ClusterEvent[] = [];
   readonly #listeners = new Set<(event: ClusterEvent) => void>();
-  /** One thing at a time, so that what it did can be told. */
-  #last: Promise<unknown> = Promise.resolve();
+  /** Operations run one at a time, so that each report shows the effects of only one. */
+  readonly #inOrder = createSerial();
 
   constructor(cluster: BaseCluster) {
     this.cluster = cluster;
@@ -64,7 +64,7 @@ export class Controls {
     return this.#events;
   }
 
-  /** Returns what ends it. */
+  /** Returns a function that removes the listener. */
   onEvent(listener: (event: ClusterEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -76,16 +76,7 @@ export class Controls {
     const regions = this.cluster.regions.map(async (region) => ({
       name: region.name,
       leader: leaders ? await region.leader() : undefined,
-      parts: region.parts.map(({ id, role, state, pid, http, directHttp, rpc, logFile }) => ({
-        id,
-        role,
-        state,
-        pid,
-        http,
-        directHttp,
-        rpc,
-        logFile,
-      })),
+      parts: region.processes.map(statusOf),
     }));
     const links = this.cluster.rules.map(({ from, to, quality }) => {
       const { latencyMs, loss } = quality === "cut" ? { latencyMs: 0, loss: 0 } : quality;
@@ -95,11 +86,9 @@ export class Controls {
     return { regions: await Promise.all(regions), links, faults, operations, containers, warnings };
   }
 
-  /** Resolves once it is known what came of it. Rejects when it makes no sense, and nothing was done. */
+  /** Resolves once its effects have been observed. An invalid operation is rejected before anything changes. */
   perform(operation: Operation): Promise<ClusterEvent> {
-    const done = this.#last.then(() => this.#perform(operation));
-    this.#last = done.catch(() => undefined);
-    return done;
+    return this.#inOrder(() => this.#perform(operation));
   }
 
   async #perform(operation: Operation): Promise<ClusterEvent> {
@@ -115,4 +104,8 @@ export class Controls {
     for (const listener of this.#listeners) listener(event);
     return event;
   }
+}
+
+function statusOf({ id, role, state, pid, http, directHttp, rpc, logFile }: ProcessStatus): ProcessStatus {
+  return { id, role, state, pid, http, directHttp, rpc, logFile };
 }

@@ -1,4 +1,4 @@
-// The background process that runs a cluster's proxies and controls. The parts do not depend on it.
+// The background process that runs a cluster's proxies and control API. The cluster's processes outlive it.
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ContainerCluster, type ContainerClusterState } from "../backends/docker/container-cluster.ts";
@@ -17,13 +17,13 @@ import { discardFailedStart } from "./take-down.ts";
 
 export type AnyCluster = Cluster | ContainerCluster;
 
-/** What a holder tells the command that started it. The command answers "ready" with any message to keep the cluster. */
+/** From a daemon to the command that started it. After "ready", any message from the command keeps the cluster. */
 export interface DaemonMessage {
   readonly kind: "progress" | "warning" | "failed" | "ready";
   readonly text: string;
 }
 
-/** How to start a cluster where the folder has none. */
+/** How to start a cluster where the directory has none. */
 export interface Recipe {
   start(options: ClusterOptions): Promise<AnyCluster>;
   settings(cluster: BaseCluster): DaemonState["settings"];
@@ -31,21 +31,21 @@ export interface Recipe {
 
 type Ending = "suspend" | "erase";
 
-/** Starts, resumes or adopts the cluster in the folder, and serves it until it is stopped or erased. */
-export async function hold(folder: string, recipe: Recipe): Promise<void> {
+/** Starts, resumes or adopts the cluster in the directory, and serves it until it is stopped or erased. */
+export async function runDaemon(folder: string, recipe: Recipe): Promise<void> {
   const saved = readState(folder);
   const ending = new AbortController();
   const end = (how: Ending): void => ending.abort(how);
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => end("suspend"));
   if (saved?.holder === undefined) onAbandoned(() => end(saved === undefined ? "erase" : "suspend"));
-  process.on("warning", ({ name, message }) => name === "SteppeWarning" && tell("warning", message));
-  // The agents' web pages know the old address.
+  process.on("warning", ({ name, message }) => name === "SteppeWarning" && report("warning", message));
+  // The agents' web UI has the old address, so that is tried first.
   const server = await openControls(saved?.controlsPort).catch(() => openControls());
   try {
     const options = {
       controls: server.url,
       signal: ending.signal,
-      onProgress: (line: string) => void tell("progress", line),
+      onProgress: (line: string) => void report("progress", line),
     };
     const cluster = saved === undefined ? await recipe.start({ ...options, folder }) : await restore(saved, options);
     // Nothing has survived, as after a reboot. Starting it all again is for `up` to decide.
@@ -53,7 +53,7 @@ export async function hold(folder: string, recipe: Recipe): Promise<void> {
     await serve(cluster, saved?.settings ?? recipe.settings(cluster), server, ending);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    await tell("failed", ending.signal.aborted ? "the start was cancelled" : reason);
+    await report("failed", ending.signal.aborted ? "the start was cancelled" : reason);
     await discardFailedStart(folder);
     throw error;
   } finally {
@@ -79,12 +79,12 @@ async function serve(
 ): Promise<void> {
   const { folder } = cluster;
   const { signal } = ending;
-  const holder = { ...identify(process.pid), fifo: openFifo(reserveEntry(folder, ".holder"))?.path };
+  const daemon = { ...identify(process.pid), fifo: openFifo(reserveEntry(folder, ".holder"))?.path };
   const state = (): DaemonState => ({
     folder,
     kind: cluster instanceof Cluster ? "processes" : "containers",
     settings,
-    holder,
+    holder: daemon,
     controlsPort: Number(new URL(server.url).port),
     token: cluster.token,
     hadLiveParts: hasLiveProcesses(cluster),
@@ -93,21 +93,21 @@ async function serve(
   });
   const steppe = await steppeCommand();
   if (!signal.aborted) {
-    writeFileSync(reserveEntry(folder, DAEMON_FILE), JSON.stringify({ pid: holder.pid, url: server.url }), {
+    writeFileSync(reserveEntry(folder, DAEMON_FILE), JSON.stringify({ pid: daemon.pid, url: server.url }), {
       mode: 0o600,
     });
     writeState(state());
     cluster.onChange(() => signal.aborted || readManifest(folder)?.owner !== process.pid || writeState(state()));
     server.serve(new Controls(cluster), () => ending.abort("erase" satisfies Ending));
-    // Any command replaces a holder that has died.
+    // Any command replaces a daemon that has died.
     const dismiss = startWatchdog([...steppe, "cluster", "status", "-dir", folder]);
-    void tell("ready");
+    void report("ready");
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
     dismiss();
   }
   server.close();
   const manifest = readManifest(folder);
-  // The folder was deleted while the cluster ran, and another cluster has it now.
+  // The directory was deleted while the cluster ran, and another cluster has it now.
   if (manifest !== undefined && manifest.owner !== process.pid) return;
   if (signal.reason === "erase" || (manifest === undefined && cluster instanceof Cluster)) return await cluster.close();
   await cluster.suspend();
@@ -116,8 +116,8 @@ async function serve(
   leaveFolder(folder);
 }
 
-function hasLiveProcesses({ parts }: BaseCluster): boolean {
-  return parts.some(({ pid }) => pid !== undefined);
+function hasLiveProcesses({ processes }: BaseCluster): boolean {
+  return processes.some(({ pid }) => pid !== undefined);
 }
 
 /** The command that started this process was interrupted, or died, before it accepted the cluster. */
@@ -127,6 +127,6 @@ function onAbandoned(listener: () => void): void {
   process.once("message", () => process.off("disconnect", listener));
 }
 
-async function tell(kind: DaemonMessage["kind"], text = ""): Promise<void> {
+async function report(kind: DaemonMessage["kind"], text = ""): Promise<void> {
   if (process.connected) await new Promise((resolve) => process.send?.({ kind, text }, resolve));
 }

@@ -1,4 +1,4 @@
-// `state.json`: all that a new holder needs to take over a cluster, or to start it again.
+// `state.json`: all that a new daemon needs to take over a cluster, or to start it again.
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Fault } from "../faults/active-faults.ts";
@@ -8,16 +8,18 @@ import type { Identity } from "../host/identity.ts";
 
 const VERSION = 1;
 
+/** A stored format. */
 export interface DaemonState {
   /** As it was spelled at the start: configuration files and container names depend on it. */
   readonly folder: string;
   readonly kind: "processes" | "containers";
   /** The value of each flag of `up`. */
   readonly settings: Readonly<Record<string, string>>;
-  /** The last holder, dead or alive. Undefined: the cluster was stopped. */
+  /** The last daemon, dead or alive. Undefined if the cluster was stopped. */
   readonly holder: Identity | undefined;
   readonly controlsPort: number;
   readonly token: string | undefined;
+  /** Whether any process was up. If none has survived, the machine was restarted. */
   readonly hadLiveParts: boolean;
   readonly faults: readonly Fault[];
   /** The cluster's own `state()`. */
@@ -26,7 +28,7 @@ export interface DaemonState {
 
 export class DamagedState extends Error {}
 
-/** Undefined when no cluster has become ready in the folder. */
+/** Undefined when no cluster has become ready in the directory. */
 export function readState(folder: string): DaemonState | undefined {
   const path = join(folder, STATE_FILE);
   if (!readManifest(folder)?.entries.includes(STATE_FILE)) return undefined;

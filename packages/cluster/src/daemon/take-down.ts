@@ -1,4 +1,4 @@
-// Erasing a cluster, with or without its holder.
+// Erasing a cluster, with or without its daemon.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -24,18 +24,18 @@ import { type DaemonState, DamagedState, readState } from "./state-file.ts";
 
 const DAEMON_GRACE_MS = 120_000;
 
-/** Erases the cluster in that folder, whatever state it is in. Resolves with the names that remain in the folder. */
+/** Erases the cluster in that directory, whatever state it is in. Resolves with the names that remain in it. */
 export async function takeDown(given: string): Promise<string[]> {
   const state = intactState(given);
   const folder = state?.folder ?? given;
   const manifest = readManifest(folder);
-  const holder = readDaemon(folder);
-  // A folder that is in use without a holder is a test's.
-  if (manifest === undefined || (holder === undefined && !manifest.isHeld && isInUse(folder, manifest)))
+  const daemon = readDaemon(folder);
+  // A directory that is in use without a daemon is a test's.
+  if (manifest === undefined || (daemon === undefined && !manifest.isHeld && isInUse(folder, manifest)))
     throw new NoCluster();
-  if (holder !== undefined && (await responds(holder, state?.holder))) await dismissDaemon(folder, manifest, holder);
+  if (daemon !== undefined && (await responds(daemon, state?.holder))) await dismissDaemon(folder, manifest, daemon);
   const deadline = performance.now() + 2 * DAEMON_GRACE_MS;
-  // A watchdog or another command may start a holder at any moment, until the folder is ours.
+  // A watchdog or another command may start a daemon at any moment, until the directory is ours.
   while (!(await ifUnused(folder, erase))) await endOwner(folder, deadline);
   return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
 }
@@ -55,7 +55,7 @@ export async function discardFailedStart(folder: string): Promise<void> {
   if (state?.holder === undefined) await ifUnused(folder, state === undefined ? erase : killRecordedProcesses);
 }
 
-/** Ends the parts and tasks of a claimed folder, and removes its containers. Throws if a container remains. */
+/** Ends the processes and tasks of a claimed directory, and removes its containers. Throws if a container remains. */
 export async function endEverything(folder: string): Promise<void> {
   await killRecordedProcesses(folder);
   endProcesses(folder);
@@ -67,7 +67,7 @@ async function erase(folder: string): Promise<void> {
   releaseFolder(folder);
 }
 
-/** Runs the action with the folder claimed. Resolves with false when another process has it. */
+/** Runs the action with the directory claimed. Resolves with false when another process has it. */
 async function ifUnused(folder: string, action: (folder: string) => Promise<void>): Promise<boolean> {
   if (readManifest(folder) === undefined) return true;
   try {
@@ -80,33 +80,33 @@ async function ifUnused(folder: string, action: (folder: string) => Promise<void
   return true;
 }
 
-async function dismissDaemon(folder: string, { entries }: Manifest, holder: Daemon): Promise<void> {
-  const identity = identify(holder.pid);
-  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyDaemon(folder, holder);
+async function dismissDaemon(folder: string, { entries }: Manifest, daemon: Daemon): Promise<void> {
+  const identity = identify(daemon.pid);
+  if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyDaemon(folder, daemon);
   // Another `down` may have been first.
-  else await request("POST", `${holder.url}/v1/down`).catch(() => undefined);
+  else await request("POST", `${daemon.url}/v1/down`).catch(() => undefined);
   await untilEnded(identity, DAEMON_GRACE_MS);
 }
 
-/** Ends a holder that is still starting, or does not answer. A command that owns the folder is waited for. */
+/** Ends a daemon that is still starting, or does not respond. A command that owns the directory is waited for. */
 async function endOwner(folder: string, deadline: number): Promise<void> {
   const { owner: pid, ownerStart: start = "", isHeld, forChild } = readManifest(folder) ?? {};
   if (pid === undefined) return;
   if (!isHeld || performance.now() > deadline)
     throw new Error(`${folder} is in use by process ${pid}: stop that process first`);
-  const holder = intactState(folder)?.holder;
-  const owner = holder?.pid === pid && holder.start === start ? holder : { pid, start };
+  const daemon = intactState(folder)?.holder;
+  const owner = daemon?.pid === pid && daemon.start === start ? daemon : { pid, start };
   if (!forChild && isVerifiable(owner)) await terminate(owner);
   await sleep(50);
 }
 
-/** A holder that gets SIGTERM stops its cluster and keeps the data. */
-export async function terminate(holder: Identity): Promise<void> {
-  sendSignal(holder, "SIGTERM");
-  sendSignal(holder, "SIGCONT");
-  if (await untilEnded(holder, DAEMON_GRACE_MS)) return;
-  sendSignal(holder, "SIGKILL");
-  await untilEnded(holder, DAEMON_GRACE_MS);
+/** A daemon that gets SIGTERM stops its cluster and keeps the data. */
+export async function terminate(daemon: Identity): Promise<void> {
+  sendSignal(daemon, "SIGTERM");
+  sendSignal(daemon, "SIGCONT");
+  if (await untilEnded(daemon, DAEMON_GRACE_MS)) return;
+  sendSignal(daemon, "SIGKILL");
+  await untilEnded(daemon, DAEMON_GRACE_MS);
 }
 
 function intactState(folder: string): DaemonState | undefined {
@@ -118,11 +118,11 @@ function intactState(folder: string): DaemonState | undefined {
   }
 }
 
-/** Asked to end, the holder of a release without manifests would remove the whole folder, with the user's files. */
+/** Asked to end, the daemon of a release without manifests would remove the whole directory, with the user's files. */
 function killLegacyDaemon(folder: string, { pid }: Daemon): void {
   const commandLine = `/proc/${pid}/cmdline`;
   const isDaemon = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
-  // Only the holder can end containers, or processes on a system without /proc.
+  // Only the daemon can end containers, or processes on a system without /proc.
   if (!isDaemon || existsSync(join(folder, "compose.json"))) {
     throw new Error(
       `this cluster was started by an older release, which would delete all of ${folder}: move your files out first`,

@@ -6,9 +6,9 @@ import { until } from "../until.ts";
 const PAUSE_MS = 50;
 const TIMEOUT_MS = 1_000;
 
-/** Keeps requesting the shop. It knows only the addresses of Steppe's API, and is told of no fault. */
+/** Keeps requesting the shop. It knows only the addresses of Steppe's API, and learns of no fault. */
 export class Customer implements AsyncDisposable {
-  answered = 0;
+  succeeded = 0;
   failed = 0;
   #last: { readonly region: string; readonly url: string } | undefined;
   #isStopped = false;
@@ -19,10 +19,10 @@ export class Customer implements AsyncDisposable {
     this.#running = this.#run(apis);
   }
 
-  /** Waits for a new answer from one of these regions. */
-  answerFrom(...regions: readonly string[]): Promise<{ readonly region: string; readonly url: string }> {
+  /** Waits for a new response from one of these regions. */
+  responseFrom(...regions: readonly string[]): Promise<{ readonly region: string; readonly url: string }> {
     this.#last = undefined;
-    return until(`${regions.join(" or ")} answers`, () => regions.includes(this.#last?.region ?? "") && this.#last);
+    return until(`${regions.join(" or ")} responds`, () => regions.includes(this.#last?.region ?? "") && this.#last);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -32,9 +32,9 @@ export class Customer implements AsyncDisposable {
 
   async #run(apis: readonly string[]): Promise<void> {
     while (!this.#isStopped) {
-      let isAnswered = false;
-      for (const api of apis) isAnswered ||= await this.#requestThrough(api).catch(() => false);
-      if (isAnswered) this.answered++;
+      let hasSucceeded = false;
+      for (const api of apis) hasSucceeded ||= await this.#requestThrough(api).catch(() => false);
+      if (hasSucceeded) this.succeeded++;
       else this.failed++;
       await sleep(PAUSE_MS);
     }
@@ -43,7 +43,7 @@ export class Customer implements AsyncDisposable {
   async #requestThrough(api: string): Promise<boolean> {
     const lookup = { id: "shop", query: { nearest: true } };
     const instances = await apiAt(api, undefined, TIMEOUT_MS).call("GET /v1/service/{id}", lookup);
-    const instance = instances[this.answered % instances.length];
+    const instance = instances[this.succeeded % instances.length];
     if (instance === undefined) return false;
     const url = `http://${instance.Address}:${instance.Port}/`;
     const { status, text } = await request("GET", url, undefined, { timeoutMs: TIMEOUT_MS });

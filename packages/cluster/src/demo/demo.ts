@@ -1,4 +1,4 @@
-// Regional failover, told while it happens: a service in three regions loses one of them, and gets it back.
+// Regional failover, narrated as it happens: a service in three regions loses one of them, and gets it back.
 import type { ApiClient } from "@steppe/api-client";
 import { Cluster } from "../backends/process/cluster.ts";
 import { apiAt } from "../http/api.ts";
@@ -12,35 +12,35 @@ const DELAY = "3s";
 const TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
-/** `say` gets each line as soon as it was observed to be true. */
-export async function demo(say: (line: string) => void): Promise<void> {
-  await using cluster = await Cluster.start({ regions: REGIONS, logFolder: false, onProgress: say });
+/** `print` gets each line as soon as it was observed to be true. */
+export async function demo(print: (line: string) => void): Promise<void> {
+  await using cluster = await Cluster.start({ regions: REGIONS, logFolder: false, onProgress: print });
   for (const { name, servers, clients, http } of cluster.regions) {
-    say(`Region ${name} is up at ${http}: ${counted(servers.length, "server")}, ${counted(clients.length, "node")}.`);
+    print(`Region ${name} is up at ${http}: ${counted(servers.length, "server")}, ${counted(clients.length, "node")}.`);
   }
   const api = apiAt(cluster.region("us").http, undefined, TIMEOUT_MS);
   const running = (...counts: number[]): Promise<string> => untilRunning(cluster, api, counts);
 
   await api.call("PUT /v1/jobs", { body: { Job: shopJob(REGIONS, 2, DELAY) } });
-  say(`Registered the HTTP service "shop" with steppe_failover_after = "${DELAY}".`);
-  say(`Allocations running: ${await running(2, 2, 2)}.`);
+  print(`Registered the HTTP service "shop" with steppe_failover_after = "${DELAY}".`);
+  print(`Allocations running: ${await running(2, 2, 2)}.`);
   await using customer = new Customer(["eu", "us", "ap"].map((name) => cluster.region(name).http));
-  const answer = async (...regions: string[]): Promise<string> => {
-    const { region, url } = await customer.answerFrom(...regions);
+  const response = async (...regions: string[]): Promise<string> => {
+    const { region, url } = await customer.responseFrom(...regions);
     return `${region} responds at ${url}`;
   };
-  say(`A client in eu sends requests to the nearest healthy instance: ${await answer("eu")}`);
+  print(`A client in eu sends requests to the nearest healthy instance: ${await response("eu")}`);
 
   await cluster.crash("eu");
-  say("Crashed eu: its servers, node and allocations are down.");
-  say(`Traffic failed over: ${await answer("us", "ap")}`);
-  say(`Allocations failed over: ${await running(3, 0, 3)}.`);
+  print("Crashed eu: its servers, node and allocations are down.");
+  print(`Traffic failed over: ${await response("us", "ap")}`);
+  print(`Allocations failed over: ${await running(3, 0, 3)}.`);
 
   await cluster.restart("eu");
-  say(`Restarted eu. The extra allocations keep running until eu has been healthy for ${DELAY}.`);
-  say(`Traffic failed back: ${await answer("eu")}`);
-  say(`Allocations failed back: ${await running(2, 2, 2)}.`);
-  say(`${customer.answered} of ${customer.answered + customer.failed} client requests succeeded.`);
+  print(`Restarted eu. The extra allocations keep running until eu has been healthy for ${DELAY}.`);
+  print(`Traffic failed back: ${await response("eu")}`);
+  print(`Allocations failed back: ${await running(2, 2, 2)}.`);
+  print(`${customer.succeeded} of ${customer.succeeded + customer.failed} client requests succeeded.`);
 }
 
 /** Waits until each region has that many instances: healthy according to Steppe, and alive according to the system. */

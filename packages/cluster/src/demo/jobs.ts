@@ -2,7 +2,7 @@ const SECOND_NS = 1e9;
 const SERVER = `const { NOMAD_REGION, NOMAD_IP_http, NOMAD_PORT_http } = process.env;
 require("node:http").createServer((_, response) => response.end(NOMAD_REGION)).listen(NOMAD_PORT_http, NOMAD_IP_http);`;
 
-/** An HTTP service that answers with its region's name. It fails over, and back, after `delay`. */
+/** An HTTP service that responds with its region's name. It fails over, and back, after `delay`. */
 export function shopJob(regions: readonly string[], count: number, delay: string): object {
   const check = { Type: "http", Path: "/", Interval: SECOND_NS, Timeout: SECOND_NS };
   const task = {
@@ -29,7 +29,7 @@ export function shopJob(regions: readonly string[], count: number, delay: string
   };
 }
 
-/** Three processes that say hello and go on running. */
+/** Three processes that print hello and go on running. */
 export function demoJob(id: string) {
   const script = 'echo "hello from $NOMAD_ALLOC_NAME in $NOMAD_REGION"; exec sleep 3600';
   const task = {

@@ -6,7 +6,7 @@ export type Value = string | number | boolean;
 export interface Parameter {
   /** Its name in JSON. */
   readonly field: string;
-  /** Its name on a command line, without the dash; undefined: it is positional. */
+  /** Its name on a command line, without the dash; undefined if it is positional. */
   readonly flag?: string;
   readonly type: keyof typeof VALUE_TYPES;
   readonly isRequired?: boolean;
@@ -22,7 +22,7 @@ interface ValueType {
   /** Completes "-FLAG needs …", where text is written differently from JSON. */
   readonly expectedText?: string;
   accepts(value: unknown): boolean;
-  /** What is returned for bad text is not accepted. */
+  /** For invalid text, returns a value that `accepts` rejects. */
   parse(text: string): unknown;
   format(value: Value): string;
 }

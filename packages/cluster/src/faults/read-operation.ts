@@ -2,7 +2,7 @@
 import { OPERATION_KINDS, OPERATIONS, type Operation } from "./operations.ts";
 import { type Parameter, VALUE_TYPES, type Value } from "./parameters.ts";
 
-/** An operation out of JSON. Throws with the name of the field that is wrong. */
+/** Validates an operation given as JSON. Throws with the name of the field that is wrong. */
 export function readOperation(value: unknown): Operation {
   if (typeof value !== "object" || value === null) throw new Error("an operation must be an object with a kind field");
   const given = new Map<string, unknown>(Object.entries(value));
@@ -24,7 +24,7 @@ export function readOperation(value: unknown): Operation {
   return { kind, ...Object.fromEntries(fields) };
 }
 
-/** An operation as `steppe cluster` takes it. Throws with what is wrong. */
+/** Parses an operation as `steppe cluster` takes it. Throws with what is wrong. */
 export function parseOperation(line: string | readonly string[]): Operation {
   const [verb = "", ...words] = typeof line === "string" ? line.trim().split(/\s+/) : line;
   const kind = OPERATION_KINDS.find((it) => it === verb);

@@ -1,4 +1,4 @@
-// `cluster.json`, which names the process that holds a cluster in the background.
+// `cluster.json`, which names the process that runs a cluster in the background: its daemon.
 import { join } from "node:path";
 import { readJson } from "../host/files.ts";
 import { type Identity, identify, isRunning } from "../host/identity.ts";
@@ -9,7 +9,7 @@ export const DAEMON_FILE = "cluster.json";
 /** Written once the cluster is ready. */
 export interface Daemon {
   readonly pid: number;
-  /** Of its controls. */
+  /** Of its control API. */
   readonly url: string;
 }
 
@@ -20,11 +20,11 @@ export function readDaemon(folder: string): Daemon | undefined {
   return isDaemon && Object.keys(others).length === 0 ? { pid, url } : undefined;
 }
 
-/** Whether the holder serves its controls. Once it has died, another cluster may have their port. */
+/** Whether the daemon serves its control API. Once it has died, another cluster may have that port. */
 export async function responds({ pid, url }: Daemon, identity: Identity = identify(pid)): Promise<boolean> {
   if (!isRunning(identity)) return false;
-  const answer = await request("GET", `${url}/v1/events`, undefined, { timeoutMs: 5_000 }).catch(() => undefined);
-  return answer?.status === 200;
+  const response = await request("GET", `${url}/v1/events`, undefined, { timeoutMs: 5_000 }).catch(() => undefined);
+  return response?.status === 200;
 }
 
 const REASONS = {
@@ -33,7 +33,7 @@ const REASONS = {
   changing: "another command is starting or stopping it",
 };
 
-/** No cluster runs in that folder. */
+/** No cluster runs in that directory. */
 export class NoCluster extends Error {
   readonly reason: keyof typeof REASONS;
 

@@ -92,7 +92,7 @@ test("folders of a release without manifests go down, and keep the user's files"
   }
   expect(remove).toHaveBeenCalledOnce();
 
-  // While a container remains, so does the folder, for another attempt.
+  // While a container remains, so does the directory, for another attempt.
   put({ "cluster.json": HOLDER, ...containers });
   remove.mockRejectedValueOnce(new Error("the engine is down"));
   await expect(takeDown(dir)).rejects.toThrow("the engine is down");

@@ -1,4 +1,4 @@
-// A cluster's folder may be named by its user, so a manifest lists what Steppe created in it. Nothing else is removed.
+// The user may choose a cluster's directory, so a manifest lists what Steppe created in it. Nothing else is removed.
 import {
   existsSync,
   mkdirSync,
@@ -20,7 +20,7 @@ import { legacyEntries } from "./legacy.ts";
 export const MANIFEST = ".steppe-cluster";
 /** Exists from the moment a cluster of `steppe cluster up` is ready until it is erased. */
 export const STATE_FILE = "state.json";
-/** Of the manifest, and of the files in the folder that have no version of their own. */
+/** Of the manifest, and of the files in the directory that have no version of their own. */
 const VERSION = 1;
 const LOCK = `${MANIFEST}.lock`;
 /** A claim takes a few system calls, so a lock this old was left by a process that died. */
@@ -29,21 +29,21 @@ const LOCK_STALE_MS = 10_000;
 export class FolderInUse extends Error {}
 
 export interface Manifest {
-  /** Whether Steppe created the folder itself. */
+  /** Whether Steppe created the directory itself. */
   readonly created: boolean;
-  /** Paths relative to the folder. */
+  /** Paths relative to the directory. */
   readonly entries: readonly string[];
-  /** PID of the process that uses the folder. */
+  /** PID of the process that uses the directory. */
   readonly owner?: number;
   /** Its start time. */
   readonly ownerStart?: string;
-  /** The owner is a holder or a `steppe cluster` command. */
+  /** The owner is a daemon or a `steppe cluster` command, not a test. */
   readonly isHeld?: boolean;
-  /** The owner only prepared the folder, for its child process to take over. */
+  /** The owner only prepared the directory, for its child process to take over. */
   readonly forChild?: boolean;
 }
 
-/** Undefined when the folder is not a cluster's. */
+/** Undefined when the directory is not a cluster's. */
 export function readManifest(folder: string): Manifest | undefined {
   const stored = readJson<Manifest & { version: number }>(join(folder, MANIFEST));
   if ((stored?.version ?? VERSION) !== VERSION) {
@@ -60,8 +60,8 @@ export function hasManifest(folder: string): boolean {
   return existsSync(join(folder, MANIFEST));
 }
 
-/** Whether the cluster runs in the background, and so must outlive the process that holds it. */
-export function isHeld(folder: string): boolean {
+/** Whether the cluster runs in the background, and so must outlive the process that started it. */
+export function isDaemonized(folder: string): boolean {
   return readManifest(folder)?.isHeld === true;
 }
 
@@ -73,7 +73,7 @@ export function isInUse(folder: string, { owner, ownerStart }: Manifest): boolea
   );
 }
 
-/** Takes a folder that is new, empty, or left by a cluster that has ended. Throws for any other. */
+/** Takes a directory that is new, empty, or left by a cluster that has ended. Throws for any other. */
 export function claimFolder(folder: string, { forChild = false, isNew = false } = {}): void {
   const created = mkdirSync(folder, { recursive: true }) !== undefined || isNew;
   withLock(folder, () => {
@@ -140,13 +140,13 @@ export function reserveEntry(folder: string, entry: string): string {
   return path;
 }
 
-/** Removes the data of an earlier cluster from a claimed folder. */
+/** Removes the data of an earlier cluster from a claimed directory. */
 export function resetFolder(folder: string): void {
   const manifest = readManifest(folder);
   if (manifest !== undefined) writeManifest(folder, { ...manifest, entries: removeEntries(folder, manifest) });
 }
 
-/** Removes what Steppe created, and gives up the folder. */
+/** Removes what Steppe created, and gives up the directory. */
 export function releaseFolder(folder: string, manifest: Manifest | undefined = readManifest(folder)): void {
   if (manifest === undefined || !existsSync(folder)) return;
   const entries = removeEntries(folder, manifest);

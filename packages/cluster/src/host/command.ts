@@ -41,7 +41,7 @@ async function findCommand(): Promise<readonly string[]> {
   return [await nodeForServers(), NO_WARNING, join(import.meta.dirname, "steppe.js")];
 }
 
-/** A test may run on a Node that is too old for servers. A newer one is then downloaded once, before any process starts. */
+/** A test may run on a Node that is too old for servers. A newer one is then downloaded once. */
 async function nodeForServers(): Promise<string> {
   if (Number.parseInt(process.versions.node, 10) >= 24) return process.execPath;
   const finding = run("sh", [join(import.meta.dirname, "../bin/find-node.sh")]);

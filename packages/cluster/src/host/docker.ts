@@ -49,9 +49,13 @@ export function streamDocker(
   const child = spawn("docker", args, { ...limits(options), stdio: ["ignore", "pipe", "pipe"] });
   read(child);
   return new Promise((resolve, reject) => {
-    // A plugin such as buildx may keep the pipes open after the CLI was killed.
-    child.on("error", reject).once("exit", () => child.killed && reject(timedOut(args, options)));
-    child.once("close", resolve);
+    child.on("error", reject).once("close", resolve);
+    child.once("exit", () => {
+      if (!child.killed) return;
+      // A plugin such as buildx may keep the pipes open after the CLI was killed.
+      for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
+      reject(timedOut(args, options));
+    });
   });
 }
 

@@ -7,7 +7,7 @@ export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** `NAME=value`; empty where the system does not tell. */
+  /** `NAME=value`; empty where the system does not expose it. */
   readonly environment: readonly string[];
   /** Path of the file that it has open as `MARK_FD`, or empty. */
   readonly mark: string;

@@ -1,9 +1,16 @@
-// A cluster's claim on its folder, and the cleanup that is due however its process ends.
+// A cluster's claim on its directory, and the cleanup that is due however its process ends.
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { claimFolder, isHeld, leaveFolder, readManifest, releaseFolder, reserveEntry } from "../folder/manifest.ts";
+import {
+  claimFolder,
+  isDaemonized,
+  leaveFolder,
+  readManifest,
+  releaseFolder,
+  reserveEntry,
+} from "../folder/manifest.ts";
 import { steppeCommand } from "../host/command.ts";
 import { startWatchdog } from "../host/watchdog.ts";
 import { KeptLogs, processLogs } from "../logs/kept-logs.ts";
@@ -17,7 +24,7 @@ export class ClusterHome {
   readonly folder: string;
   readonly logs: KeptLogs;
   /** A cluster in the background outlives its process. */
-  readonly isHeld: boolean;
+  readonly isDaemonized: boolean;
   readonly #options: ClusterOptions;
   #dismiss: (() => void) | undefined;
 
@@ -27,7 +34,7 @@ export class ClusterHome {
     this.folder = resolve(options.folder ?? mkdtempSync(join(tmpdir(), "steppe-cluster-")));
     this.logs = new KeptLogs(options.logFolder);
     claimFolder(this.folder, { isNew: options.folder === undefined });
-    this.isHeld = isHeld(this.folder);
+    this.isDaemonized = isDaemonized(this.folder);
   }
 
   /**
@@ -35,7 +42,7 @@ export class ClusterHome {
    * synchronous, an exit handler does it at once.
    */
   async guard(killAllSync?: () => void): Promise<void> {
-    if (this.isHeld) return;
+    if (this.isDaemonized) return;
     const onExit = (): void => {
       killAllSync?.();
       if (killAllSync === undefined) this.logs.save(processLogs(this.folder));
@@ -51,7 +58,7 @@ export class ClusterHome {
   }
 
   /** Ends the tasks, and removes data and logs. */
-  erase(keepLogs: boolean = !this.isHeld): void {
+  erase(keepLogs: boolean = !this.isDaemonized): void {
     if (keepLogs) this.logs.save(processLogs(this.folder));
     endProcesses(this.folder);
     if (this.#options.folder === undefined) removeTreeSync(this.folder);
@@ -59,10 +66,10 @@ export class ClusterHome {
     this.#dismiss?.();
   }
 
-  /** Keeps the data. A holder keeps its claim too, until it has recorded that the cluster is stopped. */
+  /** Keeps the data. A daemon keeps its claim too, until it has recorded that the cluster is stopped. */
   leave(): void {
     this.#dismiss?.();
-    if (this.isHeld) return;
+    if (this.isDaemonized) return;
     writeFileSync(reserveEntry(this.folder, SUSPENDED), "");
     leaveFolder(this.folder);
   }

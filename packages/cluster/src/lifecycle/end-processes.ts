@@ -6,19 +6,20 @@ import { readProcessTable, sendSignal } from "../host/process-table.ts";
 import { processLogs } from "../logs/kept-logs.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
 
+/** In each process's subdirectory: the identity of its last run. */
 export const PID_FILE = "process.json";
 const KILL_TIMEOUT_MS = 30_000;
-/** Tells whose a process is, in its environment. */
+/** In the environment of every process of a cluster, with the cluster's directory. */
 export const FOLDER_VARIABLE = "STEPPE_CLUSTER_FOLDER";
 
 /**
- * Kills what is left of the cluster in that folder: parts whose holder is gone, and tasks, which outlive their node agent so
- * that it can be upgraded. Parts are found only where there is /proc; tasks are found everywhere.
+ * Kills what is left of the cluster in that directory: processes whose daemon is gone, which are found only where there
+ * is /proc, and tasks, which outlive their node agent so that it can be upgraded.
  */
 export function endProcesses(folder: string): void {
   const isOfCluster = (variable: string): boolean => variable === `${FOLDER_VARIABLE}=${folder}`;
   const isOfTask = (variable: string): boolean => variable.startsWith(`NOMAD_ALLOC_DIR=${folder}/`);
-  // Agents go first, or they would restart their tasks. Those must stay whole until their children are found.
+  // Agents go first, or they would restart their tasks. Tasks stay alive until their children have been found.
   killWhere((environment) => environment.some(isOfCluster) && !environment.some(isOfTask));
   const manifest = readManifest(folder);
   for (const entry of manifest?.entries ?? []) {

@@ -125,7 +125,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
    * If Docker fails, it rejects and keeps the directory.
    */
   close(): Promise<void> {
-    this.#ended ??= this.#inOrder(() => this.#erase(!this.#home.isHeld));
+    this.#ended ??= this.#inOrder(() => this.#erase(!this.#home.isDaemonized));
     return this.#ended;
   }
 
@@ -153,7 +153,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     }
   }
 
-  /** Takes over a saved cluster, and restarts it unless it is to be adopted as it is. If that fails, the data remains. */
+  /** Takes over a saved cluster, and restarts it unless `adopt` is set. If that fails, the data remains. */
   protected async reopen(adopt: boolean | undefined, prepare: () => Promise<readonly RegionPlan[]>): Promise<this> {
     try {
       // An interrupted restore leaves processes that the saved state does not name.
@@ -226,7 +226,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     await this.apiProxy.close();
   }
 
-  /** All addresses are reserved before the first process starts, so that each can be told those of the others. */
+  /** All addresses are reserved before the first process starts, so that its configuration can name the others. */
   async #addRegions(plans: readonly RegionPlan[]): Promise<ManagedProcess[]> {
     const added: ManagedProcess[] = [];
     for (const plan of plans) {

@@ -43,8 +43,8 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   #isFrozen: boolean;
   #seen: Inspection = { status: "stopped" };
   #directHttp = "";
-  /** Ends the grace period of a `stop` that is under way. */
-  #grace: AbortController | undefined;
+  /** Ends the grace periods of all calls of `stop` so far, queued or under way. */
+  #grace = new AbortController();
   #isClosed = false;
 
   constructor({ id, region, role }: ProcessPlan, backend: B, management: Management) {
@@ -94,15 +94,13 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   }
 
   stop(graceMs: number = STOP_GRACE_MS): Promise<void> {
+    const { signal } = this.#grace;
     return this.change(async () => {
-      const grace = new AbortController();
-      this.#grace = grace;
       this.#enter("stopped");
       // A suspended process would not handle the signal.
       await this.#thaw();
-      const graceOver = sleep(graceMs, undefined, { signal: grace.signal }).catch(() => undefined);
-      const exited = this.backend.signal("SIGTERM").then(() => true);
-      if (!(await Promise.race([exited, graceOver]).finally(() => grace.abort()))) await this.backend.signal("SIGKILL");
+      const exited = this.backend.signal("SIGTERM");
+      if (!(await isInTime(exited, graceMs, signal))) await this.backend.signal("SIGKILL");
     });
   }
 
@@ -166,7 +164,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   /** Waits for the operations under way. Afterwards it cannot be started, so that it does not outlive its cluster. */
   close(): Promise<void> {
     this.#isClosed = true;
-    this.#grace?.abort();
+    this.#endGrace();
     return this.#inOrder(async () => await this.backend.close?.());
   }
 
@@ -180,12 +178,17 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   }
 
   #kill(state: ProcessState, handleTasks: () => Promise<void>): Promise<void> {
-    this.#grace?.abort();
+    this.#endGrace();
     return this.change(async () => {
       this.#enter(state);
       await this.backend.signal("SIGKILL");
       await handleTasks();
     });
+  }
+
+  #endGrace(): void {
+    this.#grace.abort();
+    this.#grace = new AbortController();
   }
 
   async #reconcile(): Promise<void> {
@@ -212,4 +215,11 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     this.#state = state;
     this.#management.onChange();
   }
+}
+
+/** Whether the promise resolves before the time is up or the signal aborts. */
+async function isInTime(promise: Promise<void>, ms: number, signal: AbortSignal): Promise<boolean> {
+  const done = new AbortController();
+  const late = sleep(ms, false, { signal: AbortSignal.any([signal, done.signal]) }).catch(() => false);
+  return await Promise.race([promise.then(() => true), late]).finally(() => done.abort());
 }

@@ -31,7 +31,7 @@ export async function bootstrapAcl([region]: readonly Region[], options: UntilOp
   await until("access control is bootstrapped", bootstrap, options);
 }
 
-/** Throws with what is missing, unless the server has a leader and the region's nodes, and lists exactly these regions. */
+/** Throws with the reason unless the server has a leader and ready nodes, and lists exactly these regions. */
 async function checkServer(region: Region, server: ClusterProcess, regions: readonly string[]): Promise<boolean> {
   const [listed, expected] = [(await get(region, server, "/v1/regions")).body, regions].map((it) => JSON.stringify(it));
   if (listed !== expected) throw new Error(`${server.id} lists the regions ${listed}, expected ${expected}`);

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { GOOD, type LinkQuality } from "./rules.ts";
 
-/** Bytes in flight; a sender of more has to wait. */
+/** The sender is paused while more than this many bytes are in flight. */
 const QUEUE_MAX = 1024 * 1024;
 /** TCP's shortest retransmission time-out on Linux. */
 const STALL_MS = 200;
@@ -10,7 +10,7 @@ const CLOSE = Buffer.alloc(0);
 
 /** One direction of a connection. */
 export class Flow {
-  /** It lost something, so nothing later may arrive: TCP never delivers bytes past a gap. */
+  /** A chunk was dropped, so nothing later may arrive: TCP never delivers bytes past a gap. */
   hasGap = false;
   readonly #from: Socket;
   readonly #to: Socket;
@@ -43,7 +43,7 @@ export class Flow {
   #delay(chunk: Buffer, { latencyMs, loss, rate }: LinkQuality): void {
     const nowMs = performance.now();
     const stallMs = Math.random() < loss ? STALL_MS : 0;
-    // The line is taken for as long as the chunk needs; what comes after waits behind it.
+    // The link is busy while the chunk is transmitted, and later chunks queue behind it.
     this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + stallMs + (chunk.length / rate) * 1000;
     this.#inFlight.push(chunk);
     this.#bytesInFlight += chunk.length;

@@ -7,44 +7,45 @@ export interface Target {
   readonly port: number;
 }
 
-/** The address at which others reach a part. It is known before the part runs, and stays through its restarts. */
+/** The address at which others reach a process. It is known before the process runs, and outlasts its restarts. */
 export class ProxyListener {
-  readonly part: string;
+  /** The ID of that process. */
+  readonly owner: string;
   readonly port: number;
   /** `host:port`. */
   readonly address: string;
-  /** Set where the protocol names the caller in its first bytes. */
+  /** Set if the protocol names the caller in its first bytes. */
   readCaller: ((socket: Socket) => Promise<string>) | undefined;
-  /** Connections that came before the part listened. */
+  /** Connections that arrived while the process was starting. */
   readonly #waiting: ((target: Target | undefined) => void)[] = [];
-  #target: Target | "awaited" | undefined;
+  #target: Target | "starting" | undefined;
 
-  constructor(part: string, host: string, port: number) {
-    this.part = part;
+  constructor(owner: string, host: string, port: number) {
+    this.owner = owner;
     this.port = port;
     this.address = `${host}:${port}`;
   }
 
-  /** Where the part listens now; undefined: nowhere, and who connects is refused. */
+  /** Sets where the process listens. With undefined, connections are closed. */
   forwardTo(target: Target | undefined): void {
     this.#target = target;
-    for (const go of this.#waiting.splice(0)) go(target);
+    for (const resolve of this.#waiting.splice(0)) resolve(target);
   }
 
-  /** Holds who connects until the part listens: it is being started. */
+  /** Makes new connections wait for the next `forwardTo`. */
   hold(): void {
-    this.#target = "awaited";
+    this.#target = "starting";
   }
 
-  /** Undefined: the part does not run. */
+  /** Resolves with undefined if the process is down. */
   get target(): Promise<Target | undefined> {
-    if (this.#target !== "awaited") return Promise.resolve(this.#target);
+    if (this.#target !== "starting") return Promise.resolve(this.#target);
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Where the part listens, if it does by now. */
+  /** Like `target`, but undefined while the process is starting. */
   get knownTarget(): Target | undefined {
-    return this.#target === "awaited" ? undefined : this.#target;
+    return this.#target === "starting" ? undefined : this.#target;
   }
 }
 

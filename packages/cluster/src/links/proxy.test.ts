@@ -13,26 +13,26 @@ function slow(from: string, to: string, latencyMs: number): Rule {
   return { from, to, quality: { latencyMs, loss: 0, rate: 50e6 } };
 }
 
-/** A network whose parts send back what they get. This process is `us/server-1`. */
+/** A network whose processes send back what they get. This process is `us/server-1`. */
 async function echo() {
-  const network = new LinkProxy("127.0.0.1", { callerAt: () => "us/server-1" });
+  const proxy = new LinkProxy("127.0.0.1", { callerAt: () => "us/server-1" });
   const server = createServer((socket) => socket.on("error", () => undefined).pipe(socket));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
-  const [door, other] = [await network.open("eu/server-1"), await network.open("ap/server-1")];
-  for (const it of [door, other]) it.forwardTo(target);
+  const [listener, other] = [await proxy.open("eu/server-1"), await proxy.open("ap/server-1")];
+  for (const it of [listener, other]) it.forwardTo(target);
   onTestFinished(() => {
-    network.close();
+    proxy.close();
     server.close();
   });
   /** Both ends of a new connection to `eu/server-1`. */
   const pair = async () => {
-    const [near, [far]] = await Promise.all([join(door), once(server, "connection")]);
+    const [near, [far]] = await Promise.all([join(listener), once(server, "connection")]);
     return [near.resume(), far as Socket] as const;
   };
   /** All sockets share one event loop: what was sent before this longer trip has arrived by its end, or is lost. */
   const settle = async () => roundTrip(await join(other));
-  return { network, door, target, pair, settle };
+  return { proxy, listener, target, pair, settle };
 }
 
 async function join({ port }: ProxyListener): Promise<Socket> {
@@ -53,38 +53,38 @@ test.each([
   ["before a slow rule", [CUT, slow("us", "eu", 0)]],
   ["after a slow rule", [slow("us", "eu", 0), CUT]],
 ])("cut %s: nothing arrives, and healing resets the connections that lost bytes", async (_, rules) => {
-  const { network, door, pair, settle } = await echo();
+  const { proxy, listener, pair, settle } = await echo();
   const [[old], [idle]] = [await pair(), await pair()];
-  network.setRules(rules);
-  const sockets = [old, await join(door)];
+  proxy.setRules(rules);
+  const sockets = [old, await join(listener)];
   const heard = sockets.map((socket) => text(socket));
   for (const socket of sockets) socket.write("lost");
   await settle();
   expect(sockets.map(({ readable }) => readable)).toEqual([true, true]);
-  network.setRules([]);
+  proxy.setRules([]);
   expect(await Promise.all(heard)).toEqual(["", ""]);
   await roundTrip(idle);
-  await roundTrip(await join(door));
+  await roundTrip(await join(listener));
 });
 
 test("one of two cuts removed: no reset crosses the other, and no bytes follow the lost ones", async () => {
-  const { network, pair, settle } = await echo();
+  const { proxy, pair, settle } = await echo();
   const [near, far] = await pair();
-  network.setRules([CUT, CUT_BACK]);
+  proxy.setRules([CUT, CUT_BACK]);
   near.write("lost");
   await settle();
-  network.setRules([CUT_BACK]);
+  proxy.setRules([CUT_BACK]);
   near.write("later");
   await settle();
   expect([near.readable, far.readable, far.bytesRead]).toEqual([true, true, 0]);
-  network.setRules([{ ...CUT, to: "ap" }]);
+  proxy.setRules([{ ...CUT, to: "ap" }]);
   await Promise.all([once(near, "close"), once(far, "close")]);
 });
 
 test("one-way cut: the other direction goes on", async () => {
-  const { network, pair, settle } = await echo();
+  const { proxy, pair, settle } = await echo();
   const [near, far] = await pair();
-  network.setRules([CUT]);
+  proxy.setRules([CUT]);
   near.write("lost");
   await settle();
   far.write("heard");
@@ -92,69 +92,69 @@ test("one-way cut: the other direction goes on", async () => {
 });
 
 test("cut: neither a close nor a refusal crosses it", async () => {
-  const { network, door, pair, settle } = await echo();
+  const { proxy, listener, pair, settle } = await echo();
   const [[caller, calledPart], [waitingCaller, part]] = [await pair(), await pair()];
-  network.setRules([CUT, CUT_BACK]);
+  proxy.setRules([CUT, CUT_BACK]);
   caller.destroy();
   part.destroy();
-  door.forwardTo(undefined);
-  const unaware = [calledPart, waitingCaller, (await join(door)).resume()];
+  listener.forwardTo(undefined);
+  const unaware = [calledPart, waitingCaller, (await join(listener)).resume()];
   await settle();
   expect(unaware.map(({ readable }) => readable)).toEqual([true, true, true]);
-  network.setRules([]);
+  proxy.setRules([]);
   await Promise.all(unaware.map((socket) => once(socket, "close")));
 });
 
 test("cut of other parts: this link goes on", async () => {
-  const { network, door } = await echo();
-  network.setRules([
+  const { proxy, listener } = await echo();
+  proxy.setRules([
     { from: "ap", to: "eu", quality: "cut" },
     { from: "us/server-2", to: "*", quality: "cut" },
     { from: "*", to: "ap", quality: "cut" },
   ]);
-  await roundTrip(await join(door));
+  await roundTrip(await join(listener));
 });
 
 test("slow link: each way takes its time", async () => {
-  const { network, door } = await echo();
-  network.setRules([slow("us", "eu", 41), slow("eu", "us", 41)]);
-  expect(await roundTrip(await join(door))).toBeGreaterThanOrEqual(79);
+  const { proxy, listener } = await echo();
+  proxy.setRules([slow("us", "eu", 41), slow("eu", "us", 41)]);
+  expect(await roundTrip(await join(listener))).toBeGreaterThanOrEqual(79);
 });
 
 test("slow link: a close waits for the bytes before it", async () => {
-  const { network, pair } = await echo();
+  const { proxy, pair } = await echo();
   const [near, far] = await pair();
-  network.setRules([slow("eu", "us", 20)]);
+  proxy.setRules([slow("eu", "us", 20)]);
   far.end("last words");
   expect(await text(near)).toBe("last words");
 });
 
 test("slow link: bytes stay in order, also when it gets faster under way", async () => {
-  const { network, door } = await echo();
-  network.setRules([slow("*", "eu", 200)]);
-  const socket = await join(door);
+  const { proxy, listener } = await echo();
+  proxy.setRules([slow("*", "eu", 200)]);
+  const socket = await join(listener);
   const sent = randomBytes(4e6);
   socket.write(sent);
   const back: Buffer[] = [];
   for await (const chunk of socket) {
-    if (back.push(chunk) === 3) network.setRules([slow("*", "eu", 0)]);
+    if (back.push(chunk) === 3) proxy.setRules([slow("*", "eu", 0)]);
     if (back.reduce((sum, { length }) => sum + length, 0) === sent.length) break;
   }
   expect(Buffer.concat(back).equals(sent)).toBe(true);
 });
 
 test("part that is being started: who connects waits for it; one that has ended refuses", async () => {
-  const { door, target, settle } = await echo();
-  door.forwardTo(undefined);
-  await once(await join(door), "close");
-  door.hold();
-  const waiting = await join(door);
+  const { listener, target, settle } = await echo();
+  listener.forwardTo(undefined);
+  await once(await join(listener), "close");
+  listener.hold();
+  const waiting = await join(listener);
   await settle();
-  door.forwardTo(target);
+  listener.forwardTo(target);
   await roundTrip(waiting);
 });
 
-test("door on a port that is taken: refused", async () => {
-  const { network, door } = await echo();
-  await expect(network.open("eu/server-2", door.port)).rejects.toThrow(`port ${door.port} is in use`);
+test("listener on a port that is taken: refused", async () => {
+  const { proxy, listener } = await echo();
+  await expect(proxy.open("eu/server-2", listener.port)).rejects.toThrow(`port ${listener.port} is in use`);
 });

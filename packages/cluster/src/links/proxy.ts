@@ -1,4 +1,4 @@
-// All connections between the parts of a cluster go through here, so that a link can be cut or made slow without root.
+// All connections between a cluster's processes go through this proxy, so that faults of links do not need root.
 import { createServer, Socket } from "node:net";
 import { reservePort } from "../host/ports.ts";
 import { Flow } from "./flow.ts";
@@ -8,7 +8,7 @@ import { type Links, qualityOf, type Rule } from "./rules.ts";
 export type { ProxyListener, Target } from "./listener.ts";
 
 export interface ProxyOptions {
-  /** The part that has this IP address. Asked again and again, so it may become known after it has connected. */
+  /** The process that has this IP address. Called for every chunk, so it may become known after it has connected. */
   readonly callerAt?: (address: string) => string | undefined;
 }
 
@@ -26,7 +26,7 @@ export class LinkProxy implements Links {
   #rules: readonly Rule[] = [];
   #isClosed = false;
 
-  /** `host`: address of this machine that all parts reach. */
+  /** `host`: address of this machine that all processes reach. */
   constructor(host: string, options: ProxyOptions = {}) {
     this.#host = host;
     this.#options = options;
@@ -40,15 +40,15 @@ export class LinkProxy implements Links {
     }
   }
 
-  /** Opens a door to `part`, on a free port unless one is given. */
-  async open(part: string, port = 0): Promise<ProxyListener> {
+  /** Opens a proxy listener to `owner`, on a free port unless one is given. */
+  async open(owner: string, port = 0): Promise<ProxyListener> {
     const accept = async (socket: Socket): Promise<void> => {
       const { remoteAddress = "" } = socket;
-      const caller = await door.readCaller?.(socket);
-      await this.join(socket, door, () => caller ?? this.#options.callerAt?.(remoteAddress) ?? "");
+      const caller = await listener.readCaller?.(socket);
+      await this.join(socket, listener, () => caller ?? this.#options.callerAt?.(remoteAddress) ?? "");
     };
-    const door = new ProxyListener(part, this.#host, await this.listen(port, accept));
-    return door;
+    const listener = new ProxyListener(owner, this.#host, await this.listen(port, accept));
+    return listener;
   }
 
   close(): void {
@@ -57,7 +57,7 @@ export class LinkProxy implements Links {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Listens until the network is closed, and returns the port. A socket for which `accept` rejects is closed. */
+  /** Listens until the proxy is closed, and returns the port. A socket for which `accept` rejects is closed. */
   protected async listen(port: number, accept: (socket: Socket) => Promise<void>): Promise<number> {
     const server = createServer({ pauseOnConnect: true, noDelay: true }, (socket) => {
       accept(this.#track(socket)).catch(() => socket.destroy());
@@ -69,22 +69,22 @@ export class LinkProxy implements Links {
     throw new Error("the cluster is closed");
   }
 
-  /** Connects `near` to the part behind `door`. An empty `caller` is an outsider, whom only `*` matches. */
-  protected async join(near: Socket, door: ProxyListener, caller: () => string): Promise<void> {
-    const target = await door.target;
-    if (near.destroyed) return;
-    const far = this.#track(new Socket().setNoDelay());
-    const inbound = new Flow(near, far, () => qualityOf(this.#rules, caller(), door.part));
-    const outbound = new Flow(far, near, () => qualityOf(this.#rules, door.part, caller()));
-    const connection = { sockets: [near, far], flows: [inbound, outbound] };
+  /** Connects `client` to the process behind `listener`. `caller` is empty for one outside the cluster. */
+  protected async join(client: Socket, listener: ProxyListener, caller: () => string): Promise<void> {
+    const target = await listener.target;
+    if (client.destroyed) return;
+    const upstream = this.#track(new Socket().setNoDelay());
+    const inbound = new Flow(client, upstream, () => qualityOf(this.#rules, caller(), listener.owner));
+    const outbound = new Flow(upstream, client, () => qualityOf(this.#rules, listener.owner, caller()));
+    const connection = { sockets: [client, upstream], flows: [inbound, outbound] };
     this.#connections.add(connection);
     for (const socket of connection.sockets) {
-      socket.on("close", () => near.destroyed && far.destroyed && this.#connections.delete(connection));
+      socket.on("close", () => client.destroyed && upstream.destroyed && this.#connections.delete(connection));
     }
-    // The part never hears of a connection that begins across a cut, and the caller hears no refusal.
+    // A connection that begins during a partition never reaches the process, and the caller sees no reset.
     outbound.hasGap = inbound.isCut;
-    if (target === undefined || inbound.isCut) far.destroy();
-    else far.connect(target.port, target.host);
+    if (target === undefined || inbound.isCut) upstream.destroy();
+    else upstream.connect(target.port, target.host);
   }
 
   #track(socket: Socket): Socket {

@@ -12,7 +12,7 @@ export interface LinkQuality {
 }
 
 /**
- * A network fault in one direction. `from` and `to` are each a part (`eu/server-1`), a region (`eu`), or `*` for
+ * A network fault in one direction. `from` and `to` are each a process (`eu/server-1`), a region (`eu`), or `*` for
  * everything except the other end.
  */
 export interface Rule {
@@ -31,7 +31,7 @@ export interface Links {
 
 export const GOOD: LinkQuality = { latencyMs: 0, loss: 0, rate: Number.POSITIVE_INFINITY };
 
-/** The link from one part to another. Any cut wins; among slow rules, the last does. */
+/** The link from one process to another. Any cut wins; among slow rules, the last does. */
 export function qualityOf(rules: readonly Rule[], from: string, to: string): LinkQuality | "cut" {
   const qualities = rules.filter((rule) => concerns(rule, from, to)).map(({ quality }) => quality);
   return qualities.includes("cut") ? "cut" : (qualities.at(-1) ?? GOOD);
@@ -42,6 +42,6 @@ function concerns(rule: Rule, from: string, to: string): boolean {
   return sends && (rule.to === "*" ? !isIn(rule.from, to) : isIn(rule.to, to));
 }
 
-function isIn(name: string, part: string): boolean {
-  return part === name || part.startsWith(`${name}/`);
+function isIn(name: string, id: string): boolean {
+  return id === name || id.startsWith(`${name}/`);
 }

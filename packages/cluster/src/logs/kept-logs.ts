@@ -24,8 +24,8 @@ export class KeptLogs {
   }
 
   /** Synchronous, for exit handlers. Never throws, so that the cleanup after it runs. */
-  save(parts: readonly ProcessLog[]): void {
-    const logs = parts.filter(({ logFile }) => existsSync(logFile));
+  save(processes: readonly ProcessLog[]): void {
+    const logs = processes.filter(({ logFile }) => existsSync(logFile));
     if (this.folder === undefined || logs.length === 0) return;
     try {
       mkdirSync(this.folder, { recursive: true, mode: 0o700 });
@@ -38,8 +38,8 @@ export class KeptLogs {
   }
 
   /** Keeps the output of the node agents' tasks. Never rejects. */
-  async saveTasks(parts: readonly ClusterProcess[]): Promise<void> {
-    for (const { name, role, allocDir } of parts) {
+  async saveTasks(processes: readonly ClusterProcess[]): Promise<void> {
+    for (const { name, role, allocDir } of processes) {
       if (this.folder === undefined || role !== "client" || allocDir === undefined) continue;
       try {
         mkdirSync(this.folder, { recursive: true, mode: 0o700 });
@@ -50,7 +50,7 @@ export class KeptLogs {
     }
   }
 
-  /** Adds the folder to the message of a failed start, and returns the error. */
+  /** Adds the directory to the message of a failed start, and returns the error. */
   mention(error: unknown): unknown {
     if (error instanceof Error && this.folder !== undefined && existsSync(this.folder)) {
       Reflect.set(error, "message", `${error.message}\n${notice(this.folder)}`);
@@ -96,7 +96,7 @@ function prune(parent: string): void {
   }
 }
 
-/** The log files of the cluster in that folder, whether or not it runs. */
+/** The log files of the cluster in that directory, whether or not it runs. */
 export function processLogs(folder: string): ProcessLog[] {
   return (readManifest(folder)?.entries ?? []).flatMap((entry) => {
     const [, region, name, extension] = /^(.+)[/-]((?:nats|server|worker|client)-\d+)(\.log)?$/.exec(entry) ?? [];

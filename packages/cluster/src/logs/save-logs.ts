@@ -5,29 +5,29 @@ import { reserveEntry } from "../folder/manifest.ts";
 import { type ClusterProcess, onEach } from "../process.ts";
 import { saveTaskLogs } from "./task-logs.ts";
 
-/** In the cluster's folder: the output of tasks whose disk was wiped. The dot keeps it apart from regions' names. */
+/** In the cluster's directory: the output of tasks whose disk was wiped. The dot keeps it apart from regions' names. */
 const WIPED = "wiped.logs";
 
-/** Copies each part's log into `target`, as `eu/server-1.log`, and the output of a node's tasks under `eu/client-1/`. */
+/** Copies each log into `target`, as `eu/server-1.log`, and the output of a node's tasks under `eu/client-1/`. */
 export async function saveLogs(
-  { parts, folder }: { readonly parts: readonly ClusterProcess[]; readonly folder: string },
+  { processes, folder }: { readonly processes: readonly ClusterProcess[]; readonly folder: string },
   target: string,
 ): Promise<void> {
-  for (const { id, region, logFile } of parts) {
+  for (const { id, region, logFile } of processes) {
     await mkdir(join(target, region), { recursive: true });
     if (existsSync(logFile)) await copyFile(logFile, join(target, `${id}.log`));
   }
   if (existsSync(join(folder, WIPED))) await cp(join(folder, WIPED), target, { recursive: true });
-  await saveOutput(parts, target);
+  await saveOutput(processes, target);
 }
 
 /** Call before a wipe. A log that cannot be read does not prevent it. */
-export async function keepTaskLogs(folder: string, parts: readonly ClusterProcess[]): Promise<void> {
-  await saveOutput(parts, reserveEntry(folder, WIPED)).catch((error: Error) => process.emitWarning(error));
+export async function keepTaskLogs(folder: string, processes: readonly ClusterProcess[]): Promise<void> {
+  await saveOutput(processes, reserveEntry(folder, WIPED)).catch((error: Error) => process.emitWarning(error));
 }
 
-function saveOutput(parts: readonly ClusterProcess[], target: string): Promise<void> {
-  return onEach(parts, async ({ id, role, allocDir }) => {
+function saveOutput(processes: readonly ClusterProcess[], target: string): Promise<void> {
+  return onEach(processes, async ({ id, role, allocDir }) => {
     if (role === "client" && allocDir !== undefined) await saveTaskLogs(allocDir, join(target, id));
   });
 }

@@ -20,7 +20,7 @@ interface EngineRecord {
 export class NodeTasks {
   readonly #dataDir: string;
   readonly #allocDir: string;
-  /** Exists during a freeze. Without a process table nothing else tells that a process is stopped. */
+  /** Exists during a freeze. Without a process table nothing else shows that a process is stopped. */
   readonly #frozenFile: string;
 
   constructor(dataDir: string) {

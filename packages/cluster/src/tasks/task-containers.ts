@@ -1,4 +1,4 @@
-// The containers that one node agent has created, told from all others on the engine by a label.
+// The containers that one node agent has created, identified by a label.
 import { dockerLines, dockerLinesSync } from "../host/docker.ts";
 import type { LiveTask } from "../process.ts";
 import { until } from "../until.ts";

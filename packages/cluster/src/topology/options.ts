@@ -54,9 +54,9 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
    * Returns additional configuration for a server, worker or node agent, such as `{ server: { heartbeat_grace: "3s" }
    * }`.
    */
-  readonly config?: ((part: ProcessName) => AgentConfig) | undefined;
+  readonly config?: ((process: ProcessName) => AgentConfig) | undefined;
   /** Returns additional environment variables for a server, worker or node agent. */
-  readonly env?: ((part: ProcessName) => NodeJS.ProcessEnv) | undefined;
+  readonly env?: ((process: ProcessName) => NodeJS.ProcessEnv) | undefined;
   /** Cancels the start. */
   readonly signal?: AbortSignal | undefined;
   /** Called with a line for each step of the start. */
@@ -66,11 +66,11 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
 /** Options of `Cluster.restore` and `ContainerCluster.restore`. */
 export interface RestoreOptions
   extends Pick<ClusterOptions, "logFolder" | "controls" | "config" | "env" | "signal" | "onProgress"> {
-  /** Takes over the parts in their current state, running or not. By default, all parts are restarted. */
+  /** Takes over the processes in their current state, running or not. By default, all processes are restarted. */
   readonly adopt?: boolean | undefined;
 }
 
-/** Identifies the part for which `config` or `env` is called. */
+/** Identifies the process for which `config` or `env` is called. */
 export interface ProcessName {
   /** Such as `eu/server-1`. */
   readonly id: string;

@@ -5,10 +5,10 @@ import { NoCluster, processLogs } from "@steppe/cluster";
 import { flag } from "../../flag.ts";
 import { clusterCommand } from "./arguments.ts";
 
-/** Reads the files, so that it works for a cluster that is starting or stopped, or has lost its holder. */
+/** Reads the files, so that it works for a cluster that is starting or stopped, or has lost its daemon. */
 export const logs = clusterCommand({
   usage: "cluster logs [options] [NAME]",
-  description: "Print the logs of one part (eu/server-1), one region (eu), or by default the whole cluster.",
+  description: "Print the logs of one process (eu/server-1), one region (eu), or by default the whole cluster.",
   flags: { f: flag.switch("Follow the logs as they grow.") },
   maxNames: 1,
   async run({ folder, flags, names: [name] }) {

@@ -21,7 +21,7 @@ import { print } from "./print.ts";
 const TIMEOUT_MS = 600_000;
 
 export const OPERATIONS_HELP: string = [
-  "  NAME is a region (eu) or one part of it (eu/server-1, eu/worker-1, eu/client-1, eu/nats-1).",
+  "  NAME is a region (eu) or one of its processes (eu/server-1, eu/worker-1, eu/client-1, eu/nats-1).",
   "  Each command below reports its effect on writes, leaders and tasks, and any acknowledged writes that were lost.",
   ...[...Map.groupBy(OPERATION_KINDS, (kind) => OPERATIONS[kind].group)].flatMap(([group, kinds]) => [
     "",

@@ -11,7 +11,7 @@ const HEAD = ["Part", "State", "HTTP API", "PID"];
 export const status = clusterCommand({
   usage: "cluster status [options]",
   description:
-    "Show the cluster's parts, leaders and active faults. Exits with 3 if a fault is active or a part is not running.",
+    "Show the cluster's processes, leaders and active faults. Exits with 3 if a fault is active or a process is not running.",
   flags: JSON_FLAGS,
   async run({ folder, flags }) {
     const now = await statusOf(folder);
@@ -27,7 +27,7 @@ export async function statusOf(folder: string): Promise<Status> {
     `${await findControls(folder)}/v1/cluster`,
   );
   if (status !== 200) throw new Error(body.error);
-  // The holder of an older release sends neither.
+  // The daemon of an older release sends neither.
   const { faults = [], warnings = [] } = body;
   return { ...body, faults, warnings, token: readState(folder)?.token };
 }

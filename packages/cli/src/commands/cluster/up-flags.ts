@@ -32,9 +32,9 @@ export const UP_FLAGS = {
     "Network interface whose address tasks get, by its name or that address. Not with -docker. Default: 127.0.0.1.",
   ),
   acl: flag.toggle("Enable access control, with one management token for all regions."),
-  docker: flag.toggle("Run each part in a Docker container, with mutual TLS between them."),
+  docker: flag.toggle("Run each process in a Docker container, with mutual TLS between them."),
   "docker-jobs": flag.toggle("With -docker: allow jobs to run containers on this machine's Docker engine."),
-  "disk-size": flag.text("256MB", "With -docker: limit each part's disk to this size. Required by fill-disk."),
+  "disk-size": flag.text("256MB", "With -docker: limit each process's disk to this size. Required by fill-disk."),
 };
 
 export type UpFlags = Flags<typeof UP_FLAGS>;

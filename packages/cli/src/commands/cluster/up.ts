@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { tokenHeader } from "@steppe/api-client";
-import { findControls, hold, NoCluster, readState, request, startDaemon, takeDown } from "@steppe/cluster";
+import { findControls, NoCluster, readState, request, runDaemon, startDaemon, takeDown } from "@steppe/cluster";
 import type { NodeListStub } from "@steppe/proto";
 import { flag } from "../../flag.ts";
 import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
@@ -52,12 +52,12 @@ export const up = clusterCommand({
   },
 });
 
-export const holder = clusterCommand({
+export const daemon = clusterCommand({
   usage: "cluster hold [options]",
   description: "The background process that `up` starts.",
   flags: FLAGS,
   async run({ folder, flags }) {
-    await hold(folder, {
+    await runDaemon(folder, {
       start: (options) => start(flags, options),
       settings: (cluster) => settingsOf(flags, cluster),
     });

@@ -1,4 +1,4 @@
-// The arguments of `docker create` for each container. Only volumes are mounted: the engine may not see the host's files.
+// The arguments of `docker create`. Only volumes are mounted, because the engine may not see the host's files.
 import { dockerJobsArguments } from "../../tasks/container-tasks.ts";
 import { defaultImages } from "./images.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses, linkHost, type Plan, withRole } from "./plan.ts";
@@ -17,7 +17,7 @@ const COMMON = [
   "--log-opt=max-size=10m",
   "--log-opt=max-file=2",
 ];
-/** Root, with power over files only. */
+/** Root, with capabilities for files only. */
 const AS_ROOT = ["--user=0:0", "--cap-add=CHOWN", "--cap-add=DAC_OVERRIDE", "--cap-add=FOWNER"];
 
 export interface Engine {
@@ -26,9 +26,9 @@ export interface Engine {
   readonly subnet: string;
 }
 
-/** The router is created first, and all volumes with it. It keeps those in memory mounted while their containers are down. */
+/** All volumes are created with the router, which keeps in-memory ones mounted while their containers are down. */
 export function routerArguments({ project, plan, subnet }: Engine): string[] {
-  const { parts, diskSizeMb, image = defaultImages().steppe } = plan;
+  const { parts: containers, diskSizeMb, image = defaultImages().steppe } = plan;
   const tmpfs = ["volume-opt=type=tmpfs", "volume-opt=device=tmpfs", `"volume-opt=o=size=${diskSizeMb}m,mode=755"`];
   const disk = diskSizeMb === undefined ? [] : tmpfs;
   return [
@@ -36,11 +36,11 @@ export function routerArguments({ project, plan, subnet }: Engine): string[] {
     ...COMMON,
     ...AS_ROOT,
     `--ip=${fixedAddress(subnet, 0)}`,
-    ...new Set(parts.map((container) => `--network-alias=${linkHost(container)}`)),
+    ...new Set(containers.map((container) => `--network-alias=${linkHost(container)}`)),
     `--publish=127.0.0.1::${CONTROL_PORT}`,
     project.mount("code", CODE),
-    ...parts.map(({ name }) => project.mount(`${name}-config`, `${CONFIGS}/${name}`)),
-    ...parts.filter(hasDisk).map(({ name }) => project.mount(name, `${DISKS}/${name}`, ...disk)),
+    ...containers.map(({ name }) => project.mount(`${name}-config`, `${CONFIGS}/${name}`)),
+    ...containers.filter(hasDisk).map(({ name }) => project.mount(name, `${DISKS}/${name}`, ...disk)),
     "--entrypoint=node",
     image,
     `${CODE}/router-process.js`,

@@ -15,11 +15,11 @@ export interface ContainerOptions extends ClusterOptions {
    * false.
    */
   readonly dockerJobs?: boolean | undefined;
-  /** Keeps each part's data on an in-memory disk of this size, at least 16. Required by `fill-disk`. */
+  /** Keeps each process's data on an in-memory disk of this size, at least 16. Required by `fill-disk`. */
   readonly diskSizeMb?: number | undefined;
   /** The image of servers, workers and node agents. Default: `STEPPE_IMAGE`, or else this installation of Steppe. */
   readonly image?: string | undefined;
-  /** Enables mutual TLS between the parts. Default: true, unless `STEPPE_TLS` is `off`. */
+  /** Enables mutual TLS between the processes. Default: true, unless `STEPPE_TLS` is `off`. */
   readonly tls?: boolean | undefined;
 }
 
@@ -28,8 +28,9 @@ export interface Plan extends Pick<ContainerOptions, "dockerJobs" | "diskSizeMb"
   readonly acl: boolean;
   /** Address of the host that the servers' HTTP APIs listen on. */
   readonly publish: string;
-  /** Has a `ROLE.hcl` for each role. Undefined: `deploy/config`. */
+  /** Has a `ROLE.hcl` for each role. Default: `deploy/config`. */
   readonly configFolder: string | undefined;
+  /** Its containers. */
   readonly parts: readonly ContainerPlan[];
 }
 
@@ -43,7 +44,7 @@ export interface ContainerPlan extends ProcessPlan {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** What each role listens on for other parts: NATS for its clients and its peers, servers for gRPC. */
+/** What each role listens on for other processes: NATS for its clients and its peers, servers for gRPC. */
 const PORTS: Readonly<Record<Role, readonly number[]>> = {
   nats: [4222, 6222],
   server: [4647],

@@ -1,4 +1,4 @@
-// All that a cluster has in the engine is named and labelled after its folder, so it can be found without any state.
+// All that a cluster has in the engine is named and labelled after its directory, so it can be found without any state.
 // Names and labels are those of Compose, by which Docker Desktop groups containers and which earlier releases used.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
@@ -8,9 +8,9 @@ import { docker, dockerLines, engineAddress } from "../../host/docker.ts";
 import { removeTaskContainers } from "../../tasks/container-tasks.ts";
 import { gatewayOf, upperHalf } from "./subnet.ts";
 
-/** Marks a folder whose cluster may have something in the engine. */
+/** Marks a directory whose cluster may have something in the engine. */
 const PROJECT_FILE = "docker-project";
-/** Has the address of that engine. */
+/** Contains the address of that engine. */
 const ENGINE_FILE = "docker-engine";
 const LEGACY_PROJECT_FILE = "compose.json";
 const ATTEMPTS = 5;
@@ -58,7 +58,7 @@ export class Project {
     return new Map(lines.map((line) => line.split(" ") as [string, string]));
   }
 
-  /** Resolves with its subnet. Fixed addresses need one given by name, so a first network finds out which is free. */
+  /** Resolves with its subnet. Fixed addresses need an explicit subnet, so a trial network finds a free one first. */
   async createNetwork(): Promise<string> {
     if ((await this.#list("network")).includes(this.name)) return await this.#subnet();
     const create = (...args: string[]) => docker("network", "create", `--label=${this.label}`, ...args, this.name);
@@ -76,7 +76,7 @@ export class Project {
     }
   }
 
-  /** Notes in the folder that it is in this engine. Call it before anything is created. */
+  /** Records in the directory which engine has the cluster. Call it before anything is created. */
   async record(): Promise<void> {
     await this.#rejectOtherEngine();
     const engine = await engineAddress();
@@ -105,7 +105,7 @@ export class Project {
     throw new Error(`this cluster is in the Docker engine at ${recorded}, not ${current}: ${advice}`);
   }
 
-  /** Looks again after each round, since the `docker create` of a process that died may still be under way. */
+  /** Lists them again after each round, since the `docker create` of a process that died may still be under way. */
   async #removeAll(kind: Kind, ...flags: readonly string[]): Promise<void> {
     let reason = "";
     for (let attempt = 0; ; attempt++) {
@@ -153,7 +153,7 @@ export class Project {
   }
 }
 
-/** Removes what the cluster in that folder has in the engine. Does nothing for a cluster of processes. */
+/** Removes what the cluster in that directory has in the engine. Does nothing for a cluster of processes. */
 export async function removeContainers(folder: string): Promise<void> {
   const has = (file: string) => readManifest(folder)?.entries.includes(file) && existsSync(join(folder, file));
   if (has(PROJECT_FILE)) await new Project(realpathSync(folder)).remove();

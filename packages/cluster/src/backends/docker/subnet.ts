@@ -1,4 +1,4 @@
-// IPv4 arithmetic. Parts have fixed addresses in the lower half of the subnet; the engine assigns the upper half.
+// IPv4 arithmetic. Processes have fixed addresses in the lower half of the subnet; the engine assigns the upper half.
 import { isIPv4 } from "node:net";
 
 /** The subnet's own address and the gateway's. */

@@ -1,4 +1,4 @@
-// Loaded into each agent of a process cluster before its own code: see `process-network.ts`.
+// Loaded into each agent of a process cluster before its own code: see `process-links.ts`.
 import type { ForkOptions } from "node:child_process";
 import type { Socket, TcpSocketConnectOpts } from "node:net";
 
@@ -6,7 +6,7 @@ import type { Socket, TcpSocketConnectOpts } from "node:net";
 const childProcess = process.getBuiltinModule("node:child_process");
 const net = process.getBuiltinModule("node:net");
 const { readFileSync } = process.getBuiltinModule("node:fs");
-const { part, doors } = Object.fromEntries(new URL(import.meta.url).searchParams);
+const { caller, listeners } = Object.fromEntries(new URL(import.meta.url).searchParams);
 
 hideFromTasks();
 passToForks();
@@ -19,7 +19,7 @@ function hideFromTasks(): void {
   else delete process.env.NODE_OPTIONS;
 }
 
-/** An agent forks only its own code, such as the process that copies other regions' logs. Tasks are spawned. */
+/** An agent forks only its own code, such as the read-replica process. Tasks are spawned. */
 function passToForks(): void {
   const { fork } = childProcess;
   childProcess.fork = ((file: string, args?: readonly string[], options?: ForkOptions) => {
@@ -38,7 +38,7 @@ function redirectConnections(): void {
     if (port === undefined) return Reflect.apply(connect, net, args);
     const onConnect = args.find((arg): arg is () => void => typeof arg === "function");
     const socket = connect({ ...options, port }, onConnect);
-    socket.write(`${options.port} ${part}\n`);
+    socket.write(`${options.port} ${caller}\n`);
     return socket;
   };
   net.connect = redirect;
@@ -48,9 +48,9 @@ function redirectConnections(): void {
 function gatewayFor({ host, port }: TcpSocketConnectOpts): number | undefined {
   if (host !== "127.0.0.1" && host !== "localhost") return undefined;
   try {
-    return Number(readFileSync(`${doors}/${port}`, "utf8"));
+    return Number(readFileSync(`${listeners}/${port}`, "utf8"));
   } catch {
-    // Not a door: a task's health check, for example.
+    // Not a proxy listener: a task's health check, for example.
     return undefined;
   }
 }

@@ -195,7 +195,7 @@ export class Cluster extends BaseCluster<ProcessLinks> {
     return { ...api, url: urlOf(host, api.port) };
   }
 
-  /** The user's function may look up processes that do not exist yet. It is called again at the start, where errors count. */
+  /** The user's function may look up processes that do not exist yet. Its errors count only at the start. */
   #earlyConfig({ id, role }: ProcessPlan): AgentConfig {
     try {
       return this.options.config?.({ id, role }) ?? {};

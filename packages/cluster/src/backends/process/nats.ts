@@ -47,7 +47,7 @@ export function natsProgram({ id, region, binary, folder, env, clients, routes, 
   };
 }
 
-/** A route begins with CONNECT, which has the user of the route's URL. Without authorization, NATS ignores that user. */
+/** A route begins with CONNECT, which has the user of its URL. Without authorization, NATS ignores that user. */
 async function routeCaller(socket: Socket): Promise<string> {
   const line = await readLine(socket);
   socket.unshift(line);

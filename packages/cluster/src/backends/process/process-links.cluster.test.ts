@@ -9,7 +9,7 @@ import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { ProcessLinks } from "./process-links.ts";
 
-const folder = mkdtempSync(join(tmpdir(), 'steppe "doors" & 100% '));
+const folder = mkdtempSync(join(tmpdir(), 'steppe "listeners" & 100% '));
 const client = join(folder, "client.cjs");
 writeFileSync(client, `require("net").connect(process.argv[2], "127.0.0.1").pipe(process.stdout)`);
 /** It speaks first, as NATS does. */
@@ -22,14 +22,14 @@ afterAll(() => {
   removeTreeSync(folder);
 });
 
-/** A network in which only callers known to be in `us` reach the door. */
+/** A network in which only callers known to be in `us` reach the proxy listener. */
 async function isolated(port = 0) {
-  const network = new ProcessLinks(join(folder, "doors"));
-  onTestFinished(() => network.close());
-  const door = await network.open("us/nats-1", port);
-  door.forwardTo(target);
-  network.setRules([{ from: "*", to: "us", quality: "cut" }]);
-  return { network, port: door.port, env: await network.environment("us/server-1", {}) };
+  const proxy = new ProcessLinks(join(folder, "listeners"));
+  onTestFinished(() => proxy.close());
+  const listener = await proxy.open("us/nats-1", port);
+  listener.forwardTo(target);
+  proxy.setRules([{ from: "*", to: "us", quality: "cut" }]);
+  return { proxy, port: listener.port, env: await proxy.environment("us/server-1", {}) };
 }
 
 async function node(env: NodeJS.ProcessEnv, ...args: readonly unknown[]): Promise<string> {
@@ -37,18 +37,18 @@ async function node(env: NodeJS.ProcessEnv, ...args: readonly unknown[]): Promis
 }
 
 test("an agent and its forks identify themselves, also to a new holder", async () => {
-  const { network, port, env } = await isolated();
+  const { proxy, port, env } = await isolated();
   const parent = join(folder, "parent.cjs");
   writeFileSync(parent, `require("child_process").fork(__dirname + "/client.cjs", ["${port}"], { execArgv: [] })`);
   expect(await node(env, parent)).toBe("hello");
-  network.close();
+  proxy.close();
   await isolated(port);
   expect(await node(env, client, port)).toBe("hello");
 });
 
 test("outsiders are served, and an agent's other connections are left alone", async () => {
-  const { network, port, env } = await isolated();
-  network.setRules([{ from: "us/server-1", to: "*", quality: "cut" }]);
+  const { proxy, port, env } = await isolated();
+  proxy.setRules([{ from: "us/server-1", to: "*", quality: "cut" }]);
   expect([await node({}, client, port), await node(env, client, target.port)]).toEqual(["hello", "hello"]);
 });
 

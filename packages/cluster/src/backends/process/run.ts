@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isHeld } from "../../folder/manifest.ts";
+import { isDaemonized } from "../../folder/manifest.ts";
 import { type Identity, identify, isRunning, openFifo, sendSignal } from "../../host/identity.ts";
 import { PID_FILE } from "../../lifecycle/end-processes.ts";
 import { LogReader, sizeOf } from "./log-reader.ts";
@@ -43,7 +43,7 @@ export class Run {
       const child = spawn(command, args, {
         stdio: [fifo?.fd ?? "ignore", log, log],
         env: { ...process.env, ...env },
-        detached: !isHeld(join(folder, "../..")),
+        detached: !isDaemonized(join(folder, "../..")),
       });
       const identity = { ...identify(child.pid ?? 0), fifo: fifo?.path };
       writeFileSync(join(folder, PID_FILE), JSON.stringify({ folder, identity }));

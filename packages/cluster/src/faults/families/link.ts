@@ -1,4 +1,4 @@
-// Faults of the links between processes. The links always have the rules of all active faults, so each can be undone alone.
+// Faults of the links between processes. The rules follow from the active faults, so each can be undone alone.
 import type { LinkQuality, Rule } from "../../links/rules.ts";
 import { type Applied, type Context, type Family, TARGET, type Targeted } from "../declaration.ts";
 import { VALUE_TYPES } from "../parameters.ts";

@@ -9,7 +9,7 @@ export interface ControlOptions {
   readonly secret: string;
   /** `POST /NAME` calls one, with the arguments in a JSON array. */
   readonly commands: object;
-  /** Whether CONNECT may lead to this host. */
+  /** Whether CONNECT may reach this host. */
   readonly mayReach: (host: string) => boolean;
 }
 
@@ -29,23 +29,23 @@ export function createControlPort({ secret, commands, mayReach }: ControlOptions
       return response.writeHead(500).end((error as Error).message);
     }
   });
-  return server.on("connect", (request: IncomingMessage, near: Duplex) => {
-    near.on("error", () => near.destroy());
+  return server.on("connect", (request: IncomingMessage, client: Duplex) => {
+    client.on("error", () => client.destroy());
     const [, host = "", port] = /^(.+):(\d+)$/.exec(request.url ?? "") ?? [];
-    if (hasSecret(request) && mayReach(host) && Number(port) < 65536) tunnel(near, host, Number(port));
-    else near.end("HTTP/1.1 403 not an address of this cluster\r\n\r\n");
+    if (hasSecret(request) && mayReach(host) && Number(port) < 65536) tunnel(client, host, Number(port));
+    else client.end("HTTP/1.1 403 not an address of this cluster\r\n\r\n");
   });
 }
 
-function tunnel(near: Duplex, host: string, port: number): void {
-  const far = connect({ host, port, noDelay: true, allowHalfOpen: true });
-  const refuse = ({ code }: NodeJS.ErrnoException) => near.end(`HTTP/1.1 502 ${code}\r\n\r\n`);
-  near.once("close", () => far.destroy());
-  far.once("error", refuse).once("connect", () => {
-    far.off("error", refuse);
-    near.write("HTTP/1.1 200 OK\r\n\r\n");
-    pipeline(near, far, () => undefined);
-    pipeline(far, near, () => undefined);
+function tunnel(client: Duplex, host: string, port: number): void {
+  const upstream = connect({ host, port, noDelay: true, allowHalfOpen: true });
+  const reject = ({ code }: NodeJS.ErrnoException) => client.end(`HTTP/1.1 502 ${code}\r\n\r\n`);
+  client.once("close", () => upstream.destroy());
+  upstream.once("error", reject).once("connect", () => {
+    upstream.off("error", reject);
+    client.write("HTTP/1.1 200 OK\r\n\r\n");
+    pipeline(client, upstream, () => undefined);
+    pipeline(upstream, client, () => undefined);
   });
 }
 

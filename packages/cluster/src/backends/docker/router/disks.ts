@@ -1,4 +1,4 @@
-// The parts' data volumes, as the router sees them.
+// The processes' data volumes, as the router sees them.
 import { execFileSync } from "node:child_process";
 import { chownSync, existsSync, readdirSync, renameSync, rmSync, statfsSync } from "node:fs";
 import { constants, open } from "node:fs/promises";
@@ -16,7 +16,7 @@ const REFILL_MS = 50;
 const CHUNK = Buffer.alloc(1024 * 1024);
 
 export class Disks {
-  /** For each full disk, what frees it. */
+  /** For each full disk, the function that stops filling it. */
   readonly #full = new Map<string, () => Promise<void>>();
 
   constructor() {

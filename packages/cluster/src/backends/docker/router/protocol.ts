@@ -5,13 +5,13 @@ import type { ClusterProcess } from "../../../process.ts";
 export const CONTROL_PORT = 7000;
 /** Holds the secret that every request to the control port must carry. */
 export const SECRET_VARIABLE = "STEPPE_ROUTER_SECRET";
-/** Where the router has the volumes of all parts, each under the part's name. */
+/** Where the router has the volumes of all processes, each under the process's name. */
 export const DISKS = "/disks";
 export const CONFIGS = "/configs";
 /** Where the images have the bundled programs. */
 export const CODE = "/app/dist";
 
-/** A port of the router that leads to a port of a part. */
+/** A port of the router that is forwarded to a port of a process. */
 export interface Forward {
   readonly from: number;
   readonly to: number;
@@ -26,15 +26,15 @@ export interface Route {
 
 export interface Commands {
   ping(): void;
-  /** Opens the ports that are not open yet. Tunnels may lead into the subnet only. */
+  /** Opens the ports that are not open yet. Tunnels may reach only that subnet. */
   route(subnet: string, routes: readonly Route[]): Promise<void>;
-  /** Connections to a part that is down are refused. */
+  /** Connections to a process that is down are refused. */
   setUp(id: string, isUp: boolean): void;
   setRules(rules: readonly Rule[]): void;
   writeFiles(name: string, files: Readonly<Record<string, string>>): void;
-  /** Runs `script`, the text of `deploy/certificates.sh`, and gives each part its certificate, unless all have one. */
-  issueCertificates(script: string, parts: readonly Pick<ClusterProcess, "name" | "region" | "role">[]): void;
-  /** Whether any part has something on its disk. */
+  /** Runs the text of `deploy/certificates.sh` and gives each container its certificate, unless all have one. */
+  issueCertificates(script: string, containers: readonly Pick<ClusterProcess, "name" | "region" | "role">[]): void;
+  /** Whether any process has something on its disk. */
   hasData(): boolean;
   wipe(name: string): void;
   setDiskFull(name: string, isFull: boolean): Promise<void>;

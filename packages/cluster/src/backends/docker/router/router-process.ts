@@ -13,13 +13,13 @@ const CERTIFICATES = "/certificates";
 
 const secret = process.env[SECRET_VARIABLE];
 if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
-// The code was copied with the modes that it has on the host, and the parts run it as another user.
+// The code was copied with the modes that it has on the host, and the processes run it as another user.
 execFileSync("chmod", ["-R", "a+rX", CODE]);
 
 let subnet: string | undefined;
 let routes: readonly Route[] = [];
-const doors = new Map<number, ProxyListener>();
-const network = new LinkProxy("0.0.0.0", { callerAt: (address) => routes.find((it) => it.address === address)?.id });
+const listeners = new Map<number, ProxyListener>();
+const proxy = new LinkProxy("0.0.0.0", { callerAt: (address) => routes.find((it) => it.address === address)?.id });
 const disks = new Disks();
 
 const commands: Commands = {
@@ -28,15 +28,16 @@ const commands: Commands = {
     subnet = newSubnet;
     routes = newRoutes;
     for (const { id, forwards } of routes) {
-      for (const { from } of forwards) if (!doors.has(from)) doors.set(from, await network.open(id, from));
+      for (const { from } of forwards) if (!listeners.has(from)) listeners.set(from, await proxy.open(id, from));
     }
   },
   setUp(id, isUp) {
     for (const { address, forwards } of routes.filter((route) => route.id === id)) {
-      for (const { from, to } of forwards) doors.get(from)?.forwardTo(isUp ? { host: address, port: to } : undefined);
+      for (const { from, to } of forwards)
+        listeners.get(from)?.forwardTo(isUp ? { host: address, port: to } : undefined);
     }
   },
-  setRules: (rules) => network.setRules(rules.map(withRate)),
+  setRules: (rules) => proxy.setRules(rules.map(withRate)),
   writeFiles(name, files) {
     for (const [file, text] of Object.entries(files)) {
       const path = join(CONFIGS, name, file);
@@ -44,12 +45,12 @@ const commands: Commands = {
       renameSync(`${path}.new`, path);
     }
   },
-  issueCertificates(script, parts) {
-    if (parts.every(({ name }) => existsSync(join(CONFIGS, name, "cert.pem")))) return;
-    const all = (key: "region" | "role"): string => [...new Set(parts.map((part) => part[key]))].join(" ");
+  issueCertificates(script, containers) {
+    if (containers.every(({ name }) => existsSync(join(CONFIGS, name, "cert.pem")))) return;
+    const all = (key: "region" | "role"): string => [...new Set(containers.map((it) => it[key]))].join(" ");
     const env = { ...process.env, REGIONS: all("region"), ROLES: all("role") };
     execFileSync("sh", ["-s", CERTIFICATES], { env, input: script });
-    for (const { name, region, role } of parts) {
+    for (const { name, region, role } of containers) {
       execFileSync("cp", ["-a", `${CERTIFICATES}/${region}-${role}/.`, join(CONFIGS, name)]);
     }
   },

@@ -1,4 +1,4 @@
-// The host's end of the router: the container that all links between parts pass through, and that has all their volumes.
+// The host's end of the router: the container that proxies all links and has all volumes.
 import { randomUUID } from "node:crypto";
 import { request as send } from "node:http";
 import type { Duplex } from "node:stream";
@@ -18,7 +18,7 @@ const CONNECT_TIMEOUT_MS = 30_000;
 export class Router implements Links {
   readonly container: string;
   readonly #inOrder = createSerial();
-  /** Undefined: a router that was taken over keeps those that it has. */
+  /** Undefined until they are set, so that a router that was taken over keeps its rules. */
   #rules: readonly Rule[] | undefined;
   #control: { readonly url: string; readonly headers: Record<string, string> } | undefined;
 
@@ -26,7 +26,7 @@ export class Router implements Links {
     this.container = container;
   }
 
-  /** Starts the container unless it runs, with this installation's code, and resolves once it takes commands. */
+  /** Starts the container unless it runs, with this installation's code, and resolves once it accepts commands. */
   async start(createArguments: readonly string[]): Promise<void> {
     const found = await inspect(this.container);
     if (found.status === "removed") {
@@ -99,7 +99,7 @@ export class Router implements Links {
     });
   }
 
-  /** The container runs on. */
+  /** The container keeps running. */
   close(): void {
     this.#control = undefined;
   }
