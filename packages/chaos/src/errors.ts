@@ -6,20 +6,16 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The error, prefixed with the position of the scenario's item and with `subject`. */
-export function withContext({ origin }: Located, subject: string, cause: unknown): Error {
-  return new Error(`${origin === undefined ? "" : `${origin}: `}${subject}: ${messageOf(cause)}`, { cause });
-}
-
-/** Applies `withContext` to whatever `action` throws or rejects with. */
-export function inContext<T>(item: Located, subject: string, action: () => T): T {
+/** Prefixes whatever `action` throws or rejects with by the item's position in its file, and by `subject`. */
+export function inContext<T>({ origin }: Located, subject: string, action: () => T): T {
+  const rethrow = (cause: unknown): never => {
+    throw new Error(`${origin === undefined ? "" : `${origin}: `}${subject}: ${messageOf(cause)}`, { cause });
+  };
   try {
     const result = action();
-    return result instanceof Promise
-      ? (result.catch((it) => Promise.reject(withContext(item, subject, it))) as T)
-      : result;
+    return result instanceof Promise ? (result.catch(rethrow) as T) : result;
   } catch (error) {
-    throw withContext(item, subject, error);
+    return rethrow(error);
   }
 }
 

@@ -9,6 +9,6 @@ export { formatScenario } from "./scenario/format.ts";
 export { chooser, dealer } from "./scenario/generate.ts";
 export { type Plan, planScenario } from "./scenario/plan.ts";
 export { type Fields, readFields } from "./schema/field-types.ts";
-export { layoutOf } from "./target/layout.ts";
 export { RemoteTarget } from "./target/remote.ts";
+export { layoutOf } from "./target/target.ts";
 export * from "./testing.ts";

@@ -11,9 +11,10 @@ function attempt(start: number, latencyMs: number, isOk: boolean): Operation {
 /** One attempt a second: `.` passes, `s` passes slowly, `x` fails. A fault lasts from 1 s to 3 s. */
 function judge(trace: string, given: ProbeLimits, isComplete = true) {
   const history = [...trace].map((it, n) => attempt(n * 1_000, it === "s" ? 900 : 0, it !== "x"));
-  const limits = limitsOf({ name: "shop" }, { expect: given, checks: [] });
   const faults = [{ text: "crash eu", startMs: 1_000, endMs: 3_000 }];
-  return judgeProbe(selectProbe("shop", limits, { history, faults, durationMs: trace.length * 1_000, isComplete }));
+  return judgeProbe(
+    selectProbe({ name: "shop" }, { expect: given }, { history, faults, durationMs: trace.length * 1_000, isComplete }),
+  );
 }
 
 test.each<[string, ProbeLimits, ...string[]]>([
@@ -49,7 +50,7 @@ test.each<[ProbeLimits, boolean]>([
 ])("under %j, an outage of 40 s whose fault ended 30 s ago is waited for: %s", (limits, expected) => {
   const faults = [{ text: "crash eu", startMs: 0, endMs: 10_000 }];
   const recording = { history: [attempt(0, 0, false)], faults, durationMs: 40_000, isComplete: false };
-  expect(isUndecided(selectProbe("shop", limits, recording))).toBe(expected);
+  expect(isUndecided(selectProbe({ name: "shop" }, { expect: limits }, recording))).toBe(expected);
 });
 
 test("a probe's samples are its own operations in the history, ordered by their start", () => {
@@ -59,7 +60,7 @@ test("a probe's samples are its own operations in the history, ordered by their 
     { ...attempt(400, 5, true), result: null },
     { ...attempt(0, 900, false), error: "timed out" },
   ];
-  const probe = selectProbe("shop", {}, { history, faults: [], durationMs: 1_000, isComplete: true });
+  const probe = selectProbe({ name: "shop" }, {}, { history, faults: [], durationMs: 1_000, isComplete: true });
   expect(probeResult(probe).samples).toEqual([
     { atMs: 0, latencyMs: 900, ok: false, detail: "timed out" },
     { atMs: 200, latencyMs: 5, ok: true, detail: "10.0.0.1:80 in us" },

@@ -16,7 +16,7 @@ import { unchecked } from "../schema/result.ts";
 import type { Probe, ProbeLimits, Scenario } from "../schema/scenario.ts";
 
 /** What a run has recorded so far. */
-export interface Recording {
+interface Recording {
   readonly history: readonly Operation[];
   readonly faults: readonly FaultRecord[];
   readonly durationMs: number;
@@ -30,6 +30,8 @@ export interface ProbeRecording extends Recording {
   readonly limits: ProbeLimits;
   readonly outages: readonly Outage[];
 }
+
+type Limits = Pick<Scenario, "expect" | "checks">;
 
 interface ProbeExpectation {
   /** Its name in a scenario file. */
@@ -114,25 +116,19 @@ export const PROBE_EXPECTATIONS: readonly ProbeExpectation[] = [
   },
 ];
 
-export function limitsOf(probe: Probe, { expect, checks = [] }: Pick<Scenario, "expect" | "checks">): ProbeLimits {
+export function limitsOf(probe: Probe, { expect, checks = [] }: Limits): ProbeLimits {
   const limits: ProbeLimits = { ...expect, ...probe };
-  const isLimited =
-    PROBE_EXPECTATIONS.some(
-      ({ limitsOutages, field: [property] }) => limitsOutages && limits[property] !== undefined,
-    ) || checks.some((check) => check.probe === probe.name && check.passes === false);
-  return isLimited ? limits : { ...limits, maxOutageMs: MAX_OUTAGE_MS };
+  const hasOwnLimit = PROBE_EXPECTATIONS.some((it) => it.limitsOutages && limits[it.field[0]] !== undefined);
+  const mustFail = checks.some((check) => check.probe === probe.name && check.passes === false);
+  return hasOwnLimit || mustFail ? limits : { ...limits, maxOutageMs: MAX_OUTAGE_MS };
 }
 
-export function selectProbe(name: string, limits: ProbeLimits, run: Recording): ProbeRecording {
-  const history = run.history.filter(({ key }) => key === name).sort((a, b) => a.start - b.start);
+export function selectProbe(probe: Probe & { name: string }, scenario: Limits, run: Recording): ProbeRecording {
+  const limits = limitsOf(probe, scenario);
+  const history = run.history.filter(({ key }) => key === probe.name).sort((a, b) => a.start - b.start);
   // A limit of 0 forbids failures; it does not require instant responses.
-  return {
-    ...run,
-    name,
-    limits,
-    history,
-    outages: findOutages(history, run.durationMs, limits.maxOutageMs || Infinity),
-  };
+  const outages = findOutages(history, run.durationMs, limits.maxOutageMs || Infinity);
+  return { ...run, name: probe.name, limits, history, outages };
 }
 
 /** The probe's operations as `result.json` shows them. */

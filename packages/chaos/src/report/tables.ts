@@ -4,7 +4,7 @@ import type { WriteCounts } from "@steppe/cluster";
 import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteSummary } from "../schema/result.ts";
 import { formatShare, formatTime, formatViolation } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-import { faultSpan } from "./spans.ts";
+import { faultSpan } from "./timeline.ts";
 
 /** A longer list is folded. */
 const ROWS_MAX = 15;

@@ -1,9 +1,20 @@
 // Faults, probes and regions on one time axis. Positions are percentages, so the page zooms without a script.
 import { lengthOf, percentile } from "@steppe/checkers";
-import type { ChaosResult, ProbeResult } from "../schema/result.ts";
+import type { ChaosResult, FaultRecord, ProbeResult, RegionTimeline } from "../schema/result.ts";
 import { formatPeriod, formatTime } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-import { allocationSpans, faultSpan, leaderSpans, packRows, probeSpans, type Span } from "./spans.ts";
+
+/** An interval in a lane. Time that no observation covers is `unknown`. */
+interface Span {
+  readonly kind: "fault" | "passing" | "failing" | "value" | "unknown";
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly text: string;
+  /** For a quantity: its share of the lane's height, 0 to 1. */
+  readonly level?: number;
+}
+
+type Change = Omit<Span, "endMs">;
 
 const ZOOMS = [1, 5, 25];
 const TICKS_PER_SCREEN = 12;
@@ -12,6 +23,13 @@ const HOUR_MS = 3_600_000;
 /** Up to this many faults get a lane each; more share the lanes of their regions. */
 const FAULT_LANES_MAX = 12;
 const LATENCY_COLUMNS = 5000;
+const UNKNOWN = { kind: "unknown", text: "unknown" } as const;
+const PASSING = { kind: "passing", text: "passing" } as const;
+const FAILING = { kind: "failing", text: "failing" } as const;
+/** How overdue a probe's next attempt may be before its last result no longer counts. */
+const OVERDUE_MS = 1000;
+/** The moment before the first sample stays blank: at its minimum width it would look like an incident. */
+const START_MS = 250;
 
 export function renderTimeline(result: ChaosResult): Markup {
   const { durationMs } = result;
@@ -100,4 +118,62 @@ function zoomChoice(zoom: number): Markup {
 
 function percent(share: number): string {
   return `${Number((100 * Math.min(1, Math.max(0, share))).toFixed(4))}%`;
+}
+
+export function faultSpan({ text, startMs, endMs, error }: FaultRecord, durationMs: number): Span {
+  if (error === undefined) return { kind: "fault", startMs, endMs: endMs ?? durationMs, text };
+  return { kind: "unknown", startMs, endMs: endMs ?? durationMs, text: `${text} (failed)` };
+}
+
+/** Spreads spans over as few rows as keep them from overlapping. */
+function packRows(spans: readonly Span[]): Span[][] {
+  const rows: Span[][] = [];
+  for (const span of spans.toSorted((a, b) => a.startMs - b.startMs)) {
+    const row = rows.find((it) => (it.at(-1) as Span).endMs < span.startMs);
+    if (row === undefined) rows.push([span]);
+    else row.push(span);
+  }
+  return rows;
+}
+
+function probeSpans({ samples, outages }: ProbeResult, durationMs: number): Span[] {
+  const gaps = samples.slice(1).map(({ atMs }, n) => atMs - (samples[n]?.atMs ?? 0));
+  const intervalMs = percentile(gaps, 0.5) ?? 0;
+  const changes = samples.flatMap(({ atMs, latencyMs, ok }, n): Change[] => {
+    const attempt = { ...(ok ? PASSING : FAILING), startMs: atMs };
+    const dueMs = atMs + latencyMs + intervalMs;
+    const isOverdue = (samples[n + 1]?.atMs ?? durationMs) > dueMs + OVERDUE_MS;
+    return isOverdue ? [attempt, { ...UNKNOWN, startMs: dueMs }] : [attempt];
+  });
+  const isInOutage = (span: Span) => outages.some((it) => it.startMs <= span.startMs && span.endMs <= it.endMs);
+  return [
+    ...spansOf(changes, durationMs).filter((span) => !isInOutage(span)),
+    ...outages.map(({ startMs, endMs, detail }) => ({ ...FAILING, startMs, endMs, text: detail ?? FAILING.text })),
+  ];
+}
+
+function leaderSpans({ name, samples }: RegionTimeline, durationMs: number): Span[] {
+  const changes = samples.map(({ atMs: startMs, leader }): Change => {
+    if (leader === "unknown") return { ...UNKNOWN, startMs };
+    if (leader === "none") return { kind: "failing", text: "no leader", startMs };
+    return { kind: "value", text: leader.replace(`${name}/`, ""), startMs };
+  });
+  return spansOf(changes, durationMs);
+}
+
+function allocationSpans({ samples }: RegionTimeline, durationMs: number): Span[] {
+  const most = samples.reduce((max, it) => (it.allocations === "unknown" ? max : Math.max(max, it.allocations)), 1);
+  const changes = samples.map(({ atMs: startMs, allocations }): Change => {
+    if (allocations === "unknown") return { ...UNKNOWN, startMs };
+    return { kind: "value", text: String(allocations), level: allocations / most, startMs };
+  });
+  return spansOf(changes, durationMs);
+}
+
+/** Each change holds until the next one that differs. */
+function spansOf(changes: readonly Change[], durationMs: number): Span[] {
+  return [{ ...UNKNOWN, startMs: 0 }, ...changes]
+    .filter((change, n, all) => change.text !== all[n - 1]?.text)
+    .map((change, n, all) => ({ ...change, endMs: all[n + 1]?.startMs ?? Math.max(durationMs, change.startMs) }))
+    .filter(({ endMs }, n) => n > 0 || endMs > START_MS);
 }

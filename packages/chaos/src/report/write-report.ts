@@ -1,17 +1,23 @@
 // The report folder of a chaos run: see docs/chaos-report.md.
-import type { ChaosResult } from "../schema/result.ts";
-import { addFile, clearFolder, FILES } from "./folder.ts";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { ChaosResult, LogFile } from "../schema/result.ts";
+import { addFile, clearFolder, FILES, isTaken, LOGS } from "./folder.ts";
 import { renderJunit } from "./junit.ts";
-import { addLogs, type SaveLogs } from "./logs.ts";
 import { renderPage } from "./page.ts";
-import { redact, redactJson, type Secrets } from "./redact.ts";
+import { redact, redactBytes, redactJson, type Secrets } from "./redact.ts";
+
+/** Fills an empty directory with log files, in any layout, as `cluster.saveLogs` does. */
+type SaveLogs = (directory: string) => Promise<unknown>;
 
 export interface ReportOptions {
-  /** Usually `(directory) => cluster.saveLogs(directory)`. */
   readonly saveLogs?: SaveLogs | undefined;
   /** Strings that must appear nowhere in the report, such as the cluster's token. */
   readonly secrets?: Secrets | undefined;
 }
+
+const LOG_NAME_LENGTH_MAX = 120;
 
 /**
  * Replaces an earlier report with the scenario alone. Called before a run, it finds an unusable folder early, and a run
@@ -42,4 +48,45 @@ export async function writeReport(
   await addFile(folder, FILES.junit, renderJunit(written));
   await addFile(folder, FILES.page, renderPage(written));
   return written;
+}
+
+/** Logs pass through a private directory, so that a token is never in the report folder, not even briefly. */
+async function addLogs(folder: string, saveLogs: SaveLogs, secrets: Secrets) {
+  const logs: LogFile[] = [];
+  const notes: string[] = [];
+  // A missing log must not cost the user the verdict.
+  const note = (error: Error) => notes.push(`Not all logs could be saved: ${error.message}`);
+  const staging = await mkdtemp(join(tmpdir(), "steppe-logs-"));
+  const add = async (file: string) => {
+    const name = redact(file.replace(/\.log$/, ""), secrets);
+    const path = freePath(folder, name);
+    await addFile(folder, path, redactBytes(await readFile(join(staging, file)), secrets));
+    logs.push({ name, path });
+  };
+  try {
+    await saveLogs(staging).catch(note);
+    for (const file of (await filesUnder(staging)).sort()) await add(file).catch(note);
+  } finally {
+    await rm(staging, { recursive: true, force: true });
+  }
+  return { logs, notes };
+}
+
+/** Does not follow symbolic links, which some forms of a recursive `readdir` do. */
+async function filesUnder(root: string, prefix = ""): Promise<string[]> {
+  const files: string[] = [];
+  for (const entry of await readdir(join(root, prefix), { withFileTypes: true })) {
+    if (entry.isFile()) files.push(prefix + entry.name);
+    if (entry.isDirectory()) files.push(...(await filesUnder(root, `${prefix}${entry.name}/`)));
+  }
+  return files;
+}
+
+/** Users name tasks, and CI systems reject artifacts with characters such as `:` or `"` in their names. */
+function freePath(folder: string, name: string): string {
+  const segments = name.split("/").map((it) => it.slice(-LOG_NAME_LENGTH_MAX).replace(/^[.-]|[^\w.-]/gu, "_"));
+  for (let n = 1; ; n++) {
+    const path = `${LOGS}/${segments.join("/")}${n === 1 ? "" : `-${n}`}.log`;
+    if (!isTaken(folder, path)) return path;
+  }
 }

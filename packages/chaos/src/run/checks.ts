@@ -5,30 +5,23 @@ import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import type { ExpectationResult } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
-import { countRunning, type LiveAllocations } from "../target/observe.ts";
-import type { ChaosTarget } from "../target/target.ts";
+import { countRunning } from "../target/observe.ts";
 import { type AttemptResult, attemptWithin, callFunction } from "../workloads/attempt.ts";
-import type { Prober } from "../workloads/prober.ts";
 import type { RunContext } from "./context.ts";
 
 const POLL_MS = 200;
 const FUNCTION_TIMEOUT_MS = 60_000;
-
-interface Observers {
-  readonly probers: readonly Prober[];
-  readonly live: LiveAllocations;
-}
 
 export function describeCheck(check: Check): string {
   const { atMs, withinMs, name = claimOf(check) } = check;
   return `at ${formatDuration(atMs)}${withinMs === undefined ? "" : `, within ${formatDuration(withinMs)}`}: ${name}`;
 }
 
-export async function runCheck(context: RunContext, check: Check, observers: Observers): Promise<ExpectationResult> {
+export async function runCheck(context: RunContext, check: Check): Promise<ExpectationResult> {
   const { now, signal } = context;
   const [name, atMs] = [describeCheck(check), now()];
   for (;;) {
-    const { ok, detail: observed = "passed" } = await attempt(context, check, observers);
+    const { ok, detail: observed = "passed" } = await attempt(context, check);
     signal.throwIfAborted();
     if (ok) {
       const waited = check.live ? `, after ${seconds(now() - atMs)}` : "";
@@ -48,38 +41,26 @@ function claimOf({ probe, passes = true, running, minRunning, job, region, live,
   return `${running ?? `at least ${minRunning}`} ${live ? "live" : "running"} ${noun}${job ? ` of ${job}` : ""}${region ? ` in ${region}` : ""}`;
 }
 
-async function attempt(context: RunContext, check: Check, { probers, live }: Observers): Promise<AttemptResult> {
+async function attempt(context: RunContext, check: Check): Promise<AttemptResult> {
   const { run, passes = true, withinMs = FUNCTION_TIMEOUT_MS } = check;
   if (run !== undefined) return await attemptWithin(withinMs, context.signal, (signal) => callFunction(run, signal));
-  const prober = probers.find(({ probe }) => probe.name === check.probe);
-  if (prober === undefined) {
-    const regions = check.region === undefined ? context.regions : [check.region];
-    return await (check.live ? countLive(live, regions, check) : countListed(context.target, regions, check));
-  }
+  const prober = context.probers.find(({ probe }) => probe.name === check.probe);
+  if (prober === undefined) return await count(context, check).catch((it) => ({ ok: false, detail: messageOf(it) }));
   const { ok, detail } = await prober.attempt();
   return { ok: ok === passes, detail: ok ? "passed" : `failed: ${detail}` };
 }
 
-async function countLive(live: LiveAllocations, regions: readonly string[], check: Check): Promise<AttemptResult> {
-  try {
-    const counts = await Promise.all(regions.map((name) => live.count(name, check.job)));
-    const total = counts.reduce((sum, it) => sum + it);
-    return { ok: isMet(check, total), detail: regions.map((name, n) => `${counts[n]} in ${name}`).join(", ") };
-  } catch (error) {
-    return { ok: false, detail: messageOf(error) };
-  }
-}
-
-async function countListed(target: ChaosTarget, regions: readonly string[], check: Check): Promise<AttemptResult> {
-  const counts = await Promise.all(regions.map((name) => countRunning(target, name, check.job)));
+async function count({ target, live, regions: all }: RunContext, check: Check): Promise<AttemptResult> {
+  const { job, region, running, minRunning = 0 } = check;
+  const regions = region === undefined ? all : [region];
+  const counts = await Promise.all(
+    regions.map((it) => (check.live ? live.count(it, job) : countRunning(target, it, job))),
+  );
   const known = counts.filter((it) => it !== "unknown");
-  const unresponsive = `${regions.filter((_, index) => counts[index] === "unknown").join(", ")} did not respond`;
+  const unresponsive = `${regions.filter((_, n) => counts[n] === "unknown").join(", ")} did not respond`;
   if (known.length === 0) return { ok: false, detail: unresponsive };
   const total = known.reduce((sum, it) => sum + it);
-  const detail = `${total} running${known.length < counts.length ? `; ${unresponsive}` : ""}`;
-  return { ok: isMet(check, total), detail };
-}
-
-function isMet({ running, minRunning = 0 }: Check, total: number): boolean {
-  return running === undefined ? total >= minRunning : total === running;
+  const ok = running === undefined ? total >= minRunning : total === running;
+  if (check.live) return { ok, detail: regions.map((name, n) => `${counts[n]} in ${name}`).join(", ") };
+  return { ok, detail: `${total} running${known.length < counts.length ? `; ${unresponsive}` : ""}` };
 }

@@ -8,8 +8,7 @@ import { describeResult } from "../report/text.ts";
 import { planScenario } from "../scenario/plan.ts";
 import type { ChaosResult } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
-import { expectedLayout } from "../target/layout.ts";
-import type { ChaosTarget, TargetProcess } from "../target/target.ts";
+import { type ChaosTarget, expectedLayout, type TargetProcess } from "../target/target.ts";
 import { Experiment, type ExperimentOptions } from "./experiment.ts";
 import { checkPlan } from "./run-chaos.ts";
 

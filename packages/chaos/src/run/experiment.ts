@@ -4,15 +4,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import { judgeWrites } from "../expectations/writes.ts";
-import { caveatsOf } from "../scenario/caveats.ts";
+import { caveatsOf } from "../scenario/fit.ts";
 import { formatScenario } from "../scenario/format.ts";
 import type { Plan } from "../scenario/plan.ts";
 import type { ChaosResult, ExpectationResult, Verdict, WriteSummary } from "../schema/result.ts";
-import { regionNames } from "../target/layout.ts";
-import type { ChaosTarget } from "../target/target.ts";
+import { LiveAllocations } from "../target/observe.ts";
+import { type ChaosTarget, regionNames } from "../target/target.ts";
 import { unlessAborted } from "../workloads/attempt.ts";
+import { Prober } from "../workloads/prober.ts";
+import type { WorkloadContext } from "../workloads/workload.ts";
 import type { RunContext } from "./context.ts";
-import { submitJobs } from "./submit-jobs.ts";
+import { submitJobs } from "./jobs.ts";
 import { Timeline } from "./timeline.ts";
 
 /** The options that control a run while it is in progress. */
@@ -42,17 +44,18 @@ export class Experiment {
     this.#interrupt = signal ?? new AbortController().signal;
     this.#isDisposable = isDisposable;
     const now = (): number => (this.#start === undefined ? 0 : Math.round(performance.now() - this.#start.clockMs));
-    this.#context = {
+    const context: WorkloadContext = {
       target,
       regions: regionNames(target.parts),
-      plan,
       history: [],
       signal: AbortSignal.any([this.#interrupt, this.#over.signal]),
       now,
       log: (text) =>
         onProgress?.(this.#start === undefined ? text : `${(now() / 1000).toFixed(1).padStart(6)}s  ${text}`),
-      note: (text) => this.#notes.push(text),
     };
+    const probers = plan.probes.map((probe) => new Prober(context, probe, plan.jobs));
+    const live = new LiveAllocations(target);
+    this.#context = { ...context, plan, probers, live, note: (text) => this.#notes.push(text) };
     setMaxListeners(Infinity, this.#context.signal);
   }
 

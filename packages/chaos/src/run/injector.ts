@@ -1,6 +1,6 @@
 import { seconds } from "@steppe/checkers";
 import { formatOperation, OPERATIONS, type Operation, STOP_ORDER, takesDown } from "@steppe/cluster";
-import { messageOf, withContext } from "../errors.ts";
+import { inContext, messageOf } from "../errors.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord } from "../schema/result.ts";
 import type { RunContext } from "./context.ts";
@@ -44,24 +44,26 @@ export class Injector {
     return this.activeSteps.sort((a, b) => rank(a) - rank(b)).reverse();
   }
 
-  async apply(step: PlannedStep): Promise<void> {
-    const { now, log, signal } = this.#context;
-    const region = step.do !== undefined && "target" in step.do ? step.do.target.split("/", 1)[0] : undefined;
-    const injection: Injection = { record: { text: nameOf(step), region, startMs: now() } };
-    this.#injections.set(step, injection);
-    log(nameOf(step));
-    try {
-      if (step.do !== undefined) return await this.#operate(step.do, injection);
-      const undo = await step.run?.(signal);
-      if (typeof undo === "function") injection.undo = () => undo();
-      else if (step.forMs !== undefined) throw new Error("a step with forMs must return a function that undoes it");
-    } catch (error) {
-      injection.record.error = messageOf(error);
-      throw withContext(step, `could not apply "${nameOf(step)}"`, error);
-    } finally {
-      if (injection.undo === undefined) injection.record.endMs = now();
-      this.noticeEnded();
-    }
+  apply(step: PlannedStep): Promise<void> {
+    return inContext(step, `could not apply "${nameOf(step)}"`, async () => {
+      const { now, log, signal } = this.#context;
+      const region = step.do !== undefined && "target" in step.do ? step.do.target.split("/", 1)[0] : undefined;
+      const injection: Injection = { record: { text: nameOf(step), region, startMs: now() } };
+      this.#injections.set(step, injection);
+      log(nameOf(step));
+      try {
+        if (step.do !== undefined) return await this.#operate(step.do, injection);
+        const undo = await step.run?.(signal);
+        if (typeof undo === "function") injection.undo = () => undo();
+        else if (step.forMs !== undefined) throw new Error("a step with forMs must return a function that undoes it");
+      } catch (error) {
+        injection.record.error = messageOf(error);
+        throw error;
+      } finally {
+        if (injection.undo === undefined) injection.record.endMs = now();
+        this.noticeEnded();
+      }
+    });
   }
 
   async undo(step: PlannedStep): Promise<void> {
@@ -70,17 +72,17 @@ export class Injector {
     const { undo, record, id } = injection;
     injection.undo = undefined;
     this.#context.log(`undo ${record.text}`);
-    try {
-      await this.#noteMisses([injection]);
-      await undo();
-    } catch (error) {
-      // A fault with a count may have hit its last request just now.
-      const isUsedUp = step.do !== undefined && "count" in step.do && !this.#isInEffect(id);
-      if (!isUsedUp) {
+    await inContext(step, `could not undo "${record.text}"`, async () => {
+      try {
+        await this.#noteMisses([injection]);
+        await undo();
+      } catch (error) {
+        // A fault with a count may have hit its last request just now, and so ended by itself.
+        if (step.do !== undefined && "count" in step.do && !this.#isInEffect(id)) return;
         record.error = messageOf(error);
-        throw withContext(step, `could not undo "${record.text}"`, error);
+        throw error;
       }
-    }
+    });
     record.endMs = this.#context.now();
   }
 

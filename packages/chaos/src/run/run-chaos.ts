@@ -10,8 +10,7 @@ import { type Plan, planScenario } from "../scenario/plan.ts";
 import { nameOf } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
-import { layoutOf } from "../target/layout.ts";
-import type { ChaosTarget } from "../target/target.ts";
+import { type ChaosTarget, layoutOf } from "../target/target.ts";
 import { Experiment, type ExperimentOptions } from "./experiment.ts";
 
 /** Options of `runChaos`. */

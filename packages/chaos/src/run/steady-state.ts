@@ -5,7 +5,7 @@ import { regionsOf } from "../schema/job.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
 import type { RunContext } from "./context.ts";
-import { jobProblem, type Problem } from "./job-readiness.ts";
+import { jobProblem, type Problem } from "./jobs.ts";
 
 const POLL_MS = 200;
 const LOG_EVERY_MS = 5_000;
@@ -16,13 +16,11 @@ const SETTLE_TIMEOUT_MS = 60_000;
 
 export class SteadyState {
   readonly #context: RunContext;
-  readonly #probers: readonly Prober[];
   #acceptsMinor = false;
   #hasGivenUp = false;
 
-  constructor(context: RunContext, probers: readonly Prober[]) {
+  constructor(context: RunContext) {
     this.#context = context;
-    this.#probers = probers;
   }
 
   /** Rejects with the reasons if jobs and probes do not come up. */
@@ -71,7 +69,7 @@ export class SteadyState {
 
   /** Checks jobs first: once their services are registered, the probes see every instance. */
   async #findProblems(): Promise<Problem[]> {
-    const { target, regions, plan } = this.#context;
+    const { target, regions, plan, probers } = this.#context;
     const isInService = (region: string): boolean =>
       !target.faults.some(
         ({ operation, parts }) => OPERATIONS[operation.kind].scope === "region" && parts[0]?.startsWith(`${region}/`),
@@ -83,18 +81,15 @@ export class SteadyState {
           .map((region) => jobProblem(target, job, region)),
       ),
     );
-    return [...ofJobs, ...(await Promise.all(this.#probers.map(probeProblem)))].filter((it) => it !== undefined);
+    return [...ofJobs, ...(await Promise.all(probers.map(probeProblem)))].filter((it) => it !== undefined);
   }
 }
 
 async function probeProblem(prober: Prober): Promise<Problem | undefined> {
   const { probe } = prober;
   const { ok, detail = "" } = await prober.attempt();
-  if (!ok)
-    return {
-      severity: kindOf(probe).isPermanent?.(detail) ? "fatal" : "pending",
-      text: `probe ${probe.name}: ${detail}`,
-    };
+  const severity = kindOf(probe).isPermanent?.(detail) ? "fatal" : "pending";
+  if (!ok) return { severity, text: `probe ${probe.name}: ${detail}` };
   const all = await prober.attemptAll();
   return all.ok ? undefined : { severity: "minor", text: `an instance of ${probe.name}: ${all.detail}` };
 }

@@ -2,26 +2,15 @@
 // neither the order of steps nor how long a fault lasts.
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "@steppe/cluster";
-import {
-  isUndecided,
-  judgeProbe,
-  limitsOf,
-  type ProbeRecording,
-  probeResult,
-  selectProbe,
-  undecidedMaxMs,
-} from "../expectations/probes.ts";
+import { isUndecided, judgeProbe, probeResult, selectProbe, undecidedMaxMs } from "../expectations/probes.ts";
 import { nameOf, type TimelineEvent, timelineOf } from "../scenario/steps.ts";
 import { type ChaosResult, type ExpectationResult, type RegionTimeline, unchecked } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
-import { LiveAllocations, watchRegion } from "../target/observe.ts";
-import { Prober } from "../workloads/prober.ts";
+import { watchRegion } from "../target/observe.ts";
 import { describeCheck, runCheck } from "./checks.ts";
 import type { RunContext } from "./context.ts";
 import { Injector } from "./injector.ts";
 import { SteadyState } from "./steady-state.ts";
-
-export type Observations = Pick<ChaosResult, "durationMs" | "expectations" | "faults" | "probes" | "regions">;
 
 const REFRESH_MS = 1_000;
 const LOG_EVERY_MS = 10_000;
@@ -31,8 +20,6 @@ export class Timeline {
   readonly injector: Injector;
   readonly steadyState: SteadyState;
   readonly #context: RunContext;
-  readonly #probers: readonly Prober[];
-  readonly #live: LiveAllocations;
   readonly #checked = new Map<Check, ExpectationResult>();
   #regions: readonly RegionTimeline[] = [];
   #positionMs = 0;
@@ -40,17 +27,15 @@ export class Timeline {
 
   constructor(context: RunContext) {
     this.#context = context;
-    this.#probers = context.plan.probes.map((probe) => new Prober(context, probe, context.plan.jobs));
-    this.#live = new LiveAllocations(context.target);
     this.injector = new Injector(context);
-    this.steadyState = new SteadyState(context, this.#probers);
+    this.steadyState = new SteadyState(context);
   }
 
   /** Rejects at the first step that fails. */
   async play(): Promise<void> {
-    const { target, regions, plan, signal, now } = this.#context;
+    const { target, regions, plan, probers, signal, now } = this.#context;
     this.#regions = regions.map((name) => watchRegion(target, name, signal, now));
-    for (const prober of this.#probers) prober.start();
+    for (const prober of probers) prober.start();
     try {
       for (const event of timelineOf(plan.steps, plan.checks)) {
         await this.#advanceTo(event.atMs);
@@ -59,7 +44,7 @@ export class Timeline {
       }
       await this.#advanceTo(plan.durationMs);
     } finally {
-      await Promise.all(this.#probers.map((prober) => prober.stop()));
+      await Promise.all(probers.map((prober) => prober.stop()));
     }
     await this.#overtime();
     signal.throwIfAborted();
@@ -67,40 +52,34 @@ export class Timeline {
   }
 
   /** What has been observed up to now, however far the run has come. */
-  observations(): Observations {
+  observations(): Pick<ChaosResult, "durationMs" | "expectations" | "faults" | "probes" | "regions"> {
     const { plan, now } = this.#context;
-    const durationMs = now();
+    const [durationMs, faults] = [now(), this.injector.records];
     const probes = this.#probes(durationMs);
-    const checks = plan.checks.map(
-      (check) => this.#checked.get(check) ?? unchecked(describeCheck(check), "not reached"),
-    );
-    const expectations = [...probes.flatMap(judgeProbe), ...checks];
-    return {
-      durationMs,
-      expectations,
-      faults: this.injector.records,
-      probes: probes.map(probeResult),
-      regions: this.#regions,
-    };
+    const expectations = [
+      ...probes.flatMap(judgeProbe),
+      ...plan.checks.map((check) => this.#checked.get(check) ?? unchecked(describeCheck(check), "not reached")),
+    ];
+    return { durationMs, expectations, faults, probes: probes.map(probeResult), regions: this.#regions };
   }
 
-  #probes(durationMs = this.#context.now()): ProbeRecording[] {
+  #probes(durationMs = this.#context.now()) {
     const { plan, history } = this.#context;
     const recording = { history, faults: this.injector.records, durationMs, isComplete: this.#isComplete };
-    return plan.probes.map((probe) => selectProbe(probe.name, limitsOf(probe, plan), recording));
+    return plan.probes.map((probe) => selectProbe(probe, plan, recording));
   }
 
   async #perform(event: TimelineEvent): Promise<void> {
     if (event.kind === "check") {
-      const result = await runCheck(this.#context, event.check, { probers: this.#probers, live: this.#live });
+      const result = await runCheck(this.#context, event.check);
       this.#checked.set(event.check, result);
       return this.#context.log(`check ${result.status} ${result.name}`);
     }
     if (event.kind === "undo") return await this.injector.undo(event.step);
     if (event.step.settle) await this.steadyState.regain();
-    const { regions, plan } = this.#context;
+    const { regions, plan, live } = this.#context;
     // The step may take down the servers that a later check would have to query.
-    if (plan.checks.some(({ live }) => live)) await Promise.all(regions.map((it) => this.#live.learnJobs(it)));
+    if (plan.checks.some((check) => check.live)) await Promise.all(regions.map((it) => live.learnJobs(it)));
     await this.injector.apply(event.step);
   }
 
@@ -117,8 +96,8 @@ export class Timeline {
 
   /** Extends the run while an outage is open, until it ends or exceeds its limit. */
   async #overtime(): Promise<void> {
-    const { now, signal, log } = this.#context;
-    const attemptEach = (): Promise<unknown> => Promise.all(this.#probers.map((prober) => prober.attempt()));
+    const { probers, now, signal, log } = this.#context;
+    const attemptEach = (): Promise<unknown> => Promise.all(probers.map((prober) => prober.attempt()));
     // A probe with a long interval may not have seen the last step yet.
     await attemptEach();
     // Probes that fail in turn must not keep the run going for ever.
@@ -133,8 +112,8 @@ export class Timeline {
   }
 
   #logProgress(): void {
-    const { plan, log } = this.#context;
-    const passing = `${this.#probers.filter(({ isPassing }) => isPassing).length} of ${this.#probers.length}`;
+    const { plan, probers, log } = this.#context;
+    const passing = `${probers.filter(({ isPassing }) => isPassing).length} of ${probers.length}`;
     const faults = this.injector.activeSteps.map(nameOf).join(", ") || "none";
     log(`${formatDuration(plan.durationMs - this.#positionMs)} left; probes passing: ${passing}; faults: ${faults}`);
   }

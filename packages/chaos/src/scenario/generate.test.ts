@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { ClusterShape } from "../schema/scenario.ts";
-import { expectedLayout } from "../target/layout.ts";
+import { expectedLayout } from "../target/target.ts";
 import { randomSteps } from "./generate.ts";
 import { nameOf } from "./steps.ts";
 

@@ -10,7 +10,7 @@ import {
 } from "@steppe/cluster";
 import { requireKnown } from "../errors.ts";
 import type { Scenario } from "../schema/scenario.ts";
-import { type Layout, regionNames } from "../target/layout.ts";
+import { type Layout, regionNames } from "../target/target.ts";
 import { leadIn, type PlannedStep } from "./steps.ts";
 
 export interface RandomOptions extends Pick<Scenario, "kinds" | "overlap"> {
