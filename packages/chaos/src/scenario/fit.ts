@@ -1,5 +1,6 @@
 // Checks a plan against a cluster, before anything is done to it.
-import { formatOperation, OPERATIONS, type Operation, type ProcessState, processesTargeted } from "@steppe/cluster";
+import type { Operation, ProcessState } from "@steppe/cluster";
+import { formatOperation, OPERATIONS, processesInState, processesTargeted } from "@steppe/cluster";
 import { inContext, requireKnown } from "../errors.ts";
 import { regionsOf } from "../schema/job.ts";
 import type { ClusterShape } from "../schema/scenario.ts";
@@ -59,17 +60,22 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     isPredictable &&= operation !== undefined;
     if (operation === undefined) continue;
     inContext(step, `step "${nameOf(step)}"`, () => {
-      const { states, isDestructive, leavesState: state, needsContainers } = OPERATIONS[operation.kind];
+      const { states = [], leavesState: state, needsContainers } = OPERATIONS[operation.kind];
       if (needsContainers && !layout.shape.docker)
         throw new Error(`${operation.kind} requires a cluster in containers (-docker)`);
-      const named = processesTargeted(layout.processes, operation).map(({ id }) => id);
-      const hit = named.filter((id) => states?.includes(stateOf(id)) ?? true);
-      if (isPredictable && states !== undefined && hit.length < (isDestructive ? named.length : 1)) {
-        const other = named.find((id) => !hit.includes(id)) ?? "";
-        throw new Error(`${other} will be ${stateOf(other)} at that point, and must be ${states.join(" or ")}`);
+      const named = processesTargeted(layout.processes, operation).map(({ id }) => ({ id, state: stateOf(id) }));
+      try {
+        const hit = processesInState(named, operation).map(({ id }) => id);
+        if (state === "running") changes = changes.filter(({ id }) => !hit.includes(id));
+        else if (state !== undefined) changes = [...changes, ...hit.map((id) => ({ step, id, state }))];
+      } catch (cause) {
+        if (!isPredictable) return;
+        // The cluster's own message would describe the present, in which the process is in another state.
+        const other = named.find((it) => !states.includes(it.state));
+        throw new Error(`${other?.id} will be ${other?.state} at that point, and must be ${states.join(" or ")}`, {
+          cause,
+        });
       }
-      if (state === "running") changes = changes.filter(({ id }) => !hit.includes(id));
-      else if (state !== undefined) changes = [...changes, ...hit.map((id) => ({ step, id, state }))];
     });
   }
 }

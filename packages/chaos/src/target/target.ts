@@ -1,13 +1,7 @@
 // The cluster as a run sees it, and its shape in the terms of a scenario.
 import type { Duplex } from "node:stream";
-import {
-  type ClusterProcess,
-  type ContainerSettings,
-  DEFAULT_REGIONS,
-  type Fault,
-  type Operation,
-  type Role,
-} from "@steppe/cluster";
+import type { ClusterOptions, ClusterProcess, ContainerSettings, Fault, Operation, Role } from "@steppe/cluster";
+import { planTopology } from "@steppe/cluster";
 import type { WriteSummary } from "../schema/result.ts";
 import type { ClusterShape } from "../schema/scenario.ts";
 
@@ -58,19 +52,7 @@ export function layoutOf({ parts: processes, token, containers }: ChaosTarget): 
 
 /** The cluster that `steppe cluster up` would start, so that a scenario can be checked without waiting for it. */
 export function expectedLayout(shape: ClusterShape): Layout {
-  const { regions = DEFAULT_REGIONS, natsNodes = 1, servers = natsNodes === 0 ? 1 : 2 } = shape;
-  const usual = shape.docker && servers === 3 && natsNodes === 3 ? 2 : 1;
-  const { workers = shape.docker && natsNodes > 0 ? usual : 0, clients = usual } = shape;
-  const counts: [Role, number][] = [
-    ["nats", natsNodes],
-    ["server", servers],
-    ["worker", workers],
-    ["client", clients],
-  ];
-  const processes = regions.flatMap((region) =>
-    counts.flatMap(([role, length]) =>
-      Array.from({ length }, (_, n) => ({ id: `${region}/${role}-${n + 1}`, region, role, state: "running" as const })),
-    ),
-  );
-  return { shape, processes };
+  const { regions } = planTopology(shape as ClusterOptions, { docker: shape.docker });
+  const planned = regions.flatMap(({ processes }) => processes);
+  return { shape, processes: planned.map(({ id, region, role }) => ({ id, region, role, state: "running" })) };
 }
