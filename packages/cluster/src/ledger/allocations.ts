@@ -1,8 +1,8 @@
-// What became of allocations, according to the operating system or the engine. Servers learn of it much later.
+// What happened to allocations, according to the operating system or Docker. Servers learn of it much later.
 import type { LiveTask } from "../process.ts";
 import type { RegionView } from "./views.ts";
 
-export interface SeenTask extends LiveTask {
+export interface ObservedTask extends LiveTask {
   /** Whether its node's agent runs. */
   readonly hasAgent: boolean;
 }
@@ -11,7 +11,7 @@ export interface SeenTask extends LiveTask {
  * What happened to a region's allocations during an action, according to the operating system or Docker. Each number
  * counts allocations.
  */
-export interface Running {
+export interface AllocationChanges {
   readonly region: string;
   /** Those with a running task before the action. Undefined if the tasks could not be listed. */
   readonly before: number | undefined;
@@ -31,8 +31,11 @@ export interface Running {
   readonly started: number;
 }
 
-type Fate = "ranOn" | "unattended" | "ended" | "restarted" | "frozen" | "thawed" | "stillFrozen";
-type Tasks = readonly SeenTask[];
+/** Another name for `AllocationChanges`. */
+export type Running = AllocationChanges;
+
+type Change = "ranOn" | "unattended" | "ended" | "restarted" | "frozen" | "thawed" | "stillFrozen";
+type Tasks = readonly ObservedTask[];
 
 export async function listTasks({ clients }: RegionView): Promise<Tasks | undefined> {
   const lists = clients.map(async (node) =>
@@ -41,10 +44,10 @@ export async function listTasks({ clients }: RegionView): Promise<Tasks | undefi
   return (await Promise.all(lists).catch(() => undefined))?.flat();
 }
 
-export function compareTasks(region: string, before: Tasks | undefined, after: Tasks | undefined): Running {
+export function compareTasks(region: string, before: Tasks | undefined, after: Tasks | undefined): AllocationChanges {
   const of = (tasks: Tasks, id: string) => tasks.filter(({ allocation }) => allocation === id);
-  const fates = before && after ? allocationsOf(before).map((id) => fateOf(of(before, id), of(after, id))) : [];
-  const count = (fate: Fate): number => fates.filter((it) => it === fate).length;
+  const changes = before && after ? allocationsOf(before).map((id) => changeOf(of(before, id), of(after, id))) : [];
+  const count = (change: Change): number => changes.filter((it) => it === change).length;
   return {
     region,
     before: before && runningAllocations(before).length,
@@ -59,10 +62,10 @@ export function compareTasks(region: string, before: Tasks | undefined, after: T
   };
 }
 
-function fateOf(before: Tasks, after: Tasks): Fate {
+function changeOf(before: Tasks, after: Tasks): Change {
   if (after.length === 0) return "ended";
   if (!after.some(isRunning)) return before.some(isRunning) ? "frozen" : "stillFrozen";
-  const isReplaced = (old: SeenTask) =>
+  const isReplaced = (old: ObservedTask) =>
     after.some(({ task, instance }) => task === old.task && instance !== old.instance);
   if (before.some(isReplaced)) return "restarted";
   if (!before.some(isRunning)) return "thawed";

@@ -1,18 +1,19 @@
-// How observers reach a region: past the API proxy, with the management token.
-
+// Requests to a region that bypass the API proxy, and use the management token.
 import type { ApiClient } from "@steppe/api-client";
 import { apiAt } from "../http/api.ts";
 import { qualityOf } from "../links/rules.ts";
 import type { ClusterProcess } from "../process.ts";
 import type { RegionView } from "./views.ts";
 
+/** How long a region gets to recover: longer than a lease or a NATS election lasts. */
+export const RECOVERY_MS = 20_000;
 const TIMEOUT_MS = 10_000;
 
 export function directApi(region: RegionView, server: ClusterProcess, timeoutMs = TIMEOUT_MS): ApiClient {
   return apiAt(server.directHttp, region.token, timeoutMs);
 }
 
-/** Identifies the log that a server follows. Empty for a release that does not tell. */
+/** Identifies the log that a server follows. Empty for a release that does not report it. */
 export async function readLog(
   region: RegionView,
   server: ClusterProcess,
@@ -22,7 +23,7 @@ export async function readLog(
   return Members.find(({ Name }) => Name === ServerName)?.Tags.log ?? "";
 }
 
-/** The first result from any server that may have one. */
+/** The first successful result from a viable server, if any. */
 export function fromAnyServer<T>(
   region: RegionView,
   attempt: (server: ClusterProcess) => Promise<T>,

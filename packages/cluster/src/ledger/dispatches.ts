@@ -1,5 +1,4 @@
-// Tells a retried dispatch from a deliberate second one: a retry repeats a request whose response never arrived.
-
+// Distinguishes a retried dispatch from a deliberate second one: a retry repeats a request that got no response.
 import { isDeepStrictEqual } from "node:util";
 import type { JobListStub } from "@steppe/api-client";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
@@ -12,7 +11,7 @@ const HANG_UP_MS = 100;
 
 interface Attempt {
   readonly write: ApiWrite;
-  /** Its entry; undefined: the server did not answer. */
+  /** The ID of its entry. Undefined if the server did not respond. */
   readonly id: number | undefined;
 }
 
@@ -41,7 +40,7 @@ export class Dispatches {
   /** Returns the earlier attempts that this acknowledged one repeats. */
   #match(attempts: readonly Attempt[], write: ApiWrite, id: number): Attempt[] {
     const entries = this.#entries;
-    // The real retry has come and was replayed, so what was taken for it was deliberate.
+    // This is the real retry, and it was replayed. So the dispatch that was presumed to be the retry was deliberate.
     const presumed = this.#retries.get(id);
     if (presumed !== undefined) {
       entries.update(presumed, { doubled: undefined });
@@ -66,8 +65,8 @@ export class Dispatches {
 
 type JobStub = Pick<JobListStub, "ID" | "ParentID" | "Namespace" | "CreateIndex" | "JobModifyIndex" | "SubmitTime">;
 
-/** A server may die after it dispatched and before it answered. That leaves a job which no response has named. */
-export async function findUnansweredDispatches(
+/** A server may die after it dispatched and before it responded. That leaves an orphan: a job that no response named. */
+export async function findOrphanedDispatches(
   store: Entries,
   region: string,
   jobs: readonly JobStub[],

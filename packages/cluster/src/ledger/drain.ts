@@ -1,15 +1,14 @@
 import { ApiError } from "@steppe/api-client";
 import { until } from "../until.ts";
-import { directApi, viableServers } from "./direct.ts";
+import { directApi, RECOVERY_MS, viableServers } from "./direct.ts";
 import type { RegionView } from "./views.ts";
-import { RECOVERY_MS } from "./watch.ts";
 
-/** Starts or ends a region drain, past the API proxy. Resolves when it is recorded, before any instance has moved. */
+/** Starts or ends a region drain, bypassing the API proxy. Resolves when it is recorded, before any instance has moved. */
 export async function setDraining(region: RegionView, isDraining: boolean): Promise<void> {
   const verb = isDraining ? "drain" : "undrain";
-  const refusal = (reason: string): Error => new Error(`cannot ${verb} ${region.name}: ${reason}`);
+  const failure = (reason: string): Error => new Error(`cannot ${verb} ${region.name}: ${reason}`);
   const [server] = viableServers(region);
-  if (server === undefined) throw refusal("none of its servers can accept writes");
+  if (server === undefined) throw failure("none of its servers can accept writes");
   const attempt = async (): Promise<true | ApiError> => {
     try {
       await directApi(region, server).call(`PUT /v1/operator/region/{id}/${verb}`, { id: region.name });
@@ -21,5 +20,5 @@ export async function setDraining(region: RegionView, isDraining: boolean): Prom
   };
   // A region that was just restarted or healed takes a moment to accept writes.
   const outcome = await until(verb, attempt, { timeoutMs: RECOVERY_MS }).catch(({ cause }): Error => cause);
-  if (outcome !== true) throw refusal(outcome.message);
+  if (outcome !== true) throw failure(outcome.message);
 }

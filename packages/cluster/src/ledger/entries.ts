@@ -5,14 +5,15 @@ import { hasManifest, reserveEntry } from "../folder/manifest.ts";
 
 export type Verdict = "confirmed" | "lost" | "unchecked";
 
-/** What was written to. A probe is a variable of the ledger's own. */
+/** What was written to. */
 export interface Subject {
+  /** `probe` is how the file names a test variable, which the ledger itself writes to. */
   readonly kind: "job" | "variable" | "probe";
   readonly namespace: string;
   readonly name: string;
 }
 
-/** One write of a user, or all writes to one probe. */
+/** One write of a user, or all writes to one test variable. */
 export interface Entry extends Subject {
   readonly id: number;
   readonly region: string;
@@ -29,13 +30,13 @@ export interface Entry extends Subject {
   readonly deletes?: boolean;
   /** Garbage collection may remove the job. */
   readonly isCollectable?: boolean;
-  /** Where it waits for its region. */
+  /** Of a queued write: the region that queued it, and its ID there. */
   readonly queue?: { readonly region: string; readonly id: string } | undefined;
-  /** Its queue was erased, so that its job may exist without it. */
+  /** Its queue was erased, so the existence of its job does not prove that it was delivered. */
   readonly mayBeUndelivered?: boolean;
-  /** Of a probe: how many of its newest writes were lost while earlier ones survived. */
+  /** Of a test variable: how many of its newest writes were lost while earlier ones survived. */
   readonly rolledBack?: number;
-  /** Of a probe: the ledger has read it back and deleted it. */
+  /** Of a test variable: the ledger has read it back and deleted it. */
   readonly isRetired?: boolean;
   /** The evidence that a write was executed twice. */
   readonly doubled?: string | undefined;
@@ -44,6 +45,10 @@ export interface Entry extends Subject {
 }
 
 export type NewEntry = Omit<Entry, "id" | "time">;
+
+export function isTestVariable({ kind }: Subject): boolean {
+  return kind === "probe";
+}
 
 export function keyOf({ kind, namespace, name }: Subject): string {
   return `${kind === "job" ? "job" : "variable"}/${namespace}/${name}`;
@@ -114,7 +119,7 @@ export class Entries {
     }
   }
 
-  /** Afterwards the folder may be another cluster's. */
+  /** Stops saving, since another cluster may take over the folder. */
   close(): void {
     this.save();
     this.#isClosed = true;

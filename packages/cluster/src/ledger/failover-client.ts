@@ -48,7 +48,7 @@ export interface FailoverOptions {
   /** How long to keep retrying; 0 disables retries. Default: 60 s, well within the time that servers remember a key. */
   readonly retryForMs?: number;
   /** Whether a response ends the request. Default: any 2xx. */
-  readonly isFinal?: (answer: HttpResponse<unknown>, method: string) => boolean;
+  readonly isFinal?: (response: HttpResponse<unknown>, method: string) => boolean;
 }
 
 const ROUND_PAUSE_MS = 20;
@@ -81,17 +81,21 @@ export class FailoverClient {
       const server = all[(first + attempt) % all.length];
       try {
         if (server === undefined) throw new Error("no server is running");
-        const answer = await request<Body>(method, `${server}${path}`, body, options);
-        if (isFinal(answer, method)) {
+        const response = await request<Body>(method, `${server}${path}`, body, options);
+        if (isFinal(response, method)) {
           if (startAt === "last") this.#position = first + attempt;
-          return { start, end: performance.now(), outcome: "ok", answer, server };
+          return { start, end: performance.now(), outcome: "ok", answer: response, server };
         }
-        if (!hadNoEffect(answer)) outcome = "unknown";
-        this.#noteFailure(server, answer.status, answer.text.trim());
+        if (!hadNoEffect(response)) outcome = "unknown";
+        this.#recordFailure(server, response.status, response.text.trim());
       } catch (error) {
         const { code = "", name, message } = error as NodeJS.ErrnoException;
         if (server !== undefined && !NOT_CONNECTED.includes(code)) outcome = "unknown";
-        this.#noteFailure(server, undefined, name === "AbortError" ? `no response in ${timeoutMs / 1000} s` : message);
+        this.#recordFailure(
+          server,
+          undefined,
+          name === "AbortError" ? `no response in ${timeoutMs / 1000} s` : message,
+        );
       }
       if (performance.now() - start >= retryForMs) break;
       if (attempt + 1 >= all.length) await new Promise((resolve) => setTimeout(resolve, ROUND_PAUSE_MS));
@@ -99,7 +103,7 @@ export class FailoverClient {
     return { start, end: performance.now(), outcome };
   }
 
-  #noteFailure(server: string | undefined, status: number | undefined, text: string): void {
+  #recordFailure(server: string | undefined, status: number | undefined, text: string): void {
     if (!this.#signal?.aborted) this.failedAttempts.push({ server, time: performance.now(), status, text });
   }
 }

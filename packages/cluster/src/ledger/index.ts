@@ -1,4 +1,4 @@
-export type { Running } from "./allocations.ts";
+export type { AllocationChanges, Running } from "./allocations.ts";
 export {
   type FailedAttempt,
   FailoverClient,
@@ -12,4 +12,4 @@ export type { Unreachable } from "./reachability.ts";
 export { type FaultReport, reportOn } from "./report.ts";
 export { describeLedger } from "./sentences.ts";
 export type { Finding, LedgerSummary, WriteCounts } from "./summary.ts";
-export { Writer, type WriterOptions, type Written } from "./writer.ts";
+export { type WriteResult, Writer, type WriterOptions, type Written } from "./writer.ts";

@@ -34,9 +34,9 @@ test.each<[string, Partial<Entry>[], log: string, jobs: Record<string, [number, 
   ["collected or rolled back", [{ isCollectable: true }], REBUILT, {}, "unchecked"],
   ["gone without a deletion that was seen", [{}], SAME, {}, "unchecked"],
   ["newer than its table", [{ index: 200 }], SAME, {}, "lost"],
-  ["a probe that is gone", [{ kind: "probe" }], SAME, {}, "lost"],
-  ["a retired probe after a wipe", [RETIRED], EMPTY, {}, "lost"],
-  ["a retired probe after a rebuild", [RETIRED], REBUILT, {}, "unchecked"],
+  ["a test variable that is gone", [{ kind: "probe" }], SAME, {}, "lost"],
+  ["a deleted test variable after a wipe", [RETIRED], EMPTY, {}, "lost"],
+  ["a deleted test variable after a rebuild", [RETIRED], REBUILT, {}, "unchecked"],
   ["the same before a write that survived", [RETIRED, { index: 20 }], REBUILT, { a: [20, 20] }, "confirmed confirmed"],
 ])("%s", (_, writes, log, jobs, verdicts) => {
   const entries = writes.map((write, n) => ({ ...WRITE, id: n + 1, ...write }));

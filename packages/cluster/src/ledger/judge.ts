@@ -1,6 +1,6 @@
 // Decides whether a region still has its acknowledged writes. The best evidence is the written object. Where that was
-// deleted or overwritten, the log decides: it loses only its tail, so a surviving write vouches for all before it.
-import { type Entry, keyOf, type Verdict } from "./entries.ts";
+// deleted or overwritten, the log decides: it loses only its tail, so a surviving write confirms all before it.
+import { type Entry, isTestVariable, keyOf, type Verdict } from "./entries.ts";
 
 export interface Stored {
   readonly createIndex: number;
@@ -12,13 +12,13 @@ export interface Contents {
   readonly log: string;
   /** By `keyOf`. */
   readonly objects: ReadonlyMap<string, Stored>;
-  /** When any job, and any variable, last changed. */
+  /** The index of the last change to any job, and to any variable. */
   readonly jobsIndex: number;
   readonly variablesIndex: number;
 }
 
-/** `silent`: the object proves nothing either way. `missing`: it is gone, and no deletion was seen. */
-type Evidence = "present" | "contradicted" | "silent" | "missing";
+/** `missing`: the object is gone, and no deletion was seen. */
+type Evidence = "present" | "contradicted" | "inconclusive" | "missing";
 
 /** One verdict for each of a region's entries, which are in order. */
 export function judge(entries: readonly Entry[], contents: Contents): Verdict[] {
@@ -38,16 +38,16 @@ export function judge(entries: readonly Entry[], contents: Contents): Verdict[] 
       return "confirmed";
     }
     if (entry.verdict === "lost") return "lost";
-    // A deletion excuses only what was still there to be deleted.
+    // A deletion explains the absence only if the write had not been wiped before it.
     const deletion = deletions.get(entry);
-    if (deletion !== undefined && !beganAnew(entry.log, deletion.log ?? "")) return "confirmed";
+    if (deletion !== undefined && !wasWiped(entry.log, deletion.log ?? "")) return "confirmed";
     const changedAt = entry.kind === "job" ? contents.jobsIndex : contents.variablesIndex;
-    if (changedAt < entry.index || beganAnew(entry.log, contents.log)) return "lost";
-    const isExplained = found === "silent" || newest.get(keyOf(entry))?.isCollectable === true;
+    if (changedAt < entry.index || wasWiped(entry.log, contents.log)) return "lost";
+    const isExplained = found === "inconclusive" || newest.get(keyOf(entry))?.isCollectable === true;
     if (entry.log !== contents.log) return isExplained ? "unchecked" : "lost";
     if (isExplained) return "confirmed";
     // A task, or a client that bypassed the API proxy, may have deleted a user's object.
-    return entry.kind === "probe" ? "lost" : "unchecked";
+    return isTestVariable(entry) ? "lost" : "unchecked";
   });
 }
 
@@ -63,33 +63,35 @@ function nextDeletions(entries: readonly Entry[]): Map<Entry, Entry | undefined>
 }
 
 function evidenceFor(entry: Entry, newest: Entry, { objects, log }: Contents): Evidence {
-  if (entry.isRetired || entry.count === 0) return "silent";
+  if (entry.isRetired || entry.count === 0) return "inconclusive";
   const stored = objects.get(keyOf(entry));
   if (stored === undefined) return "missing";
   // Indexes of different logs cannot be compared.
   const isRewritten = entry.log !== undefined && newest.log !== undefined && entry.log !== newest.log;
   if (entry.index > 0 && stored.createIndex > entry.index) return "missing";
-  const isNamesake = entry.kind !== "probe" && beganAnew(entry.log, log) && newest.index !== stored.modifyIndex;
-  if (isRewritten || isNamesake) return "silent";
+  const isRecreated = !isTestVariable(entry) && wasWiped(entry.log, log) && newest.index !== stored.modifyIndex;
+  if (isRewritten || isRecreated) return "inconclusive";
   if (stored.modifyIndex < entry.index) return "contradicted";
-  if (entry.deletes) return entry.index > 0 ? "contradicted" : "silent";
-  // A lost write returns only with a backup, which has its very index.
-  return entry.verdict === "lost" && (newest !== entry || stored.modifyIndex !== entry.index) ? "silent" : "present";
+  if (entry.deletes) return entry.index > 0 ? "contradicted" : "inconclusive";
+  // A lost write comes back only from a backup, which restores its exact index.
+  return entry.verdict === "lost" && (newest !== entry || stored.modifyIndex !== entry.index)
+    ? "inconclusive"
+    : "present";
 }
 
-/** Where a region went down before it could be asked for its log, the age of its present log tells. */
+/** Infers the log of an entry whose region went down before it could be read, from the age of the current log. */
 export function withLog(entry: Entry, now: string): Entry {
   if (entry.log !== undefined || entry.index === 0) return entry;
   const createdMs = Number(now.split("/")[2]);
-  return { ...entry, log: createdMs > Date.parse(entry.time) && entry.kind !== "probe" ? "earlier" : now };
+  return { ...entry, log: createdMs > Date.parse(entry.time) && !isTestVariable(entry) ? "earlier" : now };
 }
 
-/** A rebuilt or restored log has a higher epoch. Another log of epoch 0 started empty. */
-export function beganAnew(before: string | undefined, now: string): boolean {
+/** Whether an empty log replaced `before`. Such a log has epoch 0; a rebuilt or restored one has a higher epoch. */
+export function wasWiped(before: string | undefined, now: string): boolean {
   return before !== undefined && before !== "" && !before.startsWith(now) && now.split("/")[1] === "0";
 }
 
-/** Renames a log that went back in time but kept its tag, so that later writes do not vouch for earlier ones. */
+/** Renames a log that was rolled back but kept its tag, so that later writes do not confirm earlier ones. */
 export function beforeRollback(log: string | undefined): string | undefined {
   return log && `${log}'`;
 }

@@ -1,15 +1,13 @@
 import type { ApiWrite } from "../api-proxy/api-write.ts";
 import { until } from "../until.ts";
-import { checkQueue } from "./check-queue.ts";
-import { checkRegion } from "./check-region.ts";
-import { viableServers } from "./direct.ts";
+import { checkQueue, checkRegion } from "./check.ts";
+import { RECOVERY_MS, viableServers } from "./direct.ts";
 import { Entries } from "./entries.ts";
-import { ProbeWriter } from "./probe-writer.ts";
 import { Recorder } from "./recorder.ts";
 import { describeLedger } from "./sentences.ts";
 import { type CheckedRegion, countWrites, type LedgerSummary, summarize } from "./summary.ts";
+import { TestWriter } from "./test-writer.ts";
 import type { ClusterView, RegionView } from "./views.ts";
-import { RECOVERY_MS } from "./watch.ts";
 
 /** Options of a ledger check. */
 export interface CheckOptions {
@@ -22,8 +20,8 @@ export class Ledger {
   readonly #cluster: ClusterView;
   readonly #entries: Entries;
   readonly #recorder: Recorder;
-  #writers: ProbeWriter[] = [];
-  /** Checks run one at a time, since each deletes the probes that it has judged. */
+  #writers: TestWriter[] = [];
+  /** Checks run one at a time, since each deletes the test variables that it has checked. */
   #lastCheck: Promise<unknown> = Promise.resolve();
 
   /** @internal */
@@ -52,10 +50,12 @@ export class Ledger {
   async assertIntact(options: CheckOptions & { readonly allowUnchecked?: boolean } = {}): Promise<LedgerSummary> {
     const attempt = async (): Promise<LedgerSummary | false> => {
       const found = await this.check(options);
-      const silent = found.regions.filter(({ wasAsked, unchecked }) => !wasAsked && unchecked > 0);
-      return silent.every(({ region }) => viableServers(this.#cluster.region(region)).length === 0) && found;
+      const unavailable = found.regions.filter(({ wasAsked, unchecked }) => !wasAsked && unchecked > 0);
+      return unavailable.every(({ region }) => viableServers(this.#cluster.region(region)).length === 0) && found;
     };
-    const summary = await until("regions answer", attempt, { timeoutMs: RECOVERY_MS }).catch(() => this.check(options));
+    const summary = await until("regions respond", attempt, { timeoutMs: RECOVERY_MS }).catch(() =>
+      this.check(options),
+    );
     const { lost, doubled, unchecked } = summary;
     if (lost + doubled > 0 || (unchecked > 0 && !options.allowUnchecked))
       throw new Error(describeLedger(summary).join("\n"));
@@ -69,8 +69,8 @@ export class Ledger {
   }
 
   /** @internal Starts one writer for each server. */
-  writeTo(region: RegionView): readonly ProbeWriter[] {
-    const writers = region.servers.map((server) => new ProbeWriter(region, server, this.#entries));
+  writeTo(region: RegionView): readonly TestWriter[] {
+    const writers = region.servers.map((server) => new TestWriter(region, server, this.#entries));
     this.#writers = [...this.#writers.filter(({ isStopped }) => !isStopped), ...writers];
     return writers;
   }
@@ -96,7 +96,9 @@ export class Ledger {
     await apiProxy.flush();
     await this.#recorder.flush();
     await Promise.all(regions.map((region) => checkQueue(region, this.#entries)));
-    const active = new Set(this.#writers.flatMap(({ isStopped, probe }) => (isStopped || !probe ? [] : [probe.id])));
+    const active = new Set(
+      this.#writers.flatMap(({ isStopped, variable }) => (isStopped || !variable ? [] : [variable.id])),
+    );
     const checked = await Promise.all(regions.map((region) => checkRegion(region, this.#entries, active)));
     this.#entries.save();
     return checked;

@@ -1,9 +1,38 @@
+// Measures what a region's clients notice of an action. Each server has a writer of its own, so that the failure of one
+// server is not mistaken for an outage of the region.
+import { ignoreApiError } from "@steppe/api-client";
+import { gapsBetween, lengthOf, longest } from "@steppe/checkers";
+import { OPERATIONS } from "../faults/operations.ts";
+import type { ClusterProcess } from "../process.ts";
+import { until } from "../until.ts";
+import { directApi, fromAnyServer, RECOVERY_MS, viableServers } from "./direct.ts";
 import type { LedgerSummary } from "./summary.ts";
-import type { RegionView } from "./views.ts";
-import { type Availability, Watch } from "./watch.ts";
+import type { TestWriter } from "./test-writer.ts";
+import type { ClusterView, RegionView } from "./views.ts";
 
 /** How an action affected a region's writes. */
-export interface Effect extends Availability {
+export interface Effect {
+  readonly region: string;
+  /** It accepted a write after the action. */
+  readonly isWritable: boolean;
+  /** It accepted a write before the action. */
+  readonly wasWritable: boolean;
+  /** The longest outage since the action began, including one that has not ended. */
+  readonly longestPauseMs: number;
+  /** The longest time without an acknowledged write, even if it was too short to count as an outage. */
+  readonly longestGapMs: number;
+  /** The number of test writes that it acknowledged. */
+  readonly acknowledged: number;
+  /** Its leader after the action. */
+  readonly leader: string | undefined;
+  /** Its leader before the action. */
+  readonly formerLeader: string | undefined;
+  /** The error of the last failed write attempt. */
+  readonly refusal: string | undefined;
+  /** Access control rejected the test writes, so the fields above say nothing about the region. */
+  readonly isDenied: boolean;
+  /** Running servers that acknowledged no write after the action. */
+  readonly silentServers: readonly string[];
   /**
    * Acknowledged writes newly found to be lost, including ones from before the action. Undefined if the region is
    * unavailable.
@@ -11,60 +40,198 @@ export interface Effect extends Availability {
   readonly lost: number | undefined;
 }
 
-interface Steps<Seen> {
-  readonly action: () => unknown;
-  /** Runs once the regions have settled, while they are still being written to. */
-  readonly inspect: (watches: readonly Watch[]) => Promise<Seen>;
-  /** Whether the action can bring back a region that took no writes before it. Default: yes. */
-  readonly mayRecover?: (region: RegionView) => boolean;
-  /** From which length a gap without any failure counts as an outage. */
-  readonly stallMs: (region: RegionView) => number;
+/** @internal */
+export interface ObservedRegion extends RegionView {
+  readonly cluster: ClusterView & { readonly ledger: LedgerView };
 }
 
-/** Shorter gaps also occur on a busy machine without any fault. */
+/** @internal What observing needs from `Ledger`. */
+interface LedgerView {
+  writeTo(region: RegionView): readonly TestWriter[];
+  knownLost(region: string): number;
+  check(): Promise<LedgerSummary>;
+}
+
+/** A gap this long is an outage even without a failed write. Shorter ones also occur on a busy machine. */
 export const STALL_MS = 1_000;
+/** How long a region gets to acknowledge its first writes, before the action. */
+const BASELINE_MS = 5_000;
+/** How long to wait for a server that the active faults should keep from serving, in case it serves anyway. */
+const GRACE_MS = 1_000;
+const POLL_MS = 20;
 
 /**
  * Sends test writes to each region while `action` runs, waits for the regions that can recover, and resolves with the
  * effect on each. `regions` are `Region` objects.
  */
-export async function observe(regions: readonly RegionView[], action: () => unknown): Promise<Effect[]> {
-  return (await observeSteps(regions, { action, inspect: async () => undefined, stallMs: () => STALL_MS })).effects;
+export async function observe(regions: readonly ObservedRegion[], action: () => unknown): Promise<Effect[]> {
+  const watches = regions.map((region) => new Watch(region, STALL_MS, true));
+  return (await runWatches(watches, action, async () => undefined)).effects;
 }
 
-export async function observeSteps<Seen>(
-  regions: readonly RegionView[],
-  steps: Steps<Seen>,
-): Promise<{ effects: Effect[]; seen: Seen; summaries: LedgerSummary[] }> {
-  const ledgers = [...new Set(regions.map(({ cluster }) => cluster.ledger))];
-  const lostBefore = regions.map(({ cluster, name }) => cluster.ledger.knownLost(name));
-  const watching = watch(regions, steps);
-  // The check also deletes the test variables, so it follows a failed action too.
-  await watching.catch(() => undefined);
-  const summaries = await Promise.all(ledgers.map((ledger) => ledger.check()));
-  const { results, seen } = await watching;
-  const effects = regions.map(({ cluster, name }, n): Effect => {
-    const counts = summaries[ledgers.indexOf(cluster.ledger)]?.regions.find(({ region }) => region === name);
-    const lost = counts?.wasAsked ? Math.max(0, counts.lost - (lostBefore[n] ?? 0)) : undefined;
-    return { ...(results[n] as Availability), lost };
-  });
-  return { effects, seen, summaries };
-}
-
-async function watch<Seen>(
-  regions: readonly RegionView[],
-  { action, inspect, stallMs, mayRecover = () => true }: Steps<Seen>,
-): Promise<{ results: Availability[]; seen: Seen }> {
-  const watches = regions.map((region) => new Watch(region));
+/** `inspect` runs after the regions have recovered, while the test writes continue. */
+export async function runWatches<Inspected>(
+  watches: readonly Watch[],
+  action: () => unknown,
+  inspect: () => Promise<Inspected>,
+): Promise<{ effects: Effect[]; inspected: Inspected; summaries: LedgerSummary[] }> {
+  const ledgers = [...new Set(watches.map(({ region }) => region.cluster.ledger))];
+  let inspected: Inspected;
+  let effects: Omit<Effect, "lost">[];
+  let summaries: LedgerSummary[];
   try {
-    await Promise.all(watches.map((it) => it.begin()));
+    await Promise.all(watches.map((it) => it.start()));
     const start = performance.now();
     await action();
-    await Promise.all(watches.map((it) => it.settle(mayRecover(it.region))));
-    const seen = await inspect(watches);
+    await Promise.all(watches.map((it) => it.awaitRecovery()));
+    inspected = await inspect();
     const end = performance.now();
-    return { results: watches.map((it) => it.result([start, end], stallMs(it.region))), seen };
+    effects = watches.map((it) => it.effect(start, end));
   } finally {
     await Promise.all(watches.map((it) => it.stop()));
+    // The check also deletes the test variables, so it follows a failed action too.
+    summaries = await Promise.all(ledgers.map((ledger) => ledger.check()));
   }
+  const lost = watches.map((it) => it.newlyLost(summaries[ledgers.indexOf(it.region.cluster.ledger)]));
+  return { effects: effects.map((effect, n) => ({ ...effect, lost: lost[n] })), inspected, summaries };
+}
+
+/** Observes one region during one action. */
+export class Watch {
+  readonly region: ObservedRegion;
+  readonly #stallMs: number;
+  readonly #mayRecover: boolean;
+  readonly #lostBefore: number;
+  #writers: readonly TestWriter[] = [];
+  /** When no server was able to serve. */
+  readonly #downTimes: number[] = [];
+  #sampler: NodeJS.Timeout | undefined;
+  #wasWritable = false;
+  #formerLeader: string | undefined;
+  #leader: string | undefined;
+  /** Only writes that started after this show that a server serves. */
+  #since = 0;
+
+  /** `mayRecover`: the action can bring back a region that accepted no writes before it. */
+  constructor(region: ObservedRegion, stallMs: number, mayRecover: boolean) {
+    this.region = region;
+    this.#stallMs = stallMs;
+    this.#mayRecover = mayRecover;
+    this.#lostBefore = region.cluster.ledger.knownLost(region.name);
+  }
+
+  /** The servers that have acknowledged a write. */
+  get serving(): readonly ClusterProcess[] {
+    const served = this.#writers.filter(({ servedAt }) => servedAt > this.#since);
+    return served.map(({ server }) => server).filter(({ state }) => state === "running");
+  }
+
+  get isDenied(): boolean {
+    return (
+      this.serving.length === 0 && this.#writers.some(({ writer }) => writer.failedAttempts.at(-1)?.status === 403)
+    );
+  }
+
+  async start(): Promise<void> {
+    const { region } = this;
+    await awaitKeys(region);
+    this.#writers = region.cluster.ledger.writeTo(region);
+    this.#sampler = setInterval(() => {
+      if (viableServers(region).length === 0) this.#downTimes.push(performance.now());
+    }, POLL_MS);
+    this.#formerLeader = await this.#awaitService(BASELINE_MS, 0);
+    this.#wasWritable = this.serving.length > 0;
+  }
+
+  /** After the action: waits until every server that can serve does, under a leader that is one of them. */
+  async awaitRecovery(): Promise<void> {
+    this.#since = performance.now();
+    this.#leader = await this.#awaitService(this.#wasWritable || this.#mayRecover ? RECOVERY_MS : GRACE_MS, GRACE_MS);
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#sampler);
+    await Promise.all(this.#writers.map((writer) => writer.stop()));
+  }
+
+  /** A gap is an outage if the region was down, if every writer failed, or if it lasted `stallMs`. */
+  effect(from: number, to: number): Omit<Effect, "lost"> {
+    const { serving, region } = this;
+    const isWritable = serving.length > 0;
+    const failures = this.#writers.map(({ writer }) => writer.failedAttempts);
+    const acknowledged = this.#writers.flatMap(({ writer }) => writer.acknowledged);
+    const gaps = gapsBetween(acknowledged, from, to);
+    const outages = gaps.filter((gap) => {
+      const isInside = (time: number): boolean => time > gap.startMs && time < gap.endMs;
+      const wasDown = (gap.startMs === from && !this.#wasWritable) || (gap.endMs === to && !isWritable);
+      const allFailed = failures.every((some) => some.some(({ time }) => isInside(time)));
+      return wasDown || this.#downTimes.some(isInside) || allFailed || lengthOf(gap) >= this.#stallMs;
+    });
+    const [lastFailure] = failures.flatMap((some) => some.slice(-1)).sort((a, b) => b.time - a.time);
+    return {
+      region: region.name,
+      isWritable,
+      wasWritable: this.#wasWritable,
+      longestPauseMs: Math.ceil(longest(outages)),
+      longestGapMs: Math.ceil(longest(gaps)),
+      acknowledged: acknowledged.length,
+      leader: this.#leader,
+      formerLeader: this.#formerLeader,
+      refusal: region.runningServers.length === 0 ? "no server is running" : lastFailure?.text,
+      isDenied: this.isDenied,
+      silentServers: region.runningServers.filter((server) => !serving.includes(server)).map(({ id }) => id),
+    };
+  }
+
+  newlyLost(summary: LedgerSummary | undefined): number | undefined {
+    const counts = summary?.regions.find(({ region }) => region === this.region.name);
+    return counts?.wasAsked ? Math.max(0, counts.lost - this.#lostBefore) : undefined;
+  }
+
+  /** Resolves with the leader. */
+  async #awaitService(timeoutMs: number, graceMs: number): Promise<string | undefined> {
+    const graceEnd = performance.now() + graceMs;
+    let leader: string | undefined;
+    const isServing = async (): Promise<boolean> => {
+      const { serving, region } = this;
+      leader = await agreedLeader(region, serving);
+      const awaited = performance.now() < graceEnd ? region.runningServers : writableServers(region);
+      const watched = this.#writers.map(({ server }) => server).filter((server) => awaited.includes(server));
+      // With a token, a denial is temporary: a wiped region has yet to replicate the token.
+      if (this.isDenied && region.token === undefined) return true;
+      return watched.every((server) => serving.includes(server)) && (serving.length === 0 || leader !== undefined);
+    };
+    await until("the region serves", isServing, { timeoutMs, pauseMs: POLL_MS }).catch(() => undefined);
+    return leader;
+  }
+}
+
+/** The viable servers that no full disk keeps from acknowledging a write. */
+function writableServers(region: RegionView): readonly ClusterProcess[] {
+  const full = region.cluster.faults.flatMap(({ operation, parts }) =>
+    OPERATIONS[operation.kind].blocksWrites ? parts : [],
+  );
+  if (region.nats.filter(({ id }) => full.includes(id)).length > region.nats.length / 2) return [];
+  return viableServers(region).filter(({ id }) => !full.includes(id));
+}
+
+/** A leader that is cut off is still named until its lease expires, so only one that serves counts. */
+async function agreedLeader(region: RegionView, serving: readonly ClusterProcess[]): Promise<string | undefined> {
+  const readLeader = (server: ClusterProcess) =>
+    directApi(region, server).call("GET /v1/status/leader").catch(ignoreApiError);
+  const named = await Promise.all(serving.map(readLeader));
+  return serving.find(({ rpc }) => named.every((address) => address === rpc))?.id;
+}
+
+/** A new region cannot store variables until it has a key. That delay must not count as an effect of the action. */
+async function awaitKeys(region: RegionView): Promise<void> {
+  const hasKeys = async (): Promise<boolean> => {
+    const response = await fromAnyServer(region, (server) =>
+      directApi(region, server)
+        .call("GET /.well-known/jwks.json", { query: { stale: true } })
+        .catch(ignoreApiError),
+    );
+    return response?.keys.length !== 0;
+  };
+  await until("the region has keys", hasKeys, { timeoutMs: RECOVERY_MS }).catch(() => undefined);
 }

@@ -2,8 +2,8 @@
 import { ApiError } from "@steppe/api-client";
 import type { ClusterProcess } from "../process.ts";
 import { until } from "../until.ts";
-import { areLinked, directApi } from "./direct.ts";
-import { RECOVERY_MS, type Watch } from "./watch.ts";
+import { areLinked, directApi, RECOVERY_MS } from "./direct.ts";
+import type { Watch } from "./observe.ts";
 
 /** A failed request from one region or server to another region. */
 export interface Unreachable {
@@ -25,7 +25,7 @@ export const NO_RESPONSE = "no response";
 /** For a region whose servers run without serving: they hold a request for a long time. */
 const STALLED_TIMEOUT_MS = 2_000;
 
-/** Asks every running server for something from each other region. */
+/** Has every running server forward a read to each other region. */
 export async function findUnreachable(watches: readonly Watch[]): Promise<Reachability> {
   const observed = watches.filter(({ isDenied }) => !isDenied);
   const pairs = observed.flatMap((from) => observed.filter((to) => to !== from).map((to) => checkPair(from, to)));
@@ -49,16 +49,16 @@ async function checkServer({ region, serving }: Watch, server: ClusterProcess, t
   const timeoutMs = isStalled ? STALLED_TIMEOUT_MS : RECOVERY_MS;
   const shouldReach = serving.includes(server) && to.serving.some((other) => areLinked(region, server, other));
   const api = directApi(region, server, timeoutMs).with({ region: to.region.name });
-  let answer = NO_RESPONSE;
+  let failure = NO_RESPONSE;
   const reaches = () =>
     api.call("GET /v1/jobs", { query: { prefix: "none" } }).catch((error: unknown) => {
-      answer = error instanceof ApiError ? error.message : NO_RESPONSE;
+      failure = error instanceof ApiError ? error.message : NO_RESPONSE;
       return false;
     });
   const reached = await until("it is reached", reaches, { timeoutMs: shouldReach ? RECOVERY_MS : 0 }).catch(
     () => false,
   );
-  return reached ? [] : [{ from: server.id, to: to.region.name, answer }];
+  return reached ? [] : [{ from: server.id, to: to.region.name, answer: failure }];
 }
 
 /** Waits for the running nodes that can reach a server. Resolves with those that did not become ready. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
 import { claimFolder } from "../folder/manifest.ts";
-import { findUnansweredDispatches } from "./dispatches.ts";
+import { findOrphanedDispatches } from "./dispatches.ts";
 import { Entries } from "./entries.ts";
 import { Recorder } from "./recorder.ts";
 import { countWrites } from "./summary.ts";
@@ -89,7 +89,7 @@ test.each([
   const entries = record(lost("", { status: undefined }), dispatch("b"));
   const job = { ParentID: "mail", Namespace: "default", CreateIndex: 7, JobModifyIndex: 7, SubmitTime: 3e6 };
   const jobs = ids.map((ID) => ({ ...job, ID }));
-  await findUnansweredDispatches(entries, "us", jobs, async () => ({ Meta: {}, Payload: "" }));
+  await findOrphanedDispatches(entries, "us", jobs, async () => ({ Meta: {}, Payload: "" }));
   expect(countWrites(entries.all()).doubled).toBe(doubled);
 });
 

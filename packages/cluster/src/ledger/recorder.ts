@@ -28,9 +28,10 @@ export class Recorder {
     const found = readUserWrite(write, regions);
     if (found === undefined) return;
     const { entry, isDispatch } = found;
-    for (const excuse of found.excuses) entries.add(excuse);
+    for (const deletion of found.possibleDeletions) entries.add(deletion);
     const id = entry && this.#enter(entry, isDispatch ? "dispatch" : write.idempotencyKey);
-    if (isDispatch && (found.isOpen || write.status === 200)) this.#dispatches.record(found.fingerprint, write, id);
+    if (isDispatch && (found.isOutcomeUnknown || write.status === 200))
+      this.#dispatches.record(found.fingerprint, write, id);
     if (found.isRestore) {
       for (const it of entries.of(found.region)) entries.update(it.id, { log: beforeRollback(it.log) });
     }
@@ -38,7 +39,7 @@ export class Recorder {
     entries.save();
   }
 
-  /** Resolves once the writes recorded so far know their log. */
+  /** Resolves once the entries recorded so far have their `log`. */
   async flush(): Promise<void> {
     await Promise.all(this.#logReads.values());
   }

@@ -1,24 +1,11 @@
 import { OPERATIONS, type Operation } from "../faults/operations.ts";
-import { compareTasks, listTasks, type Running } from "./allocations.ts";
-import { failoverJobs } from "./failover-jobs.ts";
-import { type Effect, observeSteps, STALL_MS } from "./observe.ts";
-import { awaitNodes, findUnreachable, type Reachability } from "./reachability.ts";
-import { describeReport } from "./sentences.ts";
+import { compareTasks, listTasks } from "./allocations.ts";
+import { directApi, fromAnyServer } from "./direct.ts";
+import { type ObservedRegion, runWatches, STALL_MS, Watch } from "./observe.ts";
+import { awaitNodes, findUnreachable } from "./reachability.ts";
+import { describeReport, type Observations } from "./sentences.ts";
 import type { LedgerSummary } from "./summary.ts";
-import type { ClusterView, RegionView } from "./views.ts";
-import type { Watch } from "./watch.ts";
-
-/** The data of a fault report. */
-export interface Observations extends Reachability {
-  readonly effects: readonly Effect[];
-  readonly running: readonly Running[];
-  /** IDs of the jobs that have failover enabled. */
-  readonly failoverJobs: readonly string[];
-  /** Nodes that should have become ready after a recovery, but did not. */
-  readonly unreadyNodes: readonly string[];
-  /** All acknowledged writes since the cluster was created. */
-  readonly ledger: LedgerSummary;
-}
+import type { RegionView } from "./views.ts";
 
 /** The report that a fault command of `steppe cluster` prints. */
 export interface FaultReport extends Observations {
@@ -26,7 +13,12 @@ export interface FaultReport extends Observations {
   readonly lines: readonly string[];
 }
 
-/** In a region whose own parts and links were left alone, a shorter gap is blamed on the machine. */
+/** @internal */
+export interface ObservedCluster {
+  readonly regions: readonly ObservedRegion[];
+}
+
+/** In a region whose own processes and links were left alone, a shorter gap is blamed on the machine. */
 const BYSTANDER_STALL_MS = 3_000;
 
 /**
@@ -34,7 +26,7 @@ const BYSTANDER_STALL_MS = 3_000;
  * `Cluster` or a `ContainerCluster`.
  */
 export async function reportOn(
-  cluster: ClusterView,
+  cluster: ObservedCluster,
   operation: Operation,
   action: () => unknown,
 ): Promise<FaultReport> {
@@ -43,12 +35,14 @@ export async function reportOn(
   const { group, scope } = OPERATIONS[operation.kind];
   // The end of a drain brings back no process or link.
   const isRecovery = group === "Recovery" && scope !== "region";
-  const mayRecover = (region: RegionView): boolean => isRecovery && actsInside(operation, region);
-  const inspect = (watches: readonly Watch[]) =>
-    Promise.all([findUnreachable(watches), Promise.all(isRecovery ? watches.map(awaitNodes) : [])]);
-  const stallMs = (region: RegionView): number => (actsInside(operation, region) ? STALL_MS : BYSTANDER_STALL_MS);
-  const { effects, seen, summaries } = await observeSteps(regions, { action, inspect, stallMs, mayRecover });
-  const [reachability, unreadyNodes] = seen;
+  const watches = regions.map((region) =>
+    actsInside(operation, region)
+      ? new Watch(region, STALL_MS, isRecovery)
+      : new Watch(region, BYSTANDER_STALL_MS, false),
+  );
+  const inspect = () => Promise.all([findUnreachable(watches), Promise.all(isRecovery ? watches.map(awaitNodes) : [])]);
+  const { effects, inspected, summaries } = await runWatches(watches, action, inspect);
+  const [reachability, unreadyNodes] = inspected;
   const after = await Promise.all(regions.map(listTasks));
   const observations: Observations = {
     effects,
@@ -67,4 +61,15 @@ function actsInside(operation: Operation, { name }: RegionView): boolean {
   return [operation.target, "from" in operation ? operation.from : undefined].some((end) =>
     end?.startsWith(`${name}/`),
   );
+}
+
+/** IDs of the jobs with failover enabled. Their allocations usually move only after the report. */
+async function failoverJobs(regions: readonly RegionView[]): Promise<string[]> {
+  const query = { namespace: "*", meta: true, stale: true };
+  const lists = regions.map((region) =>
+    fromAnyServer(region, (server) => directApi(region, server).call("GET /v1/jobs", { query })),
+  );
+  const jobs = (await Promise.all(lists)).flatMap((list) => list ?? []);
+  const enabled = jobs.filter(({ Stop, Meta }) => !Stop && Meta?.steppe_failover_after !== undefined);
+  return [...new Set(enabled.map(({ ID }) => ID))].sort();
 }

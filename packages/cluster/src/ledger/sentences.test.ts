@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { compareTasks, type SeenTask } from "./allocations.ts";
+import { compareTasks, type ObservedTask } from "./allocations.ts";
 import type { Entry } from "./entries.ts";
 import type { Effect } from "./observe.ts";
 import { NO_RESPONSE } from "./reachability.ts";
@@ -42,14 +42,16 @@ const WRITE: Entry = {
   count: 1,
   index: 5,
 };
-const TASK: SeenTask = { allocation: "a", task: "main", instance: "1", state: "running", hasAgent: true };
-const FROZEN: SeenTask = { ...TASK, state: "frozen" };
-const ORPHAN: SeenTask = { ...TASK, hasAgent: false };
-const OTHER: SeenTask = { ...TASK, allocation: "b" };
+const TASK: ObservedTask = { allocation: "a", task: "main", instance: "1", state: "running", hasAgent: true };
+const FROZEN: ObservedTask = { ...TASK, state: "frozen" };
+const ORPHAN: ObservedTask = { ...TASK, hasAgent: false };
+const OTHER: ObservedTask = { ...TASK, allocation: "b" };
 
 const region = (effect: Partial<Effect>): Case => ({ effects: [{ ...HEALTHY, ...effect }] });
 const route = (answer: string): Case => ({ unreachable: [{ from: "us", to: "eu", answer }] });
-const tasks = (before: SeenTask[], after?: SeenTask[]): Case => ({ running: [compareTasks("eu", before, after)] });
+const tasks = (before: ObservedTask[], after?: ObservedTask[]): Case => ({
+  running: [compareTasks("eu", before, after)],
+});
 const write = (entry: Partial<Entry>, wasAsked = true): Case => ({
   ledger: summarize([
     {
@@ -82,7 +84,7 @@ type Cases = readonly [text: string, isTrue: Case, isFalse: Case, ...alsoFalse: 
 
 const CASES: Readonly<Record<string, Cases>> = {
   done: ["Removed all network and API faults.", down, {}],
-  reunited: ["Removed all network and API faults. All regions can reach each other.", {}, down, route("no"), denied],
+  healed: ["Removed all network and API faults. All regions can reach each other.", {}, down, route("no"), denied],
   apiFault: [
     "The test writes below bypass this fault: it affects only your own clients.",
     { operation: { kind: "api-reset", target: "eu" } },
@@ -97,8 +99,8 @@ const CASES: Readonly<Record<string, Cases>> = {
   silentServers: ["No write was acknowledged by eu/server-2.", region({ silentServers: ["eu/server-2"] }), {}, down],
   newLeader: ["The leader of eu is now eu/server-2 (was eu/server-1).", region({ leader: "eu/server-2" }), {}, down],
   noLeader: ["No working leader was found in eu.", region({ leader: undefined }), {}, down],
-  refused: ["eu is unreachable from us: No path to region.", route("No path to region"), route(NO_RESPONSE)],
-  unanswered: ["eu is unreachable from us: requests got no response.", route(NO_RESPONSE), route("no")],
+  errorResponse: ["eu is unreachable from us: No path to region.", route("No path to region"), route(NO_RESPONSE)],
+  noResponse: ["eu is unreachable from us: requests got no response.", route(NO_RESPONSE), route("no")],
   unreadyNode: [
     "eu/client-1 is running, but its region does not list it as ready.",
     { unreadyNodes: ["eu/client-1"] },

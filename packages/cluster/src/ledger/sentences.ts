@@ -1,10 +1,21 @@
 // Every sentence that a report can print. Each row returns its sentence if the observations support it.
 import { OPERATIONS, type Operation } from "../faults/operations.ts";
-import type { Running } from "./allocations.ts";
+import type { AllocationChanges } from "./allocations.ts";
 import type { Effect } from "./observe.ts";
-import { NO_RESPONSE, type Unreachable } from "./reachability.ts";
-import type { Observations } from "./report.ts";
+import { NO_RESPONSE, type Reachability, type Unreachable } from "./reachability.ts";
 import { counted, type LedgerSummary } from "./summary.ts";
+
+/** The data of a fault report. */
+export interface Observations extends Reachability {
+  readonly effects: readonly Effect[];
+  readonly running: readonly AllocationChanges[];
+  /** IDs of the jobs that have failover enabled. */
+  readonly failoverJobs: readonly string[];
+  /** Nodes that should have become ready after a recovery, but did not. */
+  readonly unreadyNodes: readonly string[];
+  /** All acknowledged writes since the cluster was created. */
+  readonly ledger: LedgerSummary;
+}
 
 export interface Facts extends Observations {
   readonly operation: Operation;
@@ -15,8 +26,8 @@ type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | fal
 const NOTABLE_GAP_MS = 300;
 
 const OPERATION: Table<Facts> = {
-  done: (facts) => !isReunited(facts) && OPERATIONS[facts.operation.kind].describe(facts.operation),
-  reunited: (facts) => isReunited(facts) && "Removed all network and API faults. All regions can reach each other.",
+  done: (facts) => !isHealed(facts) && OPERATIONS[facts.operation.kind].describe(facts.operation),
+  healed: (facts) => isHealed(facts) && "Removed all network and API faults. All regions can reach each other.",
   apiFault: ({ operation }) =>
     OPERATIONS[operation.kind].scope === "requests" &&
     "The test writes below bypass this fault: it affects only your own clients.",
@@ -46,8 +57,8 @@ const REGION: Table<Effect> = {
 };
 
 const ROUTE: Table<Unreachable> = {
-  refused: ({ from, to, answer }) => answer !== NO_RESPONSE && `${to} is unreachable from ${from}: ${answer}.`,
-  unanswered: ({ from, to, answer }) =>
+  errorResponse: ({ from, to, answer }) => answer !== NO_RESPONSE && `${to} is unreachable from ${from}: ${answer}.`,
+  noResponse: ({ from, to, answer }) =>
     answer === NO_RESPONSE && `${to} is unreachable from ${from}: requests got no response.`,
 };
 
@@ -66,7 +77,7 @@ const LEDGER: Table<LedgerSummary> = {
     `Unchecked: ${unchecked} of ${counted(acknowledged, "acknowledged write")}; ${confirmed} confirmed.`,
 };
 
-const ALL_TASKS: Table<readonly Running[]> = {
+const ALL_TASKS: Table<readonly AllocationChanges[]> = {
   allRanOn: (regions) => {
     const total = regions.reduce((sum, { ranOn }) => sum + ranOn, 0);
     const subject = total === 1 ? "The only allocation" : `All ${total} allocations`;
@@ -74,7 +85,7 @@ const ALL_TASKS: Table<readonly Running[]> = {
   },
 };
 
-const TASKS: Table<Running> = {
+const TASKS: Table<AllocationChanges> = {
   unlisted: (it) =>
     (it.before === undefined || it.after === undefined) && `The tasks in ${it.region} could not be listed.`,
   ended: (it) => tasksOf(it, it.ended, "stopped."),
@@ -115,14 +126,14 @@ const FINDINGS_MAX = 10;
 
 export function sentencesOf(facts: Facts): Sentence[] {
   return [
-    ...say(OPERATION, [facts]),
-    ...say(REGION, facts.effects),
-    ...say(ROUTE, joinSources([...facts.unreachable, ...facts.partlyUnreachable])),
-    ...say(NODE, facts.unreadyNodes),
+    ...render(OPERATION, [facts]),
+    ...render(REGION, facts.effects),
+    ...render(ROUTE, joinSources([...facts.unreachable, ...facts.partlyUnreachable])),
+    ...render(NODE, facts.unreadyNodes),
     ...ledgerSentences(facts.ledger),
-    ...say(ALL_TASKS, [facts.running]),
-    ...say(TASKS, facts.running),
-    ...say(FAILOVER, [facts.failoverJobs]),
+    ...render(ALL_TASKS, [facts.running]),
+    ...render(TASKS, facts.running),
+    ...render(FAILOVER, [facts.failoverJobs]),
   ];
 }
 
@@ -137,10 +148,10 @@ export function describeLedger(summary: LedgerSummary): string[] {
 
 function ledgerSentences(summary: LedgerSummary): Sentence[] {
   const findings = summary.findings.slice(0, FINDINGS_MAX).map(({ text }) => ({ name: "finding", text }));
-  return [...say(LEDGER, [summary]), ...findings];
+  return [...render(LEDGER, [summary]), ...findings];
 }
 
-function say<Subject>(table: Table<Subject>, subjects: readonly Subject[]): Sentence[] {
+function render<Subject>(table: Table<Subject>, subjects: readonly Subject[]): Sentence[] {
   return subjects.flatMap((subject) =>
     Object.entries(table).flatMap(([name, row]) => {
       const text = row(subject);
@@ -153,7 +164,7 @@ function hadNoOutage({ isWritable, wasWritable, longestPauseMs }: Effect): boole
   return isWritable && wasWritable && longestPauseMs === 0;
 }
 
-function isReunited({ operation, effects, unreachable, partlyUnreachable }: Facts): boolean {
+function isHealed({ operation, effects, unreachable, partlyUnreachable }: Facts): boolean {
   const isConnected = unreachable.length + partlyUnreachable.length === 0;
   return (
     OPERATIONS[operation.kind].undoes?.includes("links") === true &&
@@ -162,7 +173,7 @@ function isReunited({ operation, effects, unreachable, partlyUnreachable }: Fact
   );
 }
 
-/** One route for all sources that got the same answer about a region. */
+/** One route for all sources that got the same error for a region. */
 function joinSources(routes: readonly Unreachable[]): Unreachable[] {
   const joined = new Map<string, Unreachable>();
   for (const route of routes) {
@@ -173,8 +184,8 @@ function joinSources(routes: readonly Unreachable[]): Unreachable[] {
   return [...joined.values()];
 }
 
-function tasksOf({ region }: Running, count: number, fate: string): string | false {
-  return count > 0 && `The tasks of ${counted(count, "allocation")} in ${region} ${fate}`;
+function tasksOf({ region }: AllocationChanges, count: number, change: string): string | false {
+  return count > 0 && `The tasks of ${counted(count, "allocation")} in ${region} ${change}`;
 }
 
 function seconds(ms: number): string {

@@ -1,4 +1,4 @@
-import type { Entry } from "./entries.ts";
+import { type Entry, isTestVariable } from "./entries.ts";
 
 /** Numbers of writes. Each acknowledged write is counted in exactly one of the other four. */
 export interface WriteCounts {
@@ -59,11 +59,11 @@ export function countWrites(entries: readonly Entry[]): WriteCounts {
 }
 
 function findingsOf({ region, wasAsked, entries }: CheckedRegion): Finding[] {
-  const finding = (kind: Finding["kind"], among: readonly Entry[], say: (writes: string) => string): Finding[] => {
+  const finding = (kind: Finding["kind"], among: readonly Entry[], describe: (writes: string) => string): Finding[] => {
     const found = among.filter((entry) => countWrites([entry])[kind] > 0);
     if (found[0] === undefined) return [];
     const writes = `${counted(countWrites(found)[kind], "write")} (${namesOf(found)})`;
-    return [{ kind, region, time: found[0].time, text: say(writes) }];
+    return [{ kind, region, time: found[0].time, text: describe(writes) }];
   };
   const queued = entries.filter(({ queue }) => queue !== undefined);
   const applied = entries.filter(({ queue }) => queue === undefined);
@@ -80,7 +80,7 @@ function findingsOf({ region, wasAsked, entries }: CheckedRegion): Finding[] {
 }
 
 function namesOf(entries: readonly Entry[]): string {
-  const users = entries.filter(({ kind }) => kind !== "probe");
+  const users = entries.filter((entry) => !isTestVariable(entry));
   const names = [...new Set(users.map(nameOf))];
   const more = names.length > NAMED_MAX ? [`${names.length - NAMED_MAX} more`] : [];
   return [...names.slice(0, NAMED_MAX), ...more, ...(users.length < entries.length ? ["test writes"] : [])].join(", ");

@@ -15,42 +15,42 @@ export interface UserWrite {
   /** The write itself, if it was acknowledged. */
   readonly entry?: NewEntry;
   /** Deletions that it may have caused without an acknowledgement. */
-  readonly excuses: readonly NewEntry[];
+  readonly possibleDeletions: readonly NewEntry[];
   /** Equal for repetitions of one request, through whichever server. */
   readonly fingerprint: string;
   readonly isDispatch: boolean;
   readonly isRestore: boolean;
   /** The server did not say whether it took effect. */
-  readonly isOpen: boolean;
+  readonly isOutcomeUnknown: boolean;
 }
 
-/** Undefined when its region cannot be told. */
+/** Undefined if its region cannot be determined. */
 export function readUserWrite(write: ApiWrite, regions: readonly string[]): UserWrite | undefined {
-  const { method, status, part } = write;
+  const { method, status } = write;
   const [rawPath = ""] = write.url.split("?", 1);
   const [path, query] = [decode(rawPath), new URLSearchParams(write.url.slice(rawPath.length))];
-  const [origin = ""] = part.split("/");
+  const [origin = ""] = write.part.split("/");
   const region = regionOf(write, query, origin, regions);
   if (region === undefined) return undefined;
   const change = path.startsWith("/v1/var/") ? variableChange(write, path, query) : jobChange(write, path, query);
-  const isOpen = status === undefined || status >= 500;
+  const isOutcomeUnknown = status === undefined || status >= 500;
   const queue = status === 202 ? { region: origin, id: text(write.response, "QueuedWriteID") } : undefined;
   const isAccepted = status !== undefined && status < 300;
   const isAcknowledged = change !== undefined && isAccepted && (change.index > 0 || queue !== undefined);
   const reached = isOn(query.get("global")) ? regions : [region];
-  const unsure = isOpen ? reached : reached.filter((name) => isAccepted && name !== region);
+  const unsure = isOutcomeUnknown ? reached : reached.filter((name) => isAccepted && name !== region);
   return {
     region,
     ...(isAcknowledged && { entry: { ...change, region, count: 1, queue } }),
-    excuses: change?.deletes ? unsure.map((name) => ({ ...change, region: name, count: 0, index: 0 })) : [],
+    possibleDeletions: change?.deletes ? unsure.map((name) => ({ ...change, region: name, count: 0, index: 0 })) : [],
     fingerprint: [method, region, change?.namespace, path, query.get("idempotency_token"), write.bodyDigest].join(" "),
     isDispatch: JOB_PATH.exec(path)?.[2]?.startsWith("dispatch") === true,
-    isRestore: path === "/v1/operator/snapshot" && (isAccepted || isOpen),
-    isOpen,
+    isRestore: path === "/v1/operator/snapshot" && (isAccepted || isOutcomeUnknown),
+    isOutcomeUnknown,
   };
 }
 
-/** As the API decides: the URL counts before the body, and the body before the job in it. */
+/** With the precedence of the API: the URL, then the body, then the job in the body. */
 function regionOf(
   write: ApiWrite,
   query: URLSearchParams,
@@ -59,12 +59,12 @@ function regionOf(
 ): string | undefined {
   const body = optionsOf(write);
   const job = field(body, "Job");
-  const asked = query.get("region") || text(body, "Region");
+  const requested = query.get("region") || text(body, "Region");
   const multiregion = field(job, "Regions");
-  if (asked === "" && Array.isArray(multiregion) && multiregion.length > 0) {
+  if (requested === "" && Array.isArray(multiregion) && multiregion.length > 0) {
     return multiregion.includes(origin) ? origin : undefined;
   }
-  const name = asked || text(job, "Region") || origin;
+  const name = requested || text(job, "Region") || origin;
   if (known.includes(name)) return name;
   return name === "global" ? origin : undefined;
 }

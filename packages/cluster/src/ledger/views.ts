@@ -1,9 +1,8 @@
-// What the ledger needs of `BaseCluster` and `Region`, which own it.
+// What the ledger needs from the cluster and the regions that own it.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { Rule } from "../links/rules.ts";
 import type { ClusterProcess } from "../process.ts";
-import type { Ledger } from "./ledger.ts";
 
 /** @internal */
 export interface ClusterView {
@@ -12,7 +11,6 @@ export interface ClusterView {
   readonly rules: readonly Rule[];
   readonly faults: readonly Fault[];
   readonly apiProxy: ApiProxy;
-  readonly ledger: Ledger;
   region(name: string): RegionView;
 }
 

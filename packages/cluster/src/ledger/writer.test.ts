@@ -7,8 +7,8 @@ import { formatHistory, parseHistory } from "@steppe/checkers";
 import { expect, onTestFinished, test } from "vitest";
 import { Entries } from "./entries.ts";
 import { FailoverClient } from "./failover-client.ts";
-import { Probe } from "./probe.ts";
 import { countWrites } from "./summary.ts";
+import { TestVariable } from "./test-writer.ts";
 import { Writer } from "./writer.ts";
 
 const timeoutMs = 60_000;
@@ -21,14 +21,14 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test("a write fails over with its key, and the next stays with the server that answered", async () => {
+test("a write fails over with its key, and the next stays with the server that responded", async () => {
   const keys: unknown[] = [];
-  const answering = (status: number) =>
+  const responding = (status: number) =>
     serve(({ headers }, response) => {
       keys.push(headers["idempotency-key"]);
       response.writeHead(status).end();
     });
-  await using writer = new Writer({ servers: [await answering(503), await answering(200)], write, timeoutMs });
+  await using writer = new Writer({ servers: [await responding(503), await responding(200)], write, timeoutMs });
   await writer.more(2);
   expect(writer.failedAttempts).toMatchObject([{ status: 503 }]);
   expect(keys.slice(0, 3).map((key) => keys.indexOf(key))).toEqual([0, 0, 2]);
@@ -64,7 +64,7 @@ test("a paced writer holds few connections to a server that hangs, and stops", a
 test.each([
   ["replays its response", 200, 0],
   ["executes it again", 409, 1],
-])("a probe's write is retried, and the server %s", async (_, status, doubled) => {
+])("a test write is retried, and the server %s", async (_, status, doubled) => {
   let stored: object | undefined;
   const server = await serve(async (request, response) => {
     if (stored)
@@ -73,6 +73,8 @@ test.each([
     response.destroy();
   });
   const entries = new Entries(randomUUID());
-  await new Probe(entries, "eu").write(new FailoverClient({ servers: [server], isFinal: () => true, timeoutMs }));
+  await new TestVariable(entries, "eu").write(
+    new FailoverClient({ servers: [server], isFinal: () => true, timeoutMs }),
+  );
   expect(countWrites(entries.all())).toMatchObject({ acknowledged: 1, doubled });
 });

@@ -2,9 +2,9 @@
 import type { ApiClient, JobListStub } from "@steppe/api-client";
 import type { ClusterProcess } from "../process.ts";
 import { directApi, fromAnyServer, readLog } from "./direct.ts";
-import { findUnansweredDispatches } from "./dispatches.ts";
-import { type Entries, type Entry, keyOf, type Subject, type Verdict } from "./entries.ts";
-import { beforeRollback, beganAnew, type Contents, judge, type Stored, withLog } from "./judge.ts";
+import { findOrphanedDispatches } from "./dispatches.ts";
+import { type Entries, type Entry, isTestVariable, keyOf, type Subject, type Verdict } from "./entries.ts";
+import { beforeRollback, type Contents, judge, type Stored, wasWiped, withLog } from "./judge.ts";
 import type { CheckedRegion } from "./summary.ts";
 import type { RegionView } from "./views.ts";
 
@@ -13,7 +13,28 @@ interface Reading extends Contents {
   readonly jobs: readonly JobListStub[];
 }
 
-/** `active`: the probes that are still being written to. All others are deleted once they are judged. */
+/** Updates the writes that `region` has queued for others. One that was delivered becomes an ordinary entry. */
+export async function checkQueue(region: RegionView, store: Entries): Promise<void> {
+  const waiting = store.all().filter(({ queue, count }) => queue?.region === region.name && count > 0);
+  if (waiting.length === 0) return;
+  const found = await fromAnyServer(region, async (server) => {
+    const writes = await directApi(region, server).call("GET /v1/queued-writes");
+    const statuses = new Map(writes.map(({ ID, Status }) => [ID, Status]));
+    return { statuses, log: await readLog(region, server) };
+  });
+  if (found === undefined) return;
+  for (const { id, queue, log } of waiting) {
+    const status = found.statuses.get(queue?.id ?? "");
+    if (status === "done") store.update(id, { queue: undefined, log: undefined, verdict: "unchecked" });
+    // A 202 promises an attempt, not success.
+    else if (status === "refused" || status === "expired") store.update(id, { count: 0 });
+    // It may have been delivered before the queue was erased, so only its target region has the evidence.
+    else if (status === undefined && wasWiped(log, found.log))
+      store.update(id, { queue: undefined, log: undefined, mayBeUndelivered: true });
+  }
+}
+
+/** `active` has the entry IDs of the test variables still in use. All others are deleted once they have a verdict. */
 export async function checkRegion(
   region: RegionView,
   store: Entries,
@@ -21,7 +42,7 @@ export async function checkRegion(
 ): Promise<CheckedRegion> {
   // Taken first: a write that is acknowledged during the read may be missing from it.
   const all = store.of(region.name);
-  const idle = all.filter(({ kind, id }) => kind === "probe" && !active.has(id));
+  const idle = all.filter((entry) => isTestVariable(entry) && !active.has(entry.id));
   const queued = all.filter(({ queue }) => queue !== undefined);
   const applied = all.filter(({ queue }) => queue === undefined);
   const reading = await fromAnyServer(region, (server) => readRegion(region, server));
@@ -31,11 +52,11 @@ export async function checkRegion(
   }
   const api = directApi(region, reading.server);
   const readJob = (name: { id: string }) => api.call("GET /v1/job/{id}", name);
-  await findUnansweredDispatches(store, region.name, reading.jobs, readJob).catch(() => undefined);
+  await findOrphanedDispatches(store, region.name, reading.jobs, readJob).catch(() => undefined);
   const measured: Entry[] = [];
   for (const entry of applied) measured.push(await measureRollback(store, withLog(entry, reading.log), reading, api));
   const judged = judgeAndStore(store, measured, reading);
-  for (const probe of idle) await retire(region, store, probe, reading);
+  for (const entry of idle) await deleteTestVariable(region, store, entry, reading);
   return { region: region.name, wasAsked: true, entries: [...judged, ...queued] };
 }
 
@@ -53,10 +74,10 @@ async function readRegion(region: RegionView, server: ClusterProcess): Promise<R
   return { server, log, objects, jobs: jobs.body, jobsIndex: jobs.index, variablesIndex: variables.index };
 }
 
-/** A probe that went back to an earlier write has lost only the writes after that one. */
+/** A test variable that was rolled back to an earlier write has lost only the writes after that one. */
 async function measureRollback(store: Entries, entry: Entry, { objects }: Contents, api: ApiClient): Promise<Entry> {
   const index = objects.get(keyOf(entry))?.modifyIndex ?? entry.index;
-  if (entry.kind !== "probe" || index >= entry.index) return entry;
+  if (!isTestVariable(entry) || index >= entry.index) return entry;
   const kept = (await api.call("GET /v1/var/{id}", { id: entry.name }).catch(() => undefined))?.Items?.count;
   if (kept === undefined) return entry;
   store.update(entry.id, { index, rolledBack: entry.count - Number(kept), isRetired: false });
@@ -73,18 +94,23 @@ function judgeAndStore(store: Entries, entries: readonly Entry[], contents: Cont
   }
   return entries.map((entry, n) => {
     const verdict = verdicts[n] as Verdict;
-    const isHeld = verdict === "confirmed" && entry.count > 0 && !beganAnew(entry.log, contents.log);
-    const log = isHeld ? contents.log : entry.log;
+    const isInCurrentLog = verdict === "confirmed" && entry.count > 0 && !wasWiped(entry.log, contents.log);
+    const log = isInCurrentLog ? contents.log : entry.log;
     store.update(entry.id, { verdict, ...(log !== undefined && { log }) });
     return { ...entry, verdict, doubled: store.get(entry.id).doubled };
   });
 }
 
-async function retire(region: RegionView, store: Entries, probe: Entry, { server, objects }: Reading): Promise<void> {
-  if (!objects.has(keyOf(probe))) return;
-  // Saved first, or a holder that dies now would find the deletion as a loss. The next check repeats a failed one.
-  store.update(probe.id, { isRetired: true });
+async function deleteTestVariable(
+  region: RegionView,
+  store: Entries,
+  entry: Entry,
+  { server, objects }: Reading,
+): Promise<void> {
+  if (!objects.has(keyOf(entry))) return;
+  // Saved first, or a daemon that dies now would later count the deletion as a loss. The next check retries a failed one.
+  store.update(entry.id, { isRetired: true });
   store.save();
   const api = directApi(region, server, 2_000);
-  await api.call("DELETE /v1/var/{id}", { id: probe.name }).catch(() => undefined);
+  await api.call("DELETE /v1/var/{id}", { id: entry.name }).catch(() => undefined);
 }
