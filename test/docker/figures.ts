@@ -3,6 +3,7 @@ import {
   checkExactlyOnce,
   checkLinearizable,
   findOutages,
+  gapsBetween,
   jobRegister,
   latencies,
   longestGap,
@@ -43,14 +44,9 @@ export function regionFigures(history: History, region: string, fault: FaultPeri
   const own = history.filter((it) => it.region === region);
   const writes = select(own, ...WRITES);
   const local = select(own, ...WRITES, "read");
-  const beforeFault = local.filter(({ end = Infinity }) => end < fault.start);
-  const firstWrite = Math.min(
-    fault.start,
-    ...writes.flatMap(({ outcome, end = Infinity }) => (outcome === "ok" ? [end] : [])),
-  );
-  const counts = select(own, "count-tasks").filter(
-    ({ outcome, end = 0 }) => outcome !== "unknown" && end > fault.start,
-  );
+  const beforeFault = local.filter(({ end }) => end < fault.start);
+  const firstAcknowledgement = gapsBetween(writes, -Infinity, fault.start)[0]?.endMs ?? fault.start;
+  const counts = select(own, "count-tasks").filter(({ outcome, end }) => outcome !== "unknown" && end > fault.start);
   const forwards = select(own, "forward").filter(
     ({ key, start }) => key === fault.region && start >= fault.start && start < fault.healed,
   );
@@ -60,7 +56,7 @@ export function regionFigures(history: History, region: string, fault: FaultPeri
     /** The longest time without an acknowledged write, from the fault to the end. */
     longestGapMs: longestGap(writes, fault.start, fault.end),
     /** The same before the fault, which shows how much of it is due to a busy machine. */
-    longestGapBeforeMs: longestGap(writes, firstWrite, fault.start),
+    longestGapBeforeMs: longestGap(writes, firstAcknowledgement, fault.start),
     /** The longest time without a completed evaluation. */
     longestSchedulingGapMs: longestGap(select(own, "schedule"), fault.start, fault.end),
     /** From the fault until all tasks ran for good. It is 0 if none stopped. */
@@ -68,7 +64,7 @@ export function regionFigures(history: History, region: string, fault: FaultPeri
     p99BeforeMs: percentile(latencies(beforeFault), 0.99) ?? 0,
     p99DuringMs: percentile(latencies(local, fault.start, fault.healed), 0.99) ?? 0,
     /** Of the requests for the faulted region during the fault, whatever their outcome. */
-    slowestForwardMs: Math.max(0, ...forwards.map(({ start, end = start }) => end - start)),
+    slowestForwardMs: Math.max(0, ...forwards.map(({ start, end }) => end - start)),
     forwardErrors: [...new Set(forwards.flatMap(({ error }) => error?.slice(0, 80) ?? []))],
   };
 }

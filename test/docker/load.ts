@@ -1,7 +1,14 @@
 // Clients in all regions that write, read and dispatch jobs, and record one history.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { JobCall, JobResult, Operation, Outcome } from "@steppe/checkers";
-import { FailoverClient, type HttpResponse, type Region, Writer, type WriterOptions } from "@steppe/cluster";
+import type { JobCall, JobResult, Operation } from "@steppe/checkers";
+import {
+  FailoverClient,
+  type HttpResponse,
+  type Region,
+  Writer,
+  type WriterOptions,
+  type Written,
+} from "@steppe/cluster";
 import type { Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 
@@ -15,11 +22,11 @@ type Call =
   /** A read of the region that is the operation's key. */
   | { readonly op: "forward" };
 
-export type History = readonly Operation<Call>[];
+export type History = readonly (Operation<Call> & Written)[];
 export type JobOperation = Operation<JobCall, JobResult>;
 
 /** What a client adds to the fields that its `Writer` records. */
-type Performed = { readonly outcome: Outcome; key: string; call: Call; result?: JobResult; error?: string };
+type Performed = Pick<Operation<Call, JobResult>, "key" | "call" | "outcome" | "result" | "error">;
 
 /** The tasks of the steady job, which must all run again after every fault. */
 const STEADY_TASKS = 4;

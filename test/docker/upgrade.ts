@@ -81,11 +81,8 @@ for (const region of REGIONS.filter((it) => values.region === "" || it === value
     );
   }
   // Of versions from 0227e0e on nothing is excused.
-  const excused =
-    explained &&
-    outcome.violations.length > 0 &&
-    outcome.violations.every(({ kind }) => kind === "not linearizable") &&
-    sharesIndexes(values.from);
+  const hasNoOtherViolation = outcome.violations.every(({ kind }) => kind === "not linearizable");
+  const excused = explained && shared.length > 0 && hasNoOtherViolation && sharesIndexes(values.from);
   const { expectations, verdict } = outcome.result;
   const violated = expectations.filter(
     ({ status, name }) => status === "violated" && !(excused && name.endsWith(HISTORY_CHECK)),
