@@ -30,7 +30,7 @@ export interface Operation<Call = unknown, Result = unknown> {
   readonly error?: string | undefined;
 }
 
-/** What a checker found wrong. A checker is a function from a history to a list of these, which is empty if it passes. */
+/** What a checker found wrong. A checker is a function from a history to a list of these, empty if it passes. */
 export interface Violation {
   /** Such as `lost` or `not linearizable`. */
   readonly kind: string;

@@ -108,7 +108,7 @@ async function deleteTestVariable(
   { server, objects }: Reading,
 ): Promise<void> {
   if (!objects.has(keyOf(entry))) return;
-  // Saved first, or a daemon that dies now would later count the deletion as a loss. The next check retries a failed one.
+  // Saved first, or a daemon that dies now would count the deletion as a loss. The next check retries a failed one.
   store.update(entry.id, { isRetired: true });
   store.save();
   const api = directApi(region, server, 2_000);

@@ -65,7 +65,7 @@ export class Dispatches {
 
 type JobStub = Pick<JobListStub, "ID" | "ParentID" | "Namespace" | "CreateIndex" | "JobModifyIndex" | "SubmitTime">;
 
-/** A server may die after it dispatched and before it responded. That leaves an orphan: a job that no response named. */
+/** A server may die between a dispatch and its response. That leaves an orphan: a job that no response named. */
 export async function findOrphanedDispatches(
   store: Entries,
   region: string,

@@ -3,7 +3,7 @@ import { until } from "../until.ts";
 import { directApi, RECOVERY_MS, viableServers } from "./direct.ts";
 import type { RegionView } from "./views.ts";
 
-/** Starts or ends a region drain, bypassing the API proxy. Resolves when it is recorded, before any instance has moved. */
+/** Starts or ends a region drain, bypassing the API proxy. Resolves once it is recorded, before any instance moves. */
 export async function setDraining(region: RegionView, isDraining: boolean): Promise<void> {
   const verb = isDraining ? "drain" : "undrain";
   const failure = (reason: string): Error => new Error(`cannot ${verb} ${region.name}: ${reason}`);
