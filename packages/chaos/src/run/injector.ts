@@ -31,7 +31,7 @@ export class Injector {
     return [...this.#injections].filter(([, { undo }]) => undo !== undefined).map(([step]) => step);
   }
 
-  /** A server cannot start while its NATS is down, stalled or cut off, so processes start last, and NATS before the others. */
+  /** A server cannot start while its NATS is down, stalled or cut off, so processes start last, beginning with NATS. */
   get undoOrder(): PlannedStep[] {
     const rank = ({ do: operation }: PlannedStep): number => {
       // Only a region that is up again can end its drain.
