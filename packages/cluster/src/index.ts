@@ -1,9 +1,12 @@
 // Local clusters of several regions, and the faults that tests, `steppe cluster` and the web UI inject into them.
 
 export type { ContainerSettings } from "./base-cluster.ts";
+export { findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type ProcessStatus } from "./daemon/controls.ts";
-export * from "./daemon/index.ts";
+export { type AnyCluster, runDaemon } from "./daemon/daemon.ts";
+export { readState } from "./daemon/state-file.ts";
+export { reap, takeDown } from "./daemon/take-down.ts";
 export { demo } from "./demo/demo.ts";
 export { demoJob } from "./demo/jobs.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
@@ -11,9 +14,12 @@ export { isFault, OPERATION_KINDS, OPERATIONS, takesDown } from "./faults/operat
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";
 export { processesInState, processesTargeted } from "./faults/targets.ts";
+export { NoCluster } from "./folder/daemon-file.ts";
 export { steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
+export { openTunnel } from "./http/tunnel.ts";
+export { processLogs } from "./logs/kept-logs.ts";
 export { STOP_ORDER } from "./process.ts";
 export * from "./testing.ts";
-export { checkNetworkInterface } from "./topology/options.ts";
+export { checkNetworkInterface, DEFAULT_REGIONS } from "./topology/options.ts";
 export { planTopology } from "./topology/topology.ts";

@@ -1,9 +1,9 @@
 // `state.json`: all that a new daemon needs to take over a cluster, or to start it again.
-import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Fault } from "../faults/active-faults.ts";
 import { readManifest, reserveEntry, STATE_FILE } from "../folder/manifest.ts";
-import { isSameFolder, readJson } from "../host/files.ts";
+import { isSameFolder, readJson, replaceFile } from "../host/files.ts";
 import type { Identity } from "../host/identity.ts";
 
 const VERSION = 1;
@@ -51,7 +51,6 @@ export function readState(folder: string): DaemonState | undefined {
 }
 
 export function writeState(state: DaemonState): void {
-  const draft = reserveEntry(state.folder, `${STATE_FILE}.new`);
-  writeFileSync(draft, JSON.stringify({ version: VERSION, ...state }), { mode: 0o600 });
-  renameSync(draft, reserveEntry(state.folder, STATE_FILE));
+  reserveEntry(state.folder, `${STATE_FILE}.new`);
+  replaceFile(reserveEntry(state.folder, STATE_FILE), JSON.stringify({ version: VERSION, ...state }), 0o600);
 }

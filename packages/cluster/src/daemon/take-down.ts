@@ -16,7 +16,7 @@ import {
   readManifest,
   releaseFolder,
 } from "../folder/manifest.ts";
-import { type Identity, identify, isVerifiable, sendSignal, untilEnded } from "../host/identity.ts";
+import { type Identity, identify, isVerifiable, signalProcess, untilEnded } from "../host/identity.ts";
 import { request } from "../http/request.ts";
 import { endProcesses, killRecordedProcesses } from "../lifecycle/end-processes.ts";
 import { KeptLogs, processLogs } from "../logs/kept-logs.ts";
@@ -102,10 +102,10 @@ async function endOwner(folder: string, deadline: number): Promise<void> {
 
 /** A daemon that gets SIGTERM stops its cluster and keeps the data. */
 export async function terminate(daemon: Identity): Promise<void> {
-  sendSignal(daemon, "SIGTERM");
-  sendSignal(daemon, "SIGCONT");
+  signalProcess(daemon, "SIGTERM");
+  signalProcess(daemon, "SIGCONT");
   if (await untilEnded(daemon, DAEMON_GRACE_MS)) return;
-  sendSignal(daemon, "SIGKILL");
+  signalProcess(daemon, "SIGKILL");
   await untilEnded(daemon, DAEMON_GRACE_MS);
 }
 

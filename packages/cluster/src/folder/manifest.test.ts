@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import { ContainerCluster } from "../backends/docker/container-cluster.ts";
 import { Project } from "../backends/docker/project.ts";
 import { Cluster } from "../backends/process/cluster.ts";
-import { NoCluster, startDaemon, takeDown } from "../daemon/index.ts";
+import { NoCluster, startDaemon, takeDown } from "../index.ts";
 import { claimFolder, releaseFolder, reserveEntry } from "./manifest.ts";
 
 let dir: string;

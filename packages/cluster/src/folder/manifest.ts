@@ -1,20 +1,11 @@
 // The user may choose a cluster's directory, so a manifest lists what Steppe created in it. Nothing else is removed.
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  realpathSync,
-  renameSync,
-  rmdirSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { readJson } from "../host/files.ts";
-import { identify, isAlive, isRunning } from "../host/identity.ts";
+import { readJson, replaceFile } from "../host/files.ts";
+import { identify, isRunning } from "../host/identity.ts";
+import { sendSignal } from "../host/process-table.ts";
 import { legacyEntries } from "./legacy.ts";
 
 export const MANIFEST = ".steppe-cluster";
@@ -68,9 +59,8 @@ export function isDaemonized(folder: string): boolean {
 export function isInUse(folder: string, { owner, ownerStart }: Manifest): boolean {
   if (owner !== undefined && ownerStart !== undefined) return isRunning({ pid: owner, start: ownerStart });
   // After a reboot the PID is another process's.
-  return (
-    owner !== undefined && isAlive(owner) && statSync(join(folder, MANIFEST)).mtimeMs > Date.now() - uptime() * 1000
-  );
+  const isSinceBoot = (): boolean => statSync(join(folder, MANIFEST)).mtimeMs > Date.now() - uptime() * 1000;
+  return owner !== undefined && sendSignal(owner, 0) && isSinceBoot();
 }
 
 /** Takes a directory that is new, empty, or left by a cluster that has ended. Throws for any other. */
@@ -189,7 +179,5 @@ function removeIfEmpty(folder: string): void {
 }
 
 function writeManifest(folder: string, manifest: Manifest): void {
-  const path = join(folder, MANIFEST);
-  writeFileSync(`${path}.new`, JSON.stringify({ version: VERSION, ...manifest }));
-  renameSync(`${path}.new`, path);
+  replaceFile(join(folder, MANIFEST), JSON.stringify({ version: VERSION, ...manifest }));
 }

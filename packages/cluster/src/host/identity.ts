@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readProcessStat } from "@steppe/runtime/process-stat";
 import { isHeldOpen } from "./files.ts";
+import { sendSignal } from "./process-table.ts";
 
 export interface Identity {
   readonly pid: number;
@@ -43,18 +44,14 @@ export function isVerifiable({ start, fifo }: Identity): boolean {
 }
 
 /** Does nothing if the process has ended. */
-export function sendSignal(identity: Identity, signal: NodeJS.Signals): void {
+export function signalProcess(identity: Identity, signal: NodeJS.Signals): void {
   if (!isRunning(identity)) return;
   if (!isVerifiable(identity)) {
     throw new Error(
       `cannot verify that process ${identity.pid} belongs to this cluster, because neither /proc nor ps is available: stop it manually`,
     );
   }
-  try {
-    process.kill(identity.pid, signal);
-  } catch {
-    // It has just ended.
-  }
+  sendSignal(identity.pid, signal);
 }
 
 /** Resolves with whether it ended in time. */
@@ -64,18 +61,9 @@ export async function untilEnded(identity: Identity, timeoutMs: number): Promise
   return !isRunning(identity);
 }
 
-export function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
 /** Undefined for a process that has ended, including a zombie. */
 function startOf(pid: number): string | undefined {
-  if (!(pid > 0 && isAlive(pid))) return undefined;
+  if (!(pid > 0 && sendSignal(pid, 0))) return undefined;
   return HAS_PROC ? startFromProc(pid) : startFromPs(pid);
 }
 

@@ -1,7 +1,7 @@
 import { dirname, join } from "node:path";
 import { readManifest } from "../folder/manifest.ts";
 import { isSameFolder, readJson } from "../host/files.ts";
-import { type Identity, sendSignal as signalProcess, untilEnded } from "../host/identity.ts";
+import { type Identity, signalProcess, untilEnded } from "../host/identity.ts";
 import { readProcessTable, sendSignal } from "../host/process-table.ts";
 import { processLogs } from "../logs/kept-logs.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";

@@ -15,7 +15,7 @@ function slow(from: string, to: string, latencyMs: number): Rule {
 
 /** A network whose processes send back what they get. This process is `us/server-1`. */
 async function echo() {
-  const proxy = new LinkProxy("127.0.0.1", { callerAt: () => "us/server-1" });
+  const proxy = new LinkProxy("127.0.0.1", () => "us/server-1");
   const server = createServer((socket) => socket.on("error", () => undefined).pipe(socket));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };

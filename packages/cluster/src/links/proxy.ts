@@ -7,11 +7,6 @@ import { type Links, qualityOf, type Rule } from "./rules.ts";
 
 export type { ProxyListener, Target } from "./listener.ts";
 
-export interface ProxyOptions {
-  /** The process that has this IP address. Called for every chunk, so it may become known after it has connected. */
-  readonly callerAt?: (address: string) => string | undefined;
-}
-
 interface Connection {
   readonly sockets: readonly Socket[];
   readonly flows: readonly Flow[];
@@ -19,17 +14,17 @@ interface Connection {
 
 export class LinkProxy implements Links {
   readonly #host: string;
-  readonly #options: ProxyOptions;
+  readonly #callerAt: (address: string) => string | undefined;
   readonly #onClose: (() => void)[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<Connection>();
   #rules: readonly Rule[] = [];
   #isClosed = false;
 
-  /** `host`: address of this machine that all processes reach. */
-  constructor(host: string, options: ProxyOptions = {}) {
+  /** `host` is an address that all processes reach. `callerAt` finds the process with an IP address, for every chunk. */
+  constructor(host: string, callerAt: (address: string) => string | undefined = () => undefined) {
     this.#host = host;
-    this.#options = options;
+    this.#callerAt = callerAt;
   }
 
   setRules(rules: readonly Rule[]): void {
@@ -45,7 +40,7 @@ export class LinkProxy implements Links {
     const accept = async (socket: Socket): Promise<void> => {
       const { remoteAddress = "" } = socket;
       const caller = await listener.readCaller?.(socket);
-      await this.join(socket, listener, () => caller ?? this.#options.callerAt?.(remoteAddress) ?? "");
+      await this.join(socket, listener, () => caller ?? this.#callerAt(remoteAddress) ?? "");
     };
     const listener = new ProxyListener(owner, this.#host, await this.listen(port, accept));
     return listener;

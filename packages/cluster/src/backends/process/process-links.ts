@@ -1,11 +1,12 @@
 // Local processes all connect from 127.0.0.1, so each has to identify itself. Agents load `caller-preload.ts`, which
 // redirects their connections from a proxy listener to the gateway, and first sends the line "LISTENER_PORT CALLER".
 // The listeners themselves expect no such line, so they also serve programs outside the cluster.
-import { mkdir, rename, writeFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bundleFolder } from "../../host/command.ts";
+import { replaceFile } from "../../host/files.ts";
 import { readLine } from "../../links/listener.ts";
 import { LinkProxy, type ProxyListener } from "../../links/proxy.ts";
 
@@ -28,11 +29,8 @@ export class ProcessLinks extends LinkProxy {
     const listener = await super.open(owner, port);
     this.#listeners.set(listener.port, listener);
     this.#gateway ??= this.listen(0, (socket) => this.#accept(socket));
-    const gateway = await this.#gateway;
-    const file = join(this.#folder, String(listener.port));
-    await mkdir(this.#folder, { recursive: true });
-    await writeFile(`${file}.new`, String(gateway));
-    await rename(`${file}.new`, file);
+    const [gateway] = await Promise.all([this.#gateway, mkdir(this.#folder, { recursive: true })]);
+    replaceFile(join(this.#folder, String(listener.port)), String(gateway));
     return listener;
   }
 

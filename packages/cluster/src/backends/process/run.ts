@@ -5,7 +5,7 @@ import { closeSync, openSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDaemonized } from "../../folder/manifest.ts";
-import { type Identity, identify, isRunning, openFifo, sendSignal } from "../../host/identity.ts";
+import { type Identity, identify, isRunning, openFifo, signalProcess } from "../../host/identity.ts";
 import { PID_FILE } from "../../lifecycle/end-processes.ts";
 import { LogReader, sizeOf } from "./log-reader.ts";
 
@@ -56,7 +56,7 @@ export class Run {
 
   signal(signal: NodeJS.Signals): void {
     if (this.exit !== undefined) return;
-    if (this.#child === undefined) sendSignal(this.saved, signal);
+    if (this.#child === undefined) signalProcess(this.saved, signal);
     else if (this.#child.pid !== undefined) this.#child.kill(signal);
   }
 

@@ -1,9 +1,11 @@
 // The router's HTTP port. Tasks and other users of the host can reach it, so every request needs the secret.
 import { createHash, timingSafeEqual } from "node:crypto";
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { connect } from "node:net";
-import { type Duplex, pipeline } from "node:stream";
+import type { Duplex } from "node:stream";
 import { json } from "node:stream/consumers";
+import { serveTunnel } from "../../../http/tunnel.ts";
 
 export interface ControlOptions {
   readonly secret: string;
@@ -29,24 +31,18 @@ export function createControlPort({ secret, commands, mayReach }: ControlOptions
       return response.writeHead(500).end((error as Error).message);
     }
   });
-  return server.on("connect", (request: IncomingMessage, client: Duplex) => {
-    client.on("error", () => client.destroy());
-    const [, host = "", port] = /^(.+):(\d+)$/.exec(request.url ?? "") ?? [];
-    if (hasSecret(request) && mayReach(host) && Number(port) < 65536) tunnel(client, host, Number(port));
-    else client.end("HTTP/1.1 403 not an address of this cluster\r\n\r\n");
+  return server.on("connect", (request: IncomingMessage, client: Duplex, head: Buffer) => {
+    const [, host = ""] = /^([^:]+):\d+$/.exec(request.url ?? "") ?? [];
+    if (hasSecret(request) && mayReach(host)) void serveTunnel([request, client, head], dial);
+    else client.on("error", () => client.destroy()).end("HTTP/1.1 403 not an address of this cluster\r\n\r\n");
   });
 }
 
-function tunnel(client: Duplex, host: string, port: number): void {
-  const upstream = connect({ host, port, noDelay: true, allowHalfOpen: true });
-  const reject = ({ code }: NodeJS.ErrnoException) => client.end(`HTTP/1.1 502 ${code}\r\n\r\n`);
-  client.once("close", () => upstream.destroy());
-  upstream.once("error", reject).once("connect", () => {
-    upstream.off("error", reject);
-    client.write("HTTP/1.1 200 OK\r\n\r\n");
-    pipeline(client, upstream, () => undefined);
-    pipeline(upstream, client, () => undefined);
-  });
+/** Rejects with the code alone, from which the host rebuilds the error. */
+async function dial(host: string, port: number): Promise<Duplex> {
+  const socket = connect({ host, port, noDelay: true, allowHalfOpen: true });
+  await once(socket, "connect").catch(({ code }) => Promise.reject(new Error(code)));
+  return socket;
 }
 
 function digest(text: string): Buffer {

@@ -1,7 +1,8 @@
 // The program of the router container.
 import { execFileSync } from "node:child_process";
-import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "../../../host/files.ts";
 import { LinkProxy, type ProxyListener } from "../../../links/proxy.ts";
 import { GOOD, type Rule } from "../../../links/rules.ts";
 import { isContainerAddress } from "../subnet.ts";
@@ -19,7 +20,7 @@ execFileSync("chmod", ["-R", "a+rX", CODE]);
 let subnet: string | undefined;
 let routes: readonly Route[] = [];
 const listeners = new Map<number, ProxyListener>();
-const proxy = new LinkProxy("0.0.0.0", { callerAt: (address) => routes.find((it) => it.address === address)?.id });
+const proxy = new LinkProxy("0.0.0.0", (address) => routes.find((it) => it.address === address)?.id);
 const disks = new Disks();
 
 const commands: Commands = {
@@ -39,11 +40,7 @@ const commands: Commands = {
   },
   setRules: (rules) => proxy.setRules(rules.map(withRate)),
   writeFiles(name, files) {
-    for (const [file, text] of Object.entries(files)) {
-      const path = join(CONFIGS, name, file);
-      writeFileSync(`${path}.new`, text);
-      renameSync(`${path}.new`, path);
-    }
+    for (const [file, text] of Object.entries(files)) replaceFile(join(CONFIGS, name, file), text);
   },
   issueCertificates(script, containers) {
     if (containers.every(({ name }) => existsSync(join(CONFIGS, name, "cert.pem")))) return;

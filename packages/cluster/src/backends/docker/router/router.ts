@@ -1,18 +1,19 @@
 // The host's end of the router: the container that proxies all links and has all volumes.
 import { randomUUID } from "node:crypto";
-import { request as send } from "node:http";
 import type { Duplex } from "node:stream";
 import { bundleFolder } from "../../../host/command.ts";
 import { docker, dockerWith, inspect, isUp } from "../../../host/docker.ts";
 import { codedError } from "../../../host/ports.ts";
 import { request } from "../../../http/request.ts";
+import { openTunnel } from "../../../http/tunnel.ts";
 import type { Links, Rule } from "../../../links/rules.ts";
 import { createSerial } from "../../../serial.ts";
 import { until } from "../../../until.ts";
 import { CODE, type Commands, SECRET_VARIABLE } from "./protocol.ts";
 
+type Control = { readonly url: string; readonly headers: Record<string, string> };
+
 const TIMEOUT_MS = 120_000;
-const CONNECT_TIMEOUT_MS = 30_000;
 
 /** @internal */
 export class Router implements Links {
@@ -20,7 +21,7 @@ export class Router implements Links {
   readonly #inOrder = createSerial();
   /** Undefined until they are set, so that a router that was taken over keeps its rules. */
   #rules: readonly Rule[] | undefined;
-  #control: { readonly url: string; readonly headers: Record<string, string> } | undefined;
+  #control: Control | undefined;
 
   constructor(container: string) {
     this.container = container;
@@ -71,8 +72,7 @@ export class Router implements Links {
     name: Name,
     ...args: Parameters<Commands[Name]>
   ): Promise<Awaited<ReturnType<Commands[Name]>>> {
-    if (this.#control === undefined) throw new Error("the cluster is not running");
-    const { url, headers } = this.#control;
+    const { url, headers } = this.#open();
     const options = { headers: { ...headers, connection: "close" }, timeoutMs: TIMEOUT_MS };
     const { status, text } = await request("POST", `${url}/${name}`, args, options).catch((cause: Error) => {
       throw new Error(`${this.container} is not responding: ${cause.message}`, { cause });
@@ -82,25 +82,20 @@ export class Router implements Links {
   }
 
   /** A TCP connection to an address on the cluster's network. */
-  connect(host: string, port: number): Promise<Duplex> {
-    return new Promise((resolve, reject) => {
-      if (this.#control === undefined) throw new Error("the cluster is not running");
-      const { url, headers } = this.#control;
-      const path = `${host}:${port}`;
-      const failure = (code = ""): Error => codedError(`connect ${code} ${path}`, code);
-      const sent = send(url, { method: "CONNECT", path, headers, agent: false, timeout: CONNECT_TIMEOUT_MS });
-      sent.on("error", reject).on("timeout", () => sent.destroy(failure("ETIMEDOUT")));
-      sent.end().on("connect", ({ statusCode, statusMessage }, socket, head) => {
-        socket.setTimeout(0).unshift(head);
-        if (statusCode === 200) return resolve(socket);
-        socket.destroy();
-        reject(failure(statusMessage));
-      });
+  async connect(host: string, port: number): Promise<Duplex> {
+    const { url, headers } = this.#open();
+    return await openTunnel(url, host, port, headers).catch(({ code, message }) => {
+      throw codedError(`connect ${code ?? message} ${host}:${port}`, code ?? message);
     });
   }
 
   /** The container keeps running. */
   close(): void {
     this.#control = undefined;
+  }
+
+  #open(): Control {
+    if (this.#control === undefined) throw new Error("the cluster is not running");
+    return this.#control;
   }
 }

@@ -1,0 +1,40 @@
+// HTTP CONNECT, by which the host reaches tasks in containers: through the router, and from a command through the daemon.
+import { once } from "node:events";
+import { type OutgoingHttpHeaders, request } from "node:http";
+import type { Duplex } from "node:stream";
+import { pipeline } from "node:stream/promises";
+
+const TIMEOUT_MS = 30_000;
+
+/** Rejects with the proxy's reason. */
+export async function openTunnel(
+  url: string,
+  host: string,
+  port: number,
+  headers?: OutgoingHttpHeaders,
+): Promise<Duplex> {
+  const path = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  const sent = request(url, { method: "CONNECT", path, headers, agent: false, timeout: TIMEOUT_MS });
+  sent.on("timeout", () => sent.destroy(new Error("ETIMEDOUT")));
+  const [{ statusCode, statusMessage }, socket, head] = await once(sent.end(), "connect");
+  socket.setTimeout(0).unshift(head);
+  if (statusCode === 200) return socket;
+  socket.destroy();
+  throw new Error(statusMessage);
+}
+
+/** Handles a server's `connect` event. If `connect` rejects, its message is the reason of a 502 response. */
+export async function serveTunnel(
+  [{ url = "" }, client, head]: readonly [{ url?: string | undefined }, Duplex, Buffer],
+  connect: (host: string, port: number) => Promise<Duplex>,
+): Promise<void> {
+  client.on("error", () => client.destroy());
+  const [, host = "", port] = /^\[?(.+?)\]?:(\d+)$/.exec(url) ?? [];
+  const upstream = await connect(host, Number(port)).catch((error: Error) => error);
+  if (upstream instanceof Error)
+    return void client.resume().end(`HTTP/1.1 502 ${upstream.message.replace(/[^ -~]+/g, " ")}\r\n\r\n`);
+  client.write("HTTP/1.1 200 Connection Established\r\n\r\n");
+  upstream.write(head);
+  // Either side learns of a failure by its closed connection.
+  await pipeline(client, upstream, client).catch(() => upstream.destroy());
+}
