@@ -69,6 +69,13 @@ test("no folder is part of an import cycle", () => {
   expect(folderCycles(checked)).toEqual([]);
 });
 
+test("no file of checkers, cluster or chaos is part of an import cycle", () => {
+  const edges = imports.filter(({ from }) => /^packages\/(checkers|cluster|chaos)\//.test(from));
+  const cycles = [...new Set(edges.map(({ from }) => from))].flatMap((file) => chainsFrom(file, edges).get(file) ?? []);
+  expect(edges.length).toBeGreaterThan(100);
+  expect(cycles).toEqual([]);
+});
+
 test("the command reads job files without the server", () => {
   // Other packages count as a whole, whichever of their files is imported.
   const edges = imports.map(({ from, to }) => ({
