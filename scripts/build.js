@@ -30,8 +30,14 @@ const bundle = await rolldown({
     "caller-preload": join(root, "packages/cluster/src/backends/process/caller-preload.ts"),
   },
   platform: "node",
-  // Fastify loads these only for schemas and for `inject`, which the command never uses; each start would parse them.
-  external: ["@fastify/ajv-compiler", "@fastify/fast-json-stringify-compiler", "light-my-request"],
+  external: [
+    // Fastify loads these only for schemas and for `inject`, which the command never uses; each start would parse them.
+    "@fastify/ajv-compiler",
+    "@fastify/fast-json-stringify-compiler",
+    "light-my-request",
+    // An optional peer dependency: the library must use the same copy as its user.
+    "testcontainers",
+  ],
   treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },
   plugins: [bareBuiltins()],
 });
@@ -54,7 +60,11 @@ function writeTypes() {
   for (const file of globSync(join(dist, "types/**/*.d.ts"))) {
     const types = relative(dirname(file), join(dist, "types"));
     const pathOf = (_, name, entry = "/index") => `"${types}/${name}/src${entry}.ts"`;
-    writeFileSync(file, readFileSync(file, "utf8").replace(/"@steppe\/(chaos|checkers|cluster)(\/\w+)?"/g, pathOf));
+    const text = readFileSync(file, "utf8")
+      .replace(/"@steppe\/(chaos|checkers|cluster)(\/\w+)?"/g, pathOf)
+      // Where the optional peer dependency is not installed, its types become `any` instead of an error.
+      .replace(/^import .* from "testcontainers";$/gm, "// @ts-ignore\n$&");
+    writeFileSync(file, text);
   }
 }
 

@@ -18,6 +18,7 @@ This page is generated from the library's declarations and doc comments by \`npm
 const SECTIONS = [
   { title: "Clusters", directory: "" },
   { title: "Clusters in containers", directory: "cluster/src/backends/docker" },
+  { title: "Testcontainers", directory: "library" },
   { title: "Chaos runs", directory: "chaos" },
   { title: "Fault reports and the ledger", directory: "cluster/src/ledger" },
 ] as const;

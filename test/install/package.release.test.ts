@@ -3,15 +3,19 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Machine, README_INSTALL, ROOT } from "./machine.ts";
 
+const TSC = '"$ROOT/node_modules/.bin/tsc" --noEmit --strict --checkJs --module nodenext --target es2022 --types node';
+
 const machine = new Machine();
 
 beforeAll(async () => {
   await machine.setUp({ node: 20, npm: 10 });
   await machine.online(`${README_INSTALL}
-    npm install --save-dev vitest@4 testcontainers@11 @types/node@20
+    npm install --save-dev @types/node@20
+    cp "$ROOT/test/install/use-library.js" use-library.mjs
+    cp -R . ../without-testcontainers
+    npm install --save-dev vitest@4 testcontainers@11
     npx --no steppe version
-    cp node_modules/steppe/examples/testing/*.test.ts .
-    cp "$ROOT/test/install/use-library.js" use-library.mjs`);
+    cp node_modules/steppe/examples/testing/*.test.ts .`);
 });
 
 afterAll(() => machine.remove());
@@ -22,8 +26,20 @@ test("the README's links lead to packed files", async () => {
 });
 
 test("the types need no other package than Node's", async () => {
-  const options = "--noEmit --strict --checkJs --module nodenext --target es2022 --types node";
-  await machine.offline(`"$ROOT/node_modules/.bin/tsc" ${options} use-library.mjs`);
+  await machine.offline(`cd ../without-testcontainers && ${TSC} use-library.mjs`);
+});
+
+test("the types work with those of testcontainers", async () => {
+  await machine.offline(`${TSC} use-library.mjs && ${TSC} --skipLibCheck joined-container.test.ts`);
+});
+
+test("without testcontainers the library loads, and SteppeContainer says how to install it", async () => {
+  const script = `import { SteppeContainer } from "steppe/testing";
+    await new SteppeContainer().start().catch((error) => console.log(error.message));`;
+
+  const output = await machine.offline(`cd ../without-testcontainers && node --input-type=module -e '${script}'`);
+
+  expect(output).toContain("npm install --save-dev testcontainers");
 });
 
 test("faults, the API proxy, the ledger and runChaos work on processes", async () => {
@@ -32,7 +48,7 @@ test("faults, the API proxy, the ledger and runChaos work on processes", async (
 
 test("the examples pass", async () => {
   await machine.offline(`node node_modules/steppe/examples/testing/crash.test.mjs
-    npx --no -- vitest run --exclude container.test.ts`);
+    npx --no -- vitest run --exclude '*container.test.ts'`);
 });
 
 describe("on an engine without Steppe's images, as an ordinary user", () => {
@@ -54,7 +70,7 @@ describe("on an engine without Steppe's images, as an ordinary user", () => {
       npx --no -- steppe node status -region ap
       npx --no -- steppe cluster down
       node use-library.mjs containers
-      TESTCONTAINERS_RYUK_DISABLED=true npx --no -- vitest run container.test.ts`);
+      TESTCONTAINERS_RYUK_DISABLED=true npx --no -- vitest run container.test.ts joined-container.test.ts`);
 
     expect(output).toMatch(/ap-client-1 .* ready/);
   });

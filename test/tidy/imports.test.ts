@@ -88,8 +88,8 @@ test("the command reads job files without the server", () => {
 });
 
 test.each(packages)("%s depends on exactly the packages that its source imports", (folder) => {
-  const { name, dependencies = {} } = JSON.parse(read(`${folder}/package.json`));
+  const { name, dependencies, peerDependencies } = JSON.parse(read(`${folder}/package.json`));
   const targets = imports.filter(({ from }) => from.startsWith(`${folder}/`)).map(({ to }) => to);
   const imported = targets.filter((to) => to !== name && !/^node:|^packages\/|\.json$/.test(to));
-  expect(new Set(Object.keys(dependencies))).toEqual(new Set(imported));
+  expect(new Set(Object.keys({ ...dependencies, ...peerDependencies }))).toEqual(new Set(imported));
 });
