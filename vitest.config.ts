@@ -4,6 +4,14 @@ import { fileURLToPath } from "node:url";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { SummaryReporter } from "./test/runner/summary-reporter.ts";
 
+/**
+ * Node loads the packages' modules itself, as it does in production, which takes a third less CPU time than through Vite.
+ * The UI has JSX, and a test of `nats-binary` uses `vi.mock`: both need Vite.
+ */
+const LOADED_BY_NODE = /\/packages\/(?!ui\/|runtime\/src\/nats-binary\/)[^/]+\/(src|gen)\/.*(?<!\.test)\.[jt]s$/;
+/** Every Node process of a test run reuses what an earlier one compiled. */
+process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL(".cache/compile", import.meta.url));
+
 /** Only the docker suite may find the machine's Docker engine. */
 const NO_DOCKER = { DOCKER_HOST: "unix:///var/empty/no-docker.sock" };
 /** `npm test` mounts nothing, even as root, and downloads no nats-server: its regions use the embedded log. */
@@ -17,6 +25,7 @@ function suite(name: string, options: TestProjectInlineConfiguration["test"] = {
       name,
       include: [`{packages/*/src,test}/**/*.${name}.test.ts`],
       env: NO_DOCKER,
+      server: { deps: { external: [LOADED_BY_NODE] } },
       testTimeout: 600_000,
       hookTimeout: 600_000,
       expect: { poll: { timeout: 30_000 } },
