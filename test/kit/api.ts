@@ -1,8 +1,11 @@
 // Raw requests, for tests that check what is on the wire.
+import { setTimeout as sleep } from "node:timers/promises";
 import { fetchTransport, rawRequest } from "@steppe/api-client";
-import { type Answer, type RequestOptions, until } from "@steppe/cluster/testing";
+import type { Answer, RequestOptions } from "@steppe/cluster/testing";
 
 export type { Answer };
+
+const PAUSE_MAX_MS = 250;
 
 // biome-ignore lint/suspicious/noExplicitAny: bodies are the API's JSON; tests look at what they need
 export type Json = any;
@@ -36,13 +39,24 @@ export async function watchUntil<T = Json>(
   );
 }
 
-/** Tries until `attempt` resolves; rejects with its last error when time is up. For real processes only. */
+/**
+ * Tries until `attempt` resolves; rejects with its last error when time is up. For real processes only. The pause grows
+ * with the time waited, so that a test that waits for an election leaves the processors to the others.
+ */
 export async function eventually<T>(
   what: string,
   timeoutMs: number,
   attempt: () => Promise<T>,
   pauseMs = 20,
 ): Promise<T> {
-  // Boxed, because `until` takes `undefined` and `false` for "not yet".
-  return (await until(what, async () => ({ value: await attempt() }), { timeoutMs, pauseMs })).value;
+  const startMs = performance.now();
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (cause) {
+      const waitedMs = performance.now() - startMs;
+      if (waitedMs > timeoutMs) throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}`, { cause });
+      await sleep(Math.max(pauseMs, Math.min(waitedMs / 5, PAUSE_MAX_MS)));
+    }
+  }
 }
