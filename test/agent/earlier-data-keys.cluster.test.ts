@@ -3,15 +3,16 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { startNats } from "@steppe/log/internal";
 import { describe, expect, test } from "vitest";
 import { call } from "../kit/api.ts";
 import { Machines } from "../kit/machines.ts";
-import { CURRENT } from "../upgrade/releases.ts";
 import { Site, WAIT_MS } from "../upgrade/site.ts";
 import { AS_MANAGEMENT, api, readBack, type Written, write } from "../upgrade/written.ts";
 import { startAll } from "./replicated.ts";
 
+const CURRENT = await steppeCommand();
 const SERVER = { server: { enabled: true, bootstrap_expect: 1 }, acl: { enabled: true } };
 
 /** As test/upgrade/record-data.ts writes it. cb24cca has only the first three. */

@@ -4,10 +4,11 @@ import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { Cluster } from "@steppe/cluster";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
 
-const STEPPE = join(import.meta.dirname, "../../bin/steppe");
+const [NODE = "", ...STEPPE] = await steppeCommand();
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 const LIMIT_MS = 40_000;
 const LISTS = [
@@ -32,7 +33,8 @@ const ask = (region: string, method: string, path: string, body?: object) =>
 const bootstrap = (region: string, BootstrapSecret = "") =>
   call("PUT", `${cluster.region(region).http}/v1/acl/bootstrap`, { BootstrapSecret });
 const steppe = (region: string, command: string, ...args: string[]) =>
-  promisify(execFile)(STEPPE, [
+  promisify(execFile)(NODE, [
+    ...STEPPE,
     ...command.split(" "),
     "-address",
     cluster.region(region).http,

@@ -4,10 +4,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ClusterEvent, type ClusterStatus, request } from "@steppe/cluster";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { mockTaskJob } from "../kit/jobs.ts";
 
-const STEPPE = join(import.meta.dirname, "../../bin/steppe");
+const [NODE = "", ...STEPPE] = await steppeCommand();
 let folder: string;
 
 beforeAll(async () => {
@@ -27,7 +28,7 @@ interface Run {
 
 function steppe(...args: readonly string[]): Promise<Run> {
   return new Promise((resolve) => {
-    execFile(STEPPE, ["cluster", ...args, "-dir", join(folder, "cluster")], (error, stdout, stderr) => {
+    execFile(NODE, [...STEPPE, "cluster", ...args, "-dir", join(folder, "cluster")], (error, stdout, stderr) => {
       resolve({ code: Number(error?.code ?? 0), stdout, stderr });
     });
   });

@@ -1,24 +1,21 @@
 // Proves that a region's state, saved by the operator's command, comes back by it under a larger index,
 // and that whoever waits for a change learns of it. Catches: a restore that some server or worker
 // misses, an index that goes back, a damaged file that is taken, a secret that a new region cannot read.
-import { execFile } from "node:child_process";
 import { copyFile, cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { Cluster, type Part } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { storeOf } from "../kit/acknowledged.ts";
 import { call, eventually, type Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { runSteppe } from "../kit/steppe.ts";
 
-const STEPPE = join(import.meta.dirname, "../../bin/steppe");
 const LIMIT_MS = 60_000;
 
 const steppe = async (...args: string[]): Promise<string> => {
-  const { stdout, stderr } = await promisify(execFile)(STEPPE, args).catch((error: { stderr: string }) => {
-    throw new Error(error.stderr);
-  });
-  return stdout + stderr;
+  const { code, output } = await runSteppe(args);
+  if (code !== 0) throw new Error(output);
+  return output;
 };
 
 async function register(server: Part, id: string): Promise<number> {

@@ -8,6 +8,9 @@ import { Process } from "../kit/process.ts";
 export const WAIT_MS = 90_000;
 const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
 
+/** The path of a `steppe`, or a program with its first arguments. */
+type Command = string | readonly string[];
+
 /** Servers that run their own NATS. At each start, `commandOf` says which version the server of that name is. */
 export function machinesOf(commandOf: (name: string) => string): Machines {
   return new Machines((file) => {
@@ -32,14 +35,14 @@ export class Site implements AsyncDisposable {
   }
 
   /** Replaces the process of that name, and waits until the new one is ready. */
-  async start(name: string, steppe: string, config: object, role: "agent" | "worker" = "agent"): Promise<Process> {
+  async start(name: string, steppe: Command, config: object, role: "agent" | "worker" = "agent"): Promise<Process> {
     const started = await this.spawn(name, steppe, config, role);
     await started.line(({ msg }) => msg === `${role} started`, WAIT_MS);
     return started;
   }
 
   /** As `start`, for a process that may never be ready. */
-  async spawn(name: string, steppe: string, config: object, role: "agent" | "worker" = "agent"): Promise<Process> {
+  async spawn(name: string, steppe: Command, config: object, role: "agent" | "worker" = "agent"): Promise<Process> {
     await this.stop(name);
     const ports = this.#ports.get(name) ?? { http: await freePort(), rpc: await freePort() };
     this.#ports.set(name, ports);
@@ -47,7 +50,8 @@ export class Site implements AsyncDisposable {
     const addresses = { bind_addr: "127.0.0.1", ports, advertise: { rpc: this.rpc(name) } };
     const common = { name, data_dir: join(this.folder, name), log_json: true };
     writeFileSync(file, JSON.stringify({ ...common, ...addresses, ...config }));
-    const started = new Process(name, steppe, [role, "-config", file], { env: { NODE_COMPILE_CACHE } });
+    const [program = "", ...first] = [steppe].flat();
+    const started = new Process(name, program, [...first, role, "-config", file], { env: { NODE_COMPILE_CACHE } });
     this.#processes.set(name, started);
     return started;
   }
