@@ -7,6 +7,7 @@ import { Cluster } from "@steppe/cluster";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 const [NODE = "", ...STEPPE] = await steppeCommand();
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
@@ -90,6 +91,7 @@ async function destroy(region: string): Promise<void> {
 
 beforeAll(async () => {
   const config = ({ id }: { id: string }) => ({
+    ...NO_READ_REPLICAS,
     acl: { enabled: true, replication_token: SECRET },
     server: { authoritative_region: authoritative.get(id) ?? "us" },
   });

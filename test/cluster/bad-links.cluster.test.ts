@@ -3,6 +3,7 @@ import { Cluster } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call, eventually } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 import { jobWriter } from "../kit/writers.ts";
 
 async function timed(method: string, url: string, body?: object) {
@@ -12,7 +13,12 @@ async function timed(method: string, url: string, body?: object) {
 }
 
 test("link between regions slow, losing packets, then silent one way: requests arrive or are refused, regions work on (2 regions)", async () => {
-  await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
+  await using cluster = await Cluster.start({
+    regions: ["us", "eu"],
+    servers: 1,
+    clients: 0,
+    config: () => NO_READ_REPLICAS,
+  });
   const [usHttp = "", euHttp = ""] = cluster.regions.map(({ http }) => http);
   await eventually("eu knows us", 20_000, async () => {
     const { status, text } = await call("GET", `${euHttp}/v1/jobs?region=us`);

@@ -5,6 +5,7 @@ import { Cluster } from "@steppe/cluster";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 let cluster: Cluster;
 /** Both servers of the region, and one of another region. */
@@ -22,7 +23,7 @@ const running = (list: Json[]) => list.length > 0 && list.every((it) => it.Clien
 
 beforeAll(async () => {
   const regions = [{ name: "eu" }, { name: "us", servers: 1, clients: 0 }];
-  cluster = await Cluster.start({ regions });
+  cluster = await Cluster.start({ regions, config: () => NO_READ_REPLICAS });
   const [eu, us] = [cluster.region("eu"), cluster.region("us")];
   through = [...eu.servers, ...us.servers].map(({ http }) => http);
   const [server] = through;

@@ -3,6 +3,7 @@ import { Cluster } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 /** Without moving, a node agent would be missed after 3 s of the lease and these 5 s. */
 const FAST_HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "5s" };
@@ -12,7 +13,7 @@ test("server cut from NATS, its node agent and requests from another region go t
   await using cluster = await Cluster.start({
     // Its node agent knows no other server yet, so it is with the first.
     regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
-    config: ({ role }) => (role === "server" ? { server: FAST_HEARTBEATS } : {}),
+    config: ({ role }) => (role === "server" ? { ...NO_READ_REPLICAS, server: FAST_HEARTBEATS } : {}),
   });
   const [first] = cluster.region("us").servers;
   const second = await cluster.add("us", "server");

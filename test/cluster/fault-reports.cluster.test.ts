@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, demoJob, type FaultReport, observe, reportOn, until } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parseOperation } from "../../packages/cluster/src/faults/read-operation.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 let cluster: Cluster;
 
@@ -13,7 +14,11 @@ beforeAll(async () => {
   ];
   // A busy machine must not make the node miss a heartbeat.
   const server = { heartbeat_grace: "5m" };
-  cluster = await Cluster.start({ regions, acl: true, config: ({ role }) => (role === "server" ? { server } : {}) });
+  cluster = await Cluster.start({
+    regions,
+    acl: true,
+    config: ({ role }) => (role === "server" ? { ...NO_READ_REPLICAS, server } : {}),
+  });
   const eu = cluster.region("eu");
   await until(
     "eu takes the job",

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { Ledger } from "../../packages/cluster/src/ledger/ledger.ts";
 import type { Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 let cluster: Cluster;
 let us: Region;
@@ -14,7 +15,7 @@ let since: string;
 
 beforeAll(async () => {
   // With this a lost log is rebuilt without an operator.
-  const config = () => ({ server: { bootstrap_expect: 1 } });
+  const config = () => ({ ...NO_READ_REPLICAS, server: { bootstrap_expect: 1 } });
   cluster = await Cluster.start({ regions: [{ name: "us", natsNodes: 0 }, "eu"], servers: 1, clients: 0, config });
   [us, eu] = [cluster.region("us"), cluster.region("eu")];
 });

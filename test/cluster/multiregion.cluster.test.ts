@@ -3,6 +3,7 @@ import { Cluster, type Region } from "@steppe/cluster";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6, HealthyDeadline: 10e9, ProgressDeadline: 120e9 };
 const NAMES = ["us", "eu", "asia"] as const;
@@ -41,7 +42,7 @@ async function know(count: number): Promise<void> {
 }
 
 beforeAll(async () => {
-  cluster = await Cluster.start({ regions: NAMES, natsNodes: 0 });
+  cluster = await Cluster.start({ regions: NAMES, natsNodes: 0, config: () => NO_READ_REPLICAS });
   regions = [];
   regions = NAMES.map((name) => cluster.region(name));
   await know(3);

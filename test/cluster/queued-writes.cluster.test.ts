@@ -3,6 +3,7 @@ import { Cluster, type Region } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 /** Of the first management token, which servers show to those of the other region. */
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
@@ -26,7 +27,7 @@ const remove = (id: string) => call("DELETE", `${http(us)}/v1/queued-write/${id}
 
 beforeAll(async () => {
   const acl = { enabled: true, replication_token: SECRET };
-  const config = () => ({ acl, server: { authoritative_region: "us" } });
+  const config = () => ({ ...NO_READ_REPLICAS, acl, server: { authoritative_region: "us" } });
   cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0, config });
   [us, eu] = ["us", "eu"].map((name) => cluster.region(name)) as [Region, Region];
   await call("PUT", `${http(us)}/v1/acl/bootstrap`, { BootstrapSecret: SECRET });

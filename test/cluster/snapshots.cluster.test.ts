@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { storeOf } from "../kit/acknowledged.ts";
 import { call, eventually, type Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 import { runSteppe } from "../kit/steppe.ts";
 
 const LIMIT_MS = 60_000;
@@ -137,7 +138,12 @@ test("log rebuild by an operator: NATS has lost the old log's seal, and elects n
 });
 
 test("snapshot saved and restored through a server of another region (2 regions)", async () => {
-  await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
+  await using cluster = await Cluster.start({
+    regions: ["us", "eu"],
+    servers: 1,
+    clients: 0,
+    config: () => NO_READ_REPLICAS,
+  });
   const [near, far] = [cluster.part("us/server-1"), cluster.part("eu/server-1")];
   const file = join(cluster.folder, "eu.snapshot");
   await eventually("the other region is known", LIMIT_MS, async () => {

@@ -2,11 +2,18 @@
 import { runChaos } from "@steppe/chaos";
 import { Cluster } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await Cluster.start({ regions: ["us", { name: "eu", natsNodes: 0 }], servers: 1, clients: 0, acl: true });
+  cluster = await Cluster.start({
+    regions: ["us", { name: "eu", natsNodes: 0 }],
+    servers: 1,
+    clients: 0,
+    acl: true,
+    config: () => NO_READ_REPLICAS,
+  });
 });
 afterAll(() => cluster?.close());
 
