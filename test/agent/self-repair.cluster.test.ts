@@ -22,10 +22,12 @@ import {
 const SYSTEM = { tags: ["system"], timeout: 480_000 };
 const SLOW = { tags: ["slow"], timeout: 480_000 };
 const RESET_MS = 180_000;
+/** After a scrub, a server pauses for 200 times as long as it took. On a busy machine that is minutes. */
+const SCRUB_MS = 300_000;
 const LARGE = "x".repeat(60_000);
 
-const untilUnhealthy = ({ name, http }: Machine, why: string) =>
-  eventually(`${name} is unhealthy`, SETTLED_MS, async () => {
+const untilUnhealthy = ({ name, http }: Machine, why: string, timeoutMs = SETTLED_MS) =>
+  eventually(`${name} is unhealthy`, timeoutMs, async () => {
     expect(await call("GET", `${http}/v1/agent/health`)).toMatchObject({
       status: 500,
       text: expect.stringContaining(why),
@@ -124,7 +126,7 @@ describe.concurrent("three servers", () => {
       const [whole, replaced] = three.filter((it) => it !== damaged) as [Machine, Machine];
       await replaced.crash();
       flipBit(filesOf(damaged, LOG_BLOCKS)[0]);
-      await untilUnhealthy(damaged, "is damaged at byte");
+      await untilUnhealthy(damaged, "is damaged at byte", SCRUB_MS);
       // Without its replica there would be no majority, so it has to keep it for now.
       await put(whole, "meanwhile");
       expect(filesOf(damaged, "nats/node.json")).toEqual([]);
