@@ -1,5 +1,5 @@
 /** @module-tag slow */
-// The release's share of `health-property.ts`. The gate plays a few fixed sequences in `self-repair.cluster.test.ts`.
+// The release's share of `health-property.ts`. The gate plays one fixed sequence in `self-repair.cluster.test.ts`.
 import { expect, test } from "vitest";
 import { SEED } from "../runner/seed.ts";
 import { playSequence } from "./health-property.ts";

@@ -64,13 +64,15 @@ async function loseTheSeal(three: readonly [Machine, Machine, Machine], folder: 
   await Promise.all(three.map((it) => it.launch()));
 }
 
-describe.concurrent("three servers", () => {
-  // In sequence 3, a fourth server comes and goes.
-  test.each([1, 3])("health keeps its promise in sequence %i", SYSTEM, async (seed) => {
-    expect((await playSequence(seed)).join("\n")).toContain("tolerance");
-  });
+async function keepsPromise(seed: number): Promise<void> {
+  expect((await playSequence(seed)).join("\n")).toContain("tolerance");
+}
 
-  test("NATS's metadata has lost the seal of the old log: the log is rebuilt", SYSTEM, async () => {
+describe.concurrent("three servers", () => {
+  test("health keeps its promise in sequence 1", SYSTEM, () => keepsPromise(1));
+  test("health keeps its promise in sequence 3, where a fourth server comes and goes", SLOW, () => keepsPromise(3));
+
+  test("NATS's metadata has lost the seal of the old log: the log is rebuilt", SLOW, async () => {
     await using machines = new Machines();
     const three = await machines.three();
     await startAll(three);

@@ -16,7 +16,7 @@ async function openTerminal(env?: NodeJS.ProcessEnv): Promise<Terminal> {
   return terminal;
 }
 
-test.each(["README.md", "docs/getting-started.md"])("%s", { timeout: 240_000 }, async (name) => {
+async function followWithCluster(name: string): Promise<void> {
   const page = readPage(name);
   const terminal = await openTerminal({ NOMAD_ADDR: `http://127.0.0.1:${PORT}` });
   // The README names its job file in passing.
@@ -25,7 +25,12 @@ test.each(["README.md", "docs/getting-started.md"])("%s", { timeout: 240_000 }, 
   const typed = (command: string) =>
     command.replace("cluster up", `cluster up -http-port ${PORT}`).replace("localhost:4646", `localhost:${PORT}`);
   await follow(page, terminal, { typed });
-});
+}
+
+test("README.md", { timeout: 240_000 }, () => followWithCluster("README.md"));
+test("docs/getting-started.md", { tags: ["slow"], timeout: 240_000 }, () =>
+  followWithCluster("docs/getting-started.md"),
+);
 
 test("docs/api.md", async () => {
   const agent = await startAgent("-dev");

@@ -5,7 +5,10 @@ import { call, eventually } from "../kit/api.ts";
 
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
-test("no request is refused until the anonymous policy goes, and each region keeps the namespaces that it had", async () => {
+test("no request is refused until the anonymous policy goes, and each region keeps the namespaces that it had", {
+  tags: ["slow"],
+  timeout: 180_000,
+}, async () => {
   const enabled = new Map<string, boolean>();
   const config = ({ id }: { id: string }) =>
     enabled.has(id)
@@ -56,4 +59,4 @@ test("no request is refused until the anonymous policy goes, and each region kee
   await euHas(["in-both: shared", "in-us: of us"]);
   await manage(eu, "DELETE", "/v1/acl/policy/anonymous");
   await eventually("a token is needed", 30_000, async () => expect(await statuses()).toEqual([403, 403, 403, 403]));
-}, 180_000);
+});

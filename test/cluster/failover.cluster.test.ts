@@ -1,6 +1,6 @@
 // What clients see when a server or another region is lost. How long they wait is measured by `npm run chaos:measure`.
 import { Cluster, type Part, type Region, until } from "@steppe/cluster";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { call } from "../kit/api.ts";
 import { evaluationWriter, jobWriter } from "../kit/writers.ts";
 
@@ -41,20 +41,22 @@ test("a worker, then the leader, stop gracefully: evaluations wait for no timeou
   expect(await region.leader()).toBe(survivor.id);
 });
 
-test.each(["kill", "pause"] as const)(
-  "%s of a region's servers: requests for it are refused, and no write fails in the other (2 regions)",
-  async (fault) => {
-    await using cluster = await Cluster.start({ regions: [{ name: "us", servers: 1 }, "eu"], clients: 0 });
-    const { http } = cluster.region("us");
-    const jobsOfEu = () => call("GET", `${http}/v1/jobs?region=eu`);
-    await until("us reaches eu", async () => (await jobsOfEu()).status === 200);
-    await using writer = jobWriter("steady", [http], { timeoutMs: 30_000 });
-    await writer.more(20);
+async function losesRegion(fault: "kill" | "pause"): Promise<void> {
+  await using cluster = await Cluster.start({ regions: [{ name: "us", servers: 1 }, "eu"], clients: 0 });
+  const { http } = cluster.region("us");
+  const jobsOfEu = () => call("GET", `${http}/v1/jobs?region=eu`);
+  await until("us reaches eu", async () => (await jobsOfEu()).status === 200);
+  await using writer = jobWriter("steady", [http], { timeoutMs: 30_000 });
+  await writer.more(20);
 
-    await Promise.all(cluster.region("eu").servers.map((server) => server[fault]()));
+  await Promise.all(cluster.region("eu").servers.map((server) => server[fault]()));
 
-    await until("us refuses requests for eu", async () => (await jobsOfEu()).text === "No path to region");
-    await writer.more(20);
-    expect(writer.failedAttempts.length).toBe(0);
-  },
-);
+  await until("us refuses requests for eu", async () => (await jobsOfEu()).text === "No path to region");
+  await writer.more(20);
+  expect(writer.failedAttempts.length).toBe(0);
+}
+
+describe("requests for a region are refused, and no write fails in the other (2 regions)", () => {
+  test("when its servers are paused", () => losesRegion("pause"));
+  test("when its servers are killed", { tags: ["slow"] }, () => losesRegion("kill"));
+});

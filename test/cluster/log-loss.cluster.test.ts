@@ -18,7 +18,10 @@ import {
 import { call, eventually } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
 
-test("all NATS nodes stop, one loses its data, then all lose it: no registration is lost, no index goes back (3 servers, 3 NATS nodes)", async () => {
+test("all NATS nodes stop, one loses its data, then all lose it: no registration is lost, no index goes back (3 servers, 3 NATS nodes)", {
+  tags: ["slow"],
+  timeout: 280_000,
+}, async () => {
   await using cluster = await startRegion(3);
   const region = cluster.region("us");
   const { nats, servers } = region;
@@ -40,9 +43,12 @@ test("all NATS nodes stop, one loses its data, then all lose it: no registration
   expect(await register(servers, third)).toBeGreaterThan(index);
   await evaluated(region, "third-0");
   await expectJobs(servers, [...first, ...second, ...third], index);
-}, 280_000);
+});
 
-test("the stream comes back from an old backup, the servers' journals have what it lacks (3 servers, 1 NATS node)", async () => {
+test("the stream comes back from an old backup, the servers' journals have what it lacks (3 servers, 1 NATS node)", {
+  tags: ["slow"],
+  timeout: 240_000,
+}, async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
   const { servers } = region;
@@ -63,7 +69,7 @@ test("the stream comes back from an old backup, the servers' journals have what 
   await expectJobs(servers, [...before, ...after], index);
   expect(await register(servers, ["later"])).toBeGreaterThan(index);
   await evaluated(region, "later");
-}, 240_000);
+});
 
 test("the stream is empty while a server is down, the others serve nothing until it is back (3 servers, 1 NATS node)", async () => {
   await using cluster = await startRegion(1);

@@ -17,9 +17,14 @@ afterAll(async () => {
   await Promise.all(results.map((it) => it.status === "fulfilled" && it.value.close()));
 });
 
-test.concurrent.each(await loadScenarios())("%s", async (name, scenario) => {
-  const [steppe, nomad] = await Promise.all(systems.map((system) => play(name, scenario, system)));
-  expect(nomad, "a scenario must observe something").not.toEqual({});
-  const problems = problemsOf(name, compare(name, steppe, nomad), EVIDENCE);
-  if (problems.length > 0) expect.fail(`\n${problems.join("\n")}`);
-});
+/** Each type of job also runs through the other region. Forwarding is the same for all, so the gate takes one. */
+const isRepeat = (name: string) => name.endsWith("-job-forwarded") && name !== "service-job-forwarded";
+
+for (const [name, scenario] of await loadScenarios()) {
+  test.concurrent(name, isRepeat(name) ? { tags: ["slow"] } : {}, async () => {
+    const [steppe, nomad] = await Promise.all(systems.map((system) => play(name, scenario, system)));
+    expect(nomad, "a scenario must observe something").not.toEqual({});
+    const problems = problemsOf(name, compare(name, steppe, nomad), EVIDENCE);
+    if (problems.length > 0) expect.fail(`\n${problems.join("\n")}`);
+  });
+}

@@ -146,7 +146,9 @@ async function openFailoverJob(id: string): Promise<Page> {
   return page;
 }
 
-test("a job is degraded, taken over and failed back, and a page opened after the cut shows the copy", async () => {
+test("a job is degraded, taken over and failed back, and a page opened after the cut shows the copy", {
+  tags: ["slow"],
+}, async () => {
   const page = await openFailoverJob("shop");
   await copiedFromEu("shop");
   await stage.cluster.apply("cut eu");
