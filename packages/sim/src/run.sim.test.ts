@@ -3,10 +3,6 @@ import { oldServerReturns } from "./mutants/mutants.ts";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
 
-/** `npm test` runs the first ten, and `npm run sim` any. */
-const FIRST_SEED = 11;
-const SEEDS = 40;
-
 test("simulator: one seed run twice, does the same to the last event", { timeout: 300_000 }, async () => {
   const plan = planOf(4);
   const first = await run(plan);
@@ -17,11 +13,12 @@ test("simulator: one seed run twice, does the same to the last event", { timeout
   expect(first.operations).toBeGreaterThan(20);
 });
 
-test(`simulator: ${SEEDS} seeds, find nothing wrong`, { timeout: 1_200_000 }, async () => {
+async function findNothing(first: number, last: number): Promise<void> {
+  const length = last - first + 1;
   const reports: string[] = [];
   let operations = 0;
   await runSeeds(
-    Array.from({ length: SEEDS }, (_, n) => planOf(FIRST_SEED + n)),
+    Array.from({ length }, (_, n) => planOf(first + n)),
     2,
     (outcome) => {
       operations += outcome.operations;
@@ -29,8 +26,14 @@ test(`simulator: ${SEEDS} seeds, find nothing wrong`, { timeout: 1_200_000 }, as
     },
   );
   expect(reports.join("\n\n")).toBe("");
-  expect(operations).toBeGreaterThan(20 * SEEDS);
-});
+  expect(operations).toBeGreaterThan(20 * length);
+}
+
+// `npm test` runs the first ten, and `npm run sim` any.
+test("simulator: seeds 11 to 20, find nothing wrong", () => findNothing(11, 20));
+test("simulator: seeds 21 to 50, find nothing wrong", { tags: ["slow"], timeout: 1_200_000 }, () =>
+  findNothing(21, 50),
+);
 
 test.each([40, 100_000])(
   "simulator: regions apart for a minute under writes, a snapshot every %i entries: copies are fresh within a second",

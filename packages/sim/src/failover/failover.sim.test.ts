@@ -2,13 +2,16 @@ import { expect, test } from "vitest";
 import { run } from "../run.ts";
 import { failoverPlanOf } from "./plan.ts";
 
-/** `npm run sim -- --failover` runs more. In the last, a region returns while another one drains. */
-const SEEDS = [1, 2, 5, 8, 9, 10, 20_261_318];
+const TITLE = "simulator: regional failover keeps its promises in seed %i";
 
-test.each(SEEDS)("simulator: regional failover keeps its promises in seed %i", { timeout: 300_000 }, async (seed) => {
+async function keepsPromises(seed: number): Promise<void> {
   const { failures } = await run(failoverPlanOf(seed));
   expect(failures).toEqual([]);
-});
+}
+
+// In the last, a region returns while another one drains. `npm run sim -- --failover` runs any seed.
+test.each([1, 5, 10, 20_261_318])(TITLE, { timeout: 300_000 }, keepsPromises);
+test.each([2, 8, 9])(TITLE, { tags: ["slow"], timeout: 300_000 }, keepsPromises);
 
 // The others decide to fail back about 2.5 s after the first drain has ended, by reports that are older than the second.
 test.each([2250, 2500])("simulator: a drain %i ms after the last one keeps the total", async (pauseMs) => {

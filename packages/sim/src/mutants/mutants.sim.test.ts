@@ -1,12 +1,32 @@
 // The judges judged: each deliberate bug must be found.
 import { expect, test } from "vitest";
 import { run } from "../run.ts";
-import { MUTANTS } from "./mutants.ts";
+import { MUTANTS, type Mutant } from "./mutants.ts";
 
 /** Seeds tried until one finds it. */
 const SEEDS_MAX = 40;
 
-test.each(MUTANTS)("simulator, where $name, notices", { timeout: 1_200_000 }, async ({ parts, caughtBy, plan }) => {
+/** One for each promise in docs/architecture.md that has a mutant, and for the lease and failover. */
+const IN_THE_GATE = [
+  "a write is acknowledged before it is appended",
+  "a replica applies other bytes than the log's",
+  "plans are not checked",
+  "a consistent read is stale",
+  "a wake-up of blocking queries is lost",
+  "fencing is ignored",
+  "failover needs no majority",
+];
+
+test("the gate's mutants exist", () => {
+  expect(MUTANTS.map(({ name }) => name)).toEqual(expect.arrayContaining(IN_THE_GATE));
+});
+
+for (const mutant of MUTANTS) {
+  const options = IN_THE_GATE.includes(mutant.name) ? {} : { tags: ["slow"] };
+  test(`simulator, where ${mutant.name}, notices`, { ...options, timeout: 1_200_000 }, () => expectCaught(mutant));
+}
+
+async function expectCaught({ parts, caughtBy, plan }: Mutant): Promise<void> {
   // Snapshots are made by the real `apply`, so that a replica of another one may fail to make one before anything else
   // shows.
   const others: string[] = [];
@@ -16,4 +36,4 @@ test.each(MUTANTS)("simulator, where $name, notices", { timeout: 1_200_000 }, as
     others.push(...failures.map(({ check, text }) => `seed ${seed}, ${check}: ${text}`));
   }
   expect.unreachable(`none of ${SEEDS_MAX} seeds noticed as it should: ${others.join("\n")}`);
-});
+}
