@@ -56,7 +56,7 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await expectVariables(fresh, ["before", "once", "without", "after"]);
 });
 
-test("nats-server hands over before a stop, is started again, and ends with its agent", async () => {
+test("nats-server hands over before a stop, is started again, and ends with its agent", SLOW, async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);

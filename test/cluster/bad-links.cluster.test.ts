@@ -49,7 +49,10 @@ test("link between regions slow, losing packets, then silent one way: requests a
   });
 }, 120_000);
 
-test("server's link to NATS slow and losing packets, it goes on writing, each write once (1 region, 2 servers)", async () => {
+test("server's link to NATS slow and losing packets, it goes on writing, each write once (1 region, 2 servers)", {
+  tags: ["slow"],
+  timeout: 120_000,
+}, async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0 });
   const [first, second] = cluster.region("us").servers;
   cluster.slow("us/server-1", "us/nats-1", { latencyMs: 20, rate: 500_000, loss: 0.2 });
@@ -61,4 +64,4 @@ test("server's link to NATS slow and losing packets, it goes on writing, each wr
   expect(answers.filter(({ status }) => status !== 200)).toEqual([]);
   const { body } = await call("GET", `${second?.http}/v1/jobs?consistent`);
   expect(body.map((job: { Version: number }) => job.Version ?? 0)).toEqual(Array.from({ length: 30 }, () => 0));
-}, 120_000);
+});

@@ -13,7 +13,9 @@ async function leaderOf(region: Region): Promise<Part> {
   return region.servers.find((server) => server.id === id) as Part;
 }
 
-test("kill -9 of a follower, then of the leader: a client that retries elsewhere waits for no election (3 servers)", async () => {
+test("kill -9 of a follower, then of the leader: a client that retries elsewhere waits for no election (3 servers)", {
+  tags: ["slow"],
+}, async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, clients: 0, config });
   const region = cluster.region("us");
   const leader = await leaderOf(region);

@@ -137,7 +137,10 @@ test("log rebuild by an operator: NATS has lost the old log's seal, and elects n
   await expectJobs(server, ["before", "kept"]);
 });
 
-test("snapshot saved and restored through a server of another region (2 regions)", async () => {
+test("snapshot saved and restored through a server of another region (2 regions)", {
+  tags: ["slow"],
+  timeout: 180_000,
+}, async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu"],
     servers: 1,
@@ -162,7 +165,7 @@ test("snapshot saved and restored through a server of another region (2 regions)
   // What is saved right after is the file that was made of it, and says of which region it is.
   const again = await steppe("operator", "snapshot", "save", "-address", near.http, "-region", "eu", `${file}2`);
   expect(again).toContain("saved region eu at index");
-}, 180_000);
+});
 
 test("a snapshot and the keyring's folder, make an empty region of the same name the old one, (1 server each)", async () => {
   const config = () => ({ acl: { enabled: true } });
