@@ -1,8 +1,9 @@
 // Reports on real faults, in order on one cluster. sentences.test.ts has a case for and against every sentence.
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster, demoJob, type FaultReport, observe, reportOn, until } from "@steppe/cluster";
+import { Cluster, type FaultReport, observe, reportOn, until } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parseOperation } from "../../packages/cluster/src/faults/read-operation.ts";
+import { demoJob } from "../kit/jobs.ts";
 import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 
 let cluster: Cluster;

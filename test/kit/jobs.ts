@@ -35,3 +35,15 @@ export function mockTaskJob(id: string, parts: JobParts = {}) {
     ...parts.job,
   };
 }
+
+/** Three processes that print hello and go on running. */
+export function demoJob(id: string) {
+  const script = 'echo "hello from $NOMAD_ALLOC_NAME in $NOMAD_REGION"; exec sleep 3600';
+  const task = {
+    Name: "greet",
+    Driver: "raw_exec",
+    Config: { command: "/bin/sh", args: ["-c", script] },
+    Resources: { CPU: 50, MemoryMB: 32 },
+  };
+  return { ID: id, Type: "service", Datacenters: ["dc1"], TaskGroups: [{ Name: "greeters", Count: 3, Tasks: [task] }] };
+}

@@ -1,4 +1,5 @@
 // Chaos runs in `steppe/testing`: see docs/chaos.md.
+export type { Outage } from "@steppe/checkers";
 export { describeResult } from "./report/text.ts";
 export { type ChaosOptions, runChaos } from "./run/run-chaos.ts";
 export { readScenario } from "./scenario/files.ts";
@@ -6,7 +7,6 @@ export type {
   ChaosResult,
   ExpectationResult,
   FaultRecord,
-  Outage,
   ProbeResult,
   ProbeSample,
   RegionSample,

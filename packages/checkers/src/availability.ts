@@ -4,6 +4,7 @@ import type { Operation } from "./history.ts";
 /** The fields of an operation that availability depends on. */
 export type Attempt = Pick<Operation, "start" | "end" | "outcome" | "error">;
 
+/** A period, in milliseconds. */
 export interface Span {
   readonly startMs: number;
   readonly endMs: number;
@@ -21,7 +22,7 @@ export interface Outage extends Span {
  * An outage runs from the start of an attempt that is not `ok` to the first success of an attempt that started no
  * earlier, or else to `endMs`. An attempt that takes longer than `latencyMaxMs` opens one even if it succeeds.
  */
-export function findOutages(history: readonly Attempt[], endMs: number, latencyMaxMs = Infinity): Outage[] {
+export function findOutages(history: readonly Attempt[], endMs: number, latencyMaxMs: number = Infinity): Outage[] {
   const outages: Outage[] = [];
   let successMs = Infinity;
   for (const { start, end = start, outcome, error } of history.toSorted((a, b) => a.start - b.start).reverse()) {
@@ -59,7 +60,7 @@ export function longestGap(history: readonly Attempt[], fromMs: number, toMs: nu
 }
 
 /** The latencies of the `ok` operations that started in the half-open period. */
-export function latencies(history: readonly Attempt[], fromMs = -Infinity, toMs = Infinity): number[] {
+export function latencies(history: readonly Attempt[], fromMs: number = -Infinity, toMs: number = Infinity): number[] {
   return history
     .filter(({ start, outcome }) => outcome === "ok" && start >= fromMs && start < toMs)
     .map(({ start, end = start }) => end - start);

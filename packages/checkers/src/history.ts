@@ -4,10 +4,9 @@
 //   {"client":"c2","key":"web","call":{"op":"write","value":8},"start":11,"outcome":"unknown","error":"timeout"}
 
 /**
- * - `ok`: the system responded. A rejection by one of its rules, such as a lost compare-and-set, is `ok` too, and the
- *   result says so.
- * - `failed`: the operation certainly had no effect and never will, as when the connection was refused.
- * - `unknown`: anything else, such as a timeout. It may take effect at any time after its start, or never.
+ * How an operation ended. `ok`: the system responded, if only to reject it by one of its rules, such as a compare-and-set.
+ * `failed`: it certainly had no effect and never will, as when the connection was refused. `unknown`: anything else, such
+ * as a timeout. It may then take effect at any time after its start, or never.
  */
 export type Outcome = "ok" | "failed" | "unknown";
 

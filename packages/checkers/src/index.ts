@@ -1,20 +1,6 @@
-export {
-  type Attempt,
-  availabilityOf,
-  findOutages,
-  gapsBetween,
-  latencies,
-  lengthOf,
-  longest,
-  longestGap,
-  type Outage,
-  outsideFaults,
-  percentile,
-  type Span,
-  seconds,
-} from "./availability.ts";
-export { checkExactlyOnce } from "./exactly-once.ts";
-export { formatHistory, type Operation, type Outcome, parseHistory, type Violation } from "./history.ts";
-export { type JobCall, type JobRegister, type JobResult, jobRegister } from "./job-register.ts";
-export { checkLinearizable, type Model } from "./linearizable.ts";
-export { shrink } from "./shrink.ts";
+export * from "./availability.ts";
+export * from "./exactly-once.ts";
+export * from "./history.ts";
+export * from "./job-register.ts";
+export * from "./linearizable.ts";
+export * from "./shrink.ts";

@@ -39,150 +39,67 @@ export function checkLinearizable<State, Call, Result>(
     if (operation.outcome !== "failed") byKey.get(operation.key)?.push(operation);
   }
   return [...byKey].flatMap(([key, all]) => {
-    const { kind, longest } = search(all, model, stepsMax);
-    if (kind === "linearizable") return [];
-    const linearized = new Set(longest.flatMap((n) => all[n] ?? []));
+    const failure = search(all, model, stepsMax);
+    if (failure === undefined) return [];
+    const linearized = new Set(failure.linearized);
     const operations = all.filter((it) => it.outcome === "ok" && !linearized.has(it));
     const listed = operations.slice(0, LISTED_OPERATIONS_MAX).map((it) => `\n  ${JSON.stringify(it)}`);
-    const text = `${key} is ${kind}: ${linearized.size} operations have a valid order, but not${listed.join("")}`;
-    return [{ kind, text, operations, key, linearized: [...linearized] }];
+    const text = `${key} is ${failure.kind}: ${linearized.size} operations have a valid order, but not${listed.join("")}`;
+    return [{ ...failure, text, operations, key }];
   });
 }
 
-/** Depth first, over operations sorted by their start. `longest` holds positions in `operations`. */
+/** The operations placed so far, last first. */
+type Order = { readonly operation: Operation; readonly previous: Order } | undefined;
+
+/** A node of the search. */
+interface Configuration<State> {
+  readonly order: Order;
+  readonly state: State;
+  /** Positions of the operations that may come next: they were invoked before any unplaced one returned. */
+  readonly candidates: readonly number[];
+  /** The first operation that is neither placed nor a candidate. */
+  readonly uninvoked: number;
+  /** How many of the candidates have been tried. */
+  tried: number;
+}
+
+/** Depth first, over operations sorted by their start. Undefined if they are linearizable. */
 function search<State, Call, Result>(
   operations: readonly Operation<Call, Result>[],
   model: Model<State, Call, Result>,
   stepsMax: number,
-): { kind: LinearizabilityViolation["kind"] | "linearizable"; longest: number[] } {
-  const head = eventList(operations);
-  const placed = new PlacedSet(operations.length);
-  const visited = new Set<string>();
-  /** The operations placed so far, each with the state before it. */
-  const path: { readonly invocation: Event; readonly state: State }[] = [];
-  let longest: number[] = [];
-  let state = model.initial;
-  let remaining = operations.filter(({ outcome }) => outcome === "ok").length;
-  let event = head.next;
-
-  /** Places the operation next, unless its result is impossible here or that configuration was visited before. */
-  const tryPlacing = (invocation: Event): boolean => {
-    const { call, outcome, result } = operations[invocation.operation] as Operation<Call, Result>;
-    const next = model.step(state, call, outcome === "ok" ? result : undefined);
-    if (next === undefined) return false;
-    placed.add(invocation.operation);
-    const configuration = `${placed.identity()} ${model.identity(next)}`;
-    if (visited.has(configuration)) {
-      placed.remove(invocation.operation);
-      return false;
+): Pick<LinearizabilityViolation, "kind" | "linearized"> | undefined {
+  const returnOf = operations.map(({ outcome, end = Infinity }) => (outcome === "ok" ? end : Infinity));
+  const firstReturn = (among: number[]): number =>
+    among.reduce((min, n) => Math.min(min, returnOf[n] ?? min), Infinity);
+  const configure = (state: State, candidates: number[], uninvoked: number, order?: Order): Configuration<State> => {
+    // Operations that touch may have overlapped.
+    for (let limit = firstReturn(candidates); (operations[uninvoked]?.start ?? NaN) <= limit; uninvoked++) {
+      candidates.push(uninvoked);
+      limit = Math.min(limit, returnOf[uninvoked] ?? limit);
     }
-    visited.add(configuration);
-    path.push({ invocation, state });
-    state = next;
-    if (invocation.response !== undefined) remaining -= 1;
-    unlink(invocation);
-    return true;
+    return { state, order, candidates, uninvoked, tried: 0 };
   };
-
-  for (let steps = 0; remaining > 0; steps++) {
-    if (steps > stepsMax) return { kind: "undecided", longest };
-    if (event.isInvocation) {
-      event = tryPlacing(event) ? head.next : event.next;
+  const path = [configure(model.initial, [], 0)];
+  const visited = new Set<string>();
+  let deepest = { length: 1, order: undefined as Order };
+  for (let steps = 0, last = path.at(-1); last !== undefined && steps <= stepsMax; steps++, last = path.at(-1)) {
+    if (last.tried === 0 && last.candidates.every((n) => operations[n]?.outcome !== "ok")) return undefined;
+    const operation = operations[last.candidates[last.tried++] ?? -1];
+    if (operation === undefined) {
+      path.pop();
       continue;
     }
-    // An operation has returned without having been placed, so backtrack.
-    if (path.length > longest.length) longest = path.map(({ invocation }) => invocation.operation);
-    const last = path.pop();
-    if (last === undefined) return { kind: "not linearizable", longest };
-    state = last.state;
-    if (last.invocation.response !== undefined) remaining += 1;
-    placed.remove(last.invocation.operation);
-    relink(last.invocation);
-    event = last.invocation.next;
+    const state = model.step(last.state, operation.call, operation.outcome === "ok" ? operation.result : undefined);
+    if (state === undefined) continue;
+    const order = { operation, previous: last.order };
+    const next = configure(state, last.candidates.toSpliced(last.tried - 1, 1), last.uninvoked, order);
+    const identity = `${next.uninvoked} ${next.candidates} ${model.identity(state)}`;
+    if (!visited.has(identity) && path.push(next) > deepest.length) deepest = { length: path.length, order };
+    visited.add(identity);
   }
-  return { kind: "linearizable", longest };
-}
-
-/** A set of positions. It is mostly a prefix of all positions, which keeps its identity short. */
-class PlacedSet {
-  readonly #has: Uint8Array;
-  /** All positions below this one are in the set. */
-  #prefix = 0;
-
-  constructor(size: number) {
-    this.#has = new Uint8Array(size);
-  }
-
-  add(position: number): void {
-    this.#has[position] = 1;
-    while (this.#has[this.#prefix] === 1) this.#prefix += 1;
-  }
-
-  remove(position: number): void {
-    this.#has[position] = 0;
-    this.#prefix = Math.min(this.#prefix, position);
-  }
-
-  identity(): string {
-    let identity = String(this.#prefix);
-    const last = this.#has.lastIndexOf(1);
-    for (let n = this.#prefix + 1; n <= last; n++) if (this.#has[n] === 1) identity += `,${n}`;
-    return identity;
-  }
-}
-
-/** An invocation or a response, in a circular list that is ordered by time. */
-class Event {
-  readonly operation: number;
-  readonly isInvocation: boolean;
-  /** Of an invocation whose outcome is `ok`. */
-  response: Event | undefined;
-  previous: Event = this;
-  next: Event = this;
-
-  constructor(operation: number, isInvocation: boolean) {
-    this.operation = operation;
-    this.isInvocation = isInvocation;
-  }
-}
-
-/** Returns the list's sentinel. */
-function eventList(operations: readonly Operation[]): Event {
-  const events = operations.flatMap(({ start, end = Infinity, outcome }, n): [number, Event][] => {
-    const invocation = new Event(n, true);
-    if (outcome !== "ok") return [[start, invocation]];
-    invocation.response = new Event(n, false);
-    return [
-      [start, invocation],
-      [end, invocation.response],
-    ];
-  });
-  // At equal times invocations come first, since operations that touch may have overlapped.
-  events.sort(([timeA, a], [timeB, b]) => timeA - timeB || Number(b.isInvocation) - Number(a.isInvocation));
-  const head = new Event(-1, false);
-  for (const [, event] of events) {
-    event.previous = head.previous;
-    event.next = head;
-    link(event);
-  }
-  return head;
-}
-
-function link(event: Event): void {
-  event.previous.next = event;
-  event.next.previous = event;
-}
-
-/** Takes an operation's events out of the list. They keep their own pointers, for `relink`. */
-function unlink(invocation: Event): void {
-  for (const event of invocation.response === undefined ? [invocation] : [invocation, invocation.response]) {
-    event.previous.next = event.next;
-    event.next.previous = event.previous;
-  }
-}
-
-/** Undoes the latest `unlink`. */
-function relink(invocation: Event): void {
-  if (invocation.response !== undefined) link(invocation.response);
-  link(invocation);
+  const linearized: Operation[] = [];
+  for (let it = deepest.order; it !== undefined; it = it.previous) linearized.push(it.operation);
+  return { kind: path.length === 0 ? "not linearizable" : "undecided", linearized: linearized.reverse() };
 }

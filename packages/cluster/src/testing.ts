@@ -1,4 +1,6 @@
 // This package's share of `steppe/testing`, which may run on Node 20.
+
+export type { Outcome } from "@steppe/checkers";
 export type * from "./aliases.ts";
 export type { ContainerProcess } from "./backends/docker/container.ts";
 export { ContainerCluster, type ContainerClusterState } from "./backends/docker/container-cluster.ts";
@@ -8,7 +10,15 @@ export type { BaseCluster, CutOptions, Region } from "./base-cluster.ts";
 export type { Fault } from "./faults/active-faults.ts";
 export type { Operation, OperationKind } from "./faults/operations.ts";
 export { type HttpResponse, type RequestOptions, request } from "./http/request.ts";
-export * from "./ledger/index.ts";
+export type { AllocationChanges, Running } from "./ledger/allocations.ts";
+export { type FailedAttempt, FailoverClient, type FailoverOptions, type Sent } from "./ledger/failover-client.ts";
+export type { CheckOptions, Ledger } from "./ledger/ledger.ts";
+export { type Effect, observe } from "./ledger/observe.ts";
+export type { Unreachable } from "./ledger/reachability.ts";
+export { type FaultReport, reportOn } from "./ledger/report.ts";
+export { describeLedger } from "./ledger/sentences.ts";
+export type { Finding, LedgerSummary, WriteCounts } from "./ledger/summary.ts";
+export { type WriteResult, Writer, type WriterOptions, type Written } from "./ledger/writer.ts";
 export type { LinkQuality, Rule } from "./links/rules.ts";
 export type { ClusterProcess, LiveTask, ProcessState, Role } from "./process.ts";
 export type { AgentConfig, ClusterOptions, ProcessName, RegionOptions, RestoreOptions } from "./topology/options.ts";

@@ -1,5 +1,6 @@
 // The jobs and the variable that the screenshots show.
-import { demoJob, type Region } from "@steppe/cluster";
+import type { Region } from "@steppe/cluster";
+import { demoJob } from "../../kit/jobs.ts";
 
 /** A web server that answers, writes what it was asked, and keeps a variable. */
 const WEB = `job "web" {

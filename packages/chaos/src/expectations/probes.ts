@@ -5,14 +5,20 @@ import {
   lengthOf,
   longest,
   type Operation,
+  type Outage,
   outsideFaults,
   percentile,
   seconds,
 } from "@steppe/checkers";
 import { formatDuration, VALUE_TYPES } from "@steppe/cluster";
 import { type Field, orUnlimited, SHARE, SPAN, TIME } from "../schema/field-types.ts";
-import type { ExpectationResult, FaultRecord, Outage, ProbeResult, Violation } from "../schema/result.ts";
-import { unchecked } from "../schema/result.ts";
+import {
+  type ExpectationResult,
+  type FaultRecord,
+  type ProbeResult,
+  unchecked,
+  type Violation,
+} from "../schema/result.ts";
 import type { Probe, ProbeLimits, Scenario } from "../schema/scenario.ts";
 
 /** What a run has recorded so far. */

@@ -1,7 +1,7 @@
 // The page's tables: the exact figures behind the timeline.
-import { lengthOf, longest, percentile } from "@steppe/checkers";
+import { lengthOf, longest, type Outage, percentile } from "@steppe/checkers";
 import type { WriteCounts } from "@steppe/cluster";
-import type { ChaosResult, FaultRecord, Outage, ProbeResult, WriteSummary } from "../schema/result.ts";
+import type { ChaosResult, FaultRecord, ProbeResult, WriteSummary } from "../schema/result.ts";
 import { formatShare, formatTime, formatViolation } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { faultSpan } from "./timeline.ts";

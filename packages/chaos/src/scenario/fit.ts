@@ -1,6 +1,12 @@
 // Checks a plan against a cluster, before anything is done to it.
-import type { Operation, ProcessState } from "@steppe/cluster";
-import { formatOperation, OPERATIONS, processesInState, processesTargeted } from "@steppe/cluster";
+import {
+  formatOperation,
+  OPERATIONS,
+  type Operation,
+  type ProcessState,
+  processesTargeted,
+  splitByState,
+} from "@steppe/cluster";
 import { inContext, requireKnown } from "../errors.ts";
 import { regionsOf } from "../schema/job.ts";
 import type { ClusterShape } from "../schema/scenario.ts";
@@ -64,18 +70,11 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
       if (needsContainers && !layout.shape.docker)
         throw new Error(`${operation.kind} requires a cluster in containers (-docker)`);
       const named = processesTargeted(layout.processes, operation).map(({ id }) => ({ id, state: stateOf(id) }));
-      try {
-        const hit = processesInState(named, operation).map(({ id }) => id);
-        if (state === "running") changes = changes.filter(({ id }) => !hit.includes(id));
-        else if (state !== undefined) changes = [...changes, ...hit.map((id) => ({ step, id, state }))];
-      } catch (cause) {
-        if (!isPredictable) return;
-        // The cluster's own message would describe the present, in which the process is in another state.
-        const other = named.find((it) => !states.includes(it.state));
-        throw new Error(`${other?.id} will be ${other?.state} at that point, and must be ${states.join(" or ")}`, {
-          cause,
-        });
-      }
+      const [hit, [other]] = splitByState(named, operation);
+      if (other !== undefined && isPredictable)
+        throw new Error(`${other.id} will be ${other.state} at that point, and must be ${states.join(" or ")}`);
+      if (state === "running") changes = changes.filter((it) => !hit.some(({ id }) => id === it.id));
+      else if (state !== undefined) changes = [...changes, ...hit.map(({ id }) => ({ step, id, state }))];
     });
   }
 }

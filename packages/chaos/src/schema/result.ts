@@ -1,4 +1,5 @@
 // What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
+import type { Outage } from "@steppe/checkers";
 import type { WriteCounts } from "@steppe/cluster";
 
 /** The outcome of a run. `error` means that it could not be carried out as written, regardless of its expectations. */
@@ -84,16 +85,6 @@ export interface ProbeSample {
   readonly latencyMs: number;
   readonly ok: boolean;
   /** Why it failed, or which instance responded. */
-  readonly detail?: string | undefined;
-}
-
-/** The period from the start of a failed attempt until a later attempt has passed. */
-export interface Outage {
-  readonly startMs: number;
-  readonly endMs: number;
-  /** The probe was still failing when the run ended. */
-  readonly isOpen: boolean;
-  /** Why its first attempt failed. */
   readonly detail?: string | undefined;
 }
 

@@ -1,9 +1,16 @@
-import { once } from "node:events";
 import { cp } from "node:fs/promises";
 import { request as send } from "node:http";
 import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
-import { type ClusterStatus, type ContainerSettings, type Fault, type Operation, request } from "@steppe/cluster";
+import {
+  type ClusterStatus,
+  type ContainerSettings,
+  createSerial,
+  type Fault,
+  type Operation,
+  openTunnel,
+  request,
+} from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import type { ChaosTarget, TargetProcess } from "./target.ts";
 
@@ -21,7 +28,7 @@ export class RemoteTarget implements ChaosTarget {
     startWriting: () => this.#startWriting(),
   };
   readonly #url: string;
-  #refreshed: Promise<void> = Promise.resolve();
+  readonly #inOrder = createSerial();
 
   constructor(url: string, token: string | undefined) {
     this.#url = url;
@@ -30,9 +37,7 @@ export class RemoteTarget implements ChaosTarget {
 
   /** One at a time, so that a late response cannot replace a newer one. */
   refresh(): Promise<void> {
-    const read = (): Promise<void> => this.#readStatus();
-    this.#refreshed = this.#refreshed.then(read, read);
-    return this.#refreshed;
+    return this.#inOrder(() => this.#readStatus());
   }
 
   async check(operation: Operation): Promise<void> {
@@ -48,12 +53,8 @@ export class RemoteTarget implements ChaosTarget {
     return this.#call("GET", `/v1/allocations?region=${encodeURIComponent(region)}`);
   }
 
-  async connect(host: string, port: number): Promise<Duplex> {
-    const path = `${host.includes(":") ? `[${host}]` : host}:${port}`;
-    const [response, socket] = await once(send(this.#url, { method: "CONNECT", path, agent: false }).end(), "connect");
-    if (response.statusCode === 200) return socket;
-    socket.destroy();
-    throw new Error(response.statusMessage);
+  connect(host: string, port: number): Promise<Duplex> {
+    return openTunnel(this.#url, host, port);
   }
 
   async saveLogs(folder: string): Promise<void> {

@@ -2,6 +2,7 @@ import { type SpawnOptions, spawn } from "node:child_process";
 import { once } from "node:events";
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
+import { sendSignal } from "@steppe/cluster";
 import { TEXT } from "../schema/field-types.ts";
 import { runningServers } from "../target/api.ts";
 import { DETAIL_MAX } from "./attempt.ts";
@@ -34,11 +35,7 @@ export async function runCommand(command: string, signal: AbortSignal, options: 
   const killGroup = (): void => {
     signal.removeEventListener("abort", killGroup);
     child.off("exit", killGroup);
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
-    } catch {
-      // The group is empty.
-    }
+    if (child.pid !== undefined) sendSignal(-child.pid, "SIGKILL");
   };
   signal.addEventListener("abort", killGroup);
   child.on("exit", killGroup);

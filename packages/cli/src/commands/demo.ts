@@ -1,5 +1,5 @@
-import { demo as runDemo } from "@steppe/cluster";
 import { command } from "../command.ts";
+import { demonstrateFailover } from "./demo/failover.ts";
 
 export const demo = command({
   usage: "demo",
@@ -12,7 +12,7 @@ export const demo = command({
     // Processes of its own end with this one only when it ends by itself.
     for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
     const begun = performance.now();
-    await runDemo((line) => {
+    await demonstrateFailover((line) => {
       process.stdout.write(`${((performance.now() - begun) / 1000).toFixed(2).padStart(7)} s  ${line}\n`);
     });
     return 0;

@@ -111,8 +111,9 @@ function jobSummary(job: object): BodySummary {
   return { ...publicFields(job), ...(names.length > 0 && { Regions: names }) };
 }
 
-function field(value: unknown, lowerCaseName: string): unknown {
-  return Object.entries(value ?? {}).find(([key]) => key.toLowerCase() === lowerCaseName)?.[1];
+/** The API ignores the case of field names. */
+export function field(value: unknown, name: string): unknown {
+  return Object.entries(value ?? {}).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1];
 }
 
 function publicFields(body: object): BodySummary {

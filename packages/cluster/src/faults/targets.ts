@@ -31,19 +31,26 @@ export function processesTargeted<P extends Named>(all: readonly P[], operation:
   return targeted;
 }
 
-/** Those of the targeted processes whose state allows it: `pause eu` skips a server that was killed. */
-export function processesInState<P extends Pick<ClusterProcess, "id" | "state">>(
+/**
+ * Those of the targeted processes whose state allows it, and those that prevent it. `pause eu` skips a server that was
+ * killed, unless that leaves nothing to pause.
+ */
+export function splitByState<P extends Pick<ClusterProcess, "state">>(
   targeted: readonly P[],
-  operation: Operation,
-): readonly P[] {
-  const { states, isDestructive } = OPERATIONS[operation.kind];
-  if (states === undefined || !("target" in operation)) return targeted;
-  const allowed = targeted.filter(({ state }) => states.includes(state));
-  if (isDestructive ? allowed.length === targeted.length : allowed.length > 0) return allowed;
-  const others = targeted.filter((it) => !allowed.includes(it)).map(({ id, state }) => `${id} is ${state}`);
-  throw new Error(
-    `cannot ${operation.kind} ${operation.target}: it must be ${anyOf(states)}, but ${others.join(", ")}`,
-  );
+  { kind }: Operation,
+): [allowed: P[], blocking: P[]] {
+  const { states, isDestructive } = OPERATIONS[kind];
+  const allowed = targeted.filter(({ state }) => states?.includes(state) ?? true);
+  return [allowed, isDestructive || allowed.length === 0 ? targeted.filter((it) => !allowed.includes(it)) : []];
+}
+
+/** Returns the first list of `splitByState`, or throws for the second. */
+export function processesInState(targeted: readonly ClusterProcess[], operation: Operation): ClusterProcess[] {
+  const [allowed, blocking] = splitByState(targeted, operation);
+  if (blocking.length === 0 || !("target" in operation)) return allowed;
+  const states = anyOf(OPERATIONS[operation.kind].states ?? []);
+  const actual = blocking.map(({ id, state }) => `${id} is ${state}`).join(", ");
+  throw new Error(`cannot ${operation.kind} ${operation.target}: it must be ${states}, but ${actual}`);
 }
 
 function anyOf(words: readonly string[]): string {

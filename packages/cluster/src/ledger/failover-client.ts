@@ -1,17 +1,13 @@
 import { randomUUID } from "node:crypto";
 import { tokenHeader } from "@steppe/api-client";
+import type { Outcome } from "@steppe/checkers";
 import { type HttpResponse, request } from "../http/request.ts";
-
-/**
- * The outcome of a request. `ok`: it got a final response, as decided by `isFinal`. `failed`: it had no effect.
- * `unknown`: it may have taken effect.
- */
-export type Outcome = "ok" | "failed" | "unknown";
 
 /** One request, including all its attempts. Times are from `performance.now()`. */
 export interface Sent<Body = unknown> {
   readonly start: number;
   readonly end: number;
+  /** `ok` if it got a final response, as decided by `isFinal`. */
   readonly outcome: Outcome;
   /** The final response. */
   readonly answer?: HttpResponse<Body>;
@@ -91,11 +87,8 @@ export class FailoverClient {
       } catch (error) {
         const { code = "", name, message } = error as NodeJS.ErrnoException;
         if (server !== undefined && !NOT_CONNECTED.includes(code)) outcome = "unknown";
-        this.#recordFailure(
-          server,
-          undefined,
-          name === "AbortError" ? `no response in ${timeoutMs / 1000} s` : message,
-        );
+        const text = name === "AbortError" ? `no response in ${timeoutMs / 1000} s` : message;
+        this.#recordFailure(server, undefined, text);
       }
       if (performance.now() - start >= retryForMs) break;
       if (attempt + 1 >= all.length) await new Promise((resolve) => setTimeout(resolve, ROUND_PAUSE_MS));

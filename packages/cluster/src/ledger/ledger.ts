@@ -1,4 +1,5 @@
 import type { ApiWrite } from "../api-proxy/api-write.ts";
+import { createSerial } from "../serial.ts";
 import { until } from "../until.ts";
 import { checkQueue, checkRegion } from "./check.ts";
 import { RECOVERY_MS, viableServers } from "./direct.ts";
@@ -22,7 +23,7 @@ export class Ledger {
   readonly #recorder: Recorder;
   #writers: TestWriter[] = [];
   /** Checks run one at a time, since each deletes the test variables that it has checked. */
-  #lastCheck: Promise<unknown> = Promise.resolve();
+  readonly #inOrder = createSerial();
 
   /** @internal */
   constructor(cluster: ClusterView) {
@@ -35,9 +36,7 @@ export class Ledger {
   async check({ since }: CheckOptions = {}): Promise<LedgerSummary> {
     const from = since === undefined ? 0 : Date.parse(since);
     if (Number.isNaN(from)) throw new Error(`since must be an ISO 8601 time, got ${JSON.stringify(since)}`);
-    const checking = this.#lastCheck.then(() => this.#checkRegions());
-    this.#lastCheck = checking.catch(() => undefined);
-    const regions = await checking;
+    const regions = await this.#inOrder(() => this.#checkRegions());
     return summarize(
       regions.map((it) => ({ ...it, entries: it.entries.filter(({ time }) => Date.parse(time) >= from) })),
     );

@@ -8,7 +8,7 @@ import { until } from "../until.ts";
 import { directApi, fromAnyServer, RECOVERY_MS, viableServers } from "./direct.ts";
 import type { LedgerSummary } from "./summary.ts";
 import type { TestWriter } from "./test-writer.ts";
-import type { ClusterView, RegionView } from "./views.ts";
+import type { RegionView } from "./views.ts";
 
 /** How an action affected a region's writes. */
 export interface Effect {
@@ -41,9 +41,7 @@ export interface Effect {
 }
 
 /** @internal */
-export interface ObservedRegion extends RegionView {
-  readonly cluster: ClusterView & { readonly ledger: LedgerView };
-}
+export type ObservedRegion = RegionView & { readonly cluster: { readonly ledger: LedgerView } };
 
 /** @internal What observing needs from `Ledger`. */
 interface LedgerView {

@@ -13,11 +13,6 @@ export interface FaultReport extends Observations {
   readonly lines: readonly string[];
 }
 
-/** @internal */
-export interface ObservedCluster {
-  readonly regions: readonly ObservedRegion[];
-}
-
 /** In a region whose own processes and links were left alone, a shorter gap is blamed on the machine. */
 const BYSTANDER_STALL_MS = 3_000;
 
@@ -26,7 +21,7 @@ const BYSTANDER_STALL_MS = 3_000;
  * `Cluster` or a `ContainerCluster`.
  */
 export async function reportOn(
-  cluster: ObservedCluster,
+  cluster: { readonly regions: readonly ObservedRegion[] },
   operation: Operation,
   action: () => unknown,
 ): Promise<FaultReport> {
@@ -58,9 +53,8 @@ export async function reportOn(
 function actsInside(operation: Operation, { name }: RegionView): boolean {
   if (!("target" in operation)) return true;
   if (OPERATIONS[operation.kind].scope !== "links") return operation.target.split("/")[0] === name;
-  return [operation.target, "from" in operation ? operation.from : undefined].some((end) =>
-    end?.startsWith(`${name}/`),
-  );
+  const ends = "from" in operation ? [operation.target, operation.from] : [operation.target];
+  return ends.some((end) => end?.startsWith(`${name}/`));
 }
 
 /** IDs of the jobs with failover enabled. Their allocations usually move only after the report. */

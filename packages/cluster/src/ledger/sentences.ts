@@ -105,16 +105,8 @@ const FAILOVER: Table<readonly string[]> = {
   },
 };
 
-export const SENTENCES: readonly string[] = [
-  OPERATION,
-  REGION,
-  ROUTE,
-  NODE,
-  LEDGER,
-  ALL_TASKS,
-  TASKS,
-  FAILOVER,
-].flatMap(Object.keys);
+const TABLES = [OPERATION, REGION, ROUTE, NODE, LEDGER, ALL_TASKS, TASKS, FAILOVER];
+export const SENTENCES: readonly string[] = TABLES.flatMap(Object.keys);
 
 export interface Sentence {
   readonly name: string;
@@ -166,11 +158,8 @@ function hadNoOutage({ isWritable, wasWritable, longestPauseMs }: Effect): boole
 
 function isHealed({ operation, effects, unreachable, partlyUnreachable }: Facts): boolean {
   const isConnected = unreachable.length + partlyUnreachable.length === 0;
-  return (
-    OPERATIONS[operation.kind].undoes?.includes("links") === true &&
-    isConnected &&
-    effects.every(({ isWritable }) => isWritable)
-  );
+  const healsLinks = OPERATIONS[operation.kind].undoes?.includes("links") ?? false;
+  return healsLinks && isConnected && effects.every(({ isWritable }) => isWritable);
 }
 
 /** One route for all sources that got the same error for a region. */

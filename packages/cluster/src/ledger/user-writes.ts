@@ -1,5 +1,5 @@
 // Which of the requests that pass the API proxy enter the ledger: those on jobs and variables, which can be read back.
-import type { ApiWrite } from "../api-proxy/api-write.ts";
+import { type ApiWrite, field } from "../api-proxy/api-write.ts";
 import type { NewEntry } from "./entries.ts";
 
 const JOB_PATH =
@@ -96,11 +96,6 @@ function jobChange(write: ApiWrite, path: string, query: URLSearchParams): Chang
     deletes: isStop && isOn(query.get("purge")),
     isCollectable: isStop || child !== "" || text(job, "Type").endsWith("batch"),
   };
-}
-
-/** The API ignores the case of field names. */
-function field(object: unknown, name: string): unknown {
-  return Object.entries(object ?? {}).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1];
 }
 
 function text(object: unknown, name: string): string {

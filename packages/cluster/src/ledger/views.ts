@@ -2,7 +2,7 @@
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { Rule } from "../links/rules.ts";
-import type { ClusterProcess } from "../process.ts";
+import type { ClusterRegion } from "../region.ts";
 
 /** @internal */
 export interface ClusterView {
@@ -15,12 +15,4 @@ export interface ClusterView {
 }
 
 /** @internal */
-export interface RegionView {
-  readonly name: string;
-  readonly cluster: ClusterView;
-  readonly token: string | undefined;
-  readonly nats: readonly ClusterProcess[];
-  readonly servers: readonly ClusterProcess[];
-  readonly runningServers: readonly ClusterProcess[];
-  readonly clients: readonly ClusterProcess[];
-}
+export type RegionView = ClusterRegion<ClusterView>;

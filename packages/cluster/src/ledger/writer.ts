@@ -1,8 +1,8 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { latencies, longestGap, type Operation } from "@steppe/checkers";
+import { latencies, longestGap, type Operation, type Outcome } from "@steppe/checkers";
 import { until } from "../until.ts";
-import { type FailedAttempt, FailoverClient, type FailoverOptions, type Outcome } from "./failover-client.ts";
+import { type FailedAttempt, FailoverClient, type FailoverOptions } from "./failover-client.ts";
 
 /** One write of a `Writer`. Times are from `performance.now()`. */
 export interface Written {

@@ -81,19 +81,8 @@ export const DEFAULT_REGIONS: readonly string[] = ["us", "eu", "ap"];
 
 const COUNTS = ["servers", "workers", "clients", "natsNodes"] as const;
 const REGION_KEYS = ["name", ...COUNTS, "httpPort"];
-const KEYS = [
-  "regions",
-  ...COUNTS,
-  "acl",
-  "networkInterface",
-  "folder",
-  "logFolder",
-  "controls",
-  "config",
-  "env",
-  "signal",
-  "onProgress",
-];
+const HOOKS = ["config", "env", "signal", "onProgress"];
+const KEYS = ["regions", ...COUNTS, "acl", "networkInterface", "folder", "logFolder", "controls", ...HOOKS];
 
 /** Throws for a value that cannot work. Returns a warning for each unknown option. */
 export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): string[] {

@@ -54,11 +54,8 @@ export class Router implements Links {
     if (this.#rules !== undefined) await this.setRules(this.#rules);
   }
 
-  responds(): Promise<boolean> {
-    return this.call("ping").then(
-      () => true,
-      () => false,
-    );
+  async responds(): Promise<boolean> {
+    return (await this.call("ping").catch(() => false)) !== false;
   }
 
   setRules(rules: readonly Rule[]): Promise<void> {

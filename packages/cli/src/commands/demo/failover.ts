@@ -1,11 +1,9 @@
 // Regional failover, narrated as it happens: a service in three regions loses one of them, and gets it back.
 import type { ApiClient } from "@steppe/api-client";
-import { Cluster } from "../backends/process/cluster.ts";
-import { apiAt } from "../http/api.ts";
-import { counted } from "../ledger/summary.ts";
-import { until } from "../until.ts";
+import { Cluster, until } from "@steppe/cluster";
+import { apiAt } from "@steppe/cluster/api";
 import { Customer } from "./customer.ts";
-import { shopJob } from "./jobs.ts";
+import { shopJob } from "./shop-job.ts";
 
 const REGIONS: readonly string[] = ["us", "eu", "ap"];
 const DELAY = "3s";
@@ -13,10 +11,12 @@ const TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
 /** `print` gets each line as soon as it was observed to be true. */
-export async function demo(print: (line: string) => void): Promise<void> {
+export async function demonstrateFailover(print: (line: string) => void): Promise<void> {
   await using cluster = await Cluster.start({ regions: REGIONS, logFolder: false, onProgress: print });
   for (const { name, servers, clients, http } of cluster.regions) {
-    print(`Region ${name} is up at ${http}: ${counted(servers.length, "server")}, ${counted(clients.length, "node")}.`);
+    print(
+      `Region ${name} is up at ${http}: ${servers.length} server${servers.length === 1 ? "" : "s"}, ${clients.length} node.`,
+    );
   }
   const api = apiAt(cluster.region("us").http, undefined, TIMEOUT_MS);
   const running = (...counts: number[]): Promise<string> => untilRunning(cluster, api, counts);

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiAt } from "../http/api.ts";
-import { request } from "../http/request.ts";
-import { until } from "../until.ts";
+import { request, until } from "@steppe/cluster";
+import { apiAt } from "@steppe/cluster/api";
 
 const PAUSE_MS = 50;
 const TIMEOUT_MS = 1_000;
