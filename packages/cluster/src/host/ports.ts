@@ -56,7 +56,9 @@ export function portInUse(port: number): Error {
 
 /** An error with a code such as `EADDRINUSE`, like those of Node's sockets. */
 export function codedError(message: string, code: string | undefined): NodeJS.ErrnoException {
-  return Object.assign(new Error(message), code !== undefined && { code });
+  const error: NodeJS.ErrnoException = new Error(message);
+  if (code !== undefined) error.code = code;
+  return error;
 }
 
 /** For a listener on all addresses, this has the one that an agent would advertise. */
