@@ -20,6 +20,7 @@ const SECTIONS = [
   { title: "Clusters in containers", directory: "cluster/src/backends/docker" },
   { title: "Testcontainers", directory: "library" },
   { title: "Chaos runs", directory: "chaos" },
+  { title: "Histories", directory: "checkers" },
   { title: "Fault reports and the ledger", directory: "cluster/src/ledger" },
 ] as const;
 
