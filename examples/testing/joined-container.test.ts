@@ -27,6 +27,9 @@ test("a client in a partitioned eu keeps working there, and reaches us again aft
 
   await cluster.heal();
   await until("eu reaches us again", async () => (await readUs()).stdout.includes("howdy"));
-  const written = await fetch(`${steppe.getUrl("us")}/v1/var/greeting?region=eu`);
-  expect(await written.json()).toMatchObject({ Items: { text: "bonjour" } });
+  const written = await until("us reaches eu again", async () => {
+    const response = await fetch(`${steppe.getUrl("us")}/v1/var/greeting?region=eu`);
+    return response.ok && (await response.json());
+  });
+  expect(written).toMatchObject({ Items: { text: "bonjour" } });
 }, 600_000);

@@ -6,7 +6,6 @@ import type { RegionPlan } from "./topology/topology.ts";
 
 /** The members of a `Region`. */
 export class ClusterRegion<Owner> {
-  readonly cluster: Owner;
   readonly name: string;
   readonly processes: ClusterProcess[] = [];
   /** Another name for `processes`. */
@@ -15,13 +14,18 @@ export class ClusterRegion<Owner> {
   readonly schedules: boolean;
   /** The ACL token that is sent with each request, unless the request sets its own. */
   token: string | undefined;
+  readonly #cluster: Owner;
 
   /** @internal */
   constructor(cluster: Owner, { name, schedules }: RegionPlan, token: string | undefined) {
-    this.cluster = cluster;
+    this.#cluster = cluster;
     this.name = name;
     this.schedules = schedules;
     this.token = token;
+  }
+
+  get cluster(): Owner {
+    return this.#cluster;
   }
 
   /** Its NATS nodes. Empty for a region on the embedded log. */

@@ -35,7 +35,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   readonly rpc: string;
   readonly logFile: string;
   readonly allocDir: AllocDir;
-  protected readonly backend: B;
+  readonly #backend: B;
   readonly #management: Management;
   readonly #inOrder = createSerial();
   /** Of the process alone: the tasks of an agent that was killed can still be frozen. */
@@ -56,7 +56,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     this.rpc = backend.rpc;
     this.logFile = backend.logFile;
     this.allocDir = backend.allocDir;
-    this.backend = backend;
+    this.#backend = backend;
     this.#management = management;
     this.#state = management.saved?.state ?? "stopped";
     this.#isFrozen = management.saved?.isFrozen ?? false;
@@ -166,6 +166,11 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     this.#isClosed = true;
     this.#endGrace();
     return this.#inOrder(async () => await this.backend.close?.());
+  }
+
+  /** Not a field, so that printing a process or turning it into JSON leaves it out. */
+  protected get backend(): B {
+    return this.#backend;
   }
 
   /** What `Management.saved` and the API proxy need to take it over. */

@@ -175,6 +175,7 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
     return { state: this.state, httpPort: this.snapshot.httpPort ?? 0, image: this.backend.image };
   }
 
+  /** Shifts its wall clock; 0 restores the real time. */
   async setClock(offsetMs: number): Promise<void> {
     if (this.role === "nats")
       throw new Error(`the clock of ${this.id} cannot be set: nats-server uses the kernel's clock`);
