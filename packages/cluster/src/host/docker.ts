@@ -41,14 +41,13 @@ export function dockerLinesSync(args: readonly string[], input: Buffer | string 
 }
 
 /** Runs `docker`, lets `read` consume its output as it comes, and resolves with the exit code. */
-export function streamDocker(
+export async function streamDocker(
   options: DockerOptions,
   args: readonly string[],
-  read: (child: ChildProcessByStdio<null, Readable, Readable>) => void,
+  read: (child: ChildProcessByStdio<null, Readable, Readable>) => unknown,
 ): Promise<number | null> {
   const child = spawn("docker", args, { ...limits(options), stdio: ["ignore", "pipe", "pipe"] });
-  read(child);
-  return new Promise((resolve, reject) => {
+  const exited = new Promise<number | null>((resolve, reject) => {
     child.on("error", reject).once("close", resolve);
     child.once("exit", () => {
       if (!child.killed) return;
@@ -57,6 +56,7 @@ export function streamDocker(
       reject(timedOut(args, options));
     });
   });
+  return (await Promise.all([exited, read(child)]))[0];
 }
 
 export async function engineAddress(): Promise<string> {

@@ -2,6 +2,7 @@
 import { appendFileSync, type Dirent, mkdirSync, writeFileSync } from "node:fs";
 import { copyFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { streamDocker } from "../host/docker.ts";
 import type { AllocDir } from "../process.ts";
 
@@ -34,11 +35,10 @@ async function copyFromContainer(source: string, target: string): Promise<void> 
     },
   });
   let message = "";
-  const code = await streamDocker({}, ["cp", source, "-"], ({ stdout, stderr }) => {
-    stdout.on("data", (chunk) => parser.write(chunk));
-    stderr.on("data", (chunk) => {
-      message += chunk;
-    });
+  const code = await streamDocker({}, ["cp", source, "-"], async ({ stdout, stderr }) => {
+    const errors = text(stderr).catch(() => "");
+    for await (const chunk of stdout) parser.write(chunk);
+    message = await errors;
   });
   // A node that was wiped, or never ran a task, has no such directory.
   if (code !== 0 && !/could not find the file|no such container:path/i.test(message)) {
