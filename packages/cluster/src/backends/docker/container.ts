@@ -214,7 +214,9 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
   /** Updates its state from Docker, unless `status` equals the container's last known status. */
   override async refresh(status?: string): Promise<void> {
     const { seen, log } = this.backend;
-    if (status !== seen.status || (isUp(seen) && log?.isOver)) await super.refresh();
+    // With a PID, an exit has not reached the state yet, even if an inspection under way has seen it.
+    const hasExited = this.pid !== undefined && (!isUp(seen) || log?.isOver);
+    if (status !== seen.status || hasExited) await super.refresh();
   }
 
   /** @internal */
