@@ -10,7 +10,7 @@ import { setDraining } from "./ledger/drain.ts";
 import { Ledger } from "./ledger/ledger.ts";
 import { Lifecycle } from "./lifecycle/lifecycle.ts";
 import { bootstrapAcl } from "./lifecycle/readiness.ts";
-import type { LinkQuality, Links, Rule } from "./links/rules.ts";
+import type { LinkQuality, Links, PacketQuality, Rule } from "./links/rules.ts";
 import { keepTaskLogs, saveLogs } from "./logs/save-logs.ts";
 import type { ClusterProcess } from "./process.ts";
 import { ClusterRegion } from "./region.ts";
@@ -27,7 +27,13 @@ export interface ContainerSettings {
   readonly image?: string | undefined;
 }
 
-/** Options of `cut`. */
+/** The network of a cluster that supports `partition` and `degrade`. */
+export interface NetworkSettings {
+  /** The standing latencies, as in `ClusterOptions`. */
+  readonly latency?: string | undefined;
+}
+
+/** Options of `partition` and `cut`. */
 export interface CutOptions {
   /** Partition the target only from this region or process. Default: from all others. */
   readonly from?: string | undefined;
@@ -48,6 +54,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 > {
   /** Undefined unless the cluster runs in containers. */
   readonly containers: ContainerSettings | undefined;
+  /** Undefined for a cluster of processes that was started without `network` or `latency`. */
+  readonly network: NetworkSettings | undefined;
   /** The record of acknowledged writes. */
   readonly ledger: Ledger;
   readonly #faults: ActiveFaults;
@@ -56,6 +64,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   protected constructor(options: ClusterOptions, createLinks: (folder: string) => L, containers?: ContainerSettings) {
     super(options, createLinks);
     this.containers = containers;
+    const { network, latency } = options;
+    this.network = network || latency !== undefined || containers !== undefined ? { latency } : undefined;
     this.#faults = new ActiveFaults({
       links: this.links,
       apiProxy: this.apiProxy,
@@ -67,7 +77,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     this.apiProxy.onWrite((write) => this.ledger.record(write));
   }
 
-  /** The network rules of the active `cut` and `slow` faults. */
+  /** The rules of the active network faults. */
   get rules(): readonly Rule[] {
     return this.#faults.rules;
   }
@@ -79,7 +89,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /** The operations that this kind of cluster supports. `check` may still reject one. */
   get operations(): readonly OperationKind[] {
-    return OPERATION_KINDS.filter((kind) => this.containers !== undefined || !OPERATIONS[kind].needsContainers);
+    return OPERATION_KINDS.filter((kind) => this.#missingFor(kind) === undefined);
   }
 
   /** Returns a process by its ID, such as `eu/server-1`. Throws if it does not exist. */
@@ -115,8 +125,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
    */
   check(operation: Operation, { now = false }: { readonly now?: boolean } = {}): void {
     const { kind } = operation;
-    if (!this.operations.includes(kind))
-      throw new Error(`${kind} requires containers: use -docker, or ContainerCluster`);
+    const missing = this.#missingFor(kind);
+    if (missing !== undefined) throw new Error(`${kind} requires ${missing}`);
     const { context } = this.#faults;
     const targeted = processesTargeted(this.processes, operation);
     const ids = targeted.map(({ id }) => id);
@@ -192,14 +202,30 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /**
-   * Partitions a region or process from the others: its traffic is silently dropped. Like `slow` and `heal`, it takes
-   * effect synchronously in a `Cluster`; in containers, await it.
+   * Silently drops all packets between a region or process and the others, including those of tasks. A `Cluster` requires
+   * the `network` option.
+   */
+  async partition(name: string, { from = "*", oneWay = false }: CutOptions = {}): Promise<void> {
+    await this.apply({ kind: "partition", target: name, from, oneWay });
+  }
+
+  /**
+   * Delays, drops or throttles all packets between two regions or processes, including those of tasks, in both
+   * directions. A `Cluster` requires the `network` option.
+   */
+  async degrade(name: string, other: string, quality: Partial<PacketQuality>): Promise<void> {
+    await this.apply({ ...quality, kind: "degrade", target: name, from: other });
+  }
+
+  /**
+   * Like `partition`, but only for Steppe's own connections: tasks still reach each other. Like `slow` and `heal`, it
+   * takes effect synchronously in a `Cluster` without `network`; otherwise, await it.
    */
   cut(name: string, { from = "*", oneWay = false }: CutOptions = {}): Promise<void> {
     return this.#apply({ kind: "cut", target: name, from, oneWay }).then(() => undefined);
   }
 
-  /** Adds latency, packet loss or a bandwidth limit between two regions or processes, in both directions. */
+  /** Like `degrade`, but only for Steppe's own connections: tasks are not affected. */
   slow(name: string, other: string, quality: Partial<LinkQuality>): Promise<void> {
     return this.#apply({ ...quality, kind: "slow", target: name, from: other }).then(() => undefined);
   }
@@ -241,6 +267,15 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   protected override async closeProxies(): Promise<void> {
     await super.closeProxies();
     this.ledger.close();
+  }
+
+  #missingFor(kind: OperationKind): string | undefined {
+    const { needsContainers, needsNetwork } = OPERATIONS[kind];
+    if (needsContainers && this.containers === undefined) return "containers: use -docker, or ContainerCluster";
+    if (needsNetwork && this.network === undefined) {
+      return "a cluster with its own network: start it with -network or -docker, or with the library's network option";
+    }
+    return undefined;
   }
 
   /** The first region holds the tokens. If its data was deleted, the ledger could not even read what was lost. */

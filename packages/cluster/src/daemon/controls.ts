@@ -1,5 +1,5 @@
 // The data of the control API: what the command line, the web UI and other languages see of a running cluster.
-import type { BaseCluster, ContainerSettings } from "../base-cluster.ts";
+import type { BaseCluster, ContainerSettings, NetworkSettings } from "../base-cluster.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { Operation, OperationKind } from "../faults/operations.ts";
 import { type FaultReport, reportOn } from "../ledger/report.ts";
@@ -21,18 +21,24 @@ export interface ClusterStatus {
     readonly leader: string | undefined;
     readonly parts: readonly ProcessStatus[];
   }[];
-  /** Links that are cut or slow. */
+  /** The rules of the active network faults. */
   readonly links: readonly {
     readonly from: string;
     readonly to: string;
     readonly cut: boolean;
     readonly latencyMs: number;
+    readonly jitterMs: number;
     readonly loss: number;
+    /** In bytes per second; undefined if there is no limit. */
+    readonly rate: number | undefined;
+    /** False if it affects only Steppe's own connections. */
+    readonly reachesTasks: boolean;
   }[];
   readonly faults: readonly Fault[];
   /** The kinds that this cluster supports. */
   readonly operations: readonly OperationKind[];
   readonly containers: ContainerSettings | undefined;
+  readonly network: NetworkSettings | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -78,12 +84,13 @@ export class Controls {
       leader: leaders ? await region.leader() : undefined,
       parts: region.processes.map(statusOf),
     }));
-    const links = this.cluster.rules.map(({ from, to, quality }) => {
-      const { latencyMs, loss } = quality === "cut" ? { latencyMs: 0, loss: 0 } : quality;
-      return { from, to, cut: quality === "cut", latencyMs, loss };
+    const links = this.cluster.rules.map(({ from, to, quality, reachesTasks = false }) => {
+      const { latencyMs = 0, jitterMs = 0, loss = 0, rate } = quality === "cut" ? {} : quality;
+      const limit = Number.isFinite(rate) ? rate : undefined;
+      return { from, to, cut: quality === "cut", latencyMs, jitterMs, loss, rate: limit, reachesTasks };
     });
-    const { faults, operations, containers, warnings } = this.cluster;
-    return { regions: await Promise.all(regions), links, faults, operations, containers, warnings };
+    const { faults, operations, containers, network, warnings } = this.cluster;
+    return { regions: await Promise.all(regions), links, faults, operations, containers, network, warnings };
   }
 
   /** Resolves once its effects have been observed. An invalid operation is rejected before anything changes. */

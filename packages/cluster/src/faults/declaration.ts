@@ -77,11 +77,17 @@ export interface Declaration<Op> {
   /** It undoes every fault with one of these scopes. */
   readonly undoes?: readonly Scope[];
   readonly needsContainers?: boolean;
+  /** A cluster of processes supports it only with the `network` option. */
+  readonly needsNetwork?: boolean;
+  /** It spares tasks, and this is the kind of fault that does the same to them. */
+  readonly counterpart?: string;
   /** Chaos runs draw it when they are given no kinds. Setting this on another fault changes what every seed gives. */
   readonly isRandomByDefault?: boolean;
   /** Its effect on links. */
   rules?(operation: Op): readonly Rule[];
 
+  /** Why its parameters make no sense together; undefined if they do. */
+  mistake?(operation: Op): string | undefined;
   /** Why this cluster cannot do it to these processes; undefined if it can. */
   limitation?(context: Context<Op>, processes: readonly string[]): string | undefined;
   /** Throws if it cannot be applied right now, for a reason other than `states`. */

@@ -18,6 +18,8 @@ test.each([
   [{ kind: "kill", target: "eu", latencyMs: 5 }, "kill has no field latencyMs"],
   [{ kind: "cut", target: "eu", oneWay: "yes" }, "oneWay must be true or false"],
   [{ kind: "slow", target: "eu", from: "us", loss: 5 }, "loss must be a number from 0 to 1"],
+  [{ kind: "degrade", target: "eu", from: "us" }, "degrade requires a latency, jitter, loss or rate"],
+  [{ kind: "partition", target: "eu/client-1", from: "eu/client-1" }, "partition requires two different ends"],
 ])("operation %j, is refused with the field that is wrong", (operation, message) => {
   expect(() => readOperation(operation)).toThrow(message);
 });
@@ -30,6 +32,8 @@ test("the command line of every kind survives parsing and formatting", () => {
   const lines = [
     ..."kill stop pause crash freeze wipe fill-disk restart resume api-reset".split(" ").map((verb) => `${verb} eu`),
     "clock eu -offset -1m30s",
+    "partition eu -from us/client-1 -one-way",
+    "degrade us eu -latency 80ms -jitter 10ms -loss 5% -rate 1000",
     "cut eu -from us/server-1 -one-way",
     "slow us eu -latency 80ms -loss 7% -rate 1000",
     "api-delay eu -latency 1.5s",

@@ -21,7 +21,10 @@ export function readOperation(value: unknown): Operation {
     if (!VALUE_TYPES[type].accepts(it)) throw new Error(`${field} must be ${VALUE_TYPES[type].expected}`);
     return [[field, it]];
   });
-  return { kind, ...Object.fromEntries(fields) };
+  const operation: Operation = { kind, ...Object.fromEntries(fields) };
+  const mistake = OPERATIONS[kind].mistake?.(operation);
+  if (mistake !== undefined) throw new Error(mistake);
+  return operation;
 }
 
 /** Parses an operation as `steppe cluster` takes it. Throws with what is wrong. */

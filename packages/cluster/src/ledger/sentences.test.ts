@@ -85,6 +85,11 @@ type Cases = readonly [text: string, isTrue: Case, isFalse: Case, ...alsoFalse: 
 const CASES: Readonly<Record<string, Cases>> = {
   done: ["Removed all network and API faults.", down, {}],
   healed: ["Removed all network and API faults. All regions can reach each other.", {}, down, route("no"), denied],
+  sparesTasks: [
+    "Tasks are not affected: `cut` acts only on Steppe's own connections. Use `partition` to include them.",
+    { operation: { kind: "cut", target: "eu" } },
+    { operation: { kind: "partition", target: "eu" } },
+  ],
   apiFault: [
     "The test writes below bypass this fault: it affects only your own clients.",
     { operation: { kind: "api-reset", target: "eu" } },

@@ -28,6 +28,9 @@ const NOTABLE_GAP_MS = 300;
 const OPERATION: Table<Facts> = {
   done: (facts) => !isHealed(facts) && OPERATIONS[facts.operation.kind].describe(facts.operation),
   healed: (facts) => isHealed(facts) && "Removed all network and API faults. All regions can reach each other.",
+  sparesTasks: ({ operation: { kind } }) =>
+    OPERATIONS[kind].counterpart !== undefined &&
+    `Tasks are not affected: \`${kind}\` acts only on Steppe's own connections. Use \`${OPERATIONS[kind].counterpart}\` to include them.`,
   apiFault: ({ operation }) =>
     OPERATIONS[operation.kind].scope === "requests" &&
     "The test writes below bypass this fault: it affects only your own clients.",

@@ -11,6 +11,18 @@ export interface LinkQuality {
   readonly rate: number;
 }
 
+/** How `degrade` affects packets, in each direction. */
+export interface PacketQuality {
+  /** The added latency. */
+  readonly latencyMs: number;
+  /** Each packet's latency varies by up to this much, either way. Packets stay in order. */
+  readonly jitterMs: number;
+  /** The fraction of packets that are dropped, 0 to 1. */
+  readonly loss: number;
+  /** The bandwidth that all connections share, in bytes per second. */
+  readonly rate: number;
+}
+
 /**
  * A network fault in one direction. `from` and `to` are each a process (`eu/server-1`), a region (`eu`), or `*` for
  * everything except the other end.
@@ -19,7 +31,9 @@ export interface Rule {
   readonly from: string;
   readonly to: string;
   /** `"cut"` silently drops all traffic. */
-  readonly quality: LinkQuality | "cut";
+  readonly quality: (LinkQuality & Partial<PacketQuality>) | "cut";
+  /** True if it applies to all packets. Otherwise it applies only to Steppe's own connections. */
+  readonly reachesTasks?: boolean;
 }
 
 /** @internal Whatever carries the connections between a cluster's processes. */
@@ -37,7 +51,7 @@ export function qualityOf(rules: readonly Rule[], from: string, to: string): Lin
   return qualities.includes("cut") ? "cut" : (qualities.at(-1) ?? GOOD);
 }
 
-function concerns(rule: Rule, from: string, to: string): boolean {
+export function concerns(rule: Rule, from: string, to: string): boolean {
   const sends = rule.from === "*" ? !isIn(rule.to, from) : isIn(rule.from, from);
   return sends && (rule.to === "*" ? !isIn(rule.from, to) : isIn(rule.to, to));
 }

@@ -1,5 +1,6 @@
 // The options that both kinds of cluster take.
 import { networkInterfaces } from "node:os";
+import { parseLatency } from "../network/latency.ts";
 import type { Role } from "../process.ts";
 
 /** Agent options, with the names and structure of a JSON configuration file. */
@@ -41,6 +42,16 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
    * `127.0.0.1`, or the interface of the default route for an agent that `config` makes listen beyond loopback.
    */
   readonly networkInterface?: string | undefined;
+  /**
+   * Enables `partition` and `degrade` in a `Cluster`, by giving each process its own network namespace. Requires Linux.
+   * A `ContainerCluster` always supports them, and with this option prepares for them at its start. Default: false.
+   */
+  readonly network?: boolean | undefined;
+  /**
+   * Standing one-way latencies between regions, for all packets: `"40ms"` between all regions, `"us:eu=40ms,us:ap=80ms"`
+   * for pairs, or both. Implies `network`.
+   */
+  readonly latency?: string | undefined;
   /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
   readonly folder?: string | undefined;
   /**
@@ -82,7 +93,8 @@ export const DEFAULT_REGIONS: readonly string[] = ["us", "eu", "ap"];
 const COUNTS = ["servers", "workers", "clients", "natsNodes"] as const;
 const REGION_KEYS = ["name", ...COUNTS, "httpPort"];
 const HOOKS = ["config", "env", "signal", "onProgress"];
-const KEYS = ["regions", ...COUNTS, "acl", "networkInterface", "folder", "logFolder", "controls", ...HOOKS];
+const NETWORK_KEYS = ["networkInterface", "network", "latency"];
+const KEYS = ["regions", ...COUNTS, "acl", ...NETWORK_KEYS, "folder", "logFolder", "controls", ...HOOKS];
 
 /** Throws for a value that cannot work. Returns a warning for each unknown option. */
 export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): string[] {
@@ -92,7 +104,24 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
   }
   if (options.networkInterface !== undefined) checkNetworkInterface(options.networkInterface);
   if (!Array.isArray(options.regions ?? [])) throw new Error('regions must be a list, such as ["us", "eu"]');
-  return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...checkRegions(options.regions ?? [])];
+  const warnings = checkRegions(options.regions ?? []);
+  checkNetwork(options);
+  return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...warnings];
+}
+
+/** The same for `network` and `latency`. */
+export function checkNetwork({ network, latency, networkInterface, regions = DEFAULT_REGIONS }: ClusterOptions): void {
+  if (typeof (network ?? false) !== "boolean") throw new Error("network must be true or false");
+  if (latency !== undefined)
+    parseLatency(
+      latency,
+      regions.map((it) => (typeof it === "string" ? it : it.name)),
+    );
+  if (networkInterface !== undefined && (network || latency !== undefined)) {
+    throw new Error(
+      "a network interface cannot be chosen with network or latency, where each node has its own address",
+    );
+  }
 }
 
 /** The same for regions that join those named in `existing`. */

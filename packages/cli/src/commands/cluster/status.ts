@@ -32,10 +32,11 @@ export async function statusOf(folder: string): Promise<Status> {
   return { ...body, faults, warnings, token: readState(folder)?.token };
 }
 
-export function describeStatus({ regions, links, faults, token }: Status): string[] {
+export function describeStatus({ regions, links, faults, network, token }: Status): string[] {
   const faultLines = faults.map(({ id, operation }) => `${id}  ${formatOperation(operation)}`);
   return [
     ...partsTable(regions),
+    ...section("Latency between regions", network?.latency === undefined ? [] : [network.latency]),
     ...section("Links", links.map(describeLink)),
     ...section("Active faults (undo one with `steppe cluster undo ID`)", faultLines),
     ...section("Management token", token === undefined ? [] : [`export NOMAD_TOKEN=${token}`]),
@@ -60,9 +61,15 @@ function partsTable(regions: Status["regions"]): string[] {
   );
 }
 
-function describeLink({ from, to, cut, latencyMs, loss }: Status["links"][number]): string {
+function describeLink(link: Status["links"][number]): string {
+  const { from, to, cut, latencyMs, jitterMs, loss, rate, reachesTasks } = link;
   const named = (name: string): string => (name === "*" ? "all others" : name);
-  return `${named(from)} -> ${named(to)}: ${cut ? "cut" : `${latencyMs} ms, ${Math.round(loss * 1000) / 10}% packet loss`}`;
+  const quality = [
+    `${latencyMs} ms${jitterMs ? ` ± ${jitterMs} ms` : ""}`,
+    `${Math.round(loss * 1000) / 10}% packet loss`,
+    ...(rate ? [`at most ${rate} bytes per second`] : []),
+  ];
+  return `${named(from)} -> ${named(to)}: ${cut ? "cut" : quality.join(", ")}${reachesTasks ? ", also for tasks" : ""}`;
 }
 
 function section(title: string, lines: readonly string[]): string[] {

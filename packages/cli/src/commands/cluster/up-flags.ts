@@ -5,6 +5,7 @@ import {
   Cluster,
   type ClusterOptions,
   ContainerCluster,
+  checkNetwork,
   checkNetworkInterface,
   DEFAULT_REGIONS,
   type Regions,
@@ -30,6 +31,13 @@ export const UP_FLAGS = {
   "network-interface": flag.text(
     "NAME|IP",
     "Network interface whose address tasks get, by its name or that address. Not with -docker. Default: 127.0.0.1.",
+  ),
+  network: flag.toggle(
+    "Give each process its own network namespace, which partition and degrade require unless you use -docker. Linux only.",
+  ),
+  latency: flag.text(
+    "40ms",
+    "One-way latency between regions, also for tasks: one value, or pairs such as us:eu=40ms,us:ap=80ms. Implies -network.",
   ),
   acl: flag.toggle("Enable access control, with one management token for all regions."),
   docker: flag.toggle("Run each process in a Docker container, with mutual TLS between them."),
@@ -75,7 +83,7 @@ export function checkUpFlags(flags: UpFlags): ClusterOptions {
   const natsNodes = ([0, 1, 3] as const).find((count) => count === flags["nats-nodes"]);
   if (natsNodes !== flags["nats-nodes"])
     throw new UsageError(`-nats-nodes must be 0, 1 or 3, got ${flags["nats-nodes"]}`);
-  return {
+  const options = {
     regions: regionsOf(flags),
     servers: inRange("servers", flags.servers, 1, 9),
     workers: inRange("workers", flags.workers, 0, 9),
@@ -83,7 +91,11 @@ export function checkUpFlags(flags: UpFlags): ClusterOptions {
     natsNodes,
     acl: flags.acl,
     networkInterface,
+    network: flags.network,
+    latency: flags.latency,
   };
+  checkNetwork(options);
+  return options;
 }
 
 /** Such as `-servers`. */
@@ -102,6 +114,7 @@ export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
     "nats-nodes": String(region?.nats.length),
     "http-port": String(HTTP_PORT),
     ...(!flags.docker && { "network-interface": "127.0.0.1" }),
+    network: String(flags.latency !== undefined),
     acl: "false",
     docker: "false",
     "docker-jobs": "false",

@@ -1,12 +1,19 @@
-// Faults of the links between processes. The rules follow from the active faults, so each can be undone alone.
-import type { LinkQuality, Rule } from "../../links/rules.ts";
+// Network faults. The rules follow from the active faults, so each can be undone alone.
+import type { LinkQuality, PacketQuality, Rule } from "../../links/rules.ts";
 import { type Applied, type Context, type Family, TARGET, type Targeted } from "../declaration.ts";
-import { VALUE_TYPES } from "../parameters.ts";
+import { type Parameter, VALUE_TYPES } from "../parameters.ts";
 
-/** A fault of the links between processes. */
+/** The fields of `partition` and `cut`. */
+type Partition<Kind extends string> = Targeted<Kind> & { readonly from?: string; readonly oneWay?: boolean };
+/** The fields of `degrade` and `slow`. */
+type Degradation<Kind extends string, Quality> = Targeted<Kind> & { readonly from: string } & Partial<Quality>;
+
+/** A network fault. `partition` and `degrade` act on all packets; `cut` and `slow` only on Steppe's own connections. */
 export type LinkFault =
-  | (Targeted<"cut"> & { readonly from?: string; readonly oneWay?: boolean })
-  | (Targeted<"slow"> & { readonly from: string } & Partial<LinkQuality>);
+  | Partition<"partition">
+  | Degradation<"degrade", PacketQuality>
+  | Partition<"cut">
+  | Degradation<"slow", LinkQuality>;
 
 const ON_LINKS = {
   group: "Network",
@@ -15,42 +22,91 @@ const ON_LINKS = {
   fault: { effect: "links", undo, restore: inject },
 } as const;
 
+const PARTITION: readonly Parameter[] = [
+  TARGET,
+  { field: "from", flag: "from", type: "name", help: "Partition it only from this region or process." },
+  {
+    field: "oneWay",
+    flag: "one-way",
+    type: "switch",
+    default: false,
+    help: "Drop only inbound traffic: the target can still send.",
+  },
+];
+const OTHER_END: Parameter = {
+  field: "from",
+  type: "name",
+  isRequired: true,
+  help: "The region or process at the other end of the link.",
+};
+const LATENCY: Parameter = {
+  field: "latencyMs",
+  flag: "latency",
+  type: "latency",
+  default: 0,
+  help: "Latency to add in each direction.",
+};
+const LOSS: Parameter = {
+  field: "loss",
+  flag: "loss",
+  type: "share",
+  default: 0,
+  help: "Percentage of packets to lose.",
+};
+
 export const LINK_FAULTS: Family<LinkFault> = {
-  cut: {
+  partition: {
     ...ON_LINKS,
-    summary: "Partition the target from all other processes. Clients can still reach its API and tasks.",
+    summary: "Drop all packets between the target and all others, including those of tasks.",
+    parameters: PARTITION,
+    describe: describePartition,
+    rules: (operation) => partitionRules(operation).map(forAllPackets),
+    needsNetwork: true,
+    mistake: sameProcess,
+  },
+  degrade: {
+    ...ON_LINKS,
+    summary: "Delay, lose or throttle all packets between two regions or processes, including those of tasks.",
     parameters: [
       TARGET,
-      { field: "from", flag: "from", type: "name", help: "Partition it only from this region or process." },
-      {
-        field: "oneWay",
-        flag: "one-way",
-        type: "switch",
-        default: false,
-        help: "Drop only inbound traffic: the target can still send.",
-      },
+      OTHER_END,
+      LATENCY,
+      { field: "jitterMs", flag: "jitter", type: "latency", default: 0, help: "Vary the latency by up to this much." },
+      LOSS,
+      { field: "rate", flag: "rate", type: "count", help: "Bandwidth limit in each direction, in bytes per second." },
     ],
-    describe: ({ target, from = "*", oneWay }) =>
-      oneWay ? `Dropping all traffic to ${target} from ${named(from)}.` : `Partitioned ${target} from ${named(from)}.`,
-    rules: ({ target, from = "*", oneWay }) =>
-      oneWay ? [{ from, to: target, quality: "cut" }] : bothWays(target, from, "cut"),
+    describe: (operation) => `Degraded ${describeLink(operation)}.`,
+    rules: ({ target, from, latencyMs = 0, jitterMs = 0, loss = 0, rate = Number.POSITIVE_INFINITY }) =>
+      bothWays(target, from, { latencyMs, jitterMs, loss, rate }).map(forAllPackets),
+    needsNetwork: true,
+    mistake: (it) =>
+      it.latencyMs || it.jitterMs || it.loss || it.rate
+        ? sameProcess(it)
+        : "degrade requires a latency, jitter, loss or rate, such as -latency 80ms",
+  },
+  cut: {
+    ...ON_LINKS,
+    summary: "Partition only Steppe's own connections. Tasks still reach each other.",
+    parameters: PARTITION,
+    describe: describePartition,
+    rules: partitionRules,
+    counterpart: "partition",
     isRandomByDefault: true,
   },
   slow: {
     ...ON_LINKS,
-    summary: "Add latency, packet loss or a bandwidth limit between two regions or processes.",
+    summary: "Add latency, packet loss or a bandwidth limit only to Steppe's own connections.",
     parameters: [
       TARGET,
-      { field: "from", type: "name", isRequired: true, help: "The region or process at the other end of the link." },
-      { field: "latencyMs", flag: "latency", type: "latency", default: 0, help: "Latency to add in each direction." },
-      { field: "loss", flag: "loss", type: "share", default: 0, help: "Percentage of packets to lose." },
+      OTHER_END,
+      LATENCY,
+      LOSS,
       { field: "rate", flag: "rate", type: "count", help: "Bandwidth limit per connection, in bytes per second." },
     ],
-    describe: ({ target, from, latencyMs = 0, loss = 0, rate }) =>
-      `Slowed the link between ${target} and ${named(from)}: ${latencyMs} ms each way, ${VALUE_TYPES.share.format(loss)} packet loss` +
-      `${rate === undefined ? "" : `, at most ${rate} bytes per second`}.`,
+    describe: (operation) => `Slowed ${describeLink(operation)}.`,
     rules: ({ target, from, latencyMs = 0, loss = 0, rate = Number.POSITIVE_INFINITY }) =>
       bothWays(target, from, { latencyMs, loss, rate }),
+    counterpart: "degrade",
     isRandomByDefault: true,
   },
 };
@@ -71,11 +127,44 @@ async function undo<Op>({ links, faults }: Context<Op>, { id }: Applied<Op>): Pr
   await links.setRules(faults.rules);
 }
 
+function partitionRules({ target, from = "*", oneWay }: Partition<string>): Rule[] {
+  return oneWay ? [{ from, to: target, quality: "cut" }] : bothWays(target, from, "cut");
+}
+
 function bothWays(one: string, other: string, quality: Rule["quality"]): Rule[] {
   return [
     { from: other, to: one, quality },
     { from: one, to: other, quality },
   ];
+}
+
+function forAllPackets(rule: Rule): Rule {
+  return { ...rule, reachesTasks: true };
+}
+
+function sameProcess({ kind, target, from = "*" }: Partition<string>): string | undefined {
+  const isOneMachine = target === from && (target === "*" || target.includes("/"));
+  return isOneMachine ? `${kind} requires two different ends, got ${target} twice` : undefined;
+}
+
+function describePartition({ target, from = "*", oneWay }: Partition<string>): string {
+  return oneWay
+    ? `Dropping all traffic to ${target} from ${named(from)}.`
+    : `Partitioned ${target} from ${named(from)}.`;
+}
+
+function describeLink({
+  target,
+  from,
+  latencyMs = 0,
+  jitterMs,
+  loss = 0,
+  rate,
+}: Degradation<string, PacketQuality>): string {
+  return (
+    `the link between ${target} and ${named(from)}: ${latencyMs} ms${jitterMs ? ` ± ${jitterMs} ms` : ""} each way, ` +
+    `${VALUE_TYPES.share.format(loss)} packet loss${rate === undefined ? "" : `, at most ${rate} bytes per second`}`
+  );
 }
 
 function named(name: string): string {
