@@ -1,3 +1,4 @@
+import type { ChildProcess } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { mockTaskJob } from "../kit/jobs.ts";
 
 const SMALL = ["-regions", "us,eu", "-nats-nodes", "0"];
 const CRASH_EU = ["-fault", "crash eu", "-duration", "1s"];
+const QUICK = ["-max-outage", "500ms", "-max-job-recovery", "unlimited"];
 const SLOW = { tags: ["slow"], timeout: 300_000 };
 
 const root = mkdtempSync(join(tmpdir(), "steppe-chaos-test-"));
@@ -32,7 +34,7 @@ function interruptedAt(line: string, cwd: string, ...args: string[]): Promise<En
 
 test("a service only in eu fails `crash eu`, on a cluster that is started and removed", async () => {
   const cwd = newFolder();
-  const ended = await chaos(cwd, ...SMALL, ...SHOP, ...ONLY_IN_EU, ...CRASH_EU, "-max-outage", "500ms");
+  const ended = await chaos(cwd, ...SMALL, ...SHOP, ...ONLY_IN_EU, ...CRASH_EU, ...QUICK);
   expectExit(ended, 3, /VIOLATED +service:shop\/health: no outage longer than 500ms[\s\S]*at .*still down at the end/);
   const { regions, logs, ledger } = resultIn(cwd);
   expect(regions[0]?.samples).toContainEqual({ atMs: expect.any(Number), leader: "us/server-1", allocations: 0 });
@@ -69,6 +71,35 @@ describe("on a running cluster with access control", () => {
     expect(await faults()).toEqual([]);
   });
 
+  test("the copy that this left in us does not carry a run of the service in eu alone", async () => {
+    const ended = await chaos(cwd, ...SHOP, ...ONLY_IN_EU, "-fault", "crash job:shop", "-duration", "1s", ...QUICK);
+    expectExit(ended, 3, /hit shop.web\[0\] \(web\) on eu\/client-1[\s\S]*Job shop was stopped in us/);
+  });
+
+  test("a job that the user has submitted since is not stopped, but named", SLOW, async () => {
+    const { regions, token } = JSON.parse((await steppeIn(cwd, ["cluster", "status", "-json"])).stdout);
+    const body = JSON.stringify({ Job: { ...mockTaskJob("shop"), Region: "eu" } });
+    await fetch(`${regions[1].parts[0].http}/v1/jobs`, { method: "PUT", body, headers: { "x-nomad-token": token } });
+    const ended = await chaos(cwd, ...SHOP, "-var", 'regions=["us"]', "-duration", "200ms");
+    expectExit(ended, 0, "not part of the scenario, and may have answered its probes: shop in eu.");
+  });
+
+  test("a second run is refused until the first is killed", SLOW, async () => {
+    const isTesting = Promise.withResolvers<ChildProcess>();
+    const first = steppeIn(
+      cwd,
+      ["chaos", "run", "-probe", "true", "-duration", "1h", "-report", "first"],
+      (stderr, child) => {
+        if (stderr.includes("Ready")) isTesting.resolve(child);
+      },
+    );
+    const child = await isTesting.promise;
+    const second = await chaos(cwd, ...CRASH_EU).finally(() => child.kill("SIGKILL"));
+    await first;
+    expectExit(second, 1, "another chaos run is using this cluster");
+    expectExit(await chaos(cwd, "-probe", "true", "-duration", "200ms"), 0, "Passed");
+  });
+
   test("flags for a new cluster are refused", async () => {
     expectExit(await chaos(cwd, ...CRASH_EU, "-servers", "3"), 1, "-servers cannot be applied to the cluster");
   });
@@ -84,8 +115,9 @@ describe("on a running cluster with access control", () => {
       join(cwd, "job.json"),
       JSON.stringify({ Job: { ...mockTaskJob("kept"), Region: "eu", Namespace: "shop" } }),
     );
-    const ended = await chaos(cwd, "-job", "job.json", ...CRASH_EU, "-fault", "wipe eu", "-fault", "restart eu");
-    expectExit(ended, 3, /VIOLATED +no lost writes/);
+    const wipe = [...CRASH_EU, "-fault", "wipe eu", "-fault", "restart eu"];
+    const ended = await chaos(cwd, "-job", "job.json", ...wipe, "-max-job-recovery", "0s");
+    expectExit(ended, 3, /VIOLATED +job kept in eu[\s\S]*VIOLATED +no lost writes to Steppe's own state/);
     expectExit(await chaos(cwd, "-probe", "true", "-duration", "200ms"), 0, "Passed");
   });
 
@@ -123,7 +155,9 @@ test("jobs that cannot run end the run with their reasons, long before its timeo
     job("broken", {}),
     job("invalid", { Driver: "" }),
   ];
-  expect(await Promise.all(jobs.map(errorOf))).toEqual([
+  const errors = [];
+  for (const it of jobs) errors.push(await errorOf(it));
+  expect(errors).toEqual([
     expect.stringContaining('group g cannot be placed: "memory" is exhausted'),
     expect.stringMatching(/task t: .*\/no\/such\/program/),
     expect.stringMatching(/^job invalid: .*driver/is),

@@ -4,7 +4,7 @@ export { beginReport, writeReport } from "./report/write-report.ts";
 export { emptyResult } from "./run/experiment.ts";
 export { checkPlan, runPlan, temporaryReportFolder } from "./run/run-chaos.ts";
 export { FIELDS } from "./scenario/fields.ts";
-export { checkForNewCluster, shapeDifferences } from "./scenario/fit.ts";
+export { checkForNewCluster, shapeDifferences, withNetwork } from "./scenario/fit.ts";
 export { formatScenario } from "./scenario/format.ts";
 export { chooser, dealer } from "./scenario/generate.ts";
 export { type Plan, planScenario } from "./scenario/plan.ts";

@@ -4,9 +4,11 @@ export { describeResult } from "./report/text.ts";
 export { type ChaosOptions, runChaos } from "./run/run-chaos.ts";
 export { readScenario } from "./scenario/files.ts";
 export type {
+  AllocationRecord,
   ChaosResult,
   ExpectationResult,
   FaultRecord,
+  InstanceCounts,
   ProbeResult,
   ProbeSample,
   RegionSample,

@@ -3,4 +3,5 @@ export * from "./exactly-once.ts";
 export * from "./history.ts";
 export * from "./job-register.ts";
 export * from "./linearizable.ts";
+export * from "./recovery.ts";
 export * from "./shrink.ts";

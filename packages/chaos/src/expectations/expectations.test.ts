@@ -24,6 +24,9 @@ test.each<[string, ProbeLimits, ...string[]]>([
   ["...x", {}, "violated: longest outage 1s"],
   [".", {}, "held: no outage"],
   [".", { maxOutageMs: 500 }, 'unchecked: no attempt during "crash eu": shorten the interval'],
+  [".", { minAvailability: 1 }, 'unchecked: no attempt during "crash eu": shorten the interval'],
+  [".", { maxRecoveryMs: 9_000 }, 'unchecked: no attempt during "crash eu": shorten the interval'],
+  [".", { maxLatencyMs: 100 }, "held: no outage", 'unchecked: no attempt during "crash eu": shorten the interval'],
   ["", {}, "unchecked: not measured"],
   [".xxx", { maxOutageMs: Infinity }],
   [".s.", { maxOutageMs: 0 }, "held: no outage"],
@@ -51,6 +54,37 @@ test.each<[ProbeLimits, boolean]>([
   const faults = [{ text: "crash eu", startMs: 0, endMs: 10_000 }];
   const recording = { history: [attempt(0, 0, false)], faults, durationMs: 40_000, isComplete: false };
   expect(isUndecided(selectProbe({ name: "shop" }, { expect: limits }, recording))).toBe(expected);
+});
+
+test.each<[number, number, string]>([
+  [4_000, 1, "unchecked"],
+  [4_000, 0.5, "held"],
+  [500, 1, "unchecked"],
+])(
+  "a fault of %d ms between two attempts 10 s apart, under an availability of %d: %s",
+  (ms, minAvailability, status) => {
+    const faults = [{ text: "freeze eu", startMs: 2_000, undoMs: 2_000 + ms, endMs: 2_000 + ms }];
+    const recording = {
+      history: [attempt(0, 1, true), attempt(10_000, 1, true)],
+      faults,
+      durationMs: 10_001,
+      isComplete: true,
+    };
+    const probe = selectProbe({ name: "shop", intervalMs: 10_000, minAvailability }, {}, recording);
+    expect(judgeProbe(probe)).toMatchObject([{ status }]);
+  },
+);
+
+test("a fault that the probe passes under does not excuse a slow recovery from another", () => {
+  const history = [..."..xxxxxxxxxx."].map((it, n) => attempt(n * 1_000, 0, it !== "x"));
+  const faults = [
+    { text: "slow us ap", startMs: 0 },
+    { text: "crash eu", startMs: 1_500, endMs: 3_000 },
+  ];
+  const recording = { history, faults, durationMs: 13_000, isComplete: true };
+  expect(judgeProbe(selectProbe({ name: "shop", maxRecoveryMs: 2_000 }, {}, recording))).toMatchObject([
+    { observed: "slowest recovery 9s", violations: [{ text: 'down for 9s after "crash eu" had ended' }] },
+  ]);
 });
 
 test("a probe's samples are its own operations in the history, ordered by their start", () => {

@@ -1,6 +1,7 @@
 // Limits on a probe, as checkers of its operations in the history.
 import {
   availabilityOf,
+  findCauses,
   findOutages,
   lengthOf,
   longest,
@@ -8,6 +9,7 @@ import {
   type Outage,
   outsideFaults,
   percentile,
+  type Span,
   seconds,
 } from "@steppe/checkers";
 import { formatDuration, VALUE_TYPES } from "@steppe/cluster";
@@ -15,6 +17,7 @@ import { type Field, orUnlimited, SHARE, SPAN, TIME } from "../schema/field-type
 import {
   type ExpectationResult,
   type FaultRecord,
+  type InstanceCounts,
   type ProbeResult,
   unchecked,
   type Violation,
@@ -28,11 +31,13 @@ interface Recording {
   readonly durationMs: number;
   /** False for a run that is in progress or was cut short. */
   readonly isComplete: boolean;
+  readonly instances?: InstanceCounts | undefined;
 }
 
 /** A recording narrowed to one probe: `history` has only its operations, ordered by their start. */
 export interface ProbeRecording extends Recording {
   readonly name: string;
+  readonly intervalMs: number;
   readonly limits: ProbeLimits;
   readonly outages: readonly Outage[];
 }
@@ -48,6 +53,8 @@ interface ProbeExpectation {
   /** It is a statistic of the whole run, which a run that was cut short cannot violate. */
   readonly needsWholeRun?: boolean;
   check(limit: number, probe: ProbeRecording): Omit<ExpectationResult, "status">;
+  /** Whether it would hold even if the probe had been down for these periods. Default: it would not. */
+  tolerates?(limit: number, unseenMs: readonly number[], probe: ProbeRecording): boolean;
   /** For a limit that is a duration: how much of it an open outage has used. The run waits for the rest. */
   elapsedMs?(outage: Outage, probe: ProbeRecording): number;
 }
@@ -69,25 +76,35 @@ export const PROBE_EXPECTATIONS: readonly ProbeExpectation[] = [
       // An outage that never ended is not known to be within any limit.
       violations: outages.filter((it) => lengthOf(it) > limitMs || (it.isOpen && isComplete)).map(outageViolation),
     }),
+    tolerates: (limitMs, unseenMs) => Math.max(...unseenMs) <= limitMs,
     elapsedMs: lengthOf,
   },
   {
     option: "max_recovery",
     field: ["maxRecoveryMs", TIME],
     limitsOutages: true,
-    check(limitMs, { outages, faults, isComplete }) {
+    check(limitMs, { outages, faults, history, isComplete }) {
       const unended = outages.filter(({ isOpen }) => isOpen && isComplete);
-      const spans = outages.filter((it) => !unended.includes(it)).flatMap((it) => outsideFaults(it, faults));
+      const spans = outages
+        .filter((it) => !unended.includes(it))
+        .flatMap((outage) => {
+          const causes = findCauses(outage, faults, history);
+          return outsideFaults(outage, causes).map((span) => {
+            const undone = causes.findLast(({ endMs = Infinity }) => endMs <= span.startMs);
+            return { ...span, remark: undone ? ` after "${undone.text}" had ended` : " with no fault to cause it" };
+          });
+        });
       const slow = spans.filter((it) => lengthOf(it) > limitMs);
       const observed = outages.length === 0 ? "no outage" : `slowest recovery ${seconds(longest(spans))}`;
       return {
         name: `recovers within ${formatDuration(limitMs)}`,
         observed: outages.at(-1)?.isOpen ? "did not recover" : observed,
-        violations: [...slow.map((it) => downtime(it, " with no fault active")), ...unended.map(outageViolation)],
+        violations: [...slow.map((it) => downtime(it, it.remark)), ...unended.map(outageViolation)],
       };
     },
-    elapsedMs: (outage, { faults }) =>
-      outage.endMs - Math.max(outage.startMs, ...faults.map(({ startMs, endMs }) => endMs ?? startMs)),
+    elapsedMs: (outage, { faults, history }) =>
+      outage.endMs -
+      Math.max(outage.startMs, ...findCauses(outage, faults, history).map(({ startMs, endMs }) => endMs ?? startMs)),
   },
   {
     option: "min_availability",
@@ -102,6 +119,8 @@ export const PROBE_EXPECTATIONS: readonly ProbeExpectation[] = [
         violations: availability < least ? outages.map(outageViolation) : [],
       };
     },
+    tolerates: (least, unseenMs, { outages, durationMs }) =>
+      availabilityOf(outages, durationMs) - unseenMs.reduce((sum, it) => sum + it) / durationMs >= least,
   },
   {
     option: "max_latency",
@@ -134,29 +153,33 @@ export function selectProbe(probe: Probe & { name: string }, scenario: Limits, r
   const history = run.history.filter(({ key }) => key === probe.name).sort((a, b) => a.start - b.start);
   // A limit of 0 forbids failures; it does not require instant responses.
   const outages = findOutages(history, run.durationMs, limits.maxOutageMs || Infinity);
-  return { ...run, name: probe.name, limits, history, outages };
+  return { ...run, name: probe.name, intervalMs: probe.intervalMs ?? 0, limits, history, outages };
 }
 
 /** The probe's operations as `result.json` shows them. */
-export function probeResult({ name, history, outages, durationMs }: ProbeRecording): ProbeResult {
+export function probeResult({ name, history, outages, durationMs, instances }: ProbeRecording): ProbeResult {
   const samples = history.map((it) => {
     const detail = typeof it.result === "string" ? it.result : it.error;
     return { atMs: it.start, latencyMs: latencyOf(it), ok: it.outcome === "ok", detail };
   });
-  return { name, samples, outages, availability: availabilityOf(outages, durationMs) };
+  return { name, samples, outages, availability: availabilityOf(outages, durationMs), instances };
 }
 
 /** In a run that was cut short nothing has held, and only a limit that was already exceeded is violated. */
 export function judgeProbe(probe: ProbeRecording): ExpectationResult[] {
-  const { history, isComplete } = probe;
-  const unseen = unseenFault(probe);
-  return expectationsOf(probe).map(({ check, limit, needsWholeRun }) => {
-    const { name: claim, observed, violations } = check(limit, probe);
+  const { history, isComplete, instances: { atStart = 0, fewest = 0 } = {} } = probe;
+  const unseen = unseenFaults(probe);
+  // A service probe can pass while most instances are down.
+  const remark = atStart > 1 && fewest < atStart ? `; at times only ${fewest} of ${atStart} instances responded` : "";
+  return expectationsOf(probe).map(({ check, tolerates, limit, needsWholeRun }) => {
+    const { name: claim, observed: measured, violations } = check(limit, probe);
+    const observed = measured + remark;
     const name = `${probe.name}: ${claim}`;
     if (history.length === 0) return unchecked(name, "not measured");
     if (violations.length > 0 && (isComplete || !needsWholeRun))
       return { name, status: "violated", observed, violations };
-    if (unseen !== undefined) return unchecked(name, `no attempt during "${unseen.text}": shorten the interval`);
+    if (unseen[0] !== undefined && !tolerates?.(limit, unseen.map(lengthOf), probe))
+      return unchecked(name, `no attempt during "${unseen[0].text}": shorten the interval`);
     if (!isComplete) return unchecked(name, `${observed} until the run stopped`);
     return { name, status: "held", observed, violations };
   });
@@ -179,13 +202,13 @@ function expectationsOf({ limits }: ProbeRecording): (ProbeExpectation & { reado
   return all.filter(({ limit }) => limit !== Infinity);
 }
 
-/** A fault that could have caused an outage above the limit, and during which the probe made no attempt. */
-function unseenFault({ faults, history, limits: { maxOutageMs = Infinity } }: ProbeRecording): FaultRecord | undefined {
-  const harmlessMs = maxOutageMs === Infinity ? MAX_OUTAGE_MS : Math.max(maxOutageMs, NOTICEABLE_MS);
-  return faults.find(
-    ({ startMs, endMs = startMs }) =>
-      endMs - startMs > harmlessMs && !history.some(({ start, end = start }) => start < endMs && end >= startMs),
-  );
+/** The steps during which the probe made no attempt, longest first. */
+function unseenFaults({ faults, history, intervalMs }: ProbeRecording): (FaultRecord & Span)[] {
+  return faults
+    .map((it) => ({ ...it, endMs: it.endMs ?? it.startMs }))
+    .filter((it) => lengthOf(it) > NOTICEABLE_MS || (it.undoMs !== undefined && intervalMs > NOTICEABLE_MS))
+    .filter(({ startMs, endMs }) => !history.some(({ start, end = start }) => start < endMs && end >= startMs))
+    .sort((a, b) => lengthOf(b) - lengthOf(a));
 }
 
 function latencyOf({ start, end = start }: Operation): number {

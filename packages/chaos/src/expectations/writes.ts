@@ -20,7 +20,7 @@ export function judgeWrites(
   return WRITE_EXPECTATIONS.flatMap(({ field: [property], kind, byDefault }): ExpectationResult | [] => {
     const limit = limits[property] ?? byDefault;
     if (limit === Infinity) return [];
-    const name = `${limit === 0 ? "no" : `at most ${limit}`} ${kind} writes`;
+    const name = `${limit === 0 ? "no" : `at most ${limit}`} ${kind} writes to Steppe's own state`;
     if (ledger === undefined) return unchecked(name, "acknowledged writes were not checked");
     if (ledger.acknowledged === 0 && ledger[kind] === 0) return unchecked(name, "no write was acknowledged");
     const unknown = kind === "unchecked" ? 0 : ledger.unchecked;

@@ -1,4 +1,4 @@
-import type { Violation } from "../schema/result.ts";
+import type { FaultRecord, Violation } from "../schema/result.ts";
 
 /** `40ms`, `1.25s`, `12m3.5s`. Seconds are rounded up, as in the expectations' texts. */
 export function formatTime(ms: number): string {
@@ -20,4 +20,21 @@ export function formatShare(share: number): string {
 
 export function formatViolation({ atMs, endMs, text }: Violation): string {
   return `${formatPeriod(atMs, endMs)}: ${text}`;
+}
+
+/** Such as `shop.web[0] (web, proxy) on eu/client-1`, with the tasks in parentheses. Undefined if they are unknown. */
+export function formatHits({ allocations }: FaultRecord): string[] | undefined {
+  return allocations?.map(
+    ({ name, tasks, node }) => `${name}${tasks.length > 0 ? ` (${tasks.join(", ")})` : ""} on ${node}`,
+  );
+}
+
+/** One line for a step, which names at most `hitsMax` allocations. */
+export function formatStep(step: FaultRecord, hitsMax = Infinity): string {
+  const head = `${step.text} at ${formatTime(step.startMs)}`;
+  if (step.error !== undefined) return `${head} failed: ${step.error}`;
+  const hits = formatHits(step);
+  if (hits === undefined) return head;
+  const more = hits.length > hitsMax ? ` and ${hits.length - hitsMax} more` : "";
+  return `${head} hit ${hits.slice(0, hitsMax).join(", ") || "no task"}${more}`;
 }

@@ -1,5 +1,5 @@
 import type { ChaosResult, ExpectationResult } from "../schema/result.ts";
-import { formatViolation } from "./format.ts";
+import { formatStep, formatViolation } from "./format.ts";
 import { type Content, markup } from "./markup.ts";
 
 /** One test case for the run itself, so that a run that broke off is never green, and one for each expectation. */
@@ -19,7 +19,7 @@ export function renderJunit(result: ChaosResult): string {
 <testsuites name="steppe chaos run" ${totals} time="${seconds}">
   <testsuite name="${name}" ${totals} skipped="${count("unchecked")}" time="${seconds}" timestamp="${result.startedAt}">
     <properties>${seed !== undefined && markup`<property name="seed" value="${seed}"/>`}</properties>${cases}
-    <system-out>${result.notes.join("\n")}</system-out>
+    <system-out>${[...result.faults.map((it) => formatStep(it)), ...result.notes].join("\n")}</system-out>
   </testsuite>
 </testsuites>
 `.source;

@@ -21,7 +21,10 @@ export function renderPage(result: ChaosResult): string {
     section("Probes", probeTable(probes) ?? absent("No probe results were recorded.")),
     section("Outages", outageTable(result)),
     section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
-    section("Acknowledged writes", ledger ? ledgerTables(ledger) : absent("Acknowledged writes were not checked.")),
+    section(
+      "Writes to Steppe's own state",
+      ledger ? ledgerTables(ledger) : absent("Acknowledged writes were not checked."),
+    ),
     section("Replay", result.scenario !== "" && replay(result.scenario)),
     section("Logs", result.logs.length > 0 ? logLinks(result.logs) : absent("No logs were saved.")),
   ];

@@ -2,7 +2,7 @@
 import { lengthOf, longest, type Outage, percentile } from "@steppe/checkers";
 import type { WriteCounts } from "@steppe/cluster";
 import type { ChaosResult, FaultRecord, ProbeResult, WriteSummary } from "../schema/result.ts";
-import { formatShare, formatTime, formatViolation } from "./format.ts";
+import { formatHits, formatShare, formatTime, formatViolation } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { faultSpan } from "./timeline.ts";
 
@@ -28,19 +28,23 @@ export function expectationTable({ expectations }: ChaosResult): Content {
 }
 
 export function probeTable(probes: readonly ProbeResult[]): Content {
-  const rows = probes.map(({ name, samples, outages, availability }) => {
+  const rows = probes.map(({ name, samples, outages, availability, instances }) => {
     const latencies = samples.filter(({ ok }) => ok).map(({ latencyMs }) => latencyMs);
     const longestMs = longest(outages);
     const worst = outages.find((it) => lengthOf(it) === longestMs);
     return [
       name,
       samples.length === 0 ? "unknown" : formatShare(availability),
+      instances === undefined ? "–" : `${instances.fewest} of ${instances.atStart}`,
       `${samples.length - latencies.length} of ${samples.length}`,
       worst === undefined ? "–" : formatLength(worst),
       ...[0.5, 0.99, 1].map((share) => (latencies.length === 0 ? "–" : formatTime(percentile(latencies, share) ?? 0))),
     ];
   });
-  return table(["Probe", "Availability", "Failed attempts", "Longest outage", "Latency p50", "p99", "max"], rows);
+  return table(
+    ["Probe", "Availability", "Fewest instances", "Failed attempts", "Longest outage", "Latency p50", "p99", "max"],
+    rows,
+  );
 }
 
 export function outageTable({ probes, faults, durationMs }: ChaosResult): Content {
@@ -68,15 +72,22 @@ function formatLength({ startMs, endMs, isOpen }: Outage): string {
 }
 
 export function faultTable(faults: readonly FaultRecord[]): Content {
-  const rows = faults.map(({ text, startMs, endMs, error }) => {
+  const rows = faults.map((fault) => {
+    const { text, operations = [], startMs, endMs, error } = fault;
     const openEnd = error === undefined ? "the end of the run" : "unknown";
+    const hits = formatHits(fault)?.map((it) => markup`<p>${it}</p>`);
     return [
-      markup`<code>${text}</code>${error !== undefined && markup`<p class="violated">Failed: ${error}</p>`}`,
+      [
+        markup`<code>${text}</code>`,
+        operations.map((it) => markup`<p class="faint"><code>${it}</code></p>`),
+        error !== undefined && markup`<p class="violated">Failed: ${error}</p>`,
+      ],
       formatTime(startMs),
       endMs === undefined ? openEnd : formatTime(endMs),
+      hits?.length === 0 ? "no task" : (hits ?? "–"),
     ];
   });
-  return longTable("steps", ["Step", "From", "Until"], rows);
+  return longTable("steps", ["Step", "From", "Until", "Tasks hit"], rows);
 }
 
 export function ledgerTables(ledger: WriteSummary): Content {
@@ -93,6 +104,7 @@ export function ledgerTables(ledger: WriteSummary): Content {
   const rows = [...ledger.regions.map((it) => row(it.region, it)), row("all regions", ledger)];
   const findings = ledger.findings.map(({ kind, region, time, text }) => [kind, region, time, text]);
   return [
+    markup`<p class="faint">These are job registrations, variables and the run's test writes. They say nothing about your service's data.</p>`,
     table(["Region", "Acknowledged", "Confirmed", "Lost", "Doubled", "Unchecked"], rows),
     ledger.unchecked > 0 && markup`<p>Unchecked writes could not be verified. They may or may not have survived.</p>`,
     longTable("findings", ["Finding", "Region", "Time", "Write"], findings),

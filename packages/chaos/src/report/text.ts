@@ -1,20 +1,32 @@
 import { join } from "node:path";
 import { seconds } from "@steppe/checkers";
-import type { ChaosResult, ExpectationResult } from "../schema/result.ts";
+import type { ChaosResult, ExpectationResult, FaultRecord } from "../schema/result.ts";
 import { FILES } from "./folder.ts";
+import { formatStep } from "./format.ts";
 
 const VIOLATIONS_SHOWN = 5;
+const STEPS_SHOWN = 20;
+const HITS_SHOWN = 3;
 const STATUS_WIDTH = "unchecked  ".length;
 
 /** Formats a result as `steppe chaos run` prints it. Useful as the message of an assertion. */
 export function describeResult(result: ChaosResult): string {
   const { expectations, notes, report, durationMs } = result;
   const sections = [
+    describeSteps(result.faults),
     durationMs === 0 ? [] : expectations.flatMap(describeExpectation),
     notes.map((note) => `Note: ${note}`),
     [describeVerdict(result), ...(report === undefined ? [] : describeReport(report))],
   ];
   return sections.flatMap((lines) => lines.join("\n") || []).join("\n\n");
+}
+
+function describeSteps(steps: readonly FaultRecord[]): string[] {
+  const lines = steps.slice(0, STEPS_SHOWN).map((it) => formatStep(it, HITS_SHOWN));
+  const rest = steps.slice(STEPS_SHOWN);
+  const misses = rest.filter(({ allocations }) => allocations?.length === 0);
+  if (rest.length > 0) lines.push(`and ${rest.length} more, of which ${misses.length} hit no task`);
+  return lines.map((it) => `${"step".padEnd(STATUS_WIDTH)}${it}`);
 }
 
 function describeExpectation({ name, status, observed, violations }: ExpectationResult): string[] {

@@ -24,7 +24,10 @@ export async function runCheck(context: RunContext, check: Check): Promise<Expec
     const { ok, detail: observed = "passed" } = await attempt(context, check);
     signal.throwIfAborted();
     if (ok) {
-      const waited = check.live ? `, after ${seconds(now() - atMs)}` : "";
+      const waited =
+        (check.running ?? check.minRunning) !== undefined && check.live !== false
+          ? `, after ${seconds(now() - atMs)}`
+          : "";
       return { name, status: "held", observed: observed + waited, heldAtMs: now(), violations: [] };
     }
     if (now() - atMs >= (check.withinMs ?? 0)) {
@@ -50,17 +53,17 @@ async function attempt(context: RunContext, check: Check): Promise<AttemptResult
   return { ok: ok === passes, detail: ok ? "passed" : `failed: ${detail}` };
 }
 
-async function count({ target, live, regions: all }: RunContext, check: Check): Promise<AttemptResult> {
-  const { job, region, running, minRunning = 0 } = check;
+async function count({ target, inventory, regions: all }: RunContext, check: Check): Promise<AttemptResult> {
+  const { job, region, running, minRunning = 0, live } = check;
   const regions = region === undefined ? all : [region];
   const counts = await Promise.all(
-    regions.map((it) => (check.live ? live.count(it, job) : countRunning(target, it, job))),
+    regions.map((it) => (live === false ? countRunning(target, it, job) : inventory.count(it, job, live === true))),
   );
   const known = counts.filter((it) => it !== "unknown");
   const unresponsive = `${regions.filter((_, n) => counts[n] === "unknown").join(", ")} did not respond`;
   if (known.length === 0) return { ok: false, detail: unresponsive };
   const total = known.reduce((sum, it) => sum + it);
   const ok = running === undefined ? total >= minRunning : total === running;
-  if (check.live) return { ok, detail: regions.map((name, n) => `${counts[n]} in ${name}`).join(", ") };
+  if (live !== false) return { ok, detail: regions.map((name, n) => `${counts[n]} in ${name}`).join(", ") };
   return { ok, detail: `${total} running${known.length < counts.length ? `; ${unresponsive}` : ""}` };
 }

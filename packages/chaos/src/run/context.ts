@@ -1,5 +1,5 @@
 import type { Plan } from "../scenario/plan.ts";
-import type { LiveAllocations } from "../target/observe.ts";
+import type { Inventory } from "../target/inventory.ts";
 import type { Prober } from "../workloads/prober.ts";
 import type { WorkloadContext } from "../workloads/workload.ts";
 
@@ -7,7 +7,7 @@ import type { WorkloadContext } from "../workloads/workload.ts";
 export interface RunContext extends WorkloadContext {
   readonly plan: Plan;
   readonly probers: readonly Prober[];
-  readonly live: LiveAllocations;
+  readonly inventory: Inventory;
   /** Adds a sentence to the result's notes. */
   note(text: string): void;
 }

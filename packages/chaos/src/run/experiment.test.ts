@@ -1,74 +1,11 @@
 // The runner against a cluster that only keeps a list of faults.
-import { once } from "node:events";
-import { createServer, type RequestListener } from "node:http";
-import { type AddressInfo, connect } from "node:net";
-import { type Fault, formatOperation, isFault, type Operation } from "@steppe/cluster";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { describeResult } from "../report/text.ts";
-import { planScenario } from "../scenario/plan.ts";
-import type { ChaosResult } from "../schema/result.ts";
-import type { Scenario } from "../schema/scenario.ts";
-import { type ChaosTarget, expectedLayout, type TargetProcess } from "../target/target.ts";
-import { Experiment, type ExperimentOptions } from "./experiment.ts";
-import { checkPlan } from "./run-chaos.ts";
+import { expectedLayout } from "../target/target.ts";
+import { runChaos } from "./run-chaos.ts";
+import { FakeCluster, serve } from "./testing/fake-cluster.ts";
 
 const HOUR_MS = 3_600_000;
-
-class FakeCluster implements ChaosTarget {
-  token = undefined;
-  containers = undefined;
-  parts: TargetProcess[] = [
-    { id: "eu/client-1", region: "eu", role: "client", state: "running", http: "", directHttp: "", rpc: "" },
-  ];
-  faults: Fault[] = [];
-  applied: string[] = [];
-  failsAt = "";
-  writers = 0;
-  ledger = {
-    check: async () => ({
-      acknowledged: 1,
-      confirmed: 1,
-      lost: 0,
-      doubled: 0,
-      unchecked: 0,
-      regions: [],
-      findings: [],
-    }),
-    startWriting: () => {
-      this.writers++;
-      return { stop: async () => this.writers-- };
-    },
-  };
-  async refresh() {}
-  async saveLogs() {}
-  check() {}
-  liveAllocations = async () => ["a", "b"];
-  connect = async (host: string, port: number) => connect(port, host);
-
-  async apply(operation: Operation): Promise<undefined> {
-    const id = this.applied.push(formatOperation(operation));
-    if (isFault(operation.kind)) this.faults.push({ id, operation, parts: [] });
-    if (operation.kind === this.failsAt) throw new Error("the engine said no");
-    this.faults = this.faults.filter(
-      (it) => operation.kind !== "heal" && !("id" in operation && operation.id === it.id),
-    );
-  }
-
-  async run(scenario: Scenario, options: ExperimentOptions = {}): Promise<ChaosResult> {
-    return await new Experiment(
-      this,
-      await checkPlan(this, await planScenario({ durationMs: 20, ...scenario })),
-      options,
-    ).run();
-  }
-}
-
-async function serve(listener: RequestListener): Promise<number> {
-  const server = createServer(listener).listen(0, "127.0.0.1");
-  onTestFinished(() => server.close().closeAllConnections());
-  await once(server, "listening");
-  return (server.address() as AddressInfo).port;
-}
 
 test("a drain is undone after its region is up again", async () => {
   const cluster = new FakeCluster();
@@ -126,7 +63,9 @@ test("a run that could check nothing does not pass", async () => {
   cluster.ledger.check = async () => ({ ...summary, acknowledged: 0, confirmed: 0 });
   expect(await cluster.run({ steps: ["crash eu"] })).toMatchObject({
     verdict: "error",
-    error: expect.stringContaining('could not check "no lost writes": no write was acknowledged'),
+    error: expect.stringContaining(
+      'could not check "no lost writes to Steppe\'s own state": no write was acknowledged',
+    ),
   });
   expect(await cluster.run({ steps: ["crash eu"], probes: [{ run: () => true }] })).toMatchObject({
     verdict: "passed",
@@ -205,7 +144,7 @@ test("a check is retried only within its time, and a silent region confirms no c
     checks: [
       { atMs: 0, run },
       { atMs: 1, run, withinMs: HOUR_MS },
-      { atMs: 2, running: 0 },
+      { atMs: 2, running: 0, live: false },
     ],
   });
   expect(result.expectations.slice(0, 3).map(({ status, observed }) => `${status}: ${observed}`)).toEqual([
@@ -246,4 +185,28 @@ test("a region and an instance that hang do not hold up a service probe", async 
     steps: [{ run: () => (isFrozen = true) }],
   });
   expect([verdict, probes[0]?.samples.at(-1)?.detail]).toEqual(["passed", `127.0.0.1:${healthy} in us`]);
+});
+
+test("a cluster takes one run at a time, and is free again after a run that was rejected", async () => {
+  const cluster = new FakeCluster();
+  const scenario = { steps: ["crash eu"], durationMs: 10 };
+  await expect(runChaos(cluster, { steps: ["crash mars"] })).rejects.toThrow("unknown region");
+
+  const first = runChaos(cluster, scenario);
+  await expect(runChaos(cluster, scenario)).rejects.toThrow("another chaos run is using this cluster");
+
+  expect([(await first).verdict, (await runChaos(cluster, scenario)).verdict]).toEqual(["passed", "passed"]);
+});
+
+test("a URL probe reaches an address that only the cluster can connect to", async () => {
+  const port = await serve(({ headers }, response) =>
+    response.writeHead(headers.host === "shop.invalid" ? 200 : 404).end(),
+  );
+  const cluster = Object.assign(new FakeCluster(), { network: {} });
+  const { connect } = cluster;
+  cluster.connect = (host, asked) =>
+    `${host}:${asked}` === "shop.invalid:80" ? connect("127.0.0.1", port) : Promise.reject(new Error("no route"));
+  expect(await cluster.run({ probes: ["http://shop.invalid/"], readyTimeoutMs: 1 })).toMatchObject({
+    verdict: "passed",
+  });
 });

@@ -4,17 +4,19 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import { judgeWrites } from "../expectations/writes.ts";
-import { caveatsOf } from "../scenario/fit.ts";
 import { formatScenario } from "../scenario/format.ts";
 import type { Plan } from "../scenario/plan.ts";
-import type { ChaosResult, ExpectationResult, Verdict, WriteSummary } from "../schema/result.ts";
-import { LiveAllocations } from "../target/observe.ts";
+import type { ChaosResult, ExpectationResult, FaultRecord, Verdict, WriteSummary } from "../schema/result.ts";
+import { type Allocation, Inventory } from "../target/inventory.ts";
 import { type ChaosTarget, regionNames } from "../target/target.ts";
 import { unlessAborted } from "../workloads/attempt.ts";
 import { Prober } from "../workloads/prober.ts";
 import type { WorkloadContext } from "../workloads/workload.ts";
 import type { RunContext } from "./context.ts";
+import { judgeJobs } from "./job-recovery.ts";
 import { submitJobs } from "./jobs.ts";
+import { recordJobs } from "./leftovers.ts";
+import { notesOnHits, notesOnKinds, notesOnOtherJobs, notesOnPlan, notesOnWrites } from "./notes.ts";
 import { Timeline } from "./timeline.ts";
 
 /** The options that control a run while it is in progress. */
@@ -54,8 +56,8 @@ export class Experiment {
         onProgress?.(this.#start === undefined ? text : `${(now() / 1000).toFixed(1).padStart(6)}s  ${text}`),
     };
     const probers = plan.probes.map((probe) => new Prober(context, probe, plan.jobs));
-    const live = new LiveAllocations(target);
-    this.#context = { ...context, plan, probers, live, note: (text) => this.#notes.push(text) };
+    const inventory = new Inventory(target);
+    this.#context = { ...context, plan, probers, inventory, note: (text) => this.#notes.push(text) };
     setMaxListeners(Infinity, this.#context.signal);
   }
 
@@ -63,27 +65,53 @@ export class Experiment {
     const { target, plan } = this.#context;
     const timeline = new Timeline(this.#context);
     const since = new Date().toISOString();
-    await this.#guard(() => this.#prepare(timeline));
+    const running = (await this.#guard(() => this.#prepare(timeline))) ?? [];
     const writing = this.#start && target.ledger.startWriting();
     if (writing) await this.#guard(() => timeline.play());
     const seen = { startedAt: this.#start?.time ?? since, ...timeline.observations() };
     this.#over.abort();
     await Promise.all([this.#guard(async () => await writing?.stop()), this.#undoFaults(timeline)]);
-    const ledger = writing && (await this.#guard(() => unlessAborted(this.#interrupt, () => this.#checkLedger(since))));
-    const expectations = [...seen.expectations, ...judgeWrites(plan.expect, { ...seen, ledger })];
-    // Writes may stay unchecked, unless nothing else has held.
+    const [ledger, ofJobs] = await Promise.all([
+      writing && this.#guard(() => unlessAborted(this.#interrupt, () => this.#checkLedger(since))),
+      this.#judgeJobs(timeline),
+    ]);
+    const ofWrites = judgeWrites(plan.expect, { ...seen, ledger });
+    const expectations = [...seen.expectations, ...ofJobs, ...ofWrites];
+    // Jobs and writes may stay unchecked, unless nothing else has held.
     const required = expectations.some(({ status }) => status === "held") ? seen.expectations : expectations;
-    const [verdict, error] = this.#verdict(expectations, required);
-    return { ...emptyResult(plan, verdict, error), ...seen, expectations, ledger, notes: this.#notes };
+    const [verdict, error] = this.#verdict(expectations, required, seen.faults);
+    const kinds = [...plan.steps.flatMap((it) => it.do?.kind ?? []), ...timeline.injector.kinds];
+    const notes = [
+      ...this.#notes,
+      ...notesOnOtherJobs(this.#context, running),
+      ...notesOnKinds(plan.jobs.length + running.length > 0 ? kinds : []),
+      ...notesOnHits(this.#context, seen.faults, running),
+      ...notesOnWrites(ledger, ofWrites),
+    ];
+    return { ...emptyResult(plan, verdict, error), ...seen, expectations, ledger, notes };
   }
 
-  async #prepare({ steadyState }: Timeline): Promise<void> {
-    const { target, plan, log, note } = this.#context;
-    for (const caveat of caveatsOf(plan, target)) note(caveat);
+  /** Resolves with the allocations that run when the test begins. */
+  async #prepare({ steadyState }: Timeline): Promise<Allocation[]> {
+    const { plan, regions, inventory, log, note } = this.#context;
+    for (const text of notesOnPlan(this.#context)) note(text);
     await submitJobs(this.#context);
-    await steadyState.reach();
+    const record = () => this.#isDisposable || recordJobs(this.#context);
+    // Twice: the run may be killed while it waits, and a multiregion job may reach a region only meanwhile.
+    await record();
+    await steadyState.reach().finally(record);
+    await inventory.refresh();
+    const running = (await Promise.all(regions.map((it) => inventory.running(it)))).flat();
     log(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
     this.#start = { time: new Date().toISOString(), clockMs: performance.now() };
+    return running;
+  }
+
+  async #judgeJobs({ isComplete, steadyState }: Timeline): Promise<ExpectationResult[]> {
+    const context = { ...this.#context, signal: this.#interrupt };
+    const isReady = isComplete && this.#errors.length === 0;
+    const judged = isReady && (await this.#guard(() => judgeJobs(context, steadyState.startedWith)));
+    return judged || (await judgeJobs(context));
   }
 
   /** Faults are undone on a disposable cluster too, because a region must be up for its writes to be checked. */
@@ -97,14 +125,16 @@ export class Experiment {
 
   async #checkLedger(since: string): Promise<WriteSummary> {
     const { target, now, log, note } = this.#context;
-    log("checking acknowledged writes");
+    log("checking the acknowledged writes to Steppe's own state");
     let ledger = await target.ledger.check({ since });
     for (const endMs = now() + LEDGER_TIMEOUT_MS; ledger.unchecked > 0 && now() < endMs; ) {
       await sleep(LEDGER_POLL_MS, undefined, { signal: this.#interrupt });
       ledger = await target.ledger.check({ since });
     }
     if (ledger.unchecked > 0)
-      note(`${ledger.unchecked} of the acknowledged writes could not be checked, and may be lost.`);
+      note(
+        `${ledger.unchecked} of the acknowledged writes to Steppe's own state could not be checked, and may be lost.`,
+      );
     return ledger;
   }
 
@@ -118,14 +148,20 @@ export class Experiment {
     }
   }
 
-  /** A run does not pass if it could not check one of the `required` expectations. */
-  #verdict(all: readonly ExpectationResult[], required: readonly ExpectationResult[]): [Verdict, error?: string] {
+  /** A run does not pass if it had to skip a step, or could not check one of the `required` expectations. */
+  #verdict(
+    all: readonly ExpectationResult[],
+    required: readonly ExpectationResult[],
+    faults: readonly FaultRecord[],
+  ): [Verdict, error?: string] {
     if (this.#errors.length > 0) return ["error", this.#errors.join("\n")];
     if (this.#interrupt.aborted) return ["interrupted"];
     if (all.some(({ status }) => status === "violated")) return ["violated"];
-    const unchecked = required.filter(({ status }) => status === "unchecked");
-    if (unchecked.length === 0) return ["passed"];
-    return ["error", unchecked.map(({ name, observed }) => `could not check "${name}": ${observed}`).join("\n")];
+    const gaps = [
+      ...faults.flatMap(({ text, error }) => (error === undefined ? [] : `could not apply "${text}": ${error}`)),
+      ...required.flatMap((it) => (it.status === "unchecked" ? `could not check "${it.name}": ${it.observed}` : [])),
+    ];
+    return gaps.length === 0 ? ["passed"] : ["error", gaps.join("\n")];
   }
 }
 

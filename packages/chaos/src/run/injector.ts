@@ -1,25 +1,39 @@
 import { seconds } from "@steppe/checkers";
-import { formatOperation, OPERATIONS, type Operation, STOP_ORDER, takesDown } from "@steppe/cluster";
+import {
+  type Fault,
+  formatOperation,
+  OPERATIONS,
+  type Operation,
+  type OperationKind,
+  STOP_ORDER,
+  takesDown,
+} from "@steppe/cluster";
 import { inContext, messageOf } from "../errors.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord } from "../schema/result.ts";
+import { endsOf, selectorsOf } from "../schema/selector.ts";
+import { Aim, regionOf } from "./aim.ts";
 import type { RunContext } from "./context.ts";
 
 interface Injection {
   readonly record: { -readonly [Key in keyof FaultRecord]: FaultRecord[Key] };
-  /** The cluster's ID of the fault. */
-  id?: number | undefined;
+  /** The cluster's IDs of its faults. A step that names a job has one for each node. */
+  readonly ids: number[];
   /** Set while the fault is in effect. */
   undo?: (() => unknown) | undefined;
 }
 
 /** Carries out steps, and knows which of the cluster's faults are this run's. */
 export class Injector {
+  /** The kinds of all faults that were seen in the cluster, including earlier ones and those of functions. */
+  readonly kinds = new Set<OperationKind>();
   readonly #context: RunContext;
+  readonly #aim: Aim;
   readonly #injections = new Map<PlannedStep, Injection>();
 
   constructor(context: RunContext) {
     this.#context = context;
+    this.#aim = new Aim(context);
   }
 
   get records(): FaultRecord[] {
@@ -37,6 +51,7 @@ export class Injector {
       // Only a region that is up again can end its drain.
       if (operation !== undefined && OPERATIONS[operation.kind].scope === "region") return -2;
       if (operation === undefined || !takesDown(operation.kind) || !("target" in operation)) return STOP_ORDER.length;
+      if (selectorsOf(operation).length > 0) return STOP_ORDER.indexOf("client");
       const targeted = this.#context.target.parts.find(({ id }) => id === operation.target);
       // A region comes after its processes, so that they all start together.
       return targeted === undefined ? -1 : STOP_ORDER.indexOf(targeted.role);
@@ -44,24 +59,26 @@ export class Injector {
     return this.activeSteps.sort((a, b) => rank(a) - rank(b)).reverse();
   }
 
+  /** A step whose job or service matches nothing is recorded with an error, and the run goes on. */
   apply(step: PlannedStep): Promise<void> {
     return inContext(step, `could not apply "${nameOf(step)}"`, async () => {
       const { now, log, signal } = this.#context;
-      const region = step.do !== undefined && "target" in step.do ? step.do.target.split("/", 1)[0] : undefined;
-      const injection: Injection = { record: { text: nameOf(step), region, startMs: now() } };
+      const injection: Injection = { record: { text: nameOf(step), startMs: now() }, ids: [] };
+      const { record } = injection;
       this.#injections.set(step, injection);
-      log(nameOf(step));
       try {
         if (step.do !== undefined) return await this.#operate(step.do, injection);
+        log(record.text);
         const undo = await step.run?.(signal);
         if (typeof undo === "function") injection.undo = () => undo();
         else if (step.forMs !== undefined) throw new Error("a step with forMs must return a function that undoes it");
       } catch (error) {
-        injection.record.error = messageOf(error);
+        record.error = messageOf(error);
         throw error;
       } finally {
-        if (injection.undo === undefined) injection.record.endMs = now();
-        this.noticeEnded();
+        record.appliedMs = now();
+        if (injection.undo === undefined) record.endMs = now();
+        this.noticeEnded(record.startMs);
       }
     });
   }
@@ -69,8 +86,9 @@ export class Injector {
   async undo(step: PlannedStep): Promise<void> {
     const injection = this.#injections.get(step);
     if (injection?.undo === undefined) return;
-    const { undo, record, id } = injection;
+    const { undo, record } = injection;
     injection.undo = undefined;
+    record.undoMs = this.#context.now();
     this.#context.log(`undo ${record.text}`);
     await inContext(step, `could not undo "${record.text}"`, async () => {
       try {
@@ -78,7 +96,7 @@ export class Injector {
         await undo();
       } catch (error) {
         // A fault with a count may have hit its last request just now, and so ended by itself.
-        if (step.do !== undefined && "count" in step.do && !this.#isInEffect(id)) return;
+        if (step.do !== undefined && "count" in step.do && this.#inEffect(injection).length === 0) return;
         record.error = messageOf(error);
         throw error;
       }
@@ -86,18 +104,38 @@ export class Injector {
     record.endMs = this.#context.now();
   }
 
-  /** A fault also ends by a later step, such as `restart`, or with the last request that it was to hit. */
-  noticeEnded(): void {
+  /** A fault also ends with the last request that it was to hit, or by a later step, which began at `undoMs`. */
+  noticeEnded(undoMs = this.#context.now()): void {
+    for (const { operation } of this.#context.target.faults) this.kinds.add(operation.kind);
     for (const injection of this.#injections.values()) {
-      if (injection.undo === undefined || injection.id === undefined || this.#isInEffect(injection.id)) continue;
+      if (injection.undo === undefined || injection.ids.length === 0 || this.#inEffect(injection).length > 0) continue;
       injection.undo = undefined;
+      injection.record.undoMs = undoMs;
       injection.record.endMs = this.#context.now();
     }
   }
 
-  async #operate(operation: Operation, injection: Injection): Promise<void> {
+  async #operate(written: Operation, injection: Injection): Promise<void> {
+    const { now, log } = this.#context;
+    const { record } = injection;
+    const operations = await this.#aim.resolve(written);
+    const regions = new Set(operations.flatMap((it) => endsOf(it).slice(0, 1)).map(regionOf));
+    if (regions.size === 1) [record.region] = regions;
+    if (selectorsOf(written).length > 0) record.operations = operations.map(formatOperation);
+    // A list that cannot be had must not keep the fault from being injected.
+    record.allocations = await this.#aim.hits(operations).catch(() => undefined);
+    if (operations.length === 0) {
+      const isPair = selectorsOf(written).length > 1;
+      record.error = `it matches no running allocation${isPair ? "s on different nodes" : ""}`;
+    }
+    if (OPERATIONS[written.kind].undoes?.includes("requests")) await this.#noteMisses([...this.#injections.values()]);
+    log([record.text, record.error ?? record.operations?.join(", ")].filter(Boolean).join(": "));
+    record.startMs = now();
+    for (const operation of operations) await this.#inject(operation, injection);
+  }
+
+  async #inject(operation: Operation, injection: Injection): Promise<void> {
     const { target } = this.#context;
-    if (OPERATIONS[operation.kind].undoes?.includes("requests")) await this.#noteMisses([...this.#injections.values()]);
     const earlier = target.faults.map(({ id }) => id);
     try {
       await target.apply(operation);
@@ -105,15 +143,28 @@ export class Injector {
       // An operation that fails on some processes leaves a fault on the others.
       const text = formatOperation(operation);
       const fault = target.faults.find((it) => !earlier.includes(it.id) && formatOperation(it.operation) === text);
-      injection.id = fault?.id;
-      injection.undo = fault && (() => target.apply({ kind: "undo", id: fault.id }));
+      if (fault !== undefined) {
+        injection.ids.push(fault.id);
+        injection.undo = () => this.#undoAll(injection);
+      }
     }
+  }
+
+  /** Tries every one, so that a failure leaves as few faults as possible. */
+  async #undoAll(injection: Injection): Promise<void> {
+    const errors: unknown[] = [];
+    for (const { id } of this.#inEffect(injection))
+      await this.#context.target.apply({ kind: "undo", id }).catch((error) => errors.push(error));
+    if (errors.length > 0) throw new AggregateError(errors);
   }
 
   /** Notes those of the ending faults that matched no request: such an API fault has tested nothing. */
   async #noteMisses(ending: readonly Injection[]): Promise<void> {
     const { target, note } = this.#context;
-    const hasMissed = ({ id }: Injection): boolean => target.faults.some((it) => it.id === id && it.hits === 0);
+    const hasMissed = (injection: Injection): boolean => {
+      const faults = this.#inEffect(injection);
+      return faults.length > 0 && faults.length === injection.ids.length && faults.every(({ hits }) => hits === 0);
+    };
     if (ending.some(hasMissed)) await target.refresh();
     for (const { record } of ending.filter(hasMissed)) {
       note(
@@ -122,7 +173,7 @@ export class Injector {
     }
   }
 
-  #isInEffect(id: number | undefined): boolean {
-    return this.#context.target.faults.some((fault) => fault.id === id);
+  #inEffect({ ids }: Injection): Fault[] {
+    return this.#context.target.faults.filter(({ id }) => ids.includes(id));
   }
 }

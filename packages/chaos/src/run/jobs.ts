@@ -6,18 +6,23 @@ import { type JobSpec, namespaceOf, regionsOf } from "../schema/job.ts";
 import { callServer, readRegion, runningServers } from "../target/api.ts";
 import type { ChaosTarget, TargetProcess } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
+import { stopLeftovers } from "./leftovers.ts";
 
 const WRITE_TIMEOUT_MS = 60_000;
 const EVENTS_SHOWN = 4;
 
-/** Registers no job unless all are valid. */
+/** Changes nothing unless all jobs are valid. */
 export async function submitJobs(context: RunContext): Promise<void> {
-  for (const stage of [validate, createNamespace, register]) {
+  const forEachJob = async (stage: typeof register): Promise<void> => {
     for (const job of context.plan.jobs) {
       context.signal.throwIfAborted();
       await inContext({}, `job ${job.ID}`, () => stage(context, job, regionsOf(job, context.regions)));
     }
-  }
+  };
+  await forEachJob(validate);
+  await stopLeftovers(context);
+  await forEachJob(createNamespace);
+  await forEachJob(register);
 }
 
 async function validate({ target }: RunContext, job: JobSpec, regions: string[]): Promise<void> {
@@ -64,31 +69,46 @@ export interface Problem {
   /** If it persists, a `minor` one is accepted, a `pending` one is waited for, and a `fatal` one ends the run. */
   readonly severity: "minor" | "pending" | "fatal";
   readonly text: string;
+  readonly job?: JobSpec;
+  readonly region?: string;
 }
 
 type Read = <R extends Route>(route: R) => Promise<Routes[R]>;
 
-/** Undefined when all of the job's allocations in that region are running, with their services registered. */
-export async function jobProblem(target: ChaosTarget, job: JobSpec, region: string): Promise<Problem | undefined> {
+/**
+ * Undefined when all of the job's allocations in that region are running, with their services registered. After faults,
+ * the servers' list may be out of date: pass the IDs that really run as `live`. Those count in any version of the job.
+ */
+export async function jobProblem(
+  target: ChaosTarget,
+  job: JobSpec,
+  region: string,
+  live?: ReadonlySet<string>,
+): Promise<Problem | undefined> {
   const read: Read = (route) => readRegion(target, region, route, { id: job.ID, namespace: namespaceOf(job) });
-  const found = await inspect(read).catch(
+  const found = await inspect(read, live).catch(
     (error): Problem => ({
       severity: runningServers(target, region).length > 0 ? "pending" : "minor",
       text: messageOf(error),
     }),
   );
-  return found && { ...found, text: `job ${job.ID} in ${region}: ${found.text}` };
+  return found && { ...found, job, region, text: `job ${job.ID} in ${region}: ${found.text}` };
 }
 
-async function inspect(read: Read): Promise<Problem | undefined> {
+async function inspect(read: Read, live: ReadonlySet<string> | undefined): Promise<Problem | undefined> {
   const [job, all] = await Promise.all([read("GET /v1/job/{id}"), read("GET /v1/job/{id}/allocations")]);
-  if (job.Periodic || job.ParameterizedJob) return undefined;
-  const current = all.filter((it) => it.JobVersion === job.Version && it.DesiredStatus === "run" && !it.NextAllocation);
+  if (job.Periodic || job.ParameterizedJob || job.Stop) return undefined;
+  const current = all.filter(
+    (it) => (live || it.JobVersion === job.Version) && it.DesiredStatus === "run" && !it.NextAllocation,
+  );
   const withStatus = (status: string): AllocListStub[] => current.filter((it) => it.ClientStatus === status);
-  const [running, pending, failed] = [withStatus("running"), withStatus("pending"), withStatus("failed")];
+  const running = withStatus("running").filter((it) => !live || (live.has(it.ID) && !isRestarting(it)));
+  const pending = [...withStatus("pending"), ...withStatus("running").filter((it) => !running.includes(it))];
+  const failed = withStatus("failed");
   const up = running.length + (job.Type.endsWith("batch") ? withStatus("complete").length : 0);
   const count = (job.TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
-  const wanted = job.Type.startsWith("sys") ? Math.max(up + pending.length, 1) : count;
+  const placed = live ? new Set(current.map((it) => `${it.NodeName} ${it.TaskGroup}`)).size : up + pending.length;
+  const wanted = job.Type.startsWith("sys") ? Math.max(placed, 1) : count;
   if (up >= wanted) return await unregistered(read, job, running);
   const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));
   const isStuck = pending.length === 0 && unplaced.length + failed.length > 0 && failed.every(hasFailedPermanently);
@@ -107,6 +127,11 @@ async function unregistered(read: Read, job: Job, running: readonly AllocListStu
   const registered = (await read("GET /v1/job/{id}/services")).map(({ AllocID }) => AllocID);
   const missing = running.find(({ ID, TaskGroup }) => serving.includes(TaskGroup) && !registered.includes(ID));
   return missing && { severity: "minor", text: `${missing.Name} has registered no service` };
+}
+
+/** An allocation is listed as running as long as any one of its tasks runs. */
+function isRestarting({ TaskStates }: AllocListStub): boolean {
+  return Object.values(TaskStates ?? {}).some(({ State, Restarts }) => State === "pending" && Restarts > 0);
 }
 
 /** Services are rescheduled forever, so an allocation also counts if it never started or is itself a replacement. */

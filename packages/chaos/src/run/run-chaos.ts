@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { inContext } from "../errors.ts";
 import { beginReport, writeReport } from "../report/write-report.ts";
 import { readScenario } from "../scenario/files.ts";
-import { fitPlan } from "../scenario/fit.ts";
+import { fitPlan, withStandIns } from "../scenario/fit.ts";
 import { formatScenario } from "../scenario/format.ts";
 import { type Plan, planScenario } from "../scenario/plan.ts";
 import { nameOf } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
-import { type ChaosTarget, layoutOf } from "../target/target.ts";
+import { type ChaosTarget, CLUSTER_IN_USE, layoutOf } from "../target/target.ts";
 import { Experiment, type ExperimentOptions } from "./experiment.ts";
 
 /** Options of `runChaos`. */
@@ -19,26 +19,36 @@ export interface ChaosOptions extends ExperimentOptions {
   readonly report?: string | undefined;
 }
 
+/** A library's cluster has no control API, so only runs in this process can share it. */
+const inUse = new WeakSet<ChaosTarget>();
+
 /**
  * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. `scenario` may be the
- * path of a scenario file. Rejects if the scenario is invalid or the report cannot be written. Every other outcome is a
- * result, so assert on its `verdict`.
+ * path of a scenario file. Rejects if the scenario is invalid, another run is using the cluster, or the report cannot be
+ * written. Every other outcome is a result, so assert on its `verdict`.
  */
 export async function runChaos(
   cluster: ChaosTarget,
   scenario: Scenario | string,
   options: ChaosOptions = {},
 ): Promise<ChaosResult> {
-  const plan = await planScenario(typeof scenario === "string" ? await readScenario(scenario) : scenario);
-  return await runPlan(cluster, await checkPlan(cluster, plan), options);
+  if (inUse.has(cluster)) throw new Error(CLUSTER_IN_USE);
+  inUse.add(cluster);
+  try {
+    const plan = await planScenario(typeof scenario === "string" ? await readScenario(scenario) : scenario);
+    return await runPlan(cluster, await checkPlan(cluster, plan), options);
+  } finally {
+    inUse.delete(cluster);
+  }
 }
 
 /** The plan as it will run on this cluster. Rejects if the cluster cannot do all of it. */
 export async function checkPlan(target: ChaosTarget, plan: Plan): Promise<Plan> {
   await target.refresh();
-  const fitted = fitPlan(plan, layoutOf(target));
+  const layout = layoutOf(target);
+  const fitted = fitPlan(plan, layout);
   for (const step of fitted.steps) {
-    await inContext(step, `step "${nameOf(step)}"`, () => step.do && target.check(step.do));
+    await inContext(step, `step "${nameOf(step)}"`, () => step.do && target.check(withStandIns(step.do, layout)));
   }
   return fitted;
 }

@@ -5,18 +5,18 @@ import { regionsOf } from "../schema/job.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
 import type { RunContext } from "./context.ts";
+import { JOB_RECOVERY_MS } from "./job-recovery.ts";
 import { jobProblem, type Problem } from "./jobs.ts";
 
 const POLL_MS = 200;
 const LOG_EVERY_MS = 5_000;
 /** How long a problem must persist to be taken as final. */
 const PATIENCE_MS: Readonly<Record<Problem["severity"], number>> = { fatal: 3_000, pending: Infinity, minor: 20_000 };
-/** Covers a task's default delays before a restart and before rescheduling. */
-const SETTLE_TIMEOUT_MS = 60_000;
 
 export class SteadyState {
+  /** The minor problems that the test began with. */
+  startedWith: readonly Problem[] = [];
   readonly #context: RunContext;
-  #acceptsMinor = false;
   #hasGivenUp = false;
 
   constructor(context: RunContext) {
@@ -30,18 +30,19 @@ export class SteadyState {
     const worst = worstOf(left);
     if (worst === "fatal") throw new Error(`the test cannot start:${listed(left)}`);
     if (worst === "pending") throw new Error(`not ready within ${formatDuration(plan.readyTimeoutMs)}:${listed(left)}`);
-    this.#acceptsMinor = worst === "minor";
-    if (this.#acceptsMinor) note(`The test started despite these problems:${listed(left)}`);
+    this.startedWith = left;
+    if (left.length > 0) note(`The test started despite these problems:${listed(left)}`);
   }
 
   /** Waits for recovery from a fault. A service that fails to recover once is not waited for again. */
   async regain(): Promise<void> {
     if (this.#hasGivenUp) return;
-    const left = await this.#wait(SETTLE_TIMEOUT_MS, this.#acceptsMinor ? { minor: 0 } : {});
-    this.#hasGivenUp = left.some(({ severity }) => severity !== "minor" || !this.#acceptsMinor);
+    const acceptsMinor = this.startedWith.length > 0;
+    const left = await this.#wait(JOB_RECOVERY_MS, acceptsMinor ? { minor: 0 } : {});
+    this.#hasGivenUp = left.some(({ severity }) => severity !== "minor" || !acceptsMinor);
     if (this.#hasGivenUp) {
       this.#context.note(
-        `Jobs and probes did not fully recover within ${formatDuration(SETTLE_TIMEOUT_MS)}, so the run continued with the next fault:${listed(left)}`,
+        `Jobs and probes did not fully recover within ${formatDuration(JOB_RECOVERY_MS)}, so the run continued with the next fault:${listed(left)}`,
       );
     }
   }

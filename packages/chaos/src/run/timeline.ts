@@ -31,6 +31,11 @@ export class Timeline {
     this.steadyState = new SteadyState(context);
   }
 
+  /** Whether the test has run to its end. */
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
   /** Rejects at the first step that fails. */
   async play(): Promise<void> {
     const { target, regions, plan, probers, signal, now } = this.#context;
@@ -64,9 +69,9 @@ export class Timeline {
   }
 
   #probes(durationMs = this.#context.now()) {
-    const { plan, history } = this.#context;
+    const { plan, history, probers } = this.#context;
     const recording = { history, faults: this.injector.records, durationMs, isComplete: this.#isComplete };
-    return plan.probes.map((probe) => selectProbe(probe, plan, recording));
+    return probers.map(({ probe, instances }) => selectProbe(probe, plan, { ...recording, instances }));
   }
 
   async #perform(event: TimelineEvent): Promise<void> {
@@ -77,9 +82,8 @@ export class Timeline {
     }
     if (event.kind === "undo") return await this.injector.undo(event.step);
     if (event.step.settle) await this.steadyState.regain();
-    const { regions, plan, live } = this.#context;
-    // The step may take down the servers that a later check would have to query.
-    if (plan.checks.some((check) => check.live)) await Promise.all(regions.map((it) => live.learnJobs(it)));
+    // The step may take down the servers, which alone know the job of each allocation.
+    await this.#context.inventory.refresh();
     await this.injector.apply(event.step);
   }
 

@@ -13,6 +13,7 @@ export const FIELDS = {
     seed: ["seed", types.COUNT],
     kinds: ["kinds", types.TEXTS],
     overlap: ["overlap", types.SWITCH],
+    aim: ["aim", types.SWITCH],
   },
   cluster: {
     regions: ["regions", types.TEXTS],
@@ -21,6 +22,8 @@ export const FIELDS = {
     clients: ["clients", types.COUNT],
     nats_nodes: ["natsNodes", types.COUNT],
     http_port: ["httpPort", types.COUNT],
+    network: ["network", types.SWITCH],
+    latency: ["latency", types.TEXT],
     acl: ["acl", types.SWITCH],
     docker: ["docker", types.SWITCH],
     docker_jobs: ["dockerJobs", types.SWITCH],
@@ -60,7 +63,11 @@ export const FIELDS = {
     min_running: ["minRunning", types.COUNT],
     live: ["live", types.SWITCH],
   },
-  expect: { ...fieldsOf(PROBE_EXPECTATIONS), ...fieldsOf(WRITE_EXPECTATIONS) },
+  expect: {
+    ...fieldsOf(PROBE_EXPECTATIONS),
+    max_job_recovery: ["maxJobRecoveryMs", types.orUnlimited(types.TIME)],
+    ...fieldsOf(WRITE_EXPECTATIONS),
+  },
 } as const satisfies Record<string, Fields>;
 
 function fieldsOf(expectations: readonly { readonly option: string; readonly field: Field }[]): Fields {

@@ -1,6 +1,6 @@
 // Checks a plan against a cluster, before anything is done to it.
 import {
-  formatOperation,
+  OPERATION_KINDS,
   OPERATIONS,
   type Operation,
   type ProcessState,
@@ -8,9 +8,10 @@ import {
   splitByState,
 } from "@steppe/cluster";
 import { inContext, requireKnown } from "../errors.ts";
-import { regionsOf } from "../schema/job.ts";
+import { CONTAINER_DRIVERS, driversOf, mayDeclare, regionsOf, servicesOf } from "../schema/job.ts";
 import type { ClusterShape } from "../schema/scenario.ts";
-import { type ChaosTarget, expectedLayout, type Layout, regionNames } from "../target/target.ts";
+import { parseSelector, selectorsOf, withEnds } from "../schema/selector.ts";
+import { expectedLayout, type Layout, regionNames } from "../target/target.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import { FIELDS } from "./fields.ts";
 import { randomSteps } from "./generate.ts";
@@ -30,6 +31,7 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
   for (const it of plan.checks) inContext(it, "check", () => requireKnown("region", it.region, regions));
   const steps = plan.seed === undefined ? plan.steps : randomSteps({ ...plan, seed: plan.seed }, layout);
   rehearse(steps, layout);
+  checkDrivers(plan, layout.shape);
   // A replay needs the same port only if the scenario asked for it.
   const { httpPort: _, ...shape } = layout.shape;
   return { ...plan, steps, cluster: { ...shape, ...plan.cluster } };
@@ -37,17 +39,58 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
 
 /** For a cluster that is yet to start, and so will have only the plan's own jobs and services. */
 export function checkForNewCluster(plan: Plan): void {
-  const { jobs, probes, checks } = fitPlan(plan, expectedLayout(plan.cluster));
+  const { jobs, probes, steps, checks } = fitPlan(plan, expectedLayout(plan.cluster));
   const ids = jobs.map(({ ID }) => ID);
   for (const check of checks) inContext(check, "check", () => requireKnown("job", check.job, ids));
   for (const it of probes) inContext(it, `probe "${it.name}"`, () => kindOf(it).checkJobs?.(it, jobs));
+  for (const step of steps) {
+    inContext(step, `step "${nameOf(step)}"`, () => {
+      for (const { type, name } of step.do === undefined ? [] : selectorsOf(step.do)) {
+        if (type === "job") requireKnown("job", name, ids);
+        else if (!jobs.some((job) => mayDeclare(job, name))) requireKnown("service", name, jobs.flatMap(servicesOf));
+      }
+    });
+  }
+}
+
+/** The plan for a cluster that is yet to start: it gets a network if a fault needs one, unless the plan says otherwise. */
+export function withNetwork(plan: Plan): Plan {
+  const kinds = [...plan.steps.map((it) => it.do?.kind), ...(plan.kinds ?? [])];
+  const isNeeded = OPERATION_KINDS.some((kind) => OPERATIONS[kind].needsNetwork && kinds.includes(kind));
+  if (!isNeeded && plan.cluster.latency === undefined) return plan;
+  return { ...plan, cluster: { ...plan.cluster, network: plan.cluster.network ?? true } };
+}
+
+/** The operation with a node or region in place of each job or service, so that it can be checked before these run. */
+export function withStandIns(operation: Operation, { processes }: Layout): Operation {
+  const [checkable = operation] = withEnds(operation, (name) => {
+    const selector = parseSelector(name);
+    if (selector === undefined) return [name];
+    requireKnown("region", selector.region, regionNames(processes));
+    const node = processes.find(({ role, region }) => role === "client" && region === (selector.region ?? region));
+    if (node === undefined) throw new Error(`${name} cannot match anything, because there is no node`);
+    return [OPERATIONS[operation.kind].scope === "processes" ? node.id : node.region];
+  });
+  return checkable;
+}
+
+function checkDrivers({ jobs }: Plan, { network, docker }: ClusterShape): void {
+  for (const job of network && !docker ? jobs : []) {
+    const driver = driversOf(job).find((it) => CONTAINER_DRIVERS.includes(it));
+    if (driver === undefined) continue;
+    throw new Error(
+      `job ${job.ID} uses the ${driver} driver, which a cluster of processes cannot run with its own network, as partition, degrade and latency require: use -docker -docker-jobs`,
+    );
+  }
 }
 
 /** How a cluster differs from what a scenario asks for: `servers is 2, not 3`. */
 export function shapeDifferences(wanted: ClusterShape, actual: ClusterShape): string[] {
   return Object.entries(FIELDS.cluster).flatMap(([name, [property]]) => {
     const [want, have = false] = [wanted[property], actual[property]];
-    const isAny = want === undefined || (property === "httpPort" && want === 0);
+    // Containers always have their own network.
+    const isAny =
+      want === undefined || (property === "httpPort" && want === 0) || (property === "network" && actual.docker);
     return isAny || String(want) === String(have) ? [] : `${name} is ${have === false ? "not set" : have}, not ${want}`;
   });
 }
@@ -61,14 +104,20 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     if (event.kind === "undo") changes = changes.filter(({ step }) => step !== event.step);
     if (event.kind !== "apply") continue;
     const { step } = event;
-    const operation = step.do;
-    // A function may have done anything to the processes.
-    isPredictable &&= operation !== undefined;
-    if (operation === undefined) continue;
+    const written = step.do;
+    // A function may have done anything to the processes, and a job may run on any node.
+    isPredictable &&= written !== undefined && selectorsOf(written).length === 0;
+    if (written === undefined) continue;
     inContext(step, `step "${nameOf(step)}"`, () => {
-      const { states = [], leavesState: state, needsContainers } = OPERATIONS[operation.kind];
+      const operation = withStandIns(written, layout);
+      const { states = [], leavesState: state, needsContainers, needsNetwork } = OPERATIONS[operation.kind];
       if (needsContainers && !layout.shape.docker)
         throw new Error(`${operation.kind} requires a cluster in containers (-docker)`);
+      if (needsNetwork && !layout.shape.docker && !layout.shape.network) {
+        throw new Error(
+          `${operation.kind} requires a cluster with its own network: start it with -network or -docker, or with the library's network option`,
+        );
+      }
       const named = processesTargeted(layout.processes, operation).map(({ id }) => ({ id, state: stateOf(id) }));
       const [hit, [other]] = splitByState(named, operation);
       if (other !== undefined && isPredictable)
@@ -77,35 +126,4 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
       else if (state !== undefined) changes = [...changes, ...hit.map(({ id }) => ({ step, id, state }))];
     });
   }
-}
-
-type Cluster = Pick<ChaosTarget, "parts" | "faults" | "containers">;
-
-/** Why a run may pass without having tested what its author meant to test. */
-export function caveatsOf(plan: Plan, cluster: Cluster): string[] {
-  const earlier = cluster.faults.map(({ operation }) => formatOperation(operation)).join(", ");
-  return [
-    earlier !== "" && `These faults were active before the run, and are not part of its scenario: ${earlier}.`,
-    plan.probes.length === 0 && "The run has no probe, so it says nothing about any service.",
-    plan.steps.length === 0 ? "The run has no fault." : sparedTasks(plan, cluster),
-  ].filter((it) => it !== false);
-}
-
-function sparedTasks({ jobs, probes, steps }: Plan, cluster: Cluster): string | false {
-  if (probes.every((probe) => kindOf(probe).runsUserCode)) return false;
-  const all = regionNames(cluster.parts);
-  const homes = [...new Set(jobs.flatMap((job) => regionsOf(job, all)))];
-  const hit = steps.flatMap((step) => (step.do === undefined ? all : regionsLosingTasks(step.do, cluster)));
-  if (hit.length === 0)
-    return "No fault affects running tasks. To test losing them, `crash` or `freeze` a region or node.";
-  const isMissed = homes.length > 0 && !homes.some((region) => hit.includes(region));
-  return isMissed && `The jobs run in ${homes.join(", ")}, where no fault affects running tasks.`;
-}
-
-function regionsLosingTasks(operation: Operation, cluster: Cluster): string[] {
-  const { scope, reachesTasks } = OPERATIONS[operation.kind];
-  // In containers, a fault of a node agent also hits the tasks in its container.
-  const mayReachTasks = cluster.containers === undefined ? reachesTasks : scope === "processes";
-  const targeted = mayReachTasks || scope === "region" ? processesTargeted(cluster.parts, operation) : [];
-  return targeted.filter(({ role }) => role === "client").map(({ region }) => region);
 }

@@ -1,4 +1,4 @@
-// Random faults as a pure function of the seed, the duration and the cluster's processes.
+// Random faults as a pure function of the seed, the duration, the cluster's processes and, if they are aimed, the jobs.
 import { createHash } from "node:crypto";
 import {
   isFault,
@@ -9,11 +9,13 @@ import {
   readOperation,
 } from "@steppe/cluster";
 import { requireKnown } from "../errors.ts";
+import { countIn, type JobSpec, regionsOf } from "../schema/job.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { type Layout, regionNames } from "../target/target.ts";
 import { leadIn, type PlannedStep } from "./steps.ts";
 
-export interface RandomOptions extends Pick<Scenario, "kinds" | "overlap"> {
+export interface RandomOptions extends Pick<Scenario, "kinds" | "overlap" | "aim"> {
+  readonly jobs?: readonly JobSpec[];
   readonly seed: number;
   readonly durationMs: number;
 }
@@ -23,17 +25,21 @@ type Choose = <T>(items: readonly T[]) => T;
 /** The longest outlast a node's heartbeat, so that its allocations are replaced. */
 const FAULT_SECONDS: readonly number[] = [6, 8, 10, 12, 15, 20, 30];
 const CALM_SECONDS: readonly number[] = [4, 6, 8];
-/** Values of parameters, by their type. Parameters of other types keep their defaults. */
-const VALUES: Readonly<Record<string, readonly unknown[]>> = {
-  switch: [false, false, true],
-  latency: [50, 150, 400],
-  share: [0, 0.02, 0.1],
-  offset: [-90_000, -10_000, 10_000, 90_000],
-};
+/** Values of parameters, by their field or else by their type. Other parameters keep their defaults. */
+const VALUES = new Map<string, readonly unknown[]>([
+  ["switch", [false, false, true]],
+  ["latency", [50, 150, 400]],
+  // Never above the latency.
+  ["jitterMs", [0, 10, 40]],
+  ["share", [0, 0.02, 0.1]],
+  ["offset", [-90_000, -10_000, 10_000, 90_000]],
+]);
 
 export function randomSteps(options: RandomOptions, layout: Layout): PlannedStep[] {
   const choose = chooser(options.seed);
-  const regions = regionNames(layout.processes);
+  const all = regionNames(layout.processes);
+  const regions = options.aim ? all.filter((it) => instancesIn(it, options, layout).length > 0) : all;
+  if (regions.length === 0) throw new Error("aim requires a service or system job, at whose tasks to aim the faults");
   const lanes = options.overlap ? regions.map((region) => [region]) : [regions];
   return lanes.flatMap((lane) => drawLane(options, layout, lane, choose)).sort((a, b) => a.atMs - b.atMs);
 }
@@ -49,7 +55,7 @@ function drawLane(options: RandomOptions, layout: Layout, regions: readonly stri
   const steps: PlannedStep[] = [];
   for (let atMs = leadIn(durationMs); atMs + 6 * secondMs <= endMs; ) {
     const forMs = Math.min(choose(FAULT_SECONDS) * secondMs, endMs - atMs);
-    const operation = drawOperation(nextKind(), nextRegion(), layout, choose);
+    const operation = drawOperation(nextKind(), nextRegion(), options, layout, choose);
     const timing = { atMs, forMs, ...(!overlap && steps.length > 0 && { settle: true }) };
     if (OPERATIONS[operation.kind].isDestructive && "target" in operation)
       steps.push({ ...timing, do: { kind: "crash", target: operation.target } }, { atMs, do: operation });
@@ -59,31 +65,49 @@ function drawLane(options: RandomOptions, layout: Layout, regions: readonly stri
   return steps;
 }
 
-function kindsOf({ kinds }: RandomOptions, { shape }: Layout): OperationKind[] {
+function kindsOf({ kinds, aim }: RandomOptions, { shape }: Layout): OperationKind[] {
   const possible = OPERATION_KINDS.filter(
     (kind) => (isFault(kind) || OPERATIONS[kind].isDestructive) && (shape.docker || !OPERATIONS[kind].needsContainers),
   );
   for (const kind of kinds ?? []) requireKnown("kind of random fault", kind, possible);
   if (kinds?.length) return possible.filter((kind) => kinds.includes(kind));
-  return possible.filter((kind) => OPERATIONS[kind].isRandomByDefault);
+  return possible.filter((kind) => OPERATIONS[kind].isRandomByDefault && (!aim || OPERATIONS[kind].reachesTasks));
 }
 
-function drawOperation(kind: OperationKind, region: string, layout: Layout, choose: Choose): Operation {
+/** A selector for each allocation that the jobs keep running in the region. */
+function instancesIn(region: string, { jobs = [] }: RandomOptions, { processes }: Layout): string[] {
+  return jobs
+    .filter((job) => regionsOf(job, regionNames(processes)).includes(region))
+    .flatMap((job) => Array.from({ length: countIn(job, region) }, (_, n) => `job:${job.ID}@${region}#${n + 1}`));
+}
+
+function drawOperation(
+  kind: OperationKind,
+  region: string,
+  options: RandomOptions,
+  layout: Layout,
+  choose: Choose,
+): Operation {
   const { parameters, scope, reachesTasks } = OPERATIONS[kind];
   // On a process without tasks these would be no more than `kill` and `pause`.
   const roles = reachesTasks && isFault(kind) ? ["client"] : OPERATIONS[kind].roles;
-  const candidates = layout.processes.filter((it) => it.region === region && (roles?.includes(it.role) ?? true));
-  const others = regionNames(layout.processes).filter((name) => name !== region);
+  const processes = layout.processes.filter((it) => it.region === region && (roles?.includes(it.role) ?? true));
+  // Overlapping faults do not wait for recovery, so a particular instance may not be back yet.
+  const instances = options.overlap ? [] : instancesIn(region, options, layout);
+  const candidates = options.aim ? instances : processes.map(({ id }) => id);
+  const rest = regionNames(layout.processes).filter((name) => name !== region);
+  const peers = options.aim ? rest.filter((it) => instancesIn(it, options, layout).length > 0) : [];
+  const others = peers.length > 0 ? peers : rest;
   // A lone region has no links to others.
   const isWhole =
     scope === "region" ||
     candidates.length === 0 ||
     ((scope !== "links" || others.length > 0) && choose([true, false]));
-  const target = isWhole ? region : choose(candidates.map(({ id }) => id).sort());
+  const target = isWhole ? region : choose(candidates.sort());
   const fields = parameters.map(({ field, type, isRequired }) => {
     if (field === "target") return [field, target];
-    if (type === "name" && isRequired) return [field, isWhole ? choose(others) : "*"];
-    return [field, choose(VALUES[type] ?? [undefined])];
+    if (type === "name" && isRequired) return [field, isWhole && others.length > 0 ? choose(others) : "*"];
+    return [field, choose(VALUES.get(field) ?? VALUES.get(type) ?? [undefined])];
   });
   return readOperation({ kind, ...Object.fromEntries(fields) });
 }

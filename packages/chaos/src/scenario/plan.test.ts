@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ClusterShape, Scenario } from "../schema/scenario.ts";
 import { expectedLayout } from "../target/target.ts";
-import { caveatsOf, checkForNewCluster, fitPlan } from "./fit.ts";
+import { checkForNewCluster, fitPlan, shapeDifferences, withNetwork } from "./fit.ts";
 import { formatScenario } from "./format.ts";
 import { parseScenario } from "./parse.ts";
 import { type Plan, planScenario } from "./plan.ts";
@@ -65,6 +65,26 @@ test.each<[object, string]>([
   [{ checks: [{ running: 1 }] }, '"at" must be a time'],
   [{ checks: [{ atMs: 0, run: () => true, live: true }] }, "live requires running"],
   [{ steps: ["drain eu/client-1"] }, "drain applies to a whole region"],
+  [{ steps: ["partition eu"] }, "start it with -network or -docker"],
+  [{ seed: 1, kinds: ["degrade"] }, "start it with -network or -docker"],
+  [
+    {
+      seed: 1,
+      cluster: { network: true },
+      jobs: [{ job: { ID: "a", TaskGroups: [{ Tasks: [{ Driver: "docker" }] }] } }],
+    },
+    "use -docker -docker-jobs",
+  ],
+  [{ steps: ["crash job:shop"] }, "unknown job shop"],
+  [{ steps: ["cut eu -from service:shop"] }, "unknown service shop"],
+  [{ steps: ["crash job:shop@mars"] }, "unknown region mars"],
+  [{ steps: ["crash job:shop#0"] }, "invalid target job:shop#0"],
+  [{ steps: ["crash job:shop|passing"] }, "invalid target"],
+  [{ steps: ["crash job:shop"], cluster: { clients: 0 } }, "there is no node"],
+  [{ steps: ["crash eu"], aim: true }, "set a seed"],
+  [{ seed: 1, aim: true }, "aim requires a service or system job"],
+  [{ seed: 1, expect: { maxJobRecoveryMs: 1 } }, "requires a job"],
+  [{ probes: [{ service: "shop", minInstances: 0 }] }, "at least 1"],
 ])("%j is rejected", async (scenario, message) => {
   await expect(planScenario(scenario).then(checkForNewCluster)).rejects.toThrow(message);
 });
@@ -81,18 +101,39 @@ test.each([
   await expect(async () => await fitted(parseScenario(text, "a.hcl"))).rejects.toThrow(message);
 });
 
-test.each([
-  ["crash us", false, /^$/],
-  ["freeze us/client-1", false, /^$/],
-  ["kill us/client-1", true, /^$/],
-  ["kill us/client-1", false, /^No fault affects running tasks/],
-  ["crash us/server-1", false, /^No fault affects running tasks/],
-  ["cut us", true, /^No fault affects running tasks/],
-  ["crash eu", false, /^The jobs run in us, where no fault/],
-])("%s (in containers: %s) against a job that names no region has the caveat %s", async (step, docker, caveat) => {
-  const plan = await fitted({ jobs: [{ job: { ID: "shop" } }], probes: ["service:shop/"], steps: [step] });
-  const parts = expectedLayout({}).processes.map((it) => ({ ...it, http: "", directHttp: "", rpc: "" }));
-  expect(caveatsOf(plan, { parts, faults: [], containers: docker ? {} : undefined }).join()).toMatch(caveat);
+test.each<[Scenario, boolean | undefined]>([
+  [{ steps: ["partition eu"] }, true],
+  [{ seed: 1, kinds: ["crash", "degrade"] }, true],
+  [{ steps: ["crash eu"], cluster: { latency: "40ms" } }, true],
+  [{ steps: ["cut eu"] }, undefined],
+  [{ seed: 1 }, undefined],
+])("a new cluster for %j gets a network, also in the replay: %s", async (scenario, network) => {
+  const plan = withNetwork(await planScenario(scenario));
+  const { cluster } = await replayed(fitPlan(plan, expectedLayout(plan.cluster)));
+  expect([cluster.network, cluster.latency]).toEqual([network, scenario.cluster?.latency]);
+});
+
+test("containers match a scenario that asks for a network, and other processes do not", () => {
+  expect(shapeDifferences({ network: true }, { docker: true })).toEqual([]);
+  expect(shapeDifferences({ network: true }, {})).toEqual(["network is not set, not true"]);
+});
+
+test.each([false, true])("aimed faults (overlap: %s) name only the job's regions and instances", async (overlap) => {
+  const Regions = [
+    { Name: "us", Count: 2 },
+    { Name: "ap", Count: 1 },
+  ];
+  const jobs = [{ job: { ID: "shop", Multiregion: { Regions }, TaskGroups: [{ Count: 0 }] } }];
+  const plan = await fitted({ jobs, seed: 1, aim: true, overlap, durationMs: 900_000 });
+  const targets = ["us", "ap", ...(overlap ? [] : ["job:shop@us#1", "job:shop@us#2", "job:shop@ap#1"])];
+  expect(new Set(plan.steps.map(nameOf))).toEqual(new Set(targets.flatMap((it) => [`crash ${it}`, `freeze ${it}`])));
+  expect(schedule(await replayed(plan))).toEqual(schedule(plan));
+});
+
+test("random jitter is never above the latency", async () => {
+  const { steps } = await fitted({ cluster: { network: true }, seed: 1, kinds: ["degrade"], durationMs: 900_000 });
+  const shares = steps.map(({ do: it }) => (it?.kind === "degrade" ? Number(it.jitterMs) / Number(it.latencyMs) : 2));
+  expect(Math.max(...shares)).toSatisfy((most) => most > 0 && most <= 1);
 });
 
 test("paths in a file count from its folder", () => {

@@ -11,7 +11,7 @@ import { readJobs } from "./files.ts";
 import { planProbe } from "./probes.ts";
 import { type PlannedStep, readStep, timeSteps } from "./steps.ts";
 
-export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap"> {
+export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim"> {
   readonly name: string;
   readonly cluster: ClusterShape;
   readonly durationMs: number;
@@ -49,13 +49,17 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   return { ...scenario, name, cluster, durationMs, readyTimeoutMs, jobs, probes, steps, checks, expect };
 }
 
-function checkCombination({ seed, kinds, overlap, steps = [], probes = [], checks = [], expect = {} }: Scenario): void {
+function checkCombination(scenario: Scenario): void {
+  const { seed, kinds, overlap, aim, jobs = [], steps = [], probes = [], checks = [], expect = {} } = scenario;
   if (seed === undefined) {
-    if (kinds !== undefined || overlap) throw new Error("kinds and overlap apply only to random faults: set a seed");
+    if (kinds !== undefined || overlap || aim)
+      throw new Error("kinds, overlap and aim apply only to random faults: set a seed");
     if (steps.length + probes.length + checks.length === 0)
       throw new Error("nothing to test: specify a probe, and a fault or a seed");
   } else if (steps.length > 0)
     throw new Error("a seed generates random faults: specify either a seed or faults, not both");
+  if (expect.maxJobRecoveryMs !== undefined && expect.maxJobRecoveryMs !== Infinity && jobs.length === 0)
+    throw new Error("a limit on the recovery of jobs requires a job");
   if (probes.length === 0 && PROBE_EXPECTATIONS.some(({ field: [property] }) => expect[property] !== undefined)) {
     throw new Error("limits on outage, availability, latency and recovery require a probe");
   }

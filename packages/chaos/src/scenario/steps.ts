@@ -9,6 +9,7 @@ import {
 import { inContext, requireOne } from "../errors.ts";
 import { checkFields, readFields } from "../schema/field-types.ts";
 import type { Check, Step } from "../schema/scenario.ts";
+import { selectorsOf } from "../schema/selector.ts";
 import { FIELDS } from "./fields.ts";
 
 interface ParsedStep extends Step {
@@ -45,6 +46,8 @@ export function readStep(given: string | Step): ParsedStep {
     const operation = typeof written === "string" ? parseOperation(written) : readOperation(written);
     if ("id" in operation)
       throw new Error('undo cannot be a step, because fault IDs differ between runs: set "for" on the fault instead');
+    // Throws if one is malformed.
+    selectorsOf(operation);
     if (step.forMs !== undefined && !isFault(operation.kind)) {
       throw new Error(`${operation.kind} cannot be undone, so "for" is not allowed`);
     }

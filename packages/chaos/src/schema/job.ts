@@ -4,13 +4,26 @@ interface HasServices {
   readonly Services?: readonly { readonly Name?: string }[] | null;
 }
 
+interface Group extends HasServices {
+  readonly Count?: number | null | undefined;
+  readonly Tasks?: readonly (HasServices & { readonly Driver?: string })[] | null;
+}
+
 export interface JobSpec {
   readonly ID: string;
+  readonly Type?: string | null;
+  readonly Periodic?: unknown;
+  readonly ParameterizedJob?: unknown;
   readonly Region?: string | null;
   readonly Namespace?: string | null;
-  readonly Multiregion?: { readonly Regions?: readonly { readonly Name: string }[] | null } | null;
-  readonly TaskGroups?: readonly (HasServices & { readonly Tasks?: readonly HasServices[] | null })[] | null;
+  readonly Multiregion?: {
+    readonly Regions?: readonly { readonly Name: string; readonly Count?: number | null }[] | null;
+  } | null;
+  readonly TaskGroups?: readonly Group[] | null;
 }
+
+/** Their tasks run in containers of their own. */
+export const CONTAINER_DRIVERS: readonly string[] = ["docker", "podman"];
 
 export function namespaceOf(job: JobSpec): string {
   return job.Namespace || "default";
@@ -19,6 +32,22 @@ export function namespaceOf(job: JobSpec): string {
 /** Whether `id` is that job, or one that it has dispatched or launched. */
 export function isOfJob(id: string, job: string): boolean {
   return id === job || id.startsWith(`${job}/`);
+}
+
+export function isSameJob(allocation: { readonly job: string; readonly namespace: string }, job: JobSpec): boolean {
+  return isOfJob(allocation.job, job.ID) && allocation.namespace === namespaceOf(job);
+}
+
+export function driversOf({ TaskGroups }: JobSpec): string[] {
+  return (TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).flatMap(({ Driver }) => Driver ?? []);
+}
+
+/** How many allocations the job keeps running in one of its regions, at least. */
+export function countIn({ Type, TaskGroups, Multiregion }: JobSpec, region: string): number {
+  if (Type?.endsWith("batch")) return 0;
+  if (Type === "system") return 1;
+  const regional = Multiregion?.Regions?.find(({ Name }) => Name === region)?.Count ?? 0;
+  return (TaskGroups ?? []).reduce((sum, { Count }) => sum + ((Count ?? 1) || regional), 0);
 }
 
 /** Where the job runs. One that names no region goes to the cluster's first. */
@@ -34,6 +63,6 @@ export function servicesOf({ TaskGroups }: Pick<JobSpec, "TaskGroups">): string[
 }
 
 /** A name that is interpolated or omitted is not known yet, so it matches any service. */
-export function mayDeclare(job: JobSpec, service: string): boolean {
+export function mayDeclare(job: Pick<JobSpec, "TaskGroups">, service: string): boolean {
   return servicesOf(job).some((name) => name === service || name === "" || name.includes("${"));
 }

@@ -22,7 +22,7 @@ export interface ChaosResult {
   readonly faults: readonly FaultRecord[];
   readonly probes: readonly ProbeResult[];
   readonly regions: readonly RegionTimeline[];
-  /** The acknowledged writes of this run. Absent if they were not checked. */
+  /** The acknowledged writes to Steppe's own jobs and variables, not to your service. Absent if they were not checked. */
   readonly ledger?: WriteSummary | undefined;
   /** Remarks that are not violations, such as writes that could not be checked. */
   readonly notes: readonly string[];
@@ -62,10 +62,31 @@ export interface FaultRecord {
   /** The region of its target, if it has one. */
   readonly region?: string | undefined;
   readonly startMs: number;
+  /** When it had been applied. */
+  readonly appliedMs?: number | undefined;
+  /** When its undo began, if it is a fault that ended during the test. */
+  readonly undoMs?: number | undefined;
   /** When it was undone, or when it finished if it creates no fault, like `restart`. Absent if it lasted to the end. */
   readonly endMs?: number | undefined;
   /** Why it could not be applied or undone. */
   readonly error?: string | undefined;
+  /** For a step that names a job or service: the operations that it stood for, such as `crash eu/client-1`. */
+  readonly operations?: readonly string[] | undefined;
+  /** The running allocations whose tasks it hit when it was applied. Absent if that is unknown, as for a function. */
+  readonly allocations?: readonly AllocationRecord[] | undefined;
+}
+
+/** An allocation that a step hit. */
+export interface AllocationRecord {
+  readonly id: string;
+  /** Such as `shop.web[0]`. */
+  readonly name: string;
+  readonly job: string;
+  readonly namespace: string;
+  /** Such as `eu/client-1`. */
+  readonly node: string;
+  /** The names of its main tasks and sidecars. */
+  readonly tasks: readonly string[];
 }
 
 /** The attempts and outages of one probe. */
@@ -76,6 +97,14 @@ export interface ProbeResult {
   readonly outages: readonly Outage[];
   /** The fraction of the run without an outage, 0 to 1. */
   readonly availability: number;
+  /** For a service probe. */
+  readonly instances?: InstanceCounts | undefined;
+}
+
+/** How many of a service's instances responded to one attempt. */
+export interface InstanceCounts {
+  readonly atStart: number;
+  readonly fewest: number;
 }
 
 /** One attempt of a probe. */
@@ -104,7 +133,7 @@ export interface RegionSample {
   readonly allocations: number | "unknown";
 }
 
-/** The acknowledged writes of a run, in total and by region. */
+/** The acknowledged writes to Steppe's own state during a run, in total and by region. */
 export interface WriteSummary extends WriteCounts {
   readonly regions: readonly (WriteCounts & { readonly region: string })[];
   /** As in `Finding`. */

@@ -18,6 +18,8 @@ export interface Scenario {
   readonly kinds?: readonly string[];
   /** With `seed`: allows faults in several regions at once. */
   readonly overlap?: boolean;
+  /** With `seed`: aims every fault at the tasks of `jobs`. */
+  readonly aim?: boolean;
   /** Default: until 10 s after the last step or check, and at least 30 s with a seed or an untimed step. */
   readonly durationMs?: number;
   /** How long to wait for jobs to run and probes to pass before the test. Default: 2 minutes. */
@@ -36,6 +38,8 @@ export interface ClusterShape {
   readonly clients?: number;
   readonly natsNodes?: number;
   readonly httpPort?: number;
+  readonly network?: boolean;
+  readonly latency?: string;
   readonly acl?: boolean;
   readonly docker?: boolean;
   readonly dockerJobs?: boolean;
@@ -76,11 +80,16 @@ export interface Probe extends ProbeLimits, Located {
   readonly service?: string;
   /** The service's namespace. Default: the namespace of the job that declares it. */
   readonly namespace?: string;
+  /** How many of the service's instances must respond for an attempt to pass. Default: 1. */
+  readonly minInstances?: number;
   /** A shell command. Passes on exit code 0. */
   readonly command?: string;
   /** The command's working directory. */
   readonly dir?: string;
-  /** Looks up the service only in this region, or points the command's `NOMAD_ADDR` at it. */
+  /**
+   * Looks up the service only in this region, or points the command's `NOMAD_ADDR` at it. In a `Cluster` with `network`,
+   * the command also runs on that region's network.
+   */
   readonly region?: string;
   /** Fails by throwing or by returning `false`. */
   readonly run?: (signal: AbortSignal) => unknown;
@@ -101,17 +110,19 @@ export interface ProbeLimits {
   readonly minAvailability?: number;
   /** The maximum 99th percentile latency. */
   readonly maxLatencyMs?: number;
-  /** How long an outage may continue while no fault is active. */
+  /** How long an outage may continue after the faults that caused it are undone. */
   readonly maxRecoveryMs?: number;
 }
 
 /** Limits for a whole run. Those of `ProbeLimits` apply to every probe. */
 export interface Expectations extends ProbeLimits {
-  /** How many acknowledged writes may be lost. Default: 0. */
+  /** How long after the end all allocations of each job must run; `Infinity` for no check. Default: 1 minute. */
+  readonly maxJobRecoveryMs?: number;
+  /** How many acknowledged writes to Steppe's own state may be lost. Default: 0. */
   readonly maxLostWrites?: number;
-  /** How many acknowledged writes may be applied twice. Default: 0. */
+  /** How many of those may be applied twice. Default: 0. */
   readonly maxDoubledWrites?: number;
-  /** How many acknowledged writes may remain unverified. Default: unlimited. */
+  /** How many of those may remain unverified. Default: unlimited. */
   readonly maxUncheckedWrites?: number;
 }
 
@@ -119,7 +130,7 @@ export interface Expectations extends ProbeLimits {
 export interface Step extends Located {
   /** When to apply it. By default, steps are spread evenly over the run. */
   readonly atMs?: number;
-  /** Any operation except `undo`, such as `crash eu`. */
+  /** Any operation except `undo`, such as `crash eu`. It may name a job or service, as in `crash job:shop@eu`. */
   readonly do?: string | Operation;
   /** A custom action. If it returns a function, the step is a fault and that function undoes it. */
   readonly run?: (signal: AbortSignal) => unknown;
@@ -147,7 +158,10 @@ export interface Check extends Located {
   readonly running?: number;
   /** The minimum number of allocations that must be running. */
   readonly minRunning?: number;
-  /** Count allocations by what the operating system or Docker runs, not by what the servers list. */
+  /**
+   * By default, allocations count if the operating system or Docker runs them, and mock tasks if the servers list them.
+   * `true` counts only the former. `false` counts only what the servers list.
+   */
   readonly live?: boolean;
   /** Count only this job's allocations. */
   readonly job?: string;

@@ -47,38 +47,3 @@ async function leaderOf(target: ChaosTarget, region: string): Promise<string> {
     return target.parts.find(({ rpc }) => rpc === address)?.id ?? address;
   }).catch(() => fallback);
 }
-
-/**
- * Counts allocations as the operating system or Docker sees them. Servers keep listing those of a crashed node, and
- * list nothing while they are down, although the tasks still run.
- */
-export class LiveAllocations {
-  readonly #target: ChaosTarget;
-  /** By allocation ID. Only servers know an allocation's job, so it is kept for when they are down. */
-  readonly #jobs = new Map<string, string>();
-
-  constructor(target: ChaosTarget) {
-    this.#target = target;
-  }
-
-  /** Counts those with a running task. Rejects if the job of one is unknown, because the count could be wrong. */
-  async count(region: string, job: string | undefined): Promise<number> {
-    const ids = await this.#target.liveAllocations(region);
-    if (job === undefined) return ids.length;
-    if (ids.some((id) => !this.#jobs.has(id))) await this.learnJobs(region);
-    return ids.filter((id) => isOfJob(this.#jobOf(id, region), job)).length;
-  }
-
-  async learnJobs(region: string): Promise<void> {
-    const query = { namespace: "*", task_states: false, stale: true };
-    const listed = await readRegion(this.#target, region, "GET /v1/allocations", { query }).catch(() => []);
-    for (const { ID, JobID } of listed) this.#jobs.set(ID, JobID);
-  }
-
-  #jobOf(id: string, region: string): string {
-    const job = this.#jobs.get(id);
-    if (job === undefined)
-      throw new Error(`cannot find the job of allocation ${id.slice(0, 8)}: no server in ${region} lists it`);
-    return job;
-  }
-}

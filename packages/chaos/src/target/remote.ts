@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { cp } from "node:fs/promises";
 import { request as send } from "node:http";
 import type { Duplex } from "node:stream";
@@ -7,12 +8,13 @@ import {
   type ContainerSettings,
   createSerial,
   type Fault,
+  type NetworkSettings,
   type Operation,
   openTunnel,
   request,
 } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
-import type { ChaosTarget, TargetProcess } from "./target.ts";
+import { type ChaosTarget, CLUSTER_IN_USE, type TargetProcess } from "./target.ts";
 
 /** Enough to restart a region of containers on a busy machine. */
 const TIMEOUT_MS = 300_000;
@@ -21,6 +23,7 @@ const TIMEOUT_MS = 300_000;
 export class RemoteTarget implements ChaosTarget {
   readonly token: string | undefined;
   containers: ContainerSettings | undefined;
+  network: NetworkSettings | undefined;
   parts: readonly TargetProcess[] = [];
   faults: readonly Fault[] = [];
   readonly ledger: ChaosTarget["ledger"] = {
@@ -38,6 +41,21 @@ export class RemoteTarget implements ChaosTarget {
   /** One at a time, so that a late response cannot replace a newer one. */
   refresh(): Promise<void> {
     return this.#inOrder(() => this.#readStatus());
+  }
+
+  /**
+   * Reserves the cluster until this process ends, however it ends. Rejects if another run has it. Resolves with false if
+   * the daemon is too old to know.
+   */
+  async lock(): Promise<boolean> {
+    const open = send(`${this.#url}/v1/chaos-lock`, { method: "POST", agent: false });
+    open.flushHeaders();
+    const [response] = await once(open, "response");
+    // If the daemon dies, the run's next request reports it.
+    for (const stream of [open, response]) stream.on("error", () => undefined);
+    response.socket.unref();
+    if (response.statusCode === 409) throw new Error(CLUSTER_IN_USE);
+    return response.statusCode === 200;
   }
 
   async check(operation: Operation): Promise<void> {
@@ -63,7 +81,10 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async #readStatus(): Promise<void> {
-    const { regions, faults, containers } = await this.#call<ClusterStatus>("GET", "/v1/cluster?leaders=false");
+    const { regions, faults, containers, network } = await this.#call<ClusterStatus>(
+      "GET",
+      "/v1/cluster?leaders=false",
+    );
     // A daemon that old would also apply an operation that it is only asked to check.
     if (faults === undefined)
       throw new Error(
@@ -72,6 +93,7 @@ export class RemoteTarget implements ChaosTarget {
     this.parts = regions.flatMap(({ name, parts }) => parts.map((it) => ({ ...it, region: name }) as TargetProcess));
     this.faults = faults;
     this.containers = containers;
+    this.network = network;
   }
 
   /** The daemon writes for as long as this request is open. */

@@ -1,6 +1,14 @@
 // The cluster as a run sees it, and its shape in the terms of a scenario.
 import type { Duplex } from "node:stream";
-import type { ClusterOptions, ClusterProcess, ContainerSettings, Fault, Operation, Role } from "@steppe/cluster";
+import type {
+  ClusterOptions,
+  ClusterProcess,
+  ContainerSettings,
+  Fault,
+  NetworkSettings,
+  Operation,
+  Role,
+} from "@steppe/cluster";
 import { planTopology } from "@steppe/cluster";
 import type { WriteSummary } from "../schema/result.ts";
 import type { ClusterShape } from "../schema/scenario.ts";
@@ -14,6 +22,7 @@ export type TargetProcess = Pick<ClusterProcess, "id" | "region" | "role" | "sta
 export interface ChaosTarget {
   readonly token: string | undefined;
   readonly containers: ContainerSettings | undefined;
+  readonly network?: NetworkSettings | undefined;
   /** Like `faults`, current as of the last `refresh` or `apply`. */
   readonly parts: readonly TargetProcess[];
   readonly faults: readonly Fault[];
@@ -29,6 +38,9 @@ export interface ChaosTarget {
   saveLogs(folder: string): Promise<void>;
 }
 
+export const CLUSTER_IN_USE =
+  "another chaos run is using this cluster, and each run would be hit by the other's faults: wait for it to end, or give this run its own cluster";
+
 export interface Layout {
   readonly shape: ClusterShape;
   readonly processes: readonly Pick<ClusterProcess, "id" | "region" | "role" | "state">[];
@@ -38,7 +50,7 @@ export function regionNames(processes: Layout["processes"]): string[] {
   return [...new Set(processes.map(({ region }) => region))];
 }
 
-export function layoutOf({ parts: processes, token, containers }: ChaosTarget): Layout {
+export function layoutOf({ parts: processes, token, containers, network }: ChaosTarget): Layout {
   const regions = regionNames(processes);
   // Where regions differ, the largest counts, so that a replay has every process that a step may name.
   const most = (role: Role): number =>
@@ -46,7 +58,8 @@ export function layoutOf({ parts: processes, token, containers }: ChaosTarget): 
   const counts = { servers: most("server"), workers: most("worker"), clients: most("client"), natsNodes: most("nats") };
   const http = processes.find(({ role }) => role === "server")?.http;
   const settings = { httpPort: http && Number(new URL(http).port), acl: Boolean(token), docker: Boolean(containers) };
-  const enabled = Object.entries({ ...settings, ...containers }).filter(([, value]) => value);
+  const links = { network: Boolean(network) && !containers, latency: network?.latency };
+  const enabled = Object.entries({ ...settings, ...links, ...containers }).filter(([, value]) => value);
   return { processes, shape: { regions, ...counts, ...Object.fromEntries(enabled) } };
 }
 

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
+import { FakeCluster, serve } from "../run/testing/fake-cluster.ts";
 import { type AttemptResult, attemptWithin } from "./attempt.ts";
 import { runCommand } from "./command.ts";
 
@@ -25,4 +26,21 @@ test("what a command has started ends with its attempt", async () => {
   stop.abort();
   await once(socket.resume(), "close");
   expect(await outcome).toMatchObject({ ok: false });
+});
+
+test("a command reaches a task in containers through STEPPE_PROXY, which is empty where it needs none", async () => {
+  const port = await serve((_, response) => response.end());
+  const cluster = new FakeCluster();
+  const { connect } = cluster;
+  cluster.connect = (host) =>
+    host === "shop.invalid" ? connect("127.0.0.1", port) : Promise.reject(new Error("no route"));
+  const errorOf = async (host: string) => {
+    const command = `curl -fsS --noproxy "" -p -x "$STEPPE_PROXY" http://${host}/`;
+    return (await cluster.run({ probes: [command], readyTimeoutMs: 1 })).error;
+  };
+
+  expect(await errorOf(`127.0.0.1:${port}`)).toBeUndefined();
+  cluster.containers = {};
+  expect(await errorOf("shop.invalid")).toBeUndefined();
+  expect(await errorOf("other.invalid")).toContain("502");
 });

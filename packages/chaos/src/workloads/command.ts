@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { sendSignal } from "@steppe/cluster";
 import { TEXT } from "../schema/field-types.ts";
 import { runningServers } from "../target/api.ts";
+import { openProxy } from "../target/proxy.ts";
 import { DETAIL_MAX } from "./attempt.ts";
 import type { ProbeKind } from "./probe-kind.ts";
 import type { WorkloadContext } from "./workload.ts";
@@ -24,9 +25,19 @@ export const COMMAND_PROBE: ProbeKind<{ readonly command: string }> = {
   },
   // The shell's exit codes for a command that it cannot execute or find.
   isPermanent: (message) => /^exit code 12[67]\b/.test(message),
-  createClient: ({ command, dir, region }, context) => ({
-    attempt: (signal) => runCommand(command, signal, { cwd: dir, env: environment(context, region) }),
-  }),
+  createClient({ command, dir, region }, context) {
+    const { target } = context;
+    let proxy: Promise<string> | undefined;
+    return {
+      async attempt(signal) {
+        if (target.containers) proxy ??= openProxy(target, context.signal);
+        // To curl, an empty proxy is none, so the same command works on every cluster.
+        const env = { ...environment(context, region), STEPPE_PROXY: (await proxy) ?? "" };
+        signal.throwIfAborted();
+        return await runCommand(command, signal, { cwd: dir, env });
+      },
+    };
+  },
 };
 
 /** Passes on exit code 0. The command has a process group of its own, so that nothing it starts outlives the attempt. */

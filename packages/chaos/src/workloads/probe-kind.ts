@@ -1,5 +1,6 @@
 import type { Fields } from "../schema/field-types.ts";
 import type { JobSpec } from "../schema/job.ts";
+import type { InstanceCounts } from "../schema/result.ts";
 import type { Probe } from "../schema/scenario.ts";
 import type { Attempt } from "./attempt.ts";
 import type { WorkloadContext } from "./workload.ts";
@@ -34,4 +35,6 @@ export interface ProbeClient {
   readonly attempt: Attempt;
   /** If `attempt` passes on any one of several instances: an attempt that passes only on all of them. */
   readonly attemptAll?: Attempt;
+  /** How many of those instances have responded so far. */
+  instances?(): InstanceCounts;
 }

@@ -1,4 +1,5 @@
 import type { JobSpec } from "../schema/job.ts";
+import type { InstanceCounts } from "../schema/result.ts";
 import { type AttemptResult, attemptWithin } from "./attempt.ts";
 import type { PlannedProbe, ProbeClient } from "./probe-kind.ts";
 import { kindOf } from "./probe-kinds.ts";
@@ -27,6 +28,10 @@ export class Prober implements Workload {
 
   get isPassing(): boolean {
     return this.#latest.ok;
+  }
+
+  get instances(): InstanceCounts | undefined {
+    return this.#client.instances?.();
   }
 
   start(): void {

@@ -1,20 +1,21 @@
-import { addAbortSignal } from "node:stream";
 import { messageOf, requireKnown } from "../errors.ts";
-import { TEXT } from "../schema/field-types.ts";
+import { COUNT, TEXT } from "../schema/field-types.ts";
 import { type JobSpec, mayDeclare, namespaceOf, servicesOf } from "../schema/job.ts";
-import { callServer, onAnyServer } from "../target/api.ts";
+import { callServer, onAnyServer, runningServers } from "../target/api.ts";
 import type { ChaosTarget, TargetProcess } from "../target/target.ts";
+import { attemptWithin } from "./attempt.ts";
 import type { PlannedProbe, ProbeClient, ProbeKind } from "./probe-kind.ts";
-import { getUrl } from "./url.ts";
+import { getThrough } from "./url.ts";
 import type { WorkloadContext } from "./workload.ts";
 
 export const SERVICE_PROBE: ProbeKind<{ readonly service: string }> = {
   property: "service",
-  fields: { service: ["service", TEXT], namespace: ["namespace", TEXT] },
+  fields: { service: ["service", TEXT], namespace: ["namespace", TEXT], min_instances: ["minInstances", COUNT] },
   acceptsRegion: true,
   parse: (text) => (text.startsWith("service:") ? { service: text.slice("service:".length) } : undefined),
   defaultName: ({ service }) => `service:${service}`,
   plan(probe) {
+    if (probe.minInstances === 0) throw new Error("min_instances must be at least 1");
     if (/^[\w.-]+$/.test(splitService(probe.service).name)) return probe;
     throw new Error("service must have the form NAME/PATH, such as shop/health");
   },
@@ -25,39 +26,74 @@ export const SERVICE_PROBE: ProbeKind<{ readonly service: string }> = {
   createClient,
 };
 
-/** Looks the service up again for each attempt, as a client with no cache would. */
+/**
+ * Looks the service up again for each attempt. While no server of a region responds, it uses the region's last known
+ * instances: tasks outlive their control plane, and so do the addresses that their clients have.
+ */
 function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: readonly JobSpec[]): ProbeClient {
-  const { service = "", timeoutMs } = probe;
+  const { service = "", timeoutMs, minInstances = 1 } = probe;
   const { target } = context;
   const { name, path } = splitService(service);
   const regions = probe.region === undefined ? context.regions : [probe.region];
   const declaring = [...new Set(jobs.filter((job) => mayDeclare(job, name)).map(namespaceOf))];
   const namespaces = probe.namespace === undefined && declaring.length > 0 ? declaring : [probe.namespace ?? "default"];
+  const lastKnown = new Map<string, readonly Instance[]>();
+  let [atStart, fewest] = [0, Infinity];
 
   const list = async (server: TargetProcess): Promise<Instance[]> => {
     // A stale read succeeds even while the region's log is down.
     const options = { id: name, query: { stale: true }, timeoutMs };
     const read = (namespace: string) => callServer(target, server, "GET /v1/service/{id}", { ...options, namespace });
     const listed = (await Promise.all(namespaces.map(read))).flat();
-    return listed.map(({ Address, Port }) => ({ host: Address, port: Port, region: server.region }));
+    const instances = listed.map(({ Address, Port }) => ({ host: Address, port: Port, region: server.region }));
+    lastKnown.set(server.region, instances);
+    return instances;
+  };
+  /** Sends to all instances at once, so that one that hangs delays nothing. Resolves with the reasons of all failures. */
+  const askAll = async (signal: AbortSignal, onResponse: (instance: string) => void): Promise<string> => {
+    const reasons = new Set<string>();
+    const fail = (error: unknown): void => void reasons.add(messageOf(error));
+    // Each server of a region lists the same instances, which get only one request each.
+    const requests = new Map<string, Promise<void>>();
+    const ask = (instances: readonly Instance[]): void => {
+      for (const it of instances) {
+        if (!requests.has(addressOf(it)))
+          requests.set(addressOf(it), request(target, it, path, signal).then(onResponse, fail));
+      }
+    };
+    const inRegion = async (region: string): Promise<void> => {
+      const lookups = runningServers(target, region).map(async (server) => {
+        const instances = await list(server);
+        if (instances.length === 0) fail(`${region} lists no instance`);
+        ask(instances);
+      });
+      await Promise.any(lookups).catch((error) => {
+        fail(lookups.length === 0 ? `no server in ${region} is running` : error);
+        ask(lastKnown.get(region) ?? []);
+      });
+      await Promise.allSettled(lookups);
+    };
+    await Promise.all(regions.map(inRegion));
+    await Promise.all(requests.values());
+    return [...reasons].join("; ");
   };
   return {
-    // Sends to all instances at once, so that one that hangs delays nothing.
-    attempt(signal) {
-      // Each server of a region lists the same instances, which get only one request each.
-      const requests = new Map<string, Promise<string>>();
-      const requestOnce = (instance: Instance): Promise<string> => {
-        const response = requests.get(addressOf(instance)) ?? request(target, instance, path, signal);
-        requests.set(addressOf(instance), response);
-        return response;
-      };
-      const through = async (server: TargetProcess): Promise<string> => {
-        const instances = await list(server);
-        if (instances.length === 0) throw new Error(`${server.region} lists no instance`);
-        return await Promise.any(instances.map(requestOnce));
-      };
-      return Promise.any(regions.map((region) => onAnyServer(target, region, through)));
-    },
+    attempt: () =>
+      new Promise((resolve, reject) => {
+        const [atMs, responded] = [context.now(), [] as string[]];
+        const onResponse = (instance: string): void => {
+          if (responded.push(instance) === minInstances) resolve(responded.join(", "));
+          if (atMs === 0) atStart = Math.max(atStart, responded.length);
+        };
+        // The requests go on after the attempt has passed, to count the instances that respond.
+        void attemptWithin(timeoutMs, context.signal, (signal) => askAll(signal, onResponse)).then(({ detail }) => {
+          if (atMs > 0 && !context.signal.aborted) fewest = Math.min(fewest, responded.length);
+          const shortfall =
+            minInstances > 1 && `${responded.length} of the required ${minInstances} instances responded`;
+          reject(new Error([shortfall, detail].filter(Boolean).join("; ")));
+        });
+      }),
+    instances: () => ({ atStart, fewest: Math.min(fewest, atStart) }),
     async attemptAll(signal): Promise<undefined> {
       const inRegion = async (region: string): Promise<unknown> => {
         const instances = await onAnyServer(target, region, list).catch(() => []);
@@ -78,13 +114,7 @@ interface Instance {
 async function request(target: ChaosTarget, instance: Instance, path: string, signal: AbortSignal): Promise<string> {
   const name = `${addressOf(instance)} in ${instance.region}`;
   try {
-    signal.throwIfAborted();
-    const socket = await target.connect(instance.host, instance.port);
-    // An abort before or after the request would otherwise be an unhandled error of the socket.
-    socket.on("error", () => undefined);
-    addAbortSignal(signal, socket);
-    signal.throwIfAborted();
-    await getUrl(`http://${addressOf(instance)}${path}`, { createConnection: () => socket });
+    await getThrough(target, `http://${addressOf(instance)}${path}`, signal);
     return name;
   } catch (cause) {
     throw new Error(`${name}: ${(cause as NodeJS.ErrnoException).code ?? messageOf(cause)}`, { cause });

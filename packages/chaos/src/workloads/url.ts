@@ -1,6 +1,9 @@
 import type { IncomingMessage, RequestOptions } from "node:http";
+import { isIP } from "node:net";
+import { addAbortSignal } from "node:stream";
 import { finished } from "node:stream/promises";
 import { TEXT } from "../schema/field-types.ts";
+import type { ChaosTarget } from "../target/target.ts";
 import type { ProbeKind } from "./probe-kind.ts";
 
 export const URL_PROBE: ProbeKind<{ readonly url: string }> = {
@@ -12,11 +15,31 @@ export const URL_PROBE: ProbeKind<{ readonly url: string }> = {
     if (!/^https?:\/\//i.test(probe.url) || !URL.canParse(probe.url)) throw new Error("not a valid http or https URL");
     return probe;
   },
-  createClient: ({ url }) => ({ attempt: (signal) => getUrl(url, { signal, agent: false }) }),
+  // Only a cluster with its own network has addresses that this machine cannot reach.
+  createClient: ({ url }, { target }) => ({
+    attempt: (signal) =>
+      target.network || target.containers ? getThrough(target, url, signal) : getUrl(url, { signal, agent: false }),
+  }),
 };
 
+/** As `getUrl`, over a connection that the cluster opens, so that it reaches tasks too. */
+export async function getThrough(target: ChaosTarget, url: string, signal: AbortSignal): Promise<undefined> {
+  const { protocol, hostname, port } = new URL(url);
+  const [isSecure, host] = [protocol === "https:", hostname.replace(/^\[|\]$/g, "")];
+  const defaultPort = isSecure ? 443 : 80;
+  signal.throwIfAborted();
+  const socket = await target.connect(host, Number(port || defaultPort));
+  // An abort before or after the request would otherwise be an unhandled error of the socket.
+  socket.on("error", () => undefined);
+  addAbortSignal(signal, socket);
+  signal.throwIfAborted();
+  const secure = () =>
+    process.getBuiltinModule("node:tls").connect({ socket, host, ...(!isIP(host) && { servername: host }) });
+  await getUrl(url, { defaultPort, createConnection: isSecure ? secure : () => socket });
+}
+
 /** Passes on a complete 2xx response. Redirects are not followed. */
-export async function getUrl(url: string, options: RequestOptions): Promise<undefined> {
+async function getUrl(url: string, options: RequestOptions): Promise<undefined> {
   const { get } = /^https:/i.test(url) ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
   const response = await new Promise<IncomingMessage>((resolve, reject) =>
     get(url, options, resolve).on("error", reject),

@@ -13,3 +13,16 @@ test("an idle connection has no timeout, which a chaos run's next request could 
   // Node announces a timeout in the header Keep-Alive.
   expect([status, headers.connection, headers["keep-alive"]]).toEqual([200, "keep-alive", undefined]);
 });
+
+test("the chaos lock has one holder, and is free once that one's connection is gone", async () => {
+  const server = await openControls();
+  onTestFinished(() => server.close());
+  server.serve({} as Controls, () => undefined);
+  const holder = new AbortController();
+  const lock = async (signal: AbortSignal | null = null) =>
+    (await fetch(`${server.url}/v1/chaos-lock`, { method: "POST", signal })).status;
+
+  expect([await lock(holder.signal), await lock()]).toEqual([200, 409]);
+  holder.abort();
+  await expect.poll(() => lock()).toBe(200);
+});

@@ -55,6 +55,7 @@ const ROUTES: Readonly<Record<string, (exchange: Exchange) => unknown>> = {
   "GET /v1/allocations": ({ controls, query }) => controls.cluster.liveAllocations(query.get("region") ?? ""),
   "GET /v1/ledger": ({ controls, query }) => controls.cluster.ledger.check({ since: query.get("since") ?? undefined }),
   "POST /v1/ledger/writer": writeWhileOpen,
+  "POST /v1/chaos-lock": lockWhileOpen,
   async "POST /v1/logs"({ controls: { cluster } }) {
     const folder = reserveEntry(cluster.folder, "saved.logs");
     removeTreeSync(folder);
@@ -98,6 +99,15 @@ async function writeWhileOpen({ controls, request, response }: Exchange): Promis
   response.flushHeaders();
   await finished(request.resume()).finally(() => writing.stop());
   response.end();
+}
+
+const locked = new WeakSet<Controls>();
+
+/** Tied to the connection, so that the lock ends with a run that is killed. */
+async function lockWhileOpen({ controls, response }: Exchange): Promise<void> {
+  if (locked.has(controls)) return reply(response, 409, { error: "another chaos run is using this cluster" });
+  locked.add(controls);
+  response.once("close", () => locked.delete(controls)).flushHeaders();
 }
 
 function events({ controls, request, response, query }: Exchange): unknown {

@@ -45,7 +45,15 @@ export function resultSaying(text: string): ChaosResult {
     error: text,
     scenario: `# ${text}`,
     expectations: (["held", "violated", "unchecked"] as const).map((status) => ({ ...expectation, status })),
-    faults: [{ text, region: text, startMs: 0, error: text }],
+    faults: [
+      { text, region: text, startMs: 0, error: text },
+      {
+        text,
+        startMs: 0,
+        operations: [text],
+        allocations: [{ id: text, name: text, job: text, namespace: text, node: text, tasks: [text] }],
+      },
+    ],
     probes: [{ ...probeWith([[0, 5000]]), name: text, outages: [outage] }],
     regions: [{ name: text, samples: [{ atMs: 0, leader: `server ${text}`, allocations: 1 }] }],
     ledger: { ...ledgerWith(), findings: [{ kind: "lost", region: text, time: "", text }] },

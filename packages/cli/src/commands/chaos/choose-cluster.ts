@@ -10,6 +10,7 @@ import {
   RemoteTarget,
   runPlan,
   shapeDifferences,
+  withNetwork,
 } from "@steppe/chaos";
 import { defaultFolder, findControls, NoCluster, readState } from "@steppe/cluster";
 import { UsageError } from "../../command-line.ts";
@@ -40,6 +41,8 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
     return onNewCluster(plan, flags, undefined, log);
   }
   const checked = await checkPlan(running, plan);
+  if (!(await running.lock()))
+    log("Warning: this cluster was started by an older Steppe release, so it cannot keep other chaos runs out");
   return (options) => {
     log(`Using the cluster in ${folder}${plan.jobs.length > 0 ? "; the jobs will stay in it" : ""}`);
     return runPlan(running, checked, options);
@@ -59,7 +62,8 @@ async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteT
 }
 
 /** Without a folder it gets a temporary one, so that runs do not collide with each other or with a stopped cluster. */
-function onNewCluster(plan: Plan, given: ChaosFlags, folder: string | undefined, log: Log): Runner {
+function onNewCluster(written: Plan, given: ChaosFlags, folder: string | undefined, log: Log): Runner {
+  const plan = withNetwork(written);
   const { image, docker } = plan.cluster;
   const httpPort = USUAL_ADDRESS.test(JSON.stringify([plan.probes, plan.jobs])) ? USUAL_HTTP_PORT : 0;
   // The interface belongs to the machine, so scenarios do not record it.

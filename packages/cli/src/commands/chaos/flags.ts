@@ -23,15 +23,19 @@ export const FLAGS = {
   ...section("Faults", {
     fault: flag.texts(
       "'crash eu'",
-      `Fault to inject, written as for "steppe cluster". Can be repeated. Faults are spread over the run and last until
-      it ends, unless you time them: 'crash eu -at 5s -for 10s'.`,
+      `Fault to inject, written as for "steppe cluster". Its target may also be the nodes of a job or service: job:NAME or
+      service:NAME, with @REGION for one region and #N for one instance. Can be repeated. Faults are spread over the run
+      and last until it ends, unless you time them: 'crash eu -at 5s -for 10s'.`,
     ),
     seed: flag.text("N", "Inject random faults, one at a time. The same seed gives the same faults."),
     kinds: flag.list(
-      "crash,cut",
+      "crash,partition",
       "With -seed: the kinds of fault to choose from. Default: kill, stop, pause, crash, freeze, cut, slow.",
     ),
     overlap: flag.toggle("With -seed: allow faults in several regions at once."),
+    aim: flag.toggle(
+      "With -seed: aim every fault at the tasks of the jobs. The default kinds are then crash and freeze.",
+    ),
     duration: flag.text("30s", "Length of the run. Default: 30s, or until 10s after the last timed step."),
   }),
   ...section("Expectations", {
@@ -43,9 +47,13 @@ export const FLAGS = {
     "min-availability": flag.text("99%", "Minimum percentage of the run during which each probe must pass."),
     "max-recovery": flag.text("10s", "How long an outage may continue after its fault is undone."),
     "max-latency": flag.text("200ms", "Maximum 99th percentile latency of each probe."),
-    "max-lost-writes": flag.text("N", "How many acknowledged writes may be lost. Default: 0."),
-    "max-doubled-writes": flag.text("N", "How many acknowledged writes may be applied twice. Default: 0."),
-    "max-unchecked-writes": flag.text("N", "How many acknowledged writes may remain unverified. Default: unlimited."),
+    "max-job-recovery": flag.text(
+      "1m",
+      `How long after the end all allocations of each job must run again, or "unlimited" for no check. Default: 1m.`,
+    ),
+    "max-lost-writes": flag.text("N", "How many acknowledged writes to Steppe's own state may be lost. Default: 0."),
+    "max-doubled-writes": flag.text("N", "How many of those writes may be applied twice. Default: 0."),
+    "max-unchecked-writes": flag.text("N", "How many of those writes may remain unverified. Default: unlimited."),
   }),
   ...section("Output", {
     report: flag.text(

@@ -1,0 +1,90 @@
+// From jobs and services to the nodes that they run on, and from an operation to the tasks that it hits.
+import { OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
+import { CONTAINER_DRIVERS, isOfJob, mayDeclare } from "../schema/job.ts";
+import type { AllocationRecord } from "../schema/result.ts";
+import { endsOf, type Selector, selectorsOf, withEnds } from "../schema/selector.ts";
+import { readRegion } from "../target/api.ts";
+import type { Allocation } from "../target/inventory.ts";
+import type { RunContext } from "./context.ts";
+
+export class Aim {
+  readonly #context: RunContext;
+  /** The nodes that each selector last stood for. */
+  readonly #nodes = new Map<string, readonly string[]>();
+
+  constructor(context: RunContext) {
+    this.#context = context;
+  }
+
+  /** The operations on regions and processes that this one stands for now. None if a selector matches nothing. */
+  async resolve(operation: Operation): Promise<Operation[]> {
+    const selectors = selectorsOf(operation);
+    if (selectors.length === 0) return [operation];
+    const { fault, scope } = OPERATIONS[operation.kind];
+    for (const selector of selectors) {
+      // After `crash job:shop`, `restart job:shop` means the crashed nodes, where the job no longer runs.
+      const isFollowUp = fault === undefined && this.#nodes.get(selector.text)?.some((it) => this.#isFaulted(it));
+      if (!isFollowUp) this.#nodes.set(selector.text, await this.#select(selector));
+    }
+    const namesOf = (name: string): string[] => {
+      const nodes = this.#nodes.get(name) ?? [name];
+      return [...new Set(scope === "region" ? nodes.map(regionOf) : nodes)];
+    };
+    // No network fault separates tasks that share a node.
+    return withEnds(operation, namesOf).filter((it) => new Set(endsOf(it)).size === endsOf(it).length);
+  }
+
+  /** The running allocations that the operations are about to hit. */
+  async hits(operations: readonly Operation[]): Promise<AllocationRecord[]> {
+    const reaches = operations.map((it) => this.#reachOf(it));
+    const regions = new Set(reaches.flatMap(({ nodes }) => nodes.map(regionOf)));
+    const running = (await Promise.all([...regions].map((it) => this.#context.inventory.running(it)))).flat();
+    return running
+      .filter((it) => reaches.some(({ nodes, spares }) => nodes.includes(it.node) && !spares?.(it)))
+      .map(({ id, name, job, namespace, node, tasks }) => ({ id, name, job, namespace, node, tasks }));
+  }
+
+  #reachOf(operation: Operation): { nodes: string[]; spares?(allocation: Allocation): boolean } {
+    const { parts, containers } = this.#context.target;
+    const { scope, reachesTasks, rules } = OPERATIONS[operation.kind];
+    const agents = parts.filter(({ role }) => role === "client");
+    if (rules !== undefined) {
+      const ends = rules(operation).flatMap((it) => (it.reachesTasks ? [it.from, it.to] : []));
+      return { nodes: agents.filter((it) => ends.includes(it.id) || ends.includes(it.region)).map(({ id }) => id) };
+    }
+    const nodes = processesTargeted(parts, operation).flatMap((it) => (agents.includes(it) ? it.id : []));
+    if (reachesTasks) return { nodes };
+    if (scope === "region") return { nodes, spares: ({ spec }) => spec?.Meta?.steppe_failover_after === undefined };
+    if (scope !== "processes" || containers === undefined) return { nodes: [] };
+    // A node agent shares its container with its tasks, except for those that have their own.
+    return { nodes, spares: ({ drivers }) => drivers.every((it) => CONTAINER_DRIVERS.includes(it)) };
+  }
+
+  #isFaulted(node: string): boolean {
+    return this.#context.target.faults.some(({ parts }) => parts.includes(node));
+  }
+
+  async #select(selector: Selector): Promise<string[]> {
+    const { region, position } = selector;
+    const regions = region === undefined ? this.#context.regions : [region];
+    const all = (await Promise.all(regions.map((it) => this.#matches(selector, it)))).flat();
+    return (position === undefined ? all : all.slice(position - 1, position)).map(({ node }) => node);
+  }
+
+  async #matches({ type, name, isPassing }: Selector, region: string): Promise<Allocation[]> {
+    const { target, inventory } = this.#context;
+    const running = await inventory.running(region);
+    if (type === "job") return running.filter(({ job }) => isOfJob(job, name));
+    const candidates = running.filter(({ spec }) => spec !== undefined && mayDeclare(spec, name));
+    const query = { stale: true, ...(isPassing && { passing: true }) };
+    const lists = [...new Set(candidates.map(({ namespace }) => namespace))].map((namespace) =>
+      readRegion(target, region, "GET /v1/service/{id}", { id: name, namespace, query }),
+    );
+    const registered = (await Promise.all(lists)).flat().map(({ AllocID }) => AllocID);
+    return candidates.filter(({ id }) => registered.includes(id));
+  }
+}
+
+export function regionOf(name: string): string {
+  return name.split("/", 1)[0] ?? name;
+}

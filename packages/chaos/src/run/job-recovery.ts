@@ -1,0 +1,79 @@
+// A probe passes on one instance, so it does not show that the others came back after the faults.
+import { setTimeout as sleep } from "node:timers/promises";
+import { seconds } from "@steppe/checkers";
+import { formatDuration, OPERATIONS } from "@steppe/cluster";
+import { type JobSpec, regionsOf } from "../schema/job.ts";
+import { type ExpectationResult, unchecked } from "../schema/result.ts";
+import type { RunContext } from "./context.ts";
+import { jobProblem, type Problem } from "./jobs.ts";
+
+/** Covers a task's default delays before a restart and before rescheduling. */
+export const JOB_RECOVERY_MS = 60_000;
+/** A task that exits right after each start runs for a moment, too. */
+const STABLE_MS = 1_000;
+const POLL_MS = 200;
+
+/**
+ * Waits until all allocations of each job run, once the faults are undone. `startedWith` are the problems that the test
+ * began with, and undefined if it did not run to its end.
+ */
+export function judgeJobs(context: RunContext, startedWith?: readonly Problem[]): Promise<ExpectationResult[]> {
+  const { jobs, expect } = context.plan;
+  const { maxJobRecoveryMs: limitMs = JOB_RECOVERY_MS } = expect;
+  const judged = jobs.filter((job) => limitMs !== Infinity && !job.Periodic && !job.ParameterizedJob);
+  return Promise.all(
+    judged.map(async (job) => {
+      const all = regionsOf(job, context.regions);
+      const name = `job ${job.ID} in ${all.join(", ")}: all allocations run within ${formatDuration(limitMs)} of the end`;
+      if (startedWith === undefined) return unchecked(name, "not reached");
+      const excuseFor = (region: string): string | undefined => {
+        if (startedWith.some((it) => it.job === job && it.region === region)) return "incomplete from the start";
+        return isFaulted(context, region) ? "under a fault that the run did not inject" : undefined;
+      };
+      const regions = all.filter((it) => excuseFor(it) === undefined);
+      const excused = all.filter((it) => !regions.includes(it)).map((it) => `not checked in ${it}: ${excuseFor(it)}`);
+      const outcome = await watch(context, job, regions, limitMs);
+      if (outcome.status === "held" && excused.length > 0) return unchecked(name, excused.join("; "));
+      return { name, ...outcome };
+    }),
+  );
+}
+
+async function watch(
+  context: RunContext,
+  job: JobSpec,
+  regions: readonly string[],
+  limitMs: number,
+): Promise<Omit<ExpectationResult, "name">> {
+  const { plan, signal, now, log } = context;
+  const atMs = now();
+  const stableMs = plan.steps.length === 0 || regions.length === 0 ? 0 : Math.min(STABLE_MS, limitMs);
+  let wholeSinceMs: number | undefined;
+  for (let polls = 1; ; polls++) {
+    const polledMs = now();
+    const problems = (await Promise.all(regions.map((it) => problemIn(context, job, it)))).flat();
+    wholeSinceMs = problems.length > 0 ? undefined : (wholeSinceMs ?? polledMs);
+    if (wholeSinceMs !== undefined && now() - wholeSinceMs >= stableMs)
+      return { status: "held", observed: `after ${seconds(wholeSinceMs - atMs)}`, violations: [] };
+    if (wholeSinceMs === undefined && polledMs - atMs >= limitMs) {
+      const violations = problems.map((text) => ({ atMs, text: text.replaceAll(/\n +/g, "; ") }));
+      return { status: "violated", observed: "did not recover", violations };
+    }
+    if (polls % 25 === 0 && problems[0] !== undefined) log(`waiting for ${problems[0].split("\n", 1)}`);
+    await sleep(POLL_MS, undefined, { signal });
+  }
+}
+
+async function problemIn({ target, inventory }: RunContext, job: JobSpec, region: string): Promise<string[]> {
+  await inventory.refresh([region]);
+  const running = new Set((await inventory.running(region)).map(({ id }) => id));
+  const problem = await jobProblem(target, job, region, running);
+  return problem === undefined ? [] : [problem.text];
+}
+
+function isFaulted({ target }: RunContext, region: string): boolean {
+  return target.faults.some(
+    ({ operation, parts }) =>
+      OPERATIONS[operation.kind].scope !== "requests" && parts.some((id) => id.startsWith(`${region}/`)),
+  );
+}

@@ -1,0 +1,155 @@
+// What a run says about a job's tasks, against a cluster whose servers notice no fault.
+import { expect, test } from "vitest";
+import { renderJunit } from "../report/junit.ts";
+import { renderPage } from "../report/page.ts";
+import { describeResult } from "../report/text.ts";
+import type { ChaosResult } from "../schema/result.ts";
+import { ShopCluster } from "./testing/fake-cluster.ts";
+
+const THREE = ["us/client-1", "eu/client-1", "eu/client-2"];
+const PROBE = "service:shop/";
+const MISSED = /^No fault hit a task under test. The tasks ran on us\/client-1\..*`crash job:shop`/;
+
+const formats = (result: ChaosResult): string[] =>
+  [describeResult, renderPage, renderJunit].map((render) => render(result).replaceAll("&#39;", "'"));
+const nodesHit = ({ faults }: ChaosResult) => faults[0]?.allocations?.map(({ node }) => node);
+
+test.each<[string, Partial<ShopCluster>, boolean]>([
+  ["crash us", {}, true],
+  ["freeze us/client-1", {}, true],
+  ["crash us/client-2", {}, false],
+  ["crash us/server-1", {}, false],
+  ["crash eu", {}, false],
+  ["crash us", { driver: "mock_driver" }, true],
+  ["kill us/client-1", {}, false],
+  ["kill us/client-1", { containers: {} }, true],
+  ["kill us/client-1", { containers: {}, driver: "docker" }, false],
+  ["cut us", { containers: {} }, false],
+  ["partition us", { network: {} }, true],
+  ["partition eu -from us/client-1 -one-way", { network: {} }, true],
+  ["partition us/client-2", { network: {} }, false],
+  ["degrade eu us -loss 5%", { network: {} }, true],
+  ["drain us", {}, false],
+  ["drain us", { meta: { steppe_failover_after: "5s" } }, true],
+])("%s with %j hits a task on us/client-1: %s", async (step, settings, isHit) => {
+  const cluster = Object.assign(await ShopCluster.start("us/client-1"), settings);
+  const result = await cluster.run({ steps: [step] });
+  expect(nodesHit(result)).toEqual(isHit ? ["us/client-1"] : []);
+  expect(result.notes.some((it) => MISSED.test(it))).toBe(!isHit);
+});
+
+test("every format says which tasks each fault hit, and whose writes were counted", async () => {
+  const result = await (await ShopCluster.start("us/client-1")).run({ steps: ["crash us", "crash eu"] });
+  for (const text of formats(result)) {
+    expect(text).toMatch(/crash us.*shop\.web\[0\] \(app\) on us\/client-1.*crash eu.*no task/s);
+    expect(text).toContain("no lost writes to Steppe's own state");
+  }
+});
+
+test("lost writes are told apart from the service, which had no outage", async () => {
+  const cluster = await ShopCluster.start(...THREE);
+  const summary = await cluster.ledger.check();
+  cluster.ledger.check = async () => ({ ...summary, confirmed: 0, lost: 1 });
+  for (const text of formats(await cluster.run({ probes: [PROBE], steps: ["crash eu"] })))
+    expect(text).toMatch(/The lost writes are Steppe's own.*-max-lost-writes/);
+});
+
+test.each([
+  ["cut eu", "`cut`.*`partition`"],
+  ["slow us eu -latency 1ms", "`slow`.*`degrade`"],
+])("every format says that %s spared the tasks, whatever else the run does", async (step, names) => {
+  const result = await (await ShopCluster.start(...THREE)).run({
+    probes: [{ run: () => true }],
+    steps: [step, "crash us"],
+  });
+  for (const text of formats(result)) expect(text).toMatch(new RegExp(`Tasks were not affected by ${names}`));
+});
+
+test.each([
+  ["crash job:shop", THREE.map((it) => `crash ${it}`)],
+  ["crash job:shop@eu", ["crash eu/client-1", "crash eu/client-2"]],
+  ["freeze service:shop#1", ["freeze us/client-1"]],
+  ["freeze service:shop@eu#2", ["freeze eu/client-2"]],
+  ["crash service:shop|passing@eu", ["crash eu/client-2"]],
+  ["drain job:shop", ["drain us", "drain eu"]],
+  ["partition job:shop#2 -from job:shop@eu", ["partition eu/client-1 -from eu/client-2"]],
+])("%s stands for %j, all of which are undone", async (step, operations) => {
+  const cluster = Object.assign(await ShopCluster.start(...THREE), { network: {} });
+  cluster.failing.add("eu/client-1");
+  expect(await cluster.run({ steps: [step] })).toMatchObject({
+    verdict: "passed",
+    faults: [{ text: step, operations }],
+  });
+  expect(cluster.applied).toEqual([...operations, ...operations.map((_, n) => `undo ${n + 1}`)]);
+});
+
+test("a restart of a job finds the nodes that the job was crashed on", async () => {
+  const cluster = await ShopCluster.start("eu/client-2");
+  await cluster.run({ steps: ["crash job:shop", "restart job:shop"] });
+  expect(cluster.applied).toEqual(["crash eu/client-2", "restart eu/client-2"]);
+});
+
+test.each(["job:shop@us", "job:shop#2", "job:other", "service:other"])("a step on %s fails the run", async (target) => {
+  expect(await (await ShopCluster.start("eu/client-1")).run({ steps: [`crash ${target}`] })).toMatchObject({
+    verdict: "error",
+    error: `could not apply "crash ${target}": it matches no running allocation`,
+  });
+});
+
+test("a task that does not come back fails the run, although another answers the probe", async () => {
+  const cluster = await ShopCluster.start(...THREE);
+  const steps = ["crash eu -for 1ms", { run: () => cluster.dead.add("eu/client-2") }];
+  const { verdict, expectations } = await cluster.run({ probes: [PROBE], steps, expect: { maxRecoveryMs: 3_000 } });
+  expect([verdict, ...expectations.slice(0, 2)]).toMatchObject([
+    "violated",
+    { status: "held" },
+    { status: "violated", violations: [{ text: "job shop in eu: 1 of 2 allocations are running" }] },
+  ]);
+});
+
+test("a job is not blamed for a fault that was there before the run", async () => {
+  const cluster = await ShopCluster.start(...THREE);
+  await cluster.apply({ kind: "crash", target: "eu/client-1" });
+  const { verdict, expectations } = await cluster.run({ steps: ["crash us"] });
+  expect([verdict, expectations[0]?.status]).toEqual(["passed", "unchecked"]);
+});
+
+test("a service probe says how few instances responded, and can require more than one", async () => {
+  const probes = [PROBE, { name: "two", service: "shop/", minInstances: 2 }];
+  // An attempt passes before all its responses are in, so the run goes on until a later one has had them all.
+  const checks = [
+    { atMs: 10, probe: PROBE },
+    { atMs: 10, probe: "two", passes: false },
+  ];
+  const result = await (await ShopCluster.start(...THREE)).run({
+    probes,
+    steps: ["crash eu -at 5ms"],
+    checks,
+    expect: { minAvailability: 1 },
+  });
+  expect(result.expectations.slice(0, 2)).toMatchObject([
+    { status: "held", observed: "100%; at times only 1 of 3 instances responded" },
+    { status: "violated" },
+  ]);
+});
+
+test.each([
+  ["kill eu", "passed"],
+  ["crash eu", "violated"],
+])("a service only in eu under %s: %s", async (step, verdict) => {
+  const cluster = await ShopCluster.start("eu/client-1");
+  expect(await cluster.run({ probes: [PROBE], steps: [step], expect: { maxOutageMs: 0 } })).toMatchObject({ verdict });
+});
+
+test.each<[string, string, boolean | undefined, number]>([
+  ["raw_exec", "crash eu/client-1", undefined, 0],
+  ["raw_exec", "crash eu/client-1", false, 1],
+  ["raw_exec", "kill eu", undefined, 1],
+  ["mock_driver", "crash us", undefined, 1],
+  ["mock_driver", "crash us", true, 0],
+  ["mock_driver", "crash eu/client-1", undefined, 0],
+])("a %s task after %s, with live %s, counts as %d running", async (driver, step, live, running) => {
+  const cluster = Object.assign(await ShopCluster.start("eu/client-1"), { driver });
+  const checks = [{ atMs: 10, job: "shop", running, ...(live !== undefined && { live }) }];
+  expect((await cluster.run({ steps: [step], checks })).expectations[0]).toMatchObject({ status: "held" });
+});

@@ -1,0 +1,45 @@
+// Where an operation takes the name of a region or process, a step may name a job or a service instead.
+import type { Operation } from "@steppe/cluster";
+
+/** `job:NAME` or `service:NAME`, optionally followed by `|passing`, `@REGION` and `#N`. */
+export interface Selector {
+  readonly text: string;
+  readonly type: "job" | "service";
+  readonly name: string;
+  /** Only the instances whose checks all pass. */
+  readonly isPassing: boolean;
+  readonly region: string | undefined;
+  /** Only this one of the matching allocations, counted from 1. */
+  readonly position: number | undefined;
+}
+
+const SELECTOR = /^(job|service):([^|@#]+)(\|passing)?(?:@([^|@#]+))?(?:#([1-9]\d*))?$/;
+
+/** Undefined for a region or process. Throws if it is malformed. */
+export function parseSelector(text: string): Selector | undefined {
+  if (!/^(job|service):/.test(text)) return undefined;
+  const [, type, name = "", passing, region, position] = SELECTOR.exec(text) ?? [];
+  if (type !== "service" && (type !== "job" || passing !== undefined)) {
+    throw new Error(`invalid target ${text}: expected job:NAME[@REGION][#N] or service:NAME[|passing][@REGION][#N]`);
+  }
+  return { text, type, name, isPassing: Boolean(passing), region, position: position ? Number(position) : undefined };
+}
+
+/** The operation's target, and the other end of a network fault. */
+export function endsOf(operation: Operation): string[] {
+  if (!("target" in operation)) return [];
+  return "from" in operation && operation.from !== undefined ? [operation.target, operation.from] : [operation.target];
+}
+
+export function selectorsOf(operation: Operation): Selector[] {
+  return endsOf(operation).flatMap((name) => parseSelector(name) ?? []);
+}
+
+/** One operation for each name that replaces its target, and each that replaces its other end. */
+export function withEnds(operation: Operation, replace: (name: string) => readonly string[]): Operation[] {
+  if (!("target" in operation)) return [operation];
+  const [, other] = endsOf(operation);
+  return replace(operation.target).flatMap((target) =>
+    other === undefined ? { ...operation, target } : replace(other).map((from) => ({ ...operation, target, from })),
+  );
+}
