@@ -1,12 +1,15 @@
 #!/bin/sh
 # Prints a Node that can run Steppe's servers: this machine's, or else one that npm downloads into the user's cache.
+# With --ffi, one that also has node:ffi, which the network of a cluster of processes needs.
 own=$(node --version 2>/dev/null) || own=none
-case $own in
-v2[4-9].* | v[3-9][0-9].*) command -v node; exit ;;
+case ${1:-}$own in
+v2[4-9].* | --ffiv26.[1-9][0-9]*.* | --ffiv2[7-9].* | *v[3-9][0-9].*) command -v node; exit ;;
+--ffi*) least=26.10 ;;
+*) least=24 ;;
 esac
 
-needs="Node 24 or newer is required (installed: $own)"
-install="Install Node 24 or newer (https://nodejs.org/en/download)"
+needs="Node $least or newer is required (installed: $own)"
+install="Install Node $least or newer (https://nodejs.org/en/download)"
 fail() { echo "steppe: $*" >&2; exit 1; }
 
 case $(uname -sm) in
@@ -23,13 +26,14 @@ case $(LD_PRELOAD=libatomic.so.1 node --version 2>&1) in
 *libatomic*) version=24.24.0 ;;
 *) version=26.10.0 ;;
 esac
+[ $least = 24 ] || [ $version != 24.24.0 ] || fail "$needs, and needs the library libatomic. Install it (Debian: libatomic1)."
 folder="${XDG_CACHE_HOME:-$HOME/.cache}/steppe/node-$version"
 program="node_modules/$package/bin/node"
 
 # Only a Node that has run enters the cache, and by a rename, so that concurrent calls need no lock.
 download() {
   case $(ldd --version 2>&1) in
-  *musl*) fail "$needs. The downloadable Node needs glibc, and this system has musl. Install Node 24 or newer from the system's packages, or use the image node:24-alpine." ;;
+  *musl*) fail "$needs. The downloadable Node needs glibc, and this system has musl. Install Node $least or newer from the system's packages, or use the image node:${least%.*}-alpine." ;;
   esac
   command -v npm >/dev/null || fail "$needs. It cannot be downloaded, because npm was not found. $install."
   echo "steppe: $needs. Downloading Node $version to $folder (only needed once) …" >&2

@@ -252,6 +252,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return socket;
   }
 
+  /** See `Cluster.commandIn`. In containers it rejects: use `runContainer`. */
+  async commandIn(_name?: string): Promise<readonly string[]> {
+    throw new Error("a program of this machine cannot join a network of containers: run it in a container");
+  }
+
   /** Copies the logs of all processes, and their tasks' output, into the directory. */
   async saveLogs(folder: string): Promise<void> {
     await saveLogs(this, folder);

@@ -53,6 +53,7 @@ const ROUTES: Readonly<Record<string, (exchange: Exchange) => unknown>> = {
   "GET /v1/events": events,
   "POST /v1/operations": operate,
   "GET /v1/allocations": ({ controls, query }) => controls.cluster.liveAllocations(query.get("region") ?? ""),
+  "GET /v1/command": ({ controls, query }) => controls.cluster.commandIn(query.get("in") || undefined),
   "GET /v1/ledger": ({ controls, query }) => controls.cluster.ledger.check({ since: query.get("since") ?? undefined }),
   "POST /v1/ledger/writer": writeWhileOpen,
   "POST /v1/chaos-lock": lockWhileOpen,

@@ -25,6 +25,13 @@ export async function bundleFolder(): Promise<string> {
   return IS_BUNDLED ? import.meta.dirname : dirname((await steppeCommand()).at(-1) as string);
 }
 
+/** The command line of a Node that has `node:ffi` in its current form. If necessary, one is downloaded once. */
+export async function nodeWithFfi(): Promise<readonly string[]> {
+  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+  const isRecent = major > 26 || (major === 26 && minor >= 10);
+  return [isRecent || !IS_BUNDLED ? process.execPath : await findNode("--ffi"), NO_WARNING];
+}
+
 export function deployPath(...names: readonly string[]): string {
   // A bundle is in dist/, or in a checkout's .cache/built/DIGEST/.
   const roots = IS_BUNDLED ? ["..", "../../.."].map((up) => join(import.meta.dirname, up)) : [CHECKOUT];
@@ -43,8 +50,11 @@ async function findCommand(): Promise<readonly string[]> {
 
 /** A test may run on a Node that is too old for servers. A newer one is then downloaded once. */
 async function nodeForServers(): Promise<string> {
-  if (Number.parseInt(process.versions.node, 10) >= 24) return process.execPath;
-  const finding = run("sh", [join(import.meta.dirname, "../bin/find-node.sh")]);
+  return Number.parseInt(process.versions.node, 10) >= 24 ? process.execPath : await findNode();
+}
+
+async function findNode(...args: readonly string[]): Promise<string> {
+  const finding = run("sh", [deployPath("../bin/find-node.sh"), ...args]);
   finding.child.stderr?.pipe(process.stderr);
   return (await finding).stdout.trim();
 }

@@ -8,6 +8,8 @@ import { NodeTasks } from "../tasks/node-tasks.ts";
 
 /** In each process's subdirectory: the identity of its last run. */
 export const PID_FILE = "process.json";
+/** The subdirectory of the process that runs the network. */
+export const HUB_ENTRY = ".network/hub";
 const KILL_TIMEOUT_MS = 30_000;
 /** In the environment of every process of a cluster, with the cluster's directory. */
 export const FOLDER_VARIABLE = "STEPPE_CLUSTER_FOLDER";
@@ -44,7 +46,7 @@ export async function killRecordedProcesses(folder: string): Promise<void> {
   const folders = processLogs(folder)
     .map(({ logFile }) => dirname(logFile))
     .filter((it) => it !== folder);
-  await Promise.all(folders.map(killRecorded));
+  await Promise.all([...folders, join(folder, HUB_ENTRY)].map(killRecorded));
   await Promise.all(folders.map((it) => new NodeTasks(join(it, "data")).kill()));
 }
 

@@ -15,7 +15,7 @@ function managed(script: string): LocalProcess {
   const root = mkdtempSync(join(tmpdir(), "steppe-process-"));
   const folder = join(root, "us/server-1");
   mkdirSync(folder, { recursive: true });
-  const program = { prepare: async () => ["sh", "-c", script], env: {}, ports: [] };
+  const program = { prepare: async () => ["sh", "-c", script], env: {}, rpc: "", ports: [] };
   const backend = new LocalBackend(folder, { ...program, isReady: ({ msg }) => msg === "ready" }, undefined);
   const plan = { id: "us/server-1", region: "us", role: "server", httpPort: 0 } as const;
   const it = new LocalProcess(plan, backend, { api: undefined, onChange() {} });

@@ -5,7 +5,7 @@ import type { LiveTask } from "../process.ts";
 import { TaskContainers } from "./task-containers.ts";
 
 /** Its value is the name of the agent's container. */
-const AGENT_LABEL = "steppe.agent_container";
+export const AGENT_LABEL = "steppe.agent_container";
 /** A supervisor's first argument is the file for its task's exit status. Earlier releases have the ID before `.supervisor`. */
 const SUPERVISOR =
   /^(\d+)\s+(\d+)\s.*? steppe-task .*?\/(?:\.supervisor\/([0-9a-f-]{36})|([0-9a-f-]{36})\/\.supervisor)\/(.+?)\.\d+\.exit /;
@@ -58,7 +58,7 @@ export function dockerJobsArguments(): string[] {
 }
 
 /** The path on the engine's own machine, which for Docker Desktop and on macOS is a virtual one. */
-function engineSocket(): string {
+export function engineSocket(): string {
   if (process.env.STEPPE_DOCKER_SOCKET) return process.env.STEPPE_DOCKER_SOCKET;
   const host =
     process.env.DOCKER_HOST || dockerLinesSync(["context", "inspect", "--format={{.Endpoints.docker.Host}}"]).join("");

@@ -14,12 +14,12 @@ import type { RestoreOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 import { configFiles } from "./config-files.ts";
 import { ContainerBackend, ContainerProcess, type SavedContainer } from "./container.ts";
-import { type Engine, ROUTER, routerArguments } from "./create-arguments.ts";
+import { ContainerLinks } from "./container-links.ts";
+import type { Engine } from "./create-arguments.ts";
 import { ensureImage, imagesOf } from "./images.ts";
 import { type ContainerOptions, type ContainerPlan, hasApi, type Plan, planContainers, regionsOf } from "./plan.ts";
 import { Project, removeContainers } from "./project.ts";
-import { Router } from "./router/router.ts";
-import { fixedAddress, isContainerAddress } from "./subnet.ts";
+import { isContainerAddress } from "./subnet.ts";
 
 /**
  * What `ContainerCluster.restore` needs to restore a cluster. It is plain JSON: store it, and pass it back unchanged.
@@ -37,22 +37,23 @@ export interface ContainerClusterState {
  * A multi-region cluster with each process in a Docker container, and mutual TLS between them. It inherits most methods
  * from `BaseCluster`.
  */
-export class ContainerCluster extends BaseCluster<Router, ContainerProcess> {
+export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProcess> {
   readonly #project: Project;
   readonly #plan: Plan;
   readonly #saved: ReadonlyMap<string, SavedContainer>;
   #subnet = "";
 
   private constructor(plan: Plan, options: ContainerOptions, saved: ContainerClusterState["parts"] = {}) {
-    const { dockerJobs, diskSizeMb, image, acl } = plan;
+    const { dockerJobs, diskSizeMb, image, acl, network, latency } = plan;
     const projectIn = (folder: string): Project => new Project(realpathSync(folder));
-    super({ ...options, acl }, (folder) => new Router(projectIn(folder).nameOf(ROUTER)), {
+    super({ ...options, acl, network, latency }, (folder) => new ContainerLinks(projectIn(folder)), {
       dockerJobs,
       diskSizeMb,
       image,
     });
     this.#project = projectIn(this.folder);
     this.#plan = plan;
+    this.links.onWarning = (text) => this.warn(text);
     this.#saved = new Map(Object.entries(saved));
   }
 
@@ -85,7 +86,7 @@ export class ContainerCluster extends BaseCluster<Router, ContainerProcess> {
       cluster.warn("env is ignored: containers keep the environment of their first start.");
     return await cluster.reopen(options.adopt, async () => {
       await cluster.#prepareEngine();
-      if (!(await cluster.links.call("hasData"))) {
+      if (!(await cluster.links.router.client.call("hasData"))) {
         cluster.warn(
           "The cluster's data is lost: its volumes were removed, or were in memory when the Docker engine stopped.",
         );
@@ -109,9 +110,11 @@ export class ContainerCluster extends BaseCluster<Router, ContainerProcess> {
   }
 
   /** Opens a TCP connection. An address on the cluster's network, or a process's name, is reached through a tunnel. */
-  override connect(host: string, port: number): Promise<Duplex> {
+  override async connect(host: string, port: number): Promise<Duplex> {
     const address = this.processes.find(({ name }) => name === host)?.address ?? host;
-    return isContainerAddress(this.#subnet, address) ? this.links.connect(address, port) : super.connect(host, port);
+    return isContainerAddress(this.#subnet, address)
+      ? this.links.router.client.connect(address, port)
+      : super.connect(host, port);
   }
 
   /**
@@ -142,7 +145,7 @@ export class ContainerCluster extends BaseCluster<Router, ContainerProcess> {
     const backend = new ContainerBackend({
       plan,
       engine: this.#engine,
-      router: this.links,
+      router: this.links.router,
       logFile: reserveEntry(this.folder, `${plan.name}.log`),
       image,
       files: () => configFiles({ ...plan, config: ownConfig() }, this.#plan, this.clusterConfig(plan)),
@@ -157,20 +160,15 @@ export class ContainerCluster extends BaseCluster<Router, ContainerProcess> {
 
   protected override async refreshAll(): Promise<void> {
     const statuses = await this.#project.statuses();
-    const hasRouter = statuses.get(this.links.container) === "running" && (await this.links.responds());
-    if (!hasRouter) {
-      this.warn(
-        "The router container was stopped externally, which interrupted all connections between processes. It has been restarted.",
-      );
-      await this.#startRouter();
-    }
+    const hasRouter = await this.links.repair(statuses);
     await onEach(this.processes, (it) => it.refresh(hasRouter ? statuses.get(it.container) : undefined));
   }
 
   protected override async suspendBackend(): Promise<void> {
-    if (!isUp(await inspect(this.links.container))) return;
-    if (this.#plan.diskSizeMb !== undefined) await this.links.call("saveDisks");
-    await docker("stop", this.links.container);
+    await this.links.stopEmulator();
+    if (!isUp(await inspect(this.links.router.container))) return;
+    if (this.#plan.diskSizeMb !== undefined) await this.links.router.client.call("saveDisks");
+    await docker("stop", this.links.router.container);
   }
 
   get #engine(): Engine {
@@ -184,18 +182,9 @@ export class ContainerCluster extends BaseCluster<Router, ContainerProcess> {
     this.progress("Preparing the network, volumes and certificates", signal);
     await this.#project.record();
     this.#subnet = await this.#project.createNetwork();
-    await this.#startRouter();
+    await this.links.start(this.#engine);
     signal?.throwIfAborted();
     const script = readFileSync(deployPath("certificates.sh"), "utf8");
-    if (this.#plan.tls) await this.links.call("issueCertificates", script, this.#plan.parts);
-  }
-
-  async #startRouter(): Promise<void> {
-    const subnet = this.#subnet;
-    const routes = this.#plan.parts.map(({ id, index, forwards }) => {
-      return { id, forwards, address: fixedAddress(subnet, index) };
-    });
-    await this.links.start(routerArguments(this.#engine));
-    await this.links.call("route", subnet, routes);
+    if (this.#plan.tls) await this.links.router.client.call("issueCertificates", script, this.#plan.parts);
   }
 }

@@ -6,11 +6,11 @@ import type { Backend, Inspection, Signal } from "../../lifecycle/backend.ts";
 import { ManagedProcess } from "../../lifecycle/managed-process.ts";
 import type { AllocDir, ClusterProcess, ProcessState } from "../../process.ts";
 import { ContainerNodeTasks } from "../../tasks/container-tasks.ts";
+import type { Router } from "./container-links.ts";
 import { type Engine, processArguments } from "./create-arguments.ts";
 import { defaultImages, ensureImage } from "./images.ts";
 import { LogFollower } from "./log-follower.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses } from "./plan.ts";
-import type { Router } from "./router/router.ts";
 import { fixedAddress } from "./subnet.ts";
 
 /** A stored format. */
@@ -81,7 +81,7 @@ export class ContainerBackend implements Backend {
 
   async create(): Promise<void> {
     const { plan, engine, router, files } = this.setup;
-    await router.call("writeFiles", plan.name, files());
+    await router.client.call("writeFiles", plan.name, files());
     if (this.seen.status === "removed") await docker("create", ...processArguments(plan, engine, this.image));
     await docker("start", this.name);
     this.#isStarting = true;
@@ -104,7 +104,8 @@ export class ContainerBackend implements Backend {
     this.seen = now;
     this.#isStarting &&= isUp(now);
     // A router that is down forwards nothing anyway, and learns of every process when it is back.
-    await this.setup.router.call("setUp", this.setup.plan.id, isUp(now)).catch((error: unknown) => {
+    const setUp = async () => this.setup.router.client.call("setUp", this.setup.plan.id, isUp(now));
+    await setUp().catch((error: unknown) => {
       if (isUp(now)) throw error;
     });
     if (!isUp(now)) return { status: EXIT_STATUSES[now.exitCode] ?? "failed" };
@@ -116,7 +117,7 @@ export class ContainerBackend implements Backend {
   async remove(): Promise<void> {
     const { plan, router } = this.setup;
     await this.tasks?.kill();
-    if (hasDisk(plan)) await router.call("wipe", plan.name);
+    if (hasDisk(plan)) await router.client.call("wipe", plan.name);
   }
 
   async close(): Promise<void> {
@@ -179,7 +180,9 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
   async setClock(offsetMs: number): Promise<void> {
     if (this.role === "nats")
       throw new Error(`the clock of ${this.id} cannot be set: nats-server uses the kernel's clock`);
-    await this.backend.setup.router.call("writeFiles", this.name, { "clock-offset": String(Math.round(offsetMs)) });
+    await this.backend.setup.router.client.call("writeFiles", this.name, {
+      "clock-offset": String(Math.round(offsetMs)),
+    });
     await sleep(CLOCK_DELAY_MS);
   }
 
@@ -188,7 +191,7 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
    * disk and would otherwise keep rejecting writes.
    */
   async setDiskFull(isFull: boolean): Promise<void> {
-    if (hasDisk(this)) await this.backend.setup.router.call("setDiskFull", this.name, isFull);
+    if (hasDisk(this)) await this.backend.setup.router.client.call("setDiskFull", this.name, isFull);
     const isStuck = this.role === "nats" && this.state === "running" && this.backend.log?.sawFullDisk;
     if (isFull || !(isStuck || this.state === "failed")) return;
     await this.stop();

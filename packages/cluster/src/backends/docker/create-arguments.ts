@@ -1,22 +1,17 @@
 // The arguments of `docker create`. Only volumes are mounted, because the engine may not see the host's files.
-import { dockerJobsArguments } from "../../tasks/container-tasks.ts";
+import { dockerJobsArguments, engineSocket } from "../../tasks/container-tasks.ts";
+import { ENGINE_SOCKET, type Settings } from "./emulator/protocol.ts";
 import { defaultImages } from "./images.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses, linkHost, type Plan, withRole } from "./plan.ts";
 import type { Project } from "./project.ts";
 import { CODE, CONFIGS, CONTROL_PORT, DISKS } from "./router/protocol.ts";
-import { fixedAddress } from "./subnet.ts";
+import { fixedAddress, gatewayOf } from "./subnet.ts";
 
 export const ROUTER = "router";
+export const EMULATOR = "network-emulator";
 const ETC = "/etc/steppe";
-const COMMON = [
-  "--init",
-  "--cap-drop=ALL",
-  "--security-opt=no-new-privileges:true",
-  "--no-healthcheck",
-  "--log-driver=json-file",
-  "--log-opt=max-size=10m",
-  "--log-opt=max-file=2",
-];
+const LOGS = ["--log-driver=json-file", "--log-opt=max-size=10m", "--log-opt=max-file=2"];
+const COMMON = ["--init", "--cap-drop=ALL", "--security-opt=no-new-privileges:true", "--no-healthcheck", ...LOGS];
 /** Root, with capabilities for files only. */
 const AS_ROOT = ["--user=0:0", "--cap-add=CHOWN", "--cap-add=DAC_OVERRIDE", "--cap-add=FOWNER"];
 
@@ -44,6 +39,34 @@ export function routerArguments({ project, plan, subnet }: Engine): string[] {
     "--entrypoint=node",
     image,
     `${CODE}/router-process.js`,
+  ];
+}
+
+/** It finds the other containers through the engine, and their network namespaces by their PIDs. */
+export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
+  const controlPorts = Object.fromEntries(
+    plan.parts.flatMap(({ id, forwards }) => forwards.map(({ from }) => [from, id])),
+  );
+  const containers = Object.fromEntries([
+    [project.nameOf(ROUTER), { controlPorts }],
+    ...plan.parts.map(({ id, name }) => [project.nameOf(name), { id }]),
+  ]);
+  const settings: Settings = { network: project.name, gateway: gatewayOf(subnet), latency: plan.latency, containers };
+  return [
+    ...project.member(EMULATOR),
+    ...LOGS,
+    "--no-healthcheck",
+    "--user=0:0",
+    "--privileged",
+    "--pid=host",
+    // Otherwise the kernel would route the packets that are steered to it.
+    "--sysctl=net.ipv4.ip_forward=0",
+    `--volume=${engineSocket()}:${ENGINE_SOCKET}`,
+    `--publish=127.0.0.1::${CONTROL_PORT}`,
+    "--entrypoint=node",
+    plan.image ?? defaultImages().steppe,
+    `${CODE}/emulator-process.js`,
+    JSON.stringify(settings),
   ];
 }
 

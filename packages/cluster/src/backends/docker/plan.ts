@@ -23,7 +23,7 @@ export interface ContainerOptions extends ClusterOptions {
   readonly tls?: boolean | undefined;
 }
 
-export interface Plan extends Pick<ContainerOptions, "dockerJobs" | "diskSizeMb" | "image"> {
+export interface Plan extends Pick<ContainerOptions, "dockerJobs" | "diskSizeMb" | "image" | "network" | "latency"> {
   readonly tls: boolean;
   readonly acl: boolean;
   /** Address of the host that the servers' HTTP APIs listen on. */
@@ -65,12 +65,12 @@ export function planContainers(options: ContainerOptions, env: NodeJS.ProcessEnv
   checkRegions(regions);
   checkSettings(options);
   const parts = regions.flatMap(({ processes }) => processes).map((it, n) => planContainer(it, n + 1, options));
-  const { dockerJobs, diskSizeMb, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
+  const { dockerJobs, diskSizeMb, network, latency, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
   const image = options.image ?? (env.STEPPE_IMAGE || undefined);
   const publish = env.STEPPE_PUBLISH || "127.0.0.1";
   const configFolder = env.STEPPE_CONFIG || undefined;
   return {
-    plan: { dockerJobs, diskSizeMb, image, tls, acl, publish, configFolder, parts },
+    plan: { dockerJobs, diskSizeMb, image, network, latency, tls, acl, publish, configFolder, parts },
     warnings: [...unknown, ...warnings],
   };
 }

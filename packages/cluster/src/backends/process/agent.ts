@@ -4,16 +4,16 @@ import { join } from "node:path";
 import { cacheFolder } from "@steppe/runtime/user-folders";
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
 import { steppeCommand } from "../../host/command.ts";
-import type { ProxyListener } from "../../links/listener.ts";
 import { isBlock, mergeConfigs } from "../../topology/agent-config.ts";
 import type { AgentConfig, ClusterOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
-import type { Program } from "./local-process.ts";
+import { CLIENT_CONFIG, listenConfig } from "./hub/namespaced.ts";
+import type { Endpoint, Program } from "./local-process.ts";
 
 export interface AgentSetup extends ProcessPlan {
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
-  readonly rpc: ProxyListener;
+  readonly rpc: Endpoint;
   /** A worker has none. */
   readonly api: ApiListener | undefined;
   /** An empty `networkInterface` means the interface of the default route. */
@@ -27,6 +27,7 @@ const DRIVERS = { client: { options: { "driver.raw_exec.enable": "true", "driver
 
 export function agentProgram(setup: AgentSetup): Program {
   const command = setup.role === "worker" ? "worker" : "agent";
+  const { address, listener } = setup.rpc;
   return {
     async prepare() {
       const file = join(setup.folder, "agent.json");
@@ -34,7 +35,10 @@ export function agentProgram(setup: AgentSetup): Program {
       return [...(await steppeCommand()), command, "-config", file];
     },
     env: { NODE_COMPILE_CACHE: join(cacheFolder(), "compile"), ...setup.env },
-    ports: [{ listener: setup.rpc, portIn: ({ msg, port }) => (msg === "gRPC listens" ? Number(port) : undefined) }],
+    rpc: address,
+    ports: listener
+      ? [{ listener, portIn: ({ msg, port }) => (msg === "gRPC listens" ? Number(port) : undefined) }]
+      : [],
     httpIn: ({ msg, host, port, tls }) =>
       msg === "HTTP listens" ? { host: String(host), port: Number(port), isTls: tls === true } : undefined,
     isReady: ({ msg }) => msg === `${command} started`,
@@ -69,6 +73,7 @@ function configOf({ id, role, folder, rpc, api, options, clusterConfig }: AgentS
     );
   }
   const http = configuredHttp(own);
+  const isNamespaced = rpc.listener === undefined;
   // Tasks stay on loopback, unless the user's configuration takes their agent off it.
   const { networkInterface = /^(127\.|::1$|localhost$)/.test(http.host) ? LOOPBACK : "" } = options;
   return mergeConfigs(
@@ -85,9 +90,11 @@ function configOf({ id, role, folder, rpc, api, options, clusterConfig }: AgentS
     role !== "worker" && { client: { network_interface: networkInterface } },
     role === "client" && { client: { enabled: true } },
     role === "client" && options.acl === true && DRIVERS,
+    role !== "worker" && isNamespaced && CLIENT_CONFIG,
     clusterConfig(),
     own,
     // The proxy listener has the port that the user chose.
     api !== undefined && api.port === http.port && { ports: { http: 0 } },
+    isNamespaced && listenConfig(rpc),
   );
 }

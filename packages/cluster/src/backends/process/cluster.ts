@@ -1,14 +1,14 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
+import type { Duplex } from "node:stream";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
-import { BaseCluster, type Region } from "../../base-cluster.ts";
+import { BaseCluster, type NetworkSettings, type Region } from "../../base-cluster.ts";
 import { OPERATIONS, type Operation } from "../../faults/operations.ts";
 import { reserveEntry } from "../../folder/manifest.ts";
 import { checkPortIsFree, urlOf } from "../../host/ports.ts";
 import { rejectSuspended } from "../../lifecycle/cluster-home.ts";
 import { FOLDER_VARIABLE } from "../../lifecycle/end-processes.ts";
-import type { ProxyListener } from "../../links/listener.ts";
 import { type ClusterProcess, onEach, type Role } from "../../process.ts";
 import {
   type AgentConfig,
@@ -26,7 +26,10 @@ import {
   type Topology,
 } from "../../topology/topology.ts";
 import { agentProgram, configuredHttp, movesData } from "./agent.ts";
-import { LocalBackend, LocalProcess, type Program, type SavedProcess } from "./local-process.ts";
+import { Hub, type SavedHub } from "./hub/hub.ts";
+import { endpointsOf, machineOf, namespaced } from "./hub/namespaced.ts";
+import { SUBNET } from "./hub/protocol.ts";
+import { type Endpoint, LocalBackend, LocalProcess, type Program, type SavedProcess } from "./local-process.ts";
 import { natsProgram } from "./nats.ts";
 import { ProcessLinks } from "./process-links.ts";
 
@@ -44,18 +47,31 @@ export interface ClusterState {
   readonly fixedPorts: readonly number[];
   /** @internal The option of that name; null if it was not given. Missing in the state of releases without it. */
   readonly networkInterface?: string | null;
+  /** @internal Missing without the `network` option. */
+  readonly network?: (NetworkSettings & { readonly hub: SavedHub | undefined }) | undefined;
+}
+
+interface Site extends ProcessPlan {
+  readonly folder: string;
+  readonly api: ApiListener | undefined;
 }
 
 /** A multi-region cluster whose processes run directly on this machine. It inherits most methods from `BaseCluster`. */
-export class Cluster extends BaseCluster<ProcessLinks> {
+export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   readonly #saved: readonly SavedProcess[];
   readonly #fixedPorts: number[] = [];
-  /** By region: the proxy listeners for the routes between its NATS nodes. */
-  readonly #routes = new Map<string, ProxyListener[]>();
+  /** By region: the endpoints of the routes between its NATS nodes. */
+  readonly #routes = new Map<string, Endpoint[]>();
   #nats = "";
 
-  private constructor(options: ClusterOptions, saved: readonly SavedProcess[] = []) {
-    super(options, (folder) => new ProcessLinks(reserveEntry(folder, ".doors")));
+  private constructor(options: ClusterOptions, saved: readonly SavedProcess[] = [], hub?: SavedHub) {
+    const { network, latency } = options;
+    super(options, (folder) =>
+      network || latency !== undefined
+        ? new Hub({ folder, latency, saved: hub })
+        : new ProcessLinks(reserveEntry(folder, ".doors")),
+    );
+    if (this.links instanceof Hub) this.links.onFailure = () => void this.#loseNetwork();
     this.#saved = saved;
   }
 
@@ -64,7 +80,10 @@ export class Cluster extends BaseCluster<ProcessLinks> {
     const warnings = checkOptions(options);
     rejectSuspended(options.folder);
     const cluster = new Cluster(options);
-    return await cluster.launch(warnings, () => cluster.#plan(options));
+    return await cluster.launch(warnings, async () => {
+      await cluster.#hub?.start();
+      return await cluster.#plan(options);
+    });
   }
 
   /**
@@ -73,11 +92,17 @@ export class Cluster extends BaseCluster<ProcessLinks> {
    */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
     // Stored allocations have their ports on the address that the nodes had: without the field, the default route's.
-    const { regions, acl, token, nats, fixedPorts, networkInterface = "" } = state;
+    const { regions, acl, token, nats, fixedPorts, networkInterface = "", network } = state;
     const saved = regions.flatMap(({ parts }) => parts);
-    const cluster = new Cluster({ ...options, folder, acl, networkInterface: networkInterface ?? undefined }, saved);
+    const kept = {
+      acl,
+      networkInterface: networkInterface ?? undefined,
+      network: network !== undefined,
+      latency: network?.latency,
+    };
+    const cluster = new Cluster({ ...options, ...kept, folder }, saved, options.adopt ? network?.hub : undefined);
     cluster.token = token;
-    return await cluster.reopen(options.adopt, async () => {
+    await cluster.reopen(options.adopt, async () => {
       const binary = nats === "" || existsSync(nats) ? { path: nats } : await provideNatsServer(options);
       if (binary.path === undefined)
         throw new Error(`this cluster requires nats-server, but ${nats} no longer exists. ${binary.reason}`);
@@ -93,6 +118,9 @@ export class Cluster extends BaseCluster<ProcessLinks> {
         return { name, schedules, processes };
       });
     });
+    if (network !== undefined && cluster.#hub?.saved === undefined && cluster.processes.some(({ pid }) => pid))
+      await cluster.#loseNetwork();
+    return cluster;
   }
 
   /** Returns what `Cluster.restore` needs. */
@@ -101,7 +129,37 @@ export class Cluster extends BaseCluster<ProcessLinks> {
       return { name, schedules, parts: processes.map((it) => (it as LocalProcess).saved) };
     });
     const { acl = false, networkInterface = null } = this.options;
-    return { regions, acl, token: this.token, nats: this.#nats, fixedPorts: this.#fixedPorts, networkInterface };
+    const network = this.network && { ...this.network, hub: this.#hub?.saved };
+    return {
+      regions,
+      acl,
+      token: this.token,
+      nats: this.#nats,
+      fixedPorts: this.#fixedPorts,
+      networkInterface,
+      ...(network && { network }),
+    };
+  }
+
+  /** Opens a TCP connection. With `network`, a task's address is reached through a tunnel. */
+  override connect(host: string, port: number): Promise<Duplex> {
+    return this.#hub !== undefined && host.startsWith(`${SUBNET}.`)
+      ? this.#hub.connect(host, port)
+      : super.connect(host, port);
+  }
+
+  /**
+   * Returns the start of a command line that runs a program of this machine on the cluster's network, where it reaches
+   * tasks directly. With a name, the program is on that node, or on that region's first, and under its faults. Without
+   * the `network` option, the list is empty.
+   */
+  override async commandIn(name?: string): Promise<readonly string[]> {
+    const named = name === undefined ? [] : this.processesOf(name);
+    const process = named.find(({ role }) => role === "client") ?? named[0];
+    if (this.#hub === undefined) return [];
+    return process === undefined
+      ? this.#hub.launcher()
+      : (await this.#hub.attach(machineOf(process, this.regions))).launcher;
   }
 
   /** Adds a region to the running cluster, and resolves with it when the cluster is ready. */
@@ -133,23 +191,11 @@ export class Cluster extends BaseCluster<ProcessLinks> {
     await mkdir(folder, { recursive: true });
     if (plan.httpPort > 0) this.#fixedPorts.push(plan.httpPort);
     const api = plan.role === "server" || plan.role === "client" ? await this.#openApi(plan, saved) : undefined;
-    const open = (index: number): Promise<ProxyListener> =>
-      this.listen(plan, saved?.doors[index]?.port ?? 0, (port) => this.links.open(plan.id, port));
-    const rpc = await open(0);
-    const env = { [FOLDER_VARIABLE]: this.folder };
-    let program: Program;
-    if (plan.role === "nats") {
-      const routes = region.processes.filter(({ role }) => role === "nats").length > 1 ? await open(1) : undefined;
-      const allRoutes = this.#routes.get(plan.region) ?? [];
-      this.#routes.set(plan.region, allRoutes);
-      if (routes !== undefined) allRoutes.push(routes);
-      program = natsProgram({ ...plan, binary: this.#nats, folder, env, clients: rpc, routes, allRoutes });
-    } else {
-      const { id, role } = plan;
-      const agentEnv = await this.links.environment(id, { ...env, ...this.options.env?.({ id, role }) });
-      const clusterConfig = (): AgentConfig => this.clusterConfig(plan);
-      program = agentProgram({ ...plan, folder, env: agentEnv, rpc, api, options: this.options, clusterConfig });
-    }
+    const { links } = this;
+    const program =
+      links instanceof Hub
+        ? this.#namespacedProgram(links, { ...plan, folder, api }, region)
+        : await this.#proxiedProgram(links, { ...plan, folder, api }, region);
     return new LocalProcess(plan, new LocalBackend(folder, program, saved), {
       api,
       saved,
@@ -158,7 +204,11 @@ export class Cluster extends BaseCluster<ProcessLinks> {
   }
 
   protected override removeAll(): Promise<void> {
-    return onEach(this.processes, (it) => it.kill());
+    return onEach([...this.processes, this.#hub], (it) => it?.kill());
+  }
+
+  protected override async suspendBackend(): Promise<void> {
+    await this.#hub?.kill();
   }
 
   protected override killAllSync(): void {
@@ -174,6 +224,53 @@ export class Cluster extends BaseCluster<ProcessLinks> {
       moved &&
       `${kind} cannot find the data and tasks of ${moved.id}: remove data_dir, alloc_dir and state_dir from its config`
     );
+  }
+
+  get #hub(): Hub | undefined {
+    return this.links instanceof Hub ? this.links : undefined;
+  }
+
+  /** Their namespaces cannot be linked again, but a restart gives them new ones. */
+  async #loseNetwork(): Promise<void> {
+    this.warn("The process that ran the cluster's network has exited, so all regions were crashed. Restart them.");
+    await onEach(this.processes, (it) => it.crash()).catch(({ message }: Error) => this.warn(message));
+  }
+
+  async #proxiedProgram(links: ProcessLinks, site: Site, region: RegionPlan): Promise<Program> {
+    const saved = this.#saved.find(({ id }) => id === site.id);
+    const endpoints: Endpoint[] = [];
+    for (const index of hasRoutes(site, region) ? [0, 1] : [0]) {
+      const listener = await this.listen(site, saved?.doors[index]?.port ?? 0, (port) => links.open(site.id, port));
+      endpoints.push({ address: listener.address, bind: { host: "127.0.0.1", port: 0 }, listener });
+    }
+    const program = this.#program(site, endpoints);
+    return site.role === "nats" ? program : { ...program, env: await links.environment(site.id, program.env) };
+  }
+
+  #namespacedProgram(hub: Hub, site: Site, region: RegionPlan): Program {
+    const endpoints = endpointsOf(site.role, machineOf(site, this.regions).address).slice(
+      0,
+      hasRoutes(site, region) ? 2 : 1,
+    );
+    return namespaced(this.#program(site, endpoints), hub, () => machineOf(site, this.regions));
+  }
+
+  #program(site: Site, [rpc, routes]: readonly Endpoint[]): Program {
+    const { id, role, region } = site;
+    const env = { [FOLDER_VARIABLE]: this.folder };
+    if (role === "nats") {
+      const allRoutes = this.#routes.get(region) ?? [];
+      this.#routes.set(region, allRoutes);
+      if (routes !== undefined) allRoutes.push(routes);
+      return natsProgram({ ...site, binary: this.#nats, env, clients: rpc as Endpoint, routes, allRoutes });
+    }
+    return agentProgram({
+      ...site,
+      env: { ...env, ...this.options.env?.({ id, role }) },
+      rpc: rpc as Endpoint,
+      options: this.options,
+      clusterConfig: () => this.clusterConfig(site),
+    });
   }
 
   /** Downloads nats-server if that is needed. */
@@ -203,4 +300,8 @@ export class Cluster extends BaseCluster<ProcessLinks> {
       return {};
     }
   }
+}
+
+function hasRoutes({ role }: ProcessPlan, { processes }: RegionPlan): boolean {
+  return role === "nats" && processes.filter((it) => it.role === "nats").length > 1;
 }

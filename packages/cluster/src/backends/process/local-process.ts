@@ -11,12 +11,24 @@ import { NodeTasks } from "../../tasks/node-tasks.ts";
 import type { LogLine } from "./log-reader.ts";
 import { Run, type SavedRun } from "./run.ts";
 
+/** A port at which the other processes reach one. */
+export interface Endpoint {
+  /** The `host:port` that they connect to. */
+  readonly address: string;
+  /** Where the process listens. Port 0 is any free one. */
+  readonly bind: Target;
+  /** The proxy listener at `address`, unless they connect directly. */
+  readonly listener?: ProxyListener;
+}
+
 /** How to run an agent or a NATS node, and how to read its log. */
 export interface Program {
   /** Writes its configuration, and resolves with its command line. Called before each start. */
   prepare(): Promise<readonly string[]>;
   readonly env: NodeJS.ProcessEnv;
-  /** Its proxy listeners, each with the way to find the port behind it. The first is its `rpc` address. */
+  /** As in `ClusterProcess`. */
+  readonly rpc: string;
+  /** Its proxy listeners, each with the way to find the port behind it. */
   readonly ports: readonly { readonly listener: ProxyListener; portIn(line: LogLine): number | undefined }[];
   httpIn?(line: LogLine): ApiTarget | undefined;
   isReady(line: LogLine): boolean;
@@ -53,7 +65,7 @@ export class LocalBackend implements Backend {
 
   constructor(folder: string, program: Program, saved: SavedProcess | undefined) {
     this.#dataDir = join(folder, "data");
-    this.rpc = program.ports[0]?.listener.address ?? "";
+    this.rpc = program.rpc;
     this.logFile = join(folder, "log");
     this.allocDir = { path: join(this.#dataDir, "alloc") };
     this.tasks = new NodeTasks(this.#dataDir);

@@ -3,10 +3,10 @@ import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../../host/files.ts";
+import { createControlPort } from "../../../http/control-port.ts";
 import { LinkProxy, type ProxyListener } from "../../../links/proxy.ts";
 import { GOOD, type Rule } from "../../../links/rules.ts";
 import { isContainerAddress } from "../subnet.ts";
-import { createControlPort } from "./control-port.ts";
 import { Disks } from "./disks.ts";
 import { CODE, CONFIGS, CONTROL_PORT, type Commands, type Route, SECRET_VARIABLE } from "./protocol.ts";
 

@@ -1,11 +1,11 @@
-// The router's HTTP port. Tasks and other users of the host can reach it, so every request needs the secret.
+// The HTTP port of the router, the emulator and the hub. Tasks and other users of the host can reach it, so every request needs the secret.
 import { createHash, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { json } from "node:stream/consumers";
-import { serveTunnel } from "../../../http/tunnel.ts";
+import { serveTunnel } from "./tunnel.ts";
 
 export interface ControlOptions {
   readonly secret: string;

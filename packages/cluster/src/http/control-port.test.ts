@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { request as send } from "node:http";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { request } from "../../../http/request.ts";
 import { createControlPort } from "./control-port.ts";
+import { request } from "./request.ts";
 
 async function listen(server: Server): Promise<number> {
   await once(server.listen(0, "127.0.0.1"), "listening");

@@ -1,0 +1,124 @@
+// The host's end of the two sidecars. The router proxies Steppe's own connections, and so carries out `cut` and `slow`.
+// The emulator acts on packets. It is privileged, so it runs only in a cluster that uses it.
+import { docker, inspect, isUp } from "../../host/docker.ts";
+import type { Links, Rule } from "../../links/rules.ts";
+import { onEach } from "../../process.ts";
+import { createSerial } from "../../serial.ts";
+import { EMULATOR, type Engine, emulatorArguments, ROUTER, routerArguments } from "./create-arguments.ts";
+import type { Commands as EmulatorCommands } from "./emulator/protocol.ts";
+import type { Project } from "./project.ts";
+import type { Commands as RouterCommands } from "./router/protocol.ts";
+import { Sidecar } from "./sidecar.ts";
+import { fixedAddress } from "./subnet.ts";
+
+export type Router = Sidecar<RouterCommands>;
+
+/** @internal */
+export class ContainerLinks implements Links {
+  readonly router: Router;
+  onWarning = (_text: string): void => {};
+  readonly #emulator: Sidecar<EmulatorCommands>;
+  readonly #inOrder = createSerial();
+  #engine: Engine | undefined;
+  /** Undefined until they are set, so that sidecars that were taken over keep their rules. */
+  #rules: readonly Rule[] | undefined;
+
+  constructor(project: Project) {
+    this.router = new Sidecar(project.nameOf(ROUTER));
+    this.#emulator = new Sidecar(project.nameOf(EMULATOR));
+  }
+
+  async start(engine: Engine): Promise<void> {
+    this.#engine = engine;
+    const { network, latency } = engine.plan;
+    const startEmulator = async (): Promise<void> => {
+      if (network || latency !== undefined || isUp(await inspect(this.#emulator.container)))
+        await this.#startEmulator();
+    };
+    await onEach([() => this.#startRouter(), startEmulator], (start) => start());
+  }
+
+  setRules(rules: readonly Rule[]): Promise<void> {
+    return this.#inOrder(async () => {
+      if (!this.#emulator.isOpen && rules.some(({ reachesTasks }) => reachesTasks)) await this.#startEmulator();
+      if (this.#emulator.isOpen) await this.#emulator.client.call("setRules", forPackets(rules));
+      await this.router.client.call("setRules", forProxy(rules));
+      this.#rules = rules;
+      await this.#warnOfOutsiders();
+    });
+  }
+
+  /** Restarts a sidecar that was stopped from outside, by the engine's `statuses`. Resolves with whether the router ran. */
+  async repair(statuses: ReadonlyMap<string, string>): Promise<boolean> {
+    const runs = async (it: Router | Sidecar<EmulatorCommands>): Promise<boolean> =>
+      statuses.get(it.container) === "running" && (await it.responds());
+    await this.#inOrder(async () => {
+      if (this.#emulator.isOpen && !(await runs(this.#emulator))) {
+        this.onWarning(
+          "The network emulator's container was stopped externally, which disturbed the network faults. It has been restarted.",
+        );
+        await this.#startEmulator();
+      }
+      await this.#warnOfOutsiders();
+    });
+    if (await runs(this.router)) return true;
+    this.onWarning(
+      "The router container was stopped externally, which interrupted all connections between processes. It has been restarted.",
+    );
+    await this.#startRouter();
+    return false;
+  }
+
+  /** A graceful stop, at which it restores the neighbour entries of containers that outlive the cluster's. */
+  async stopEmulator(): Promise<void> {
+    if (!this.#emulator.isOpen) return;
+    this.#emulator.close();
+    await docker("stop", this.#emulator.container);
+  }
+
+  close(): void {
+    this.router.close();
+    this.#emulator.close();
+  }
+
+  async #startRouter(): Promise<void> {
+    const engine = this.#engine as Engine;
+    const { plan, subnet } = engine;
+    const routes = plan.parts.map(({ id, index, forwards }) => ({
+      id,
+      forwards,
+      address: fixedAddress(subnet, index),
+    }));
+    await this.router.start(routerArguments(engine));
+    if (this.#rules !== undefined) await this.router.client.call("setRules", forProxy(this.#rules));
+    await this.router.client.call("route", subnet, routes);
+  }
+
+  async #startEmulator(): Promise<void> {
+    await this.#emulator.start(emulatorArguments(this.#engine as Engine)).catch((cause: Error) => {
+      const needs =
+        "a privileged container with the engine's socket and the host's PID namespace, on Node 26.10 or newer";
+      const remedy =
+        "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes with -network";
+      throw new Error(`partition, degrade and latency need ${needs} (${cause.message}). ${remedy}.`, { cause });
+    });
+    if (this.#rules !== undefined) await this.#emulator.client.call("setRules", forPackets(this.#rules));
+  }
+
+  async #warnOfOutsiders(): Promise<void> {
+    if (!this.#emulator.isOpen) return;
+    for (const name of await this.#emulator.client.call("outsiders")) {
+      this.onWarning(
+        `partition, degrade and latency do not affect the task ${name}: its network_mode takes it off the cluster's network.`,
+      );
+    }
+  }
+}
+
+function forPackets(rules: readonly Rule[]): Rule[] {
+  return rules.filter(({ reachesTasks }) => reachesTasks);
+}
+
+function forProxy(rules: readonly Rule[]): Rule[] {
+  return rules.filter(({ reachesTasks }) => !reachesTasks);
+}

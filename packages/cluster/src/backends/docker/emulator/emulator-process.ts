@@ -1,0 +1,42 @@
+// The program of the emulator's container. It enters the network namespaces of the containers on the cluster's network,
+// and never the host's.
+import { createControlPort } from "../../../http/control-port.ts";
+import type { Rule } from "../../../links/rules.ts";
+import { CONTROL_PORT, SECRET_VARIABLE } from "../router/protocol.ts";
+import { Containers } from "./containers.ts";
+import type { Commands, Settings } from "./protocol.ts";
+
+// The host reads the reason for a failed start from the standard output.
+process.on("uncaughtException", (error) => {
+  console.log(error);
+  process.exit(1);
+});
+const { Emulator, findInterface } = await import("../../../network/emulator.ts");
+
+const secret = process.env[SECRET_VARIABLE];
+if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
+const settings: Settings = JSON.parse(process.argv[2] ?? "");
+const own = findInterface(({ internal, family }) => !internal && family === "IPv4");
+if (own === undefined) throw new Error("the container has no network interface");
+
+const emulator = new Emulator({ device: own.name, mac: own.mac, latency: settings.latency, gateway: settings.gateway });
+const containers = new Containers(settings);
+let rules: readonly Rule[] = [];
+const steer = (): void => emulator.apply(containers.members, rules);
+
+const commands: Commands = {
+  ping() {},
+  setRules(newRules) {
+    rules = newRules;
+    steer();
+  },
+  outsiders: () => containers.outsiders,
+};
+
+process.on("SIGTERM", () => {
+  emulator.release(containers.members);
+  process.exit();
+});
+await Promise.all([containers.follow(steer), emulator.ready]);
+steer();
+createControlPort({ secret, commands, mayReach: () => false }).listen(CONTROL_PORT, "0.0.0.0");

@@ -1,0 +1,24 @@
+// What the host and the emulator's container agree on.
+import type { Rule } from "../../../links/rules.ts";
+import type { Station } from "../../../network/forwarder.ts";
+
+export const ENGINE_SOCKET = "/var/run/docker.sock";
+/** A container with the cluster's network name and a region in these labels belongs to that region. */
+export const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region" } as const;
+
+/** The program's argument, as JSON. */
+export interface Settings {
+  /** The name of the Docker network. */
+  readonly network: string;
+  readonly gateway: string;
+  readonly latency: string | undefined;
+  /** The cluster's own containers, by name. */
+  readonly containers: Readonly<Record<string, Pick<Station, "id" | "controlPorts">>>;
+}
+
+export interface Commands {
+  ping(): void;
+  setRules(rules: readonly Rule[]): void;
+  /** The names of the running docker tasks that are on another network, and so outside every fault. */
+  outsiders(): string[];
+}

@@ -1,0 +1,129 @@
+// The program of the hub. It owns a network namespace with a bridge and the emulator, and one for each of the cluster's
+// processes. None is linked to the host's network, and all end with the last process that uses them.
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, writeFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import { Worker } from "node:worker_threads";
+import { createControlPort } from "../../../http/control-port.ts";
+import type { Rule } from "../../../links/rules.ts";
+import { Emulator, type Member } from "../../../network/emulator.ts";
+import { ipBytes } from "../../../network/forwarder.ts";
+import { andReturn, enterNewNamespace, inNamespace, tcpSocket } from "../../../network/linux.ts";
+import { createSerial } from "../../../serial.ts";
+import { forwardPort, type SocketSource } from "./port-forward.ts";
+import {
+  AGENT_HTTP,
+  type Attached,
+  type Commands,
+  DEVICE,
+  type Machine,
+  SECRET_VARIABLE,
+  STARTED,
+  SUBNET,
+} from "./protocol.ts";
+
+const BRIDGE = "bridge0";
+const ADDRESS = `${SUBNET}.0.1`;
+
+const secret = process.env[SECRET_VARIABLE];
+if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
+const members = new Map<string, Member & Attached>();
+/** `namespace port` for each port of the host that is forwarded. */
+const forwarded = new Set<string>();
+const inOrder = createSerial();
+let rules: readonly Rule[] = [];
+
+const commands: Commands = {
+  attach: (machine) => inOrder(() => attach(machine)),
+  setRules(newRules) {
+    rules = newRules;
+    steer();
+  },
+};
+
+// These two are created before the hub leaves the host's namespace.
+const hostSocket = startHostSockets();
+const control = createControlPort({ secret, commands, mayReach: (host) => host.startsWith(`${SUBNET}.`) });
+await once(control.listen(0, "127.0.0.1"), "listening");
+
+const hub: Member = { id: undefined, address: ADDRESS, mac: macOf(ADDRESS), namespace: createNamespace() };
+// A new namespace copies the host's settings. The kernel must neither route the steered packets nor spend time on a firewall.
+setKernel("ipv4/ip_forward", 0);
+setKernel("bridge/bridge-nf-call-iptables", 0);
+configure(BRIDGE, ADDRESS, `link add ${BRIDGE} address ${hub.mac} type bridge`);
+const emulator = new Emulator({ device: BRIDGE, mac: hub.mac, latency: process.argv[2], gateway: undefined });
+console.log(JSON.stringify({ msg: STARTED, port: (control.address() as AddressInfo).port }));
+
+async function attach(machine: Machine): Promise<Attached> {
+  const member = members.get(machine.id) ?? (await createMember(machine));
+  members.set(machine.id, member);
+  steer();
+  for (const port of machine.hostPorts) await forwardToHost(member.namespace, port);
+  if (machine.apiPort !== undefined) await forwardToHost(hub.namespace, machine.apiPort);
+  return member;
+}
+
+async function createMember({ id, address, controlPorts, apiPort }: Machine): Promise<Member & Attached> {
+  const mac = macOf(address);
+  const port = `port${members.size}`;
+  const namespace = andReturn(createNamespace);
+  ip(`link add ${port} up master ${BRIDGE} type veth peer name ${DEVICE} address ${mac} netns ${namespace}`);
+  inNamespace(namespace, () => configure(DEVICE, address));
+  const httpPort = apiPort === undefined ? 0 : await forwardPort(hostSocket, 0, socketsIn(namespace), AGENT_HTTP);
+  return { id, address, mac, controlPorts, namespace, httpPort };
+}
+
+async function forwardToHost(namespace: string, port: number): Promise<void> {
+  if (forwarded.has(`${namespace} ${port}`)) return;
+  forwarded.add(`${namespace} ${port}`);
+  await forwardPort(socketsIn(namespace), port, hostSocket, { host: "127.0.0.1", port }).catch((error) => {
+    // A task that already has the port keeps it.
+    if (error.code !== "EADDRINUSE") throw error;
+  });
+}
+
+function steer(): void {
+  emulator.apply([hub, ...members.values()], rules);
+}
+
+/** Enters it, and returns its path. */
+function createNamespace(): string {
+  const path = `/proc/${process.pid}/fd/${enterNewNamespace()}`;
+  // Link-local IPv6 addresses would be a way around the faults.
+  setKernel("ipv6/conf/default/disable_ipv6", 1);
+  return path;
+}
+
+function configure(device: string, address: string, ...before: readonly string[]): void {
+  ip(...before, `address add ${address}/16 broadcast + dev ${device}`, `link set ${device} up`, "link set lo up");
+}
+
+function ip(...lines: readonly string[]): void {
+  const env = { PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
+  execFileSync("ip", ["-batch", "-"], { input: `${lines.join("\n")}\n`, env, stdio: "pipe" });
+}
+
+/** Does nothing if the kernel lacks the feature. */
+function setKernel(setting: string, value: number): void {
+  if (existsSync(`/proc/sys/net/${setting}`)) writeFileSync(`/proc/sys/net/${setting}`, String(value));
+}
+
+function macOf(address: string): string {
+  return `02:00:${[...ipBytes(address)].map((byte) => byte.toString(16).padStart(2, "0")).join(":")}`;
+}
+
+function socketsIn(namespace: string): SocketSource {
+  return () => inNamespace(namespace, tcpSocket);
+}
+
+function startHostSockets(): SocketSource {
+  const waiting: ((fd: number) => void)[] = [];
+  const thread = new Worker(new URL("./host-socket-thread.js", import.meta.url));
+  thread.on("message", (fd: number) => waiting.shift()?.(fd));
+  return () =>
+    new Promise((resolve) => {
+      waiting.push(resolve);
+      thread.postMessage("socket");
+    });
+}

@@ -1,0 +1,139 @@
+// The network of a cluster of processes that has the `network` option. Its processes connect to each other directly, so
+// the hub's emulator carries out `cut` and `slow` too.
+//
+//   client -> API proxy -> hub -> agent      process -> bridge -> process      host -> hub -> task
+import { randomUUID } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import type { Duplex } from "node:stream";
+import { reserveEntry } from "../../../folder/manifest.ts";
+import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";
+import { ControlClient } from "../../../http/control-client.ts";
+import { FOLDER_VARIABLE, HUB_ENTRY } from "../../../lifecycle/end-processes.ts";
+import type { Links, Rule } from "../../../links/rules.ts";
+import { createSerial } from "../../../serial.ts";
+import { until } from "../../../until.ts";
+import { Run, type SavedRun } from "../run.ts";
+import { type Commands, type Machine, SECRET_VARIABLE, STARTED } from "./protocol.ts";
+import { checkPlatform, explainFailure } from "./requirements.ts";
+
+/** A stored format: what is needed to adopt a hub. */
+export interface SavedHub {
+  readonly process: SavedRun;
+  readonly port: number;
+  readonly secret: string;
+}
+
+export interface HubSetup {
+  readonly folder: string;
+  readonly latency: string | undefined;
+  readonly saved: SavedHub | undefined;
+}
+
+const START_TIMEOUT_MS = 60_000;
+/** Root needs no user namespace, in which it could not run tasks as other users. */
+const IS_ROOT = process.getuid?.() === 0;
+
+/** @internal */
+export class Hub implements Links {
+  /** Called if the hub exits by itself, which cuts all processes off for good. */
+  onFailure = (): void => {};
+  readonly #setup: HubSetup;
+  readonly #inOrder = createSerial();
+  #current: { readonly run: Run; readonly saved: SavedHub; readonly client: ControlClient<Commands> } | undefined;
+  #rules: readonly Rule[] = [];
+  #isClosed = false;
+
+  constructor(setup: HubSetup) {
+    this.#setup = setup;
+    if (setup.saved !== undefined) this.#follow(new Run(setup.saved.process, this.#logFile), setup.saved);
+  }
+
+  get saved(): SavedHub | undefined {
+    return this.#current?.saved;
+  }
+
+  /** Starts the hub unless it runs. Rejects with the remedy if this machine cannot have one. */
+  start(): Promise<void> {
+    return this.#inOrder(async () => {
+      if (this.#current === undefined) await this.#spawn();
+    });
+  }
+
+  /** Gives the machine its namespace. `launcher` is the start of a command line that runs a program there. */
+  async attach(machine: Machine): Promise<{ readonly launcher: readonly string[]; readonly httpPort: number }> {
+    await this.start();
+    const { namespace, httpPort } = await this.#running.client.call("attach", machine);
+    return { launcher: this.launcher(namespace), httpPort };
+  }
+
+  /** Default: the hub's own namespace, which is outside every fault. */
+  launcher(namespace?: string): string[] {
+    const own = `/proc/${this.#running.run.saved.pid}/ns`;
+    const user = IS_ROOT ? [] : [`--user=${own}/user`, "--preserve-credentials"];
+    return ["nsenter", ...user, `--net=${namespace ?? `${own}/net`}`, "--"];
+  }
+
+  setRules(rules: readonly Rule[]): Promise<void> {
+    return this.#inOrder(async () => {
+      await this.#current?.client.call("setRules", rules);
+      this.#rules = rules;
+    });
+  }
+
+  async connect(host: string, port: number): Promise<Duplex> {
+    return await this.#running.client.connect(host, port);
+  }
+
+  /** The signal is sent synchronously. */
+  async kill(): Promise<void> {
+    const run = this.#current?.run;
+    this.close();
+    run?.signal("SIGKILL");
+    await run?.exited;
+  }
+
+  /** The hub keeps running. */
+  close(): void {
+    this.#isClosed = true;
+    this.#current = undefined;
+  }
+
+  get #running(): { readonly run: Run; readonly client: ControlClient<Commands> } {
+    if (this.#current === undefined) throw new Error("the cluster's network is not running");
+    return this.#current;
+  }
+
+  get #logFile(): string {
+    return join(this.#setup.folder, HUB_ENTRY, "log");
+  }
+
+  async #spawn(): Promise<void> {
+    if (this.#isClosed) throw new Error("the cluster is closed");
+    checkPlatform();
+    const { folder, latency } = this.#setup;
+    mkdirSync(reserveEntry(folder, HUB_ENTRY), { recursive: true });
+    // With the user's own ID, the hub keeps its capabilities in the namespace, but agents and tasks have none.
+    const user = IS_ROOT ? [] : ["unshare", "--user", "--map-current-user", "--keep-caps"];
+    const program = [...(await nodeWithFfi()), join(await bundleFolder(), "hub-process.js")];
+    const secret = randomUUID();
+    const env = { [FOLDER_VARIABLE]: folder, [SECRET_VARIABLE]: secret, NODE_OPTIONS: "" };
+    const run = Run.spawn([...user, ...program, ...(latency === undefined ? [] : [latency])], env, this.#logFile);
+    const started = () => run.log.read().find(({ msg }) => msg === STARTED);
+    await until("the network is up", () => run.exit ?? started(), { timeoutMs: START_TIMEOUT_MS, pauseMs: 5 });
+    if (run.exit !== undefined) throw explainFailure([...run.log.read().map(({ msg }) => msg), run.exit]);
+    this.#follow(run, { process: run.saved, port: Number(started()?.port), secret });
+    if (this.#rules.length > 0) await this.#running.client.call("setRules", this.#rules);
+  }
+
+  #follow(run: Run, saved: SavedHub): void {
+    if (run.exit !== undefined) return;
+    const client = new ControlClient<Commands>("the cluster's network", saved.port, saved.secret);
+    this.#current = { run, saved, client };
+    void run.exited.then(() => {
+      if (this.#current?.run !== run) return;
+      this.#current = undefined;
+      this.onFailure();
+    });
+  }
+}

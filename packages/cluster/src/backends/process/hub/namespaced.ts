@@ -1,0 +1,75 @@
+// How a process runs in its own network namespace.
+import type { ClusterProcess, Role } from "../../../process.ts";
+import type { AgentConfig } from "../../../topology/options.ts";
+import type { Endpoint, Program } from "../local-process.ts";
+import type { Hub } from "./hub.ts";
+import { AGENT_HTTP, DEVICE, type Machine, SUBNET } from "./protocol.ts";
+
+/** The first is the `rpc` address. NATS has a second port for its peers. */
+const PORTS: Readonly<Record<Role, readonly number[]>> = {
+  nats: [4222, 6222],
+  server: [4647],
+  worker: [4647],
+  client: [4647],
+};
+const NUMBER_MAX = 254;
+
+/** The engine's containers would be on the host's network, where nothing reaches them and no fault applies. */
+export const CLIENT_CONFIG: AgentConfig = {
+  client: { network_interface: DEVICE, options: { "driver.denylist": "docker,podman" } },
+};
+
+type Named = Pick<ClusterProcess, "id" | "region" | "role">;
+type Regions = readonly { readonly name: string; readonly processes: readonly ClusterProcess[] }[];
+
+/** Its address follows from its position, which never changes. A process that is not listed yet comes next. */
+export function machineOf({ id, region, role }: Named, regions: Regions): Machine {
+  const regionIndex = regions.findIndex(({ name }) => name === region);
+  const processes = regions[regionIndex]?.processes ?? [];
+  const index = [...processes, { id }].findIndex((it) => it.id === id);
+  if (Math.max(regionIndex, index) >= NUMBER_MAX) {
+    throw new Error(
+      `with network, a cluster has at most ${NUMBER_MAX} regions, of at most ${NUMBER_MAX} processes each`,
+    );
+  }
+  // Steppe's own connections all end at a server or a NATS node.
+  const controlPorts = role === "server" || role === "nats" ? PORTS[role].map((port) => [port, id]) : [];
+  // Only its own region's, or they would be a way around a partition.
+  const apis = role === "client" ? processes.filter(({ http }) => http !== "") : [];
+  return {
+    id,
+    address: `${SUBNET}.${regionIndex + 1}.${index + 1}`,
+    controlPorts: Object.fromEntries(controlPorts),
+    hostPorts: apis.map(apiPortOf),
+    apiPort: processes.filter((it) => it.id === id && it.http !== "").map(apiPortOf)[0],
+  };
+}
+
+export function endpointsOf(role: Role, host: string): Endpoint[] {
+  return PORTS[role].map((port) => ({ address: `${host}:${port}`, bind: { host, port } }));
+}
+
+/** Overrides the user's configuration, whose HTTP address applies to the API proxy. */
+export function listenConfig({ bind }: Endpoint): AgentConfig {
+  return { addresses: { http: AGENT_HTTP.host, rpc: bind.host }, ports: { http: AGENT_HTTP.port, rpc: bind.port } };
+}
+
+export function namespaced(program: Program, hub: Hub, machine: () => Machine): Program {
+  let port = 0;
+  return {
+    ...program,
+    async prepare() {
+      const { launcher, httpPort } = await hub.attach(machine());
+      port = httpPort;
+      return [...launcher, ...(await program.prepare())];
+    },
+    httpIn(line) {
+      const http = program.httpIn?.(line);
+      return http && { ...http, host: "127.0.0.1", port };
+    },
+  };
+}
+
+function apiPortOf({ http }: ClusterProcess): number {
+  return Number(http.slice(http.lastIndexOf(":") + 1));
+}

@@ -1,0 +1,99 @@
+// The network emulator, for processes and for containers. All stations share one bridge with it. To impair a link, it gives
+// the sender a permanent neighbour entry with its own MAC address for the receiver, and forwards what it then gets.
+//
+// 1. A link without a fault never passes through it, and open connections follow a changed entry at once.
+// 2. While any link may be impaired, all entries are permanent and no station answers ARP. So a container that has just
+//    started reaches nobody until it is known, and its first packets wait in its own kernel.
+// 3. Otherwise the stations are left as they were found.
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
+import { Worker } from "node:worker_threads";
+import type { Rule } from "../links/rules.ts";
+import type { Network, Station } from "./forwarder.ts";
+import { LinkModel } from "./link-model.ts";
+import { inNamespace, packetSocket, pinnedNeighbours, setNeighbours } from "./linux.ts";
+
+export interface Member extends Station {
+  /** The path of its network namespace. */
+  readonly namespace: string;
+}
+
+export interface EmulatorOptions extends Pick<Network, "latency" | "gateway"> {
+  /** Its interface on the bridge, and the MAC address of that. */
+  readonly device: string;
+  readonly mac: string;
+}
+
+/** The value of `arp_ignore` for which no request is answered. */
+const IGNORE_ALL = 8;
+
+export class Emulator {
+  /** Resolves when frames are forwarded without the delay of its start. */
+  readonly ready: Promise<unknown>;
+  readonly #options: EmulatorOptions;
+  readonly #thread: Worker;
+
+  constructor(options: EmulatorOptions) {
+    this.#options = options;
+    this.#thread = new Worker(new URL("./emulator-thread.js", import.meta.url), {
+      workerData: packetSocket(options.device),
+    });
+    this.ready = once(this.#thread, "message");
+  }
+
+  /** When it returns, the rules are in effect for these members. */
+  apply(members: readonly Member[], rules: readonly Rule[]): void {
+    const network: Network = { ...this.#options, stations: members, rules };
+    // The thread goes first, since it drops the packets of a station that it does not know.
+    this.#thread.postMessage(network);
+    const model = new LinkModel(network);
+    const isActive = rules.length > 0 || network.latency !== undefined;
+    for (const member of members) {
+      const others = members.filter((other) => other !== member);
+      const macOf = (to: Station): string => (isImpaired(model, member, to) ? network.mac : to.mac);
+      this.#steer(member, isActive ? new Map(others.map((to) => [to.address, macOf(to)])) : undefined);
+    }
+  }
+
+  /** Leaves them as they were found. */
+  release(members: readonly Member[]): void {
+    for (const member of members) this.#steer(member, undefined);
+  }
+
+  #steer({ namespace, address, mac }: Member, macs: ReadonlyMap<string, string> | undefined): void {
+    try {
+      inNamespace(namespace, () => {
+        // The process that named this namespace may have exited, and its PID may be another's.
+        const device = findInterface((it) => it.address === address && it.mac === mac)?.name;
+        if (device === undefined) return;
+        // The address of a station that has left leads to the emulator, in case a new container gets it.
+        const leftOver = macs && this.#options.mac;
+        const pinned = pinnedNeighbours(device).map((it) => [it, leftOver] as const);
+        setNeighbours(device, new Map([...pinned, ...(macs ?? [])]));
+        writeFileSync(`/proc/sys/net/ipv4/conf/${device}/arp_ignore`, String(macs ? IGNORE_ALL : 0));
+      });
+    } catch (error) {
+      // The container has stopped meanwhile.
+      if (!["ENOENT", "ESRCH", "ENODEV"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    }
+  }
+}
+
+/** In this thread's network namespace. */
+export function findInterface(
+  matches: (info: NetworkInterfaceInfo) => boolean,
+): (NetworkInterfaceInfo & { readonly name: string }) | undefined {
+  const all = Object.entries(networkInterfaces()).flatMap(([name, infos = []]) => infos.map((it) => ({ ...it, name })));
+  return all.find(matches);
+}
+
+function isImpaired(model: LinkModel, sender: Station, receiver: Station): boolean {
+  const owners = ({ controlPorts = {} }: Station): string[] => Object.values(controlPorts);
+  const links = [
+    { from: sender.id, to: receiver.id, isControl: false },
+    ...owners(sender).map((from) => ({ from, to: receiver.id, isControl: true })),
+    ...owners(receiver).map((to) => ({ from: sender.id, to, isControl: true })),
+  ];
+  return links.some((link) => model.isImpaired(link));
+}

@@ -1,0 +1,158 @@
+// Takes the Ethernet frames that are steered to the emulator, and releases those that survive when they are due. Pure.
+import { type Conditions, keyOf, type Link, LinkModel } from "./link-model.ts";
+
+/** A network namespace on the cluster's network. */
+export interface Station {
+  /** Its machine, such as `eu/client-1`; a docker task has its node's. Undefined: it is outside every fault. */
+  readonly id: string | undefined;
+  readonly address: string;
+  readonly mac: string;
+  /** The TCP ports of Steppe's own connections, each with the process that it leads to. */
+  readonly controlPorts?: Readonly<Record<number, string>> | undefined;
+}
+
+export interface Network extends Conditions {
+  readonly stations: readonly Station[];
+  /** The emulator's own. */
+  readonly mac: string;
+  /** The Docker host, which has no neighbour entries from the emulator and so needs ARP replies. */
+  readonly gateway: string | undefined;
+}
+
+interface Queue {
+  readonly link: Link;
+  frames: { readonly frame: Buffer; readonly dueMs: number }[];
+}
+
+/** Offsets in a frame. It begins with a virtio header, which carries the state of checksum and segmentation offload. */
+const ETHERNET = 10;
+const ETHER_TYPE = ETHERNET + 12;
+const PAYLOAD = ETHERNET + 14;
+const ARP = {
+  operation: PAYLOAD + 6,
+  sender: PAYLOAD + 8,
+  senderIp: PAYLOAD + 14,
+  target: PAYLOAD + 18,
+  targetIp: PAYLOAD + 24,
+  end: PAYLOAD + 28,
+};
+const IP = {
+  fragment: PAYLOAD + 6,
+  protocol: PAYLOAD + 9,
+  source: PAYLOAD + 12,
+  destination: PAYLOAD + 16,
+  end: PAYLOAD + 20,
+};
+const [TYPE_IP, TYPE_ARP] = [0x0800, 0x0806];
+const [ARP_REQUEST, ARP_REPLY] = [1, 2];
+const TCP = 6;
+/** A sender without flow control must not exhaust the memory. */
+const HELD_BYTES_MAX = 256 * 2 ** 20;
+
+export class Forwarder {
+  readonly #queues = new Map<string, Queue>();
+  #stations = new Map<number, Station & { readonly macBytes: Buffer }>();
+  #model = new LinkModel({ rules: [], latency: undefined });
+  #mac: Buffer = Buffer.alloc(6);
+  #gateway: number | undefined;
+  #heldBytes = 0;
+
+  /** Also applies to the frames that are held, so that a fault begins and ends at once. */
+  configure(network: Network, nowMs: number): void {
+    this.#stations = new Map(
+      network.stations.map((it) => [ipNumber(it.address), { ...it, macBytes: macBytes(it.mac) }]),
+    );
+    this.#model = new LinkModel(network);
+    this.#mac = macBytes(network.mac);
+    this.#gateway = network.gateway === undefined ? undefined : ipNumber(network.gateway);
+    this.#heldBytes = 0;
+    for (const queue of this.#queues.values()) {
+      const latencyMs = this.#model.latencyMaxMs(queue.link);
+      queue.frames =
+        latencyMs === undefined
+          ? []
+          : queue.frames.map(({ frame, dueMs }) => ({ frame, dueMs: Math.min(dueMs, nowMs + latencyMs) }));
+      for (const { frame } of queue.frames) this.#heldBytes += frame.length;
+    }
+  }
+
+  /** Copies the frame if it keeps it. */
+  accept(frame: Buffer, nowMs: number): void {
+    if (frame.length < IP.end) return;
+    const type = frame.readUInt16BE(ETHER_TYPE);
+    if (type === TYPE_ARP && frame.length >= ARP.end) this.#answerArp(frame, nowMs);
+    // A bridge also floods frames that are meant for others.
+    if (type === TYPE_IP && this.#mac.compare(frame, ETHERNET, ETHERNET + 6) === 0) this.#route(frame, nowMs);
+  }
+
+  /** Sends the frames that are due, each link's in order. Returns when the next is due, or infinity. */
+  release(nowMs: number, send: (frame: Buffer) => void): number {
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const [key, { frames }] of this.#queues) {
+      const waiting = frames.findIndex(({ dueMs }) => dueMs > nowMs);
+      for (const { frame } of frames.splice(0, waiting < 0 ? frames.length : waiting)) {
+        this.#heldBytes -= frame.length;
+        send(frame);
+      }
+      if (frames[0] === undefined) this.#queues.delete(key);
+      else nextMs = Math.min(nextMs, frames[0].dueMs);
+    }
+    return nextMs;
+  }
+
+  #route(frame: Buffer, nowMs: number): void {
+    const source = this.#stations.get(frame.readUInt32BE(IP.source));
+    const destination = this.#stations.get(frame.readUInt32BE(IP.destination));
+    // A packet for the emulator's own address is the kernel's to deliver.
+    if (source === undefined || destination === undefined || destination.macBytes.equals(this.#mac)) return;
+    const [sourcePort, destinationPort] = tcpPorts(frame);
+    const [from, to] = [source.controlPorts?.[sourcePort], destination.controlPorts?.[destinationPort]];
+    const link = { from: from ?? source.id, to: to ?? destination.id, isControl: (from ?? to) !== undefined };
+    const dueMs = this.#model.arrivalMs(link, frame.length - PAYLOAD, nowMs);
+    if (dueMs !== undefined) this.#hold(link, Buffer.from(frame), destination.macBytes, dueMs);
+  }
+
+  #answerArp(request: Buffer, nowMs: number): void {
+    const target = this.#stations.get(request.readUInt32BE(ARP.targetIp));
+    const isRequest = request.readUInt16BE(ARP.operation) === ARP_REQUEST;
+    if (!isRequest || target === undefined || request.readUInt32BE(ARP.senderIp) !== this.#gateway) return;
+    const reply = Buffer.from(request);
+    reply.writeUInt16BE(ARP_REPLY, ARP.operation);
+    target.macBytes.copy(reply, ARP.sender);
+    request.copy(reply, ARP.senderIp, ARP.targetIp, ARP.end);
+    request.copy(reply, ARP.target, ARP.sender, ARP.target);
+    const link = { from: undefined, to: undefined, isControl: false };
+    this.#hold(link, reply, request.subarray(ARP.sender, ARP.senderIp), nowMs);
+  }
+
+  #hold(link: Link, frame: Buffer, destination: Buffer, dueMs: number): void {
+    if (this.#heldBytes + frame.length > HELD_BYTES_MAX) return;
+    this.#heldBytes += frame.length;
+    destination.copy(frame, ETHERNET);
+    // With the sender's address, the bridge would learn that the sender has moved to the emulator's port.
+    this.#mac.copy(frame, ETHERNET + 6);
+    const queue = this.#queues.get(keyOf(link)) ?? { link, frames: [] };
+    queue.frames.push({ frame, dueMs });
+    this.#queues.set(keyOf(link), queue);
+  }
+}
+
+/** Zeros for any other packet. */
+function tcpPorts(frame: Buffer): [source: number, destination: number] {
+  const start = PAYLOAD + 4 * (frame.readUInt8(PAYLOAD) & 0xf);
+  const isLaterFragment = (frame.readUInt16BE(IP.fragment) & 0x1fff) !== 0;
+  if (frame.readUInt8(IP.protocol) !== TCP || isLaterFragment || frame.length < start + 4) return [0, 0];
+  return [frame.readUInt16BE(start), frame.readUInt16BE(start + 2)];
+}
+
+export function macBytes(mac: string): Buffer {
+  return Buffer.from(mac.replaceAll(":", ""), "hex");
+}
+
+export function ipBytes(address: string): Buffer {
+  return Buffer.from(address.split(".").map(Number));
+}
+
+function ipNumber(address: string): number {
+  return ipBytes(address).readUInt32BE();
+}

@@ -1,0 +1,156 @@
+// The system calls that Node does not offer. The structures have the layout of 64-bit little-endian Linux.
+// A network namespace belongs to a thread, and a socket stays in the namespace where it was created.
+import { closeSync, openSync, readFileSync } from "node:fs";
+import { getSystemErrorName } from "node:util";
+import { ipBytes, macBytes } from "./forwarder.ts";
+
+const ffi = process.getBuiltinModule("node:ffi") as typeof import("node:ffi") | undefined;
+if (ffi === undefined) throw new Error(`network faults require Node 26.10 or newer, but this is ${process.version}`);
+
+const { functions: libc } = ffi.dlopen(null, {
+  __errno_location: { return: "pointer", arguments: [] },
+  unshare: { return: "i32", arguments: ["i32"] },
+  setns: { return: "i32", arguments: ["i32", "i32"] },
+  socket: { return: "i32", arguments: ["i32", "i32", "i32"] },
+  bind: { return: "i32", arguments: ["i32", "buffer", "u32"] },
+  setsockopt: { return: "i32", arguments: ["i32", "i32", "i32", "buffer", "u32"] },
+  ioctl: { return: "i32", arguments: ["i32", "u64", "buffer"] },
+  if_nametoindex: { return: "u32", arguments: ["string"] },
+  poll: { return: "i32", arguments: ["buffer", "u64", "i32"] },
+  recv: { return: "i64", arguments: ["i32", "buffer", "u64", "i32"] },
+  send: { return: "i64", arguments: ["i32", "buffer", "u64", "i32"] },
+});
+const errno = (): number => ffi.getInt32(libc.__errno_location());
+
+const OWN_NAMESPACE = "/proc/thread-self/ns/net";
+const CLONE_NEWNET = 0x4000_0000;
+const [AF_INET, AF_PACKET] = [2, 17];
+const [SOCK_STREAM, SOCK_DGRAM, SOCK_RAW, SOCK_NONBLOCK, SOCK_CLOEXEC] = [1, 2, 3, 0x800, 0x8_0000];
+const [SOL_SOCKET, SO_REUSEADDR, SO_SNDBUF, SO_RCVBUF, SO_RCVBUFFORCE] = [1, 2, 7, 8, 33];
+const [SOL_PACKET, PACKET_VNET_HDR, PACKET_IGNORE_OUTGOING] = [263, 15, 23];
+const [SIOCDARP, SIOCSARP] = [0x8953n, 0x8955n];
+const [ARPHRD_ETHER, ATF_COM, ATF_PERM] = [1, 2, 4];
+const ETH_P_ALL = 3;
+const POLLIN = 1;
+/** Absorbs bursts while the emulator waits for a processor. Without privileges, `net.core.rmem_max` limits it. */
+const SOCKET_BUFFER_BYTES = 16 * 2 ** 20;
+
+/** Moves this thread into a new network namespace. Returns a descriptor that keeps the namespace alive. */
+export function enterNewNamespace(): number {
+  checked("unshare", libc.unshare(CLONE_NEWNET));
+  return openSync(OWN_NAMESPACE, "r");
+}
+
+/** Runs `action`, and then returns this thread to the network namespace that it was in. */
+export function andReturn<T>(action: () => T): T {
+  const home = openSync(OWN_NAMESPACE, "r");
+  try {
+    return action();
+  } finally {
+    checked("setns", libc.setns(home, CLONE_NEWNET));
+    closeSync(home);
+  }
+}
+
+/** Runs a synchronous `action` in the network namespace at `path`. */
+export function inNamespace<T>(path: string, action: () => T): T {
+  const namespace = openSync(path, "r");
+  try {
+    return andReturn(() => {
+      checked("setns", libc.setns(namespace, CLONE_NEWNET));
+      return action();
+    });
+  } finally {
+    closeSync(namespace);
+  }
+}
+
+export function tcpSocket(): number {
+  return checked("socket", libc.socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+}
+
+/** Binds a TCP socket to a port of 127.0.0.1, or to a free one for 0. */
+export function bindToLoopback(socket: number, port: number): void {
+  setOption(socket, SOL_SOCKET, SO_REUSEADDR, 1);
+  const address = inetAddress("127.0.0.1", port);
+  checked("bind", libc.bind(socket, address, address.length));
+}
+
+/** The addresses that have a permanent neighbour entry on the interface. */
+export function pinnedNeighbours(device: string): string[] {
+  const rows = readFileSync("/proc/thread-self/net/arp", "utf8")
+    .split("\n")
+    .map((line) => line.split(/\s+/));
+  return rows.flatMap(([address = "", , flags, , , name]) =>
+    name === device && Number(flags) & ATF_PERM ? address : [],
+  );
+}
+
+/** Sets the permanent neighbour entry of each address, or deletes it where the MAC address is undefined. */
+export function setNeighbours(device: string, macs: ReadonlyMap<string, string | undefined>): void {
+  const socket = checked("socket", libc.socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  try {
+    for (const [address, mac] of macs) {
+      // struct arpreq: protocol address, hardware address, flags, netmask and device.
+      const request = Buffer.alloc(68);
+      inetAddress(address, 0).copy(request);
+      request.writeUInt16LE(ARPHRD_ETHER, 16);
+      macBytes(mac ?? "").copy(request, 18);
+      request.writeInt32LE(ATF_COM | ATF_PERM, 32);
+      request.write(device, 52);
+      checked("ioctl", libc.ioctl(socket, mac === undefined ? SIOCDARP : SIOCSARP, request));
+    }
+  } finally {
+    closeSync(socket);
+  }
+}
+
+/** A socket for all frames that the interface receives, unsegmented, and each behind a virtio header. */
+export function packetSocket(device: string): number {
+  const socket = checked("socket", libc.socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  checked("setsockopt", setOption(socket, SOL_PACKET, PACKET_VNET_HDR, 1));
+  // These only save work and prevent losses, so a kernel may refuse them.
+  setOption(socket, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
+  for (const option of [SO_SNDBUF, SO_RCVBUF, SO_RCVBUFFORCE])
+    setOption(socket, SOL_SOCKET, option, SOCKET_BUFFER_BYTES);
+  // struct sockaddr_ll: family, protocol and interface.
+  const address = Buffer.alloc(20);
+  address.writeUInt16LE(AF_PACKET);
+  address.writeUInt16BE(ETH_P_ALL, 2);
+  address.writeInt32LE(libc.if_nametoindex(device), 4);
+  checked("bind", libc.bind(socket, address, address.length));
+  return socket;
+}
+
+/** Blocks this thread until the socket is readable or the time is up. */
+export function awaitReadable(socket: number, timeoutMs: number): void {
+  libc.poll(new Int32Array([socket, POLLIN]), 1n, Math.max(0, Math.ceil(timeoutMs)));
+}
+
+/** Returns the length of the next frame, or a negative number if there is none. */
+export function receive(socket: number, buffer: Buffer): number {
+  return Number(libc.recv(socket, buffer, BigInt(buffer.length), 0));
+}
+
+/** A frame that cannot be sent is lost, as on any network. */
+export function send(socket: number, frame: Buffer): void {
+  libc.send(socket, frame, BigInt(frame.length), 0);
+}
+
+function inetAddress(address: string, port: number): Buffer {
+  const bytes = Buffer.alloc(16);
+  bytes.writeUInt16LE(AF_INET);
+  bytes.writeUInt16BE(port, 2);
+  ipBytes(address).copy(bytes, 4);
+  return bytes;
+}
+
+function setOption(socket: number, level: number, option: number, value: number): number {
+  return libc.setsockopt(socket, level, option, new Int32Array([value]), 4);
+}
+
+function checked(call: string, result: number): number {
+  if (result >= 0) return result;
+  const code = getSystemErrorName(-errno());
+  throw Object.assign(new Error(`${call} failed with ${code}`), { code });
+}
