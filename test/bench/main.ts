@@ -14,6 +14,7 @@ import { forward } from "./forward.ts";
 import { growth } from "./growth.ts";
 import { memory } from "./memory.ts";
 import { c1m, c2m } from "./million.ts";
+import { containerNetwork, network } from "./network.ts";
 import { nomad } from "./nomad/nomad.ts";
 import { outages } from "./outages.ts";
 import { PACKAGE_SCRIPTS } from "./package-scripts.ts";
@@ -57,6 +58,8 @@ const SCENARIOS: readonly Scenario[] = [
   failover,
   traefik,
   containerTimes,
+  network,
+  containerNetwork,
   page,
   ...PACKAGE_SCRIPTS,
   outages,

@@ -1,5 +1,5 @@
 // The host's end of the two sidecars. The router proxies Steppe's own connections, and so carries out `cut` and `slow`.
-// The emulator acts on packets. It is privileged, so it runs only in a cluster that uses it.
+// The emulator acts on packets. It has far-reaching privileges, so it runs only in a cluster that uses it.
 import { docker, inspect, isUp } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";
@@ -97,7 +97,7 @@ export class ContainerLinks implements Links {
   async #startEmulator(): Promise<void> {
     await this.#emulator.start(emulatorArguments(this.#engine as Engine)).catch((cause: Error) => {
       const needs =
-        "a privileged container with the engine's socket and the host's PID namespace, on Node 26.10 or newer";
+        "a container with CAP_SYS_ADMIN, the engine's socket and the host's PID namespace, on Node 26.10 or newer";
       const remedy =
         "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes with -network";
       throw new Error(`partition, degrade and latency need ${needs} (${cause.message}). ${remedy}.`, { cause });

@@ -1,0 +1,107 @@
+// A task for tests of the network. It echoes TCP and UDP at the port "echo". At the port "control" it takes a command
+// and its arguments as a JSON line, and replies with one.
+const dgram = require("node:dgram");
+const { once } = require("node:events");
+const net = require("node:net");
+const { networkInterfaces } = require("node:os");
+const { createInterface } = require("node:readline");
+const { setTimeout: sleep } = require("node:timers/promises");
+
+const echoPort = Number(process.env.NOMAD_PORT_echo);
+const SINK = "!";
+const received = new Set();
+let held;
+
+const udp = dgram.createSocket({ type: "udp4", recvBufferSize: 1 << 22 }).bind(echoPort);
+udp.on("message", (bytes, { address, port }) => {
+  received.add(String(bytes));
+  udp.send(bytes, port, address);
+});
+net
+  .createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
+    socket.on("error", () => {});
+    socket.once("data", (first) => {
+      if (String(first.subarray(0, 1)) === SINK) return socket.on("end", () => socket.end("done")).resume();
+      socket.write(first);
+      socket.pipe(socket);
+    });
+  })
+  .listen(echoPort);
+
+/** Resolves with "ok", "timeout", or the code of the error. */
+function outcome(promise, timeoutMs) {
+  const settled = promise.then(
+    () => "ok",
+    ({ code }) => code,
+  );
+  return Promise.race([settled, sleep(timeoutMs, "timeout")]);
+}
+
+function roundTrip(socket) {
+  socket.write(".");
+  return once(socket, "data");
+}
+
+const commands = {
+  self: () => ({
+    uid: process.getuid(),
+    startedAt: performance.timeOrigin,
+    host: Object.values(networkInterfaces())
+      .flat()
+      .find((it) => !it.internal).address,
+    port: echoPort,
+  }),
+  tcp(to, timeoutMs) {
+    const socket = net.connect(to);
+    return outcome(roundTrip(socket), timeoutMs).finally(() => socket.destroy());
+  },
+  udp({ host, port }, timeoutMs, text = ".") {
+    const socket = dgram.createSocket("udp4");
+    socket.send(text, port, host);
+    return outcome(once(socket, "message"), timeoutMs).finally(() => socket.close());
+  },
+  async hold(to) {
+    held = net.connect({ ...to, noDelay: true }).on("error", () => {});
+    await roundTrip(held);
+  },
+  useHeld: (timeoutMs) => outcome(roundTrip(held), timeoutMs),
+  async timeHeld(count) {
+    const times = [];
+    while (times.length < count) {
+      const begun = performance.now();
+      await roundTrip(held);
+      times.push(performance.now() - begun);
+    }
+    return times;
+  },
+  /** Sends datagrams that each begin with `prefix`. */
+  async spray({ host, port }, prefix, count) {
+    const socket = dgram.createSocket("udp4");
+    for (let n = 0; n < count; n++) {
+      await new Promise((resolve) => socket.send(`${prefix}${n}`, port, host, resolve));
+      if (n % 10 === 0) await sleep(1);
+    }
+    socket.close();
+  },
+  countReceived: (prefix) => [...received].filter((text) => text.startsWith(prefix)).length,
+  /** Resolves with the bytes per second. */
+  async upload(to, bytes) {
+    const socket = net.connect(to);
+    await once(socket, "connect");
+    const chunk = Buffer.alloc(Math.min(bytes, 1 << 20), SINK);
+    const begun = performance.now();
+    for (let sent = 0; sent < bytes; sent += chunk.length) if (!socket.write(chunk)) await once(socket, "drain");
+    await once(socket.end(), "data");
+    return (1000 * bytes) / (performance.now() - begun);
+  },
+};
+
+net
+  .createServer((socket) => {
+    const lines = createInterface({ input: socket }).on("error", () => {});
+    lines.once("line", async (line) => {
+      const [name, ...args] = JSON.parse(line);
+      socket.end(JSON.stringify((await commands[name](...args)) ?? null));
+    });
+  })
+  .listen(Number(process.env.NOMAD_PORT_control));
