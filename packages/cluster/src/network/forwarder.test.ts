@@ -48,7 +48,7 @@ test("a frame is held for the latency, and then goes to its station's MAC addres
   const forwarder = configure(new Forwarder(), [slowBy(40)]);
   forwarder.accept(tcp(US.address, EU.address, 80), 0);
 
-  expect(forwarder.release(39, expect.unreachable)).toBe(40);
+  expect(forwarder.release(39, () => expect.unreachable())).toBe(40);
   expect(released(forwarder, 40)).toEqual([tcp(US.address, EU.address, 80, [EU.mac, OWN_MAC])]);
 });
 

@@ -2,6 +2,7 @@
 // A network namespace belongs to a thread, and a socket stays in the namespace where it was created.
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
+import { codedError } from "../host/ports.ts";
 import { ipBytes, macBytes } from "./forwarder.ts";
 
 const ffi = process.getBuiltinModule("node:ffi") as typeof import("node:ffi") | undefined;
@@ -152,5 +153,5 @@ function setOption(socket: number, level: number, option: number, value: number)
 function checked(call: string, result: number): number {
   if (result >= 0) return result;
   const code = getSystemErrorName(-errno());
-  throw Object.assign(new Error(`${call} failed with ${code}`), { code });
+  throw codedError(`${call} failed with ${code}`, code);
 }

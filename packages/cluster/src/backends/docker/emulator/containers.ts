@@ -71,7 +71,7 @@ export class Containers {
   }
 
   #endpointOf({ NetworkSettings }: Container): { IPAddress: string; MacAddress: string } | undefined {
-    return NetworkSettings.Networks?.[this.#settings.network];
+    return new Map(Object.entries(NetworkSettings.Networks ?? {})).get(this.#settings.network);
   }
 
   /** A docker task is on its node's machine. A container that joined a region is a machine of its own. */
