@@ -59,6 +59,7 @@ test("failover waits for a cb24cca region, says so, and works after its upgrade"
   const Services = [{ Name: "shop", Provider: "nomad" }];
   await api(site.http("ap"), "jobs", { Job: mockTaskJob("shop", { group: { Services } }) });
   await expect.poll(() => api(us, "service/shop?nearest"), { timeout: WAIT_MS }).toMatchObject([{ Region: "ap" }]);
+  expect(await api(us, "service/shop?all")).toMatchObject([{ Region: "ap" }]);
   await expect(api(us, "operator/region/eu/drain", {})).rejects.toThrow("has not raised its log version");
 
   await start("ap", CURRENT);

@@ -7,7 +7,7 @@ export { type Copies, keepCopies } from "./copies/copies.ts";
 export { createFeed, type Feed } from "./copies/feed.ts";
 export type { CopyRead, FromCopies, LogLevel, ToCopies } from "./copies/messages.ts";
 export type { Packing } from "./copies/packing.ts";
-export { readCopy, readRegionOrCopy } from "./copies/read-copy.ts";
+export { readCopy, readRegionOrCopy, undefinedIfDenied } from "./copies/read-copy.ts";
 export { RegionCopy } from "./copies/region-copy.ts";
 export { federationDuties } from "./duties.ts";
 export { apportion } from "./failover/apportion.ts";
@@ -18,6 +18,7 @@ export { failoverJobs, type IsHeard, jobReportOf, regionReportOf } from "./failo
 export { failoverWarnings, regionStatusOf } from "./failover/status.ts";
 export { type Ask, askRegions, metaOf, type RegionAnswer, type RegionsAsked } from "./fan-out/ask-regions.ts";
 export { eventsOfAllRegions } from "./fan-out/events.ts";
+export { askLastKnown } from "./fan-out/last-known.ts";
 export { listAllRegions } from "./fan-out/lists.ts";
 export { askNearest } from "./fan-out/nearest.ts";
 export { gatherParts, type PartSources } from "./job-regions/gather.ts";

@@ -39,7 +39,7 @@ const BOUND: readonly BoundRoute[] = [...METHODS.values()].flatMap((method) =>
       ),
 );
 
-export const METHOD_ROUTES: readonly Route[] = BOUND.filter(({ binding }) => !binding.overrides).map(withOverride);
+export const METHOD_ROUTES: readonly Route[] = BOUND.filter(({ binding }) => !binding.overrides).map(withOverrides);
 
 function routesOf<Response>(
   method: Pick<Method, "kind" | "summary" | "requestType"> & { readonly http: Bindings<ApiRequest, Response> },
@@ -87,14 +87,14 @@ function routesOf<Response>(
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
 
-function withOverride(usual: Route): Route {
-  const other = BOUND.find(({ binding, route }) => binding.overrides && route === usual.route);
-  if (other === undefined) return usual;
+function withOverrides(usual: Route): Route {
+  const others = BOUND.filter(({ binding, route }) => binding.overrides && route === usual.route);
+  if (others.length === 0) return usual;
   return {
     ...usual,
-    summary: `${usual.summary}. ${other.summary}`,
-    params: { ...usual.params, ...other.params },
-    handle: (http) => (other.binding.overrides?.(http.params) ? other : usual).handle(http),
+    summary: [usual, ...others].map(({ summary }) => summary).join(". "),
+    params: Object.fromEntries([usual, ...others].flatMap(({ params = {} }) => Object.entries(params))),
+    handle: (http) => (others.find(({ binding }) => binding.overrides?.(http.params)) ?? usual).handle(http),
   };
 }
 

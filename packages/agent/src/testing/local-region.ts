@@ -1,5 +1,5 @@
 import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
-import { createFeed } from "@steppe/federation";
+import { type Copies, createFeed } from "@steppe/federation";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
@@ -43,6 +43,8 @@ export interface RegionOptions {
   readonly name?: string;
   /** The other regions by name, nearest first; undefined for one that cannot be reached. */
   readonly others?: ReadonlyMap<string, RegionServices | undefined>;
+  /** Default: no read replicas. */
+  readonly copies?: Copies;
 }
 
 /** The services of a region on a log in memory, without anybody who leads, schedules or runs: nothing moves by itself. */
@@ -80,6 +82,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     clock,
     random,
     logger,
+    copies: options.copies,
     clientCalls: NO_NODES,
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),

@@ -114,6 +114,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     list: READ_JOB,
     get: READ_JOB,
     nearest: READ_JOB,
+    all: READ_JOB,
     ofJob: READ_JOB,
     ofAllocation: READ_JOB,
     deregister: inDefault("delete-service-registration"),

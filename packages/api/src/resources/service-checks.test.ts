@@ -1,17 +1,36 @@
-// Lookups of passing instances, and of the nearest region that has any, over three regions in this process.
+// Lookups of passing instances, of the nearest region that has any, and of all regions, over three regions in this process.
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
+import type { Copies } from "@steppe/federation";
+import { SteppeError } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, Service, ServiceCheck } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
+import { createClock } from "@steppe/runtime";
+import { createReader } from "@steppe/server";
 import { decodeSnapshot, encodeSnapshot, failingServicesOf, LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { answerFromCopy } from "../answer-from-copy.ts";
 import { NodeStream, NodeStreams } from "../node-agents/node-streams.ts";
 
 let us: HttpRegion;
 let eu: HttpRegion;
 let ap: HttpRegion;
 let others: Map<string, RegionServices | undefined>;
+
+/** Only eu has a read replica, which never lags. */
+const copies: Copies = {
+  read: async (read, { signal, timeoutMs }) =>
+    read.region === "eu"
+      ? await answerFromCopy(
+          createReader(eu.replica, createClock(), () => 0),
+          { ...read, timeoutMs },
+          signal,
+        )
+      : undefined,
+  reload() {},
+  close() {},
+};
 
 /** Two running instances of the services `shop` and `admin`, tagged with their region. */
 async function openRegion(name: string, Version = LOG_VERSION, options = {}): Promise<HttpRegion> {
@@ -53,7 +72,8 @@ const failAll = (region: HttpRegion) => failing(region, ["shop"], ["shop"]);
 async function lookUp(query: string, region = us) {
   const { status, text, json, headers } = await region.call("GET", `/v1/service/shop?${query}`);
   const regions = json?.map((it: { Tags: string[] }) => it.Tags[0]).join(" ");
-  return { status, text, json, regions, index: headers["x-nomad-index"], missing: headers["steppe-missing-regions"] };
+  const [missing, copied] = [headers["steppe-missing-regions"], headers["steppe-copied-regions"]];
+  return { status, text, json, regions, index: headers["x-nomad-index"], missing, copied };
 }
 
 /** Starts a blocking lookup, and returns once it waits in that region. */
@@ -71,7 +91,7 @@ beforeEach(async () => {
     ["eu", eu.services],
     ["ap", ap.services],
   ]);
-  us = await openRegion("us", LOG_VERSION, { others });
+  us = await openRegion("us", LOG_VERSION, { others, copies });
 });
 
 afterEach(() => Promise.all([us, eu, ap].map((region) => region.close())));
@@ -224,7 +244,114 @@ describe("nearest", () => {
   });
 });
 
+describe("all", () => {
+  const purge = (region: HttpRegion) => region.call("DELETE", "/v1/job/web?purge=true");
+
+  test("lists the instances by region and ID, alike in every region", async () => {
+    const { json, text, missing, copied } = await lookUp("all");
+    expect(json.map((it: Record<string, string>) => `${it.Region}${it.AllocID?.at(-1)}`).join()).toBe(
+      "ap0,ap1,eu0,eu1,us0,us1",
+    );
+    expect([missing, copied]).toEqual([undefined, undefined]);
+    const elsewhere = await openRegion("eu", LOG_VERSION, {
+      others: new Map([
+        ["us", us.services],
+        ["ap", ap.services],
+      ]),
+    });
+    expect((await lookUp("all", elsewhere)).text).toBe(text);
+    await elsewhere.close();
+  });
+
+  test("names the unreachable regions: those with last known instances, and those without", async () => {
+    others.set("eu", undefined).set("ap", undefined);
+    expect(await lookUp("all")).toMatchObject({ regions: "eu eu us us", copied: "eu", missing: "ap" });
+    expect(await lookUp("all&consistent")).toMatchObject({ regions: "us us", copied: undefined, missing: "ap, eu" });
+  });
+
+  test("applies passing and the filter to the last known instances too", async () => {
+    await failing(eu, ["shop"], []);
+    others.set("eu", undefined);
+    expect((await lookUp("all")).regions).toBe("ap ap eu eu us us");
+    expect((await lookUp(`all&passing&filter=${encodeURIComponent('"ap" not in Tags')}`)).regions).toBe("eu us us");
+  });
+
+  test("a blocking lookup wakes for a change in any region, and has the same body while one is away", async () => {
+    const { text } = await lookUp("all");
+    const steps: [() => unknown, object][] = [
+      [() => others.set("eu", undefined), { text, copied: "eu" }],
+      [() => others.set("eu", eu.services), { text, copied: undefined }],
+      [() => purge(ap), { regions: "eu eu us us" }],
+      [() => purge(us), { regions: "eu eu" }],
+      [() => others.delete("eu"), { json: [], copied: undefined, missing: undefined }],
+      [() => others.set("eu", undefined), { regions: "eu eu", copied: "eu" }],
+      [() => purge(eu), { json: [], copied: "eu" }],
+    ];
+    for (const [change, expected] of steps) {
+      const { answer } = await blocked("all");
+      await change();
+      expect(await answer).toMatchObject(expected);
+      await expect.poll(() => [us, eu, ap].map((it) => it.replica.watches.waiting)).toEqual([0, 0, 0]);
+    }
+  });
+
+  test("a blocking lookup waits in a region that never had a service, and its index ignores other services", async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const empty = cleanup.adopt(await openHttpRegion({ name: "empty" }), (it) => it.close());
+    others.set("empty", empty.services);
+    await purge(ap);
+    const { index } = await lookUp("all");
+    const [admin] = (await eu.call("GET", "/v1/service/admin")).json;
+    expect((await eu.call("DELETE", `/v1/service/admin/${admin.ID}`)).status).toBe(200);
+    expect((await lookUp("all")).index).toBe(index);
+    const { answer } = await blocked("all", empty);
+    await purge(eu);
+    expect((await answer).regions).toBe("us us");
+  });
+
+  test("a region that fails is read from its read replica, and one that denies the token is not", async () => {
+    const get = vi.spyOn(eu.services.services, "get");
+    get.mockRejectedValue(new SteppeError("no-quorum", "no quorum"));
+    expect(await lookUp("all")).toMatchObject({ copied: "eu", missing: undefined });
+    get.mockRejectedValue(new SteppeError("permission-denied", "Permission denied"));
+    expect(await lookUp("all")).toMatchObject({ regions: "ap ap us us", copied: undefined, missing: "eu" });
+  });
+
+  test("a read replica is open to a global token, and to a task in its own namespace", async () => {
+    const guarded = await openRegion("guarded", LOG_VERSION, { others, copies, acl: true });
+    others.set("eu", undefined).delete("ap");
+    const send = (method: "GET" | "PUT", path: string, token: string, body?: object) =>
+      guarded.call(method, `/v1/${path}`, body, { "X-Nomad-Token": token });
+    const global = (await send("PUT", "acl/bootstrap", "")).json.SecretID;
+    const local = (await send("PUT", "acl/token", global, { Type: "management" })).json.SecretID;
+    const [allocation] = guarded.replica.view.allocations.byId.keys();
+    const task = `alloc:${allocation}/web:${guarded.replica.view.nodes.get("n1")?.SecretID}`;
+    const eusPart = async (token: string, namespace = "default") => {
+      const { status, headers } = await send("GET", `service/shop?all&namespace=${namespace}`, token);
+      return status === 200 ? ["copied", "missing"].find((it) => headers[`steppe-${it}-regions`] === "eu") : status;
+    };
+    const parts = [eusPart(global), eusPart(task), eusPart(task, "other"), eusPart(local), eusPart("")];
+    expect(await Promise.all(parts)).toEqual(["copied", "copied", "missing", "missing", 403]);
+    await guarded.close();
+  });
+
+  test("asks regions and read replicas for the addresses that tasks use, if a template asks", async () => {
+    const [asked, read] = [vi.spyOn(ap.services.services, "get"), vi.spyOn(copies, "read")];
+    others.set("eu", undefined);
+    for (const token of ["alloc:any", ""])
+      await us.call("GET", "/v1/service/shop?all", undefined, { "X-Nomad-Token": token });
+    const expected = [{ ForTemplate: true }, { ForTemplate: false }];
+    expect(asked.mock.calls.map(([request]) => request)).toMatchObject(expected);
+    expect(read.mock.calls.map(([{ request }]) => request)).toMatchObject(expected);
+    read.mockRestore();
+  });
+});
+
 test.each([
+  ["all=eu", "Expect `true` or `false` for `all` query string parameter"],
+  ["all&nearest", "all cannot be combined with nearest"],
+  ["all&per_page=1", "all cannot be combined with per_page, next_token, reverse or choose"],
+  ["all&choose=1|a", "all cannot be combined with per_page, next_token, reverse or choose"],
   ["passing=maybe", "Expect `true` or `false` for `passing` query string parameter"],
   ["nearest=eu", "Expect `true` or `false` for `nearest` query string parameter"],
   ["nearest&per_page=1", "nearest cannot be paged; use choose to get fewer instances"],

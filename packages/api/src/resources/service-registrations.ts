@@ -1,13 +1,13 @@
 // Services of the provider `nomad`.
 
-import { askNearest } from "@steppe/federation";
-import { orderBy, type RegionServices, SteppeError } from "@steppe/model";
-import type {
-  QueryOptions,
+import { askLastKnown, askNearest, readCopy, undefinedIfDenied } from "@steppe/federation";
+import { type Call, orderBy, type RegionServices, SteppeError } from "@steppe/model";
+import {
+  type QueryOptions,
   ServiceGetRequest,
-  ServiceRegistration,
+  type ServiceRegistration,
   ServiceRegistrationsResponse,
-  ServiceStub,
+  type ServiceStub,
 } from "@steppe/proto";
 import { foundAt, inNamespace } from "@steppe/server";
 import { failingServicesOf, jobKey, type StateView, serviceKey } from "@steppe/state";
@@ -31,6 +31,8 @@ const CHOOSE: Param<string> = [
   textParam,
   "`<number>|<key>`: return this many instances. The same key selects the same instances.",
 ];
+const PASSING: Param<boolean> = ["passing", switchParam, "List only instances whose checks all pass."];
+const GET = { name: "services.get", requestType: ServiceGetRequest, responseType: ServiceRegistrationsResponse };
 
 export const services: Methods<"services"> = {
   list: {
@@ -64,7 +66,7 @@ export const services: Methods<"services"> = {
     http: {
       route: "GET /v1/service/{id}",
       id: "ServiceName",
-      params: { Choose: CHOOSE, Passing: ["passing", switchParam, "List only instances whose checks all pass."] },
+      params: { Choose: CHOOSE, Passing: PASSING },
       reply: REGISTRATIONS,
     },
     async handle(request, call) {
@@ -94,7 +96,7 @@ export const services: Methods<"services"> = {
     fromCopy: false,
     http: {
       route: "GET /v1/service/{id}",
-      overrides: (params) => switchParam(params, "nearest"),
+      overrides: (params) => switchParam(params, "nearest") && !switchParam(params, "all"),
       id: "ServiceName",
       params: { Choose: CHOOSE },
       otherParams: {
@@ -113,7 +115,7 @@ export const services: Methods<"services"> = {
           nearestFirst: here.nearestFirst,
           isDark: here.isDark,
           ask: (Region, query, held) =>
-            servicesFor(Region, call, here).get(passingIn(request, { ...query, Region }), held),
+            servicesFor(Region, call, here).get({ ...requestFor(Region, request, query), Passing: true }, held),
           hasAny: ({ Registrations }: ServiceRegistrationsResponse) => Registrations.length > 0,
         },
         call.query,
@@ -121,6 +123,49 @@ export const services: Methods<"services"> = {
       );
       const OfRows = answer.Registrations.map(() => region);
       return { ...answer, Meta: { ...Meta, Regions: { Missing: [], Copied: [], ...Meta.Regions, OfRows } } };
+    },
+  },
+
+  all: {
+    kind: "read",
+    summary: "With `all`, list the instances of all regions, and the last known ones of those that are unreachable",
+    access: readServices,
+    merged: false,
+    fromCopy: false,
+    http: {
+      route: "GET /v1/service/{id}",
+      overrides: (params) => switchParam(params, "all"),
+      id: "ServiceName",
+      params: { Choose: CHOOSE, Passing: PASSING },
+      otherParams: { all: "List the instances of all regions, and the last known ones of an unreachable region." },
+      check(_, { params }) {
+        if (switchParam(params, "nearest")) throw new SteppeError("invalid", "all cannot be combined with nearest");
+      },
+      reply: REGISTRATIONS,
+    },
+    async handle(request, call, here) {
+      const { PerPage, NextToken, Reverse } = call.query;
+      if (PerPage > 0 || NextToken !== "" || Reverse || request.Choose !== "") {
+        throw new SteppeError("invalid", "all cannot be combined with per_page, next_token, reverse or choose");
+      }
+      const { answers, Meta } = await askLastKnown(
+        {
+          ...here.allRegions,
+          region: here.config.region,
+          isDark: here.isDark,
+          ask: (region, query, held) => servicesFor(region, call, here).get(requestFor(region, request, query), held),
+          askCopy: (region, query, held) => getFromCopy(requestFor(region, request, query), held, call, here),
+          contentOf: ({ Registrations }) => Registrations.map((it) => [it.ID, it.ModifyIndex, it.Address]),
+        },
+        call.query,
+        call,
+      );
+      const OfRows = answers.flatMap(({ region, answer }) => answer.Registrations.map(() => region));
+      return {
+        Registrations: answers.flatMap(({ answer }) => answer.Registrations),
+        Meta: { ...Meta, Regions: { Missing: [], Copied: [], ...Meta.Regions, OfRows } },
+        Found: true,
+      };
     },
   },
 
@@ -189,20 +234,33 @@ function isForTemplate({ ForTemplate, Query }: ServiceGetRequest): boolean {
   return ForTemplate ?? Query?.AuthToken.startsWith("alloc:") ?? false;
 }
 
-function passingIn(request: ServiceGetRequest, Query: QueryOptions): ServiceGetRequest {
-  return { ...request, Query, Passing: true, ForTemplate: isForTemplate(request) };
+type RegionRequest = ServiceGetRequest & { readonly Query: QueryOptions };
+
+function requestFor(Region: string, request: ServiceGetRequest, query: QueryOptions): RegionRequest {
+  return { ...request, Query: { ...query, Region }, ForTemplate: isForTemplate(request) };
 }
 
-/**
- * Other regions are asked with the caller's token. They do not know this region's tasks, so for a task, and in its own
- * namespace only, this server asks with its replication token.
- */
-function servicesFor(region: string, call: ReadCall, here: Region): RegionServices["services"] {
-  const { config, callers, view } = here;
-  if (region === config.region) return here.allRegions.services.services;
+/** Other regions do not know this region's tasks. This server vouches for a task, in the task's own namespace only. */
+function vouchesFor(call: ReadCall, { config, callers, view }: Region): boolean {
   const task = config.acl.enabled ? callers.of(call.query.AuthToken).access.workload : undefined;
-  const isOwnNamespace = task !== undefined && view.allocations.get(task.allocId)?.Namespace === call.namespace;
-  return here.forward(region, isOwnNamespace ? config.acl.replicationToken : undefined).services;
+  return task !== undefined && view.allocations.get(task.allocId)?.Namespace === call.namespace;
+}
+
+/** Other regions are asked with the caller's token, or for a task with this server's replication token. */
+function servicesFor(region: string, call: ReadCall, here: Region): RegionServices["services"] {
+  if (region === here.config.region) return here.allRegions.services.services;
+  return here.forward(region, vouchesFor(call, here) ? here.config.acl.replicationToken : undefined).services;
+}
+
+/** Undefined without a read replica of the request's region, or for a token that is not valid there. */
+async function getFromCopy(request: RegionRequest, held: Call, call: ReadCall, here: Region) {
+  const { config, callers, copies } = here;
+  if (copies === undefined) return undefined;
+  const callerAccess = async () =>
+    config.acl.enabled && !vouchesFor(call, here) ? callers.of(call.query.AuthToken).access : undefined;
+  const Query = { ...request.Query, AllowStale: true };
+  const read = { region: Query.Region, method: GET, request: { ...request, Query }, call: held };
+  return await readCopy({ copies, callerAccess }, read, Query).catch(undefinedIfDenied);
 }
 
 function registrationsOf(view: StateView, allocationId: string): ServiceRegistration[] {

@@ -32,22 +32,23 @@ export const info = apiCommand({
   flags: {
     passing: flag.switch("Show only instances whose checks all pass."),
     nearest: flag.switch("Show only the passing instances in the nearest region that has any."),
+    all: flag.switch("Show the instances of all regions, and the last known ones of an unreachable region."),
     verbose: flag.switch("Show full IDs."),
     ...PAGE_FLAGS,
     ...FORMAT_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("SERVICE is required");
-    const { passing, nearest } = flags;
+    const { passing, nearest, all } = flags;
     const places = await api.call("GET /v1/service/{id}", {
       id: name,
-      query: { ...pageQuery(flags), passing, nearest },
+      query: { ...pageQuery(flags), passing, nearest, all },
     });
     if (await printFormatted(flags, places)) return 0;
     if (places.length === 0 && (passing || nearest)) throw new Error(`service "${name}" has no passing instance`);
     if (places.length === 0) throw new Error(`no registrations found for service "${name}"`);
     const listed = tableOf(places, [
-      ["Region", (it) => it.Region, api.connection.region === "*" || nearest],
+      ["Region", (it) => it.Region, api.connection.region === "*" || nearest || all],
       ["Job ID", (it) => it.JobID],
       ["Address", (it) => `${it.Address}:${it.Port}`],
       ["Tags", (it) => `[${(it.Tags ?? []).join(",")}]`],

@@ -3,6 +3,7 @@ import type { ServiceRegistration, Variable, VariableMetadata } from "@steppe/pr
 import { type Functions, GoMap, STRING } from "@steppe/template";
 import type { Query } from "../query.ts";
 import { textOf, wholeOf } from "./functions/arguments.ts";
+import type { LastKnown } from "./last-known.ts";
 import type { Queries } from "./queries.ts";
 
 /**
@@ -11,7 +12,7 @@ import type { Queries } from "./queries.ts";
  */
 export type Ask = <T>(query: Query<T>, isEnough?: (value: T) => boolean) => T | undefined;
 
-export function dataFunctions(queries: Queries, ask: Ask): Functions {
+export function dataFunctions(queries: Queries, ask: Ask, lastKnown: LastKnown): Functions {
   const isThere = <T>(value: T | undefined) => value !== undefined;
   return {
     nomadVar: (path) => itemsOf(ask(queries.variable(textOf(path)), isThere)),
@@ -19,7 +20,7 @@ export function dataFunctions(queries: Queries, ask: Ask): Functions {
     nomadVarList: (prefix = "") => (ask(queries.variables(textOf(prefix))) ?? []).map(metadataOf),
     nomadVarListSafe: (prefix = "") =>
       (ask(queries.variables(textOf(prefix)), (found) => found.length > 0) ?? []).map(metadataOf),
-    nomadService: (...args) => nomadService(queries, ask, args),
+    nomadService: (...args) => nomadService(queries, ask, lastKnown, args),
     nomadServices: (region = "") =>
       (ask(queries.services(textOf(region).replace("@", ""))) ?? []).map(({ ServiceName, Tags }) => ({
         Name: ServiceName,
@@ -64,14 +65,22 @@ interface Service {
   readonly Port: bigint;
 }
 
-/** `[tag.]name[@region][|passing or |nearest]`, or so many of them by a key: `nomadService 2 "key" "name"`. */
-function nomadService(queries: Queries, ask: Ask, args: readonly unknown[]): Service[] {
+/** `[tag.]name[@region][|filter]`, or so many of them by a key: `nomadService 2 "key" "name"`. */
+function nomadService(queries: Queries, ask: Ask, lastKnown: LastKnown, args: readonly unknown[]): Service[] {
   if (args.length !== 1 && args.length !== 3)
     throw new Error("expected arguments <service> or <count> <key> <service>");
   const choose = args.length === 3 ? `${wholeOf(args[0])}|${textOf(args[1])}` : "";
   const [service = "", ...filters] = textOf(args.at(-1)).split("|");
   const { tag, name, at } = serviceName(service);
-  const options = filters.length === 0 ? { choose } : { choose, tag, only: filterOf(filters.join("|").trim()) };
+  const filter = filters.map((it) => it.trim()).join("|");
+  if (filter === "all" || filter === "all|passing") {
+    if (choose !== "" || at !== "")
+      throw new Error('the service filter "all" cannot be combined with a count or @region');
+    const found = ask(queries.serviceInAllRegions(name, tag, filter !== "all", lastKnown)) ?? [];
+    // Only here, as a further field would change what `toJSON` renders in existing templates.
+    return found.map((it) => ({ ...sharedFields(it), Region: it.Region }));
+  }
+  const options = filters.length === 0 ? { choose } : { choose, tag, only: filterOf(filter) };
   const found = ask(queries.service(name, at, options)) ?? [];
   return found.filter((it) => tag === "" || it.Tags.includes(tag)).map(sharedFields);
 }
@@ -79,7 +88,7 @@ function nomadService(queries: Queries, ask: Ask, args: readonly unknown[]): Ser
 function filterOf(text: string): "passing" | "nearest" {
   if (text === "passing" || text === "nearest") return text;
   throw new Error(
-    `unknown service filter ${JSON.stringify(text)}: expected "passing" or "nearest" (which implies "passing")`,
+    `unknown service filter ${JSON.stringify(text)}: expected "passing", "nearest" (which implies "passing"), "all" or "all|passing"`,
   );
 }
 

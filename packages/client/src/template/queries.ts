@@ -9,6 +9,7 @@ import {
   type VariableMetadata,
 } from "@steppe/proto";
 import type { Query } from "../query.ts";
+import type { LastKnown, RegionInstance } from "./last-known.ts";
 
 /** The region's variables and services, and other nodes. */
 export type RegionReads = Pick<RegionServices, "variables" | "services" | "clientCalls">;
@@ -67,12 +68,27 @@ export class Queries {
     const { choose = "", only, tag = "" } = options;
     const place = { namespace: this.#namespace, region };
     const shown = `${tag && `${tag}.`}${name}${choose && `:${choose}`}${only ? `|${only}` : ""}`;
-    const Filter = tag && `Tags contains ${JSON.stringify(tag)}`;
     return this.#query(`nomad.service(${describe(shown, place)})`, place, async (Query, call) => {
       const request = ServiceGetRequest.create({ ServiceName: name, Choose: choose, Passing: only !== undefined });
       const read = this.#reads.services[only === "nearest" ? "nearest" : "get"];
-      const { Registrations, Meta } = await read({ ...request, Query: { ...Query, Filter } }, call);
+      const { Registrations, Meta } = await read({ ...request, Query: { ...Query, Filter: tagFilter(tag) } }, call);
       return { value: Registrations, Meta };
+    });
+  }
+
+  /** The instances of all regions. Those of an unreachable region stay as `lastKnown` has them. */
+  serviceInAllRegions(
+    name: string,
+    tag: string,
+    Passing: boolean,
+    lastKnown: LastKnown,
+  ): Query<readonly RegionInstance[]> {
+    const place = { namespace: this.#namespace, region: "" };
+    const shown = `nomad.service(${describe(`${tag && `${tag}.`}${name}|all${Passing ? "|passing" : ""}`, place)})`;
+    return this.#query(shown, place, async (options, call) => {
+      const Query = { ...options, Filter: tagFilter(tag) };
+      const response = await this.#reads.services.all({ Query, ServiceName: name, Choose: "", Passing }, call);
+      return { value: lastKnown.update(shown, response), Meta: response.Meta };
     });
   }
 
@@ -122,6 +138,10 @@ interface Place {
 interface Read<T> {
   readonly value: T;
   readonly Meta: { readonly Index: number } | undefined;
+}
+
+function tagFilter(tag: string): string {
+  return tag && `Tags contains ${JSON.stringify(tag)}`;
 }
 
 function describe(name: string, { namespace, region }: Place): string {

@@ -18,6 +18,7 @@ import { MATH_FUNCTIONS, TEXT_FUNCTIONS, timeFunctions, VALUE_FUNCTIONS } from "
 import { SPEW_FUNCTIONS, scratchFunction } from "./functions/scratch.ts";
 import { sockaddrFunction } from "./functions/sockaddr.ts";
 import { sprigFunctions } from "./functions/sprig/sprig.ts";
+import type { LastKnown } from "./last-known.ts";
 import type { Queries } from "./queries.ts";
 import { REFUSED_FUNCTIONS, WITHOUT_CONSUL, WITHOUT_VAULT } from "./refused-functions.ts";
 import { regionAsConsul } from "./region-as-consul.ts";
@@ -29,6 +30,7 @@ export interface TemplateParts {
   readonly consul: ConsulApi | undefined;
   readonly vault: SecretQueries | undefined;
   readonly answers: Answers;
+  readonly lastKnown: LastKnown;
   readonly clock: Clock;
 }
 
@@ -55,7 +57,7 @@ export class TaskTemplate {
   #missing = new Set<string>();
 
   /** Throws when the template cannot be read, or its file would be outside of the task's directories. */
-  constructor(block: TemplateBlock, { context, queries, consul, vault, answers, clock }: TemplateParts) {
+  constructor(block: TemplateBlock, { context, queries, consul, vault, answers, lastKnown, clock }: TemplateParts) {
     const wallNs = () => clock.wallNs();
     this.block = block;
     this.#file = taskPath(block.DestPath ?? "", context);
@@ -86,7 +88,7 @@ export class TaskTemplate {
         ...SPEW_FUNCTIONS,
         ...environmentFunctions(context.variables, read),
         ...REFUSED_FUNCTIONS,
-        ...dataFunctions(queries, ask),
+        ...dataFunctions(queries, ask, lastKnown),
         ...consulFunctions(consul === undefined ? regionAsConsul(queries, ask) : consulData(consul, ask)),
         ...(consul === undefined ? WITHOUT_CONSUL : catalogFunctions(consul, ask)),
         ...(vault === undefined ? WITHOUT_VAULT : vaultFunctions(vault, own, ask)),

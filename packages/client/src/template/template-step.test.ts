@@ -161,6 +161,12 @@ describe("before the start", () => {
       { EmbeddedTmpl: '{{ nomadService "db|any" }}' },
       'unknown service filter "any": expected "passing"',
     ],
+    ["count of all regions", { EmbeddedTmpl: '{{ nomadService 1 "k" "db|all" }}' }, "cannot be combined with a count"],
+    [
+      "one region of all",
+      { EmbeddedTmpl: '{{ nomadService "db@eu|all" }}' },
+      "cannot be combined with a count or @region",
+    ],
     ["Vault", { EmbeddedTmpl: '{{ secret "x" }}' }, "requires Vault"],
     ["forbidden function", { EmbeddedTmpl: '{{ plugin "rm" }}' }, "function is disabled"],
     ["line that is no variable", { EmbeddedTmpl: "A=1\nnothing", Envvars: true }, "line 2 is not KEY=value"],
@@ -171,6 +177,57 @@ describe("before the start", () => {
     await run(template);
     expect(state).toMatchObject({ State: "dead", Failed: true });
     expect(texts().at(-2)).toContain(expected);
+  });
+});
+
+describe("a lookup of all regions", () => {
+  const EmbeddedTmpl = '{{ range nomadService "db|all" }}{{ .Region }}{{ .Port }} {{ end }}';
+
+  /** `rows` such as "eu1 us2": a region and a port each. */
+  async function answer(rows: string, { Copied = [] as string[], missing = [] as string[] } = {}): Promise<void> {
+    const all = rows.split(" ");
+    const Missing = missing.map((Region) => ({ Region, Reason: "" }));
+    const instances = all.map((it) => ({ ServiceName: "db", Port: Number(it.slice(2)) }));
+    region.setServices(instances, { OfRows: all.map((it) => it.slice(0, 2)), Copied, Missing });
+    await settle();
+    await clock.advance(1000);
+    await clock.advance(0);
+  }
+
+  test("an unreachable region stays as it was, whatever a server still has of it", async () => {
+    await answer("ap1 eu2 eu3 us4");
+    await run({ EmbeddedTmpl });
+    await answer("ap1 eu2 us4", { Copied: ["eu"] });
+    await answer("ap1 us4", { missing: ["eu"] });
+    await answer("ap1 eu2 eu3 us4");
+    expect([file(), state.Restarts]).toEqual(["ap1 eu2 eu3 us4 ", 0]);
+  });
+
+  test("meanwhile other regions change, and a region that is removed goes", async () => {
+    await answer("eu2 us4");
+    await run({ EmbeddedTmpl });
+    await answer("ap1 us5", { missing: ["eu"] });
+    expect(file()).toBe("ap1 eu2 us5 ");
+    await answer("ap1 us5");
+    expect([file(), state.Restarts]).toEqual(["ap1 us5 ", 2]);
+  });
+
+  test("a read replica counts for a region that the task never saw, and not for one that it saw empty", async () => {
+    await answer("us4", { missing: ["eu"] });
+    await run({ EmbeddedTmpl });
+    await answer("us4", { missing: ["eu"] });
+    await answer("ap1 eu2 us4", { Copied: ["ap", "eu"] });
+    expect(file()).toBe("eu2 us4 ");
+  });
+
+  test("only its instances have a region, so other lookups render as in Nomad", async () => {
+    await answer("us4");
+    await run({ EmbeddedTmpl: '{{ nomadService "db" | toJSON }}\n{{ nomadService "db|all|passing" | toJSON }}' });
+    const [own, all] = file()
+      .split("\n")
+      .map((line) => JSON.parse(line)[0]);
+    expect(own).not.toHaveProperty("Region");
+    expect(all).toEqual({ ...own, Region: "us" });
   });
 });
 

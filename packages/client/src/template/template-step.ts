@@ -12,6 +12,7 @@ import { type Additions, PrestartError, type PrestartRequest, type PrestartStep 
 import { SecretQueries } from "../vault/secret-queries.ts";
 import type { VaultAccess } from "../vault/vault-api.ts";
 import { Answers } from "./answers.ts";
+import { LastKnown } from "./last-known.ts";
 import { Queries, type ReadContext } from "./queries.ts";
 import { TaskTemplate } from "./task-template.ts";
 
@@ -86,11 +87,12 @@ class TemplateStep implements PrestartStep {
 
   async #begin(request: PrestartRequest): Promise<void> {
     const { context, recovered, signal } = request;
-    const { task, clock, consul } = this.#parts;
+    const { task, clock, consul, logger } = this.#parts;
     const vault = this.#parts.vault && new SecretQueries(this.#parts.vault, clock);
     const queries = new Queries(this.#parts);
+    const lastKnown = new LastKnown(context, logger);
     try {
-      const shared = { context, queries, consul, vault, answers: this.#answers, clock };
+      const shared = { context, queries, consul, vault, answers: this.#answers, lastKnown, clock };
       const templates = task.Templates.map((block) => new TaskTemplate(block, shared));
       await this.#untilRendered(templates, request);
       if (signal.aborted) return;

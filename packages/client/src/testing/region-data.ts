@@ -1,12 +1,13 @@
 // A region's variables and services, written by hand. Answers as a server does: at once, or when something has changed.
-import { QueryMeta, type QueryOptions, ServiceRegistration, Variable } from "@steppe/proto";
+import { AnsweringRegions, QueryMeta, type QueryOptions, ServiceRegistration, Variable } from "@steppe/proto";
 import type { RegionReads } from "../template/queries.ts";
 
 export interface RegionData {
   readonly reads: RegionReads;
   /** Undefined takes it away. */
   setVariable(path: string, items: Readonly<Record<string, string>> | undefined): void;
-  setServices(registrations: readonly Partial<ServiceRegistration>[]): void;
+  /** `regions`: as a lookup of all regions reports them. */
+  setServices(registrations: readonly Partial<ServiceRegistration>[], regions?: Partial<AnsweringRegions>): void;
   /** Of every query from now on; undefined: none. */
   failure: Error | undefined;
   /** Queries that wait for a change. */
@@ -16,6 +17,7 @@ export interface RegionData {
 export function createRegionData(): RegionData {
   const variables = new Map<string, Variable>();
   let registrations: readonly ServiceRegistration[] = [];
+  let Regions = AnsweringRegions.create();
   let index = 1;
   let waiting: (() => void)[] = [];
 
@@ -52,7 +54,8 @@ export function createRegionData(): RegionData {
       else variables.set(path, Variable.create({ Namespace: "default", Path: path, Items: { ...items } }));
       changed();
     },
-    setServices: (given) => {
+    setServices: (given, regions) => {
+      Regions = AnsweringRegions.create(regions);
       registrations = given.map((it) => ServiceRegistration.create({ Namespace: "default", ...it }));
       changed();
     },
@@ -88,6 +91,10 @@ export function createRegionData(): RegionData {
           Services: registrations.map(({ Namespace, ServiceName, Tags }) => ({ Namespace, ServiceName, Tags })),
         }),
         nearest: unused,
+        all: async ({ Query }, { signal }) => {
+          const { Meta } = await answer(Query, signal);
+          return { Meta: { ...Meta, Regions }, Registrations: [...registrations], Found: true };
+        },
         ofJob: unused,
         ofAllocation: unused,
         deregister: unused,

@@ -43,6 +43,6 @@ export async function readCopy<Request extends object, Response>(
   return bytes && method.responseType.decode(bytes);
 }
 
-function undefinedIfDenied(error: unknown): undefined {
+export function undefinedIfDenied(error: unknown): undefined {
   if (!(error instanceof SteppeError && error.code === "permission-denied")) throw error;
 }

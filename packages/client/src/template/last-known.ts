@@ -1,0 +1,73 @@
+// The instances that a task's templates last got from each region, for lookups of all regions.
+//
+// While a region is unreachable, its instances stay as this task knew them. The servers alone cannot promise that: one
+// that has restarted has no read replica of the region, and a read replica may lag behind what the region last answered.
+import { join } from "node:path";
+import type { Logger } from "@steppe/model";
+import type { ServiceRegistration, ServiceRegistrationsResponse } from "@steppe/proto";
+import type { TaskContext } from "../drivers/driver.ts";
+import { readIfThere, writeAtomic } from "../durable-files.ts";
+
+export interface RegionInstance extends ServiceRegistration {
+  readonly Region: string;
+}
+
+interface Lookup {
+  /** By region, and then in the servers' order. */
+  readonly instances: readonly RegionInstance[];
+  /** Unreachable regions of which nothing is known, not even that they have no instances. */
+  readonly unknown: readonly string[];
+}
+
+const FORMAT = 1;
+
+/** Stored in a file, so that a restart of the agent changes no rendering either. */
+export class LastKnown {
+  readonly #path: string;
+  readonly #logger: Logger;
+  #lookups: Map<string, Lookup> | undefined;
+  #written = "";
+
+  constructor({ supervisorDir, taskName }: Pick<TaskContext, "supervisorDir" | "taskName">, logger: Logger) {
+    this.#path = join(supervisorDir, `${taskName}.instances.json`);
+    this.#logger = logger;
+  }
+
+  /** Takes the newest response to the lookup `name`, and returns what the task is to see. */
+  update(name: string, { Registrations, Meta }: ServiceRegistrationsResponse): readonly RegionInstance[] {
+    this.#lookups ??= this.#read();
+    const last = this.#lookups.get(name);
+    const { OfRows = [], Copied = [], Missing = [] } = Meta?.Regions ?? {};
+    const missing = Missing.map(({ Region }) => Region);
+    const kept = [...Copied, ...missing].filter((region) => last !== undefined && !last.unknown.includes(region));
+    const answered = Registrations.map((it, row) => ({ ...it, Region: OfRows[row] ?? "" }));
+    const instances = [
+      ...answered.filter(({ Region }) => !kept.includes(Region)),
+      ...(last?.instances ?? []).filter(({ Region }) => kept.includes(Region)),
+    ].sort((a, b) => Number(a.Region > b.Region) - Number(a.Region < b.Region));
+    this.#lookups.set(name, { instances, unknown: missing.filter((region) => !kept.includes(region)) });
+    this.#write([...this.#lookups]);
+    return instances;
+  }
+
+  #read(): Map<string, Lookup> {
+    try {
+      const { format, lookups } = JSON.parse(readIfThere(this.#path) ?? "{}");
+      return new Map(format === FORMAT ? lookups : []);
+    } catch (err) {
+      this.#logger.warn({ err, path: this.#path }, "cannot read the last known service instances; ignoring them");
+      return new Map();
+    }
+  }
+
+  #write(lookups: readonly (readonly [string, Lookup])[]): void {
+    const text = JSON.stringify({ format: FORMAT, lookups });
+    if (text === this.#written) return;
+    try {
+      writeAtomic(this.#path, text);
+      this.#written = text;
+    } catch (err) {
+      this.#logger.warn({ err, path: this.#path }, "cannot store the last known service instances");
+    }
+  }
+}
