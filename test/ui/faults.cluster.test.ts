@@ -20,6 +20,7 @@ const form = () => page.getByRole("group", { name: "Run an operation" });
 const field = (name: string) => form().getByLabel(name, { exact: true });
 const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
 const inEffect = () => stage.cluster.faults.map(({ operation }) => formatOperation(operation));
+const links = (of: Page) => of.getByRole("region", { name: "Links between regions" });
 const notice = () => page.getByText("Faults can still be undone here.");
 
 test("the form offers what this cluster can do, each with its parameters", async () => {
@@ -33,6 +34,13 @@ test("the form offers what this cluster can do, each with its parameters", async
     await expect.poll(() => form().locator("label").allTextContents()).toEqual(labels);
   }
   expect(await notice().count()).toBe(0);
+});
+
+test("without a network, the page says that cut spares tasks, and how to get partition", async () => {
+  await page.getByText("which affect tasks too, start the cluster with steppe cluster up -network").waitFor();
+  await page.getByRole("region", { name: "Region eu" }).getByText("runs cut, which does not affect tasks").waitFor();
+  await field("Operation").selectOption("cut");
+  await form().getByText("cut does not affect tasks. To test a service, use partition.").waitFor();
 });
 
 test("a bad value is refused, with the reason", async () => {
@@ -65,6 +73,8 @@ test("wipe asks first, asks again for another target, and shows the cluster's re
 
 test("one fault is undone alone, although it breaks the page's own API", async () => {
   await stage.cluster.apply("slow us eu -latency 1ms");
+  await links(page).getByText("slow: 1 ms added each way, does not affect tasks").waitFor();
+  await page.getByRole("list", { name: "Active faults" }).getByText("does not affect tasks").waitFor();
   await field("Operation").selectOption("api-reset");
   await field("target").selectOption("us");
   await field("path").fill("/v1/");
@@ -95,3 +105,31 @@ test.for([
     expect(inEffect()).not.toContain(`${kind} us`);
   },
 );
+
+test("with a network, Partition reaches tasks, and the link shows its latency and faults", {
+  tags: ["slow"],
+  timeout: 300_000,
+}, async () => {
+  await using own = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0, natsNodes: 0, latency: "20ms" });
+  const tab = await own.open("us");
+  tab.setDefaultTimeout(90_000);
+  const faults = () => own.cluster.faults.map(({ operation }) => formatOperation(operation));
+  const eu = tab.getByRole("region", { name: "Region eu" });
+  await links(tab).getByText("standing latency of 20 ms each way").waitFor();
+  expect(await tab.getByText(/does not affect tasks|start the cluster with/).count()).toBe(0);
+
+  await eu.getByRole("button", { name: "Partition" }).click();
+  await links(tab).getByText("partition: affects tasks too").waitFor();
+  await eu.getByText("unreachable", { exact: true }).waitFor();
+  expect(faults()).toEqual(["partition eu"]);
+  await eu.getByRole("button", { name: "Heal" }).click();
+  await eu.getByText("reachable", { exact: true }).waitFor();
+
+  await tab.getByLabel("Operation", { exact: true }).selectOption("degrade");
+  await tab.getByLabel("latency", { exact: true }).fill("30ms");
+  await tab.getByLabel("jitter", { exact: true }).fill("5ms");
+  await tab.getByRole("button", { name: "Apply" }).click();
+  await links(tab).getByText("degrade: 30 ms ± 5 ms added each way, affects tasks too").waitFor();
+  expect(faults()).toEqual(["degrade us eu -latency 30ms -jitter 5ms"]);
+  expect(own.complaints).toEqual([]);
+});

@@ -13,6 +13,12 @@ export function Faults() {
     <section class="card" aria-labelledby="faults">
       <h2 id="faults">Faults</h2>
       <OperationForm status={status} />
+      {!status.operations.includes("partition") && (
+        <p class="faint">
+          For <code>partition</code> and <code>degrade</code>, which affect tasks too, start the cluster with{" "}
+          <code>steppe cluster up -network</code> (Linux) or <code>-docker</code>.
+        </p>
+      )}
       <h3 id="in-effect">Active faults</h3>
       <InEffect faults={status.faults} />
       {underWay.value.length > 0 && (
@@ -39,6 +45,7 @@ function InEffect({ faults }: Pick<ClusterStatus, "faults">) {
           <li key={id} class="buttons">
             <span class="faint">{id}</span>
             <code>{formatOperation(operation)}</code>
+            {OPERATIONS[operation.kind].counterpart && <span class="faint">does not affect tasks</span>}
             <Action label={`Undo ${formatOperation(operation)}`} run={() => perform({ kind: "undo", id })}>
               Undo
             </Action>
@@ -59,7 +66,7 @@ function Report({ event: { lines, time, operation } }: { readonly event: Cluster
       <strong>{first}</strong> <Ago ms={Date.parse(time)} />
       <ul>
         {rest.map((line) => (
-          <li key={line}>{line}</li>
+          <li key={line}>{line.split("`").map((text, n) => (n % 2 === 0 ? text : <code key={text}>{text}</code>))}</li>
         ))}
       </ul>
     </li>

@@ -15,7 +15,7 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
   const chosen = useSignal<OperationKind>("crash");
   const entered = useSignal<ReadonlyMap<string, string>>(new Map());
   const kind = chosen.value;
-  const { summary, parameters, isDestructive } = OPERATIONS[kind];
+  const { summary, parameters, isDestructive, counterpart } = OPERATIONS[kind];
   const fields = parameters.map((parameter, n) => {
     const choices = choicesOf(status, kind, parameter);
     const text = entered.value.get(parameter.field) ?? "";
@@ -46,6 +46,11 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
         </select>
         {summary}
       </div>
+      {counterpart && (
+        <p role="note">
+          <code>{kind}</code> does not affect tasks. To test a service, use <code>{counterpart}</code>.
+        </p>
+      )}
       {fields.map((it) => (
         <Field
           key={`${kind} ${it.parameter.field}`}

@@ -8,7 +8,10 @@ import { Badge } from "../../parts/badge.tsx";
 export function RegionControls({ name }: { readonly name: string }) {
   const parts = cluster.value?.regions.find((it) => it.name === name)?.parts;
   if (parts === undefined) return null;
-  const cut = cluster.value?.faults.find(({ operation }) => operation.kind === "cut" && operation.target === name);
+  const kind = cluster.value?.operations.includes("partition") ? "partition" : "cut";
+  const partition = cluster.value?.faults.find(
+    ({ operation }) => (operation.kind === "partition" || operation.kind === "cut") && operation.target === name,
+  );
   const broken = parts.filter(({ state }) => state !== "running");
   return (
     <>
@@ -20,10 +23,10 @@ export function RegionControls({ name }: { readonly name: string }) {
         </ul>
       )}
       <fieldset class="buttons" aria-label={`Inject a fault into ${name}`}>
-        {cut === undefined ? (
-          <Action run={() => perform({ kind: "cut", target: name })}>Partition</Action>
+        {partition === undefined ? (
+          <Action run={() => perform({ kind, target: name })}>Partition</Action>
         ) : (
-          <Action run={() => perform({ kind: "undo", id: cut.id })}>Heal</Action>
+          <Action run={() => perform({ kind: "undo", id: partition.id })}>Heal</Action>
         )}
         {parts.some(({ role, state }) => role === "server" && state === "running") && (
           <Action run={() => killLeader(name)}>Kill leader</Action>
@@ -34,6 +37,11 @@ export function RegionControls({ name }: { readonly name: string }) {
           <Action run={() => perform({ kind: "restart", target: name })}>Restart {name}</Action>
         )}
       </fieldset>
+      {kind === "cut" && (
+        <p class="faint">
+          Partition runs <code>cut</code>, which does not affect tasks.
+        </p>
+      )}
     </>
   );
 }

@@ -1,9 +1,11 @@
 import { cluster } from "../../api/faults.ts";
 import { regions } from "../../regions.ts";
+import { conditionsOf } from "./link-conditions.ts";
 
 type Link = "up" | "down" | "unknown";
 
 const [WIDTH, HEIGHT] = [460, 270];
+const LINE_HEIGHT = 18;
 
 /** Regions in a ring, and whether each two of them reach each other, as they say themselves. */
 export function RegionMap({ names }: { readonly names: readonly string[] }) {
@@ -19,19 +21,30 @@ export function RegionMap({ names }: { readonly names: readonly string[] }) {
     };
   });
   const links = places.flatMap((from, n) =>
-    places.slice(n + 1).map((to) => ({ from, to, state: linkOf(from.name, to.name) })),
+    places.slice(n + 1).map((to) => {
+      const state = linkOf(from.name, to.name);
+      const conditions = cluster.value === undefined ? [] : conditionsOf(cluster.value, from.name, to.name);
+      const labels = [...new Set([...(state === "up" ? [] : [WORDS[state]]), ...conditions.map(({ label }) => label)])];
+      return { from, to, state, conditions, labels };
+    }),
   );
   const words = links.map(({ from, to, state }) => `${from.name} and ${to.name}: ${WORDS[state]}`);
   return (
     <section class="card" aria-labelledby="links">
       <h2 id="links">Links between regions</h2>
       <svg class="map" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label={words.join("; ")}>
-        {links.map(({ from, to, state }) => (
+        {links.map(({ from, to, state, labels }) => (
           <g key={`${from.name} ${to.name}`} class={state}>
             <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
-            <text x={(from.x + to.x) / 2} y={(from.y + to.y) / 2 + 5}>
-              {state === "up" ? slownessOf(from.name, to.name) : WORDS[state]}
-            </text>
+            {labels.map((label, n) => (
+              <text
+                key={label}
+                x={(from.x + to.x) / 2}
+                y={(from.y + to.y) / 2 + 5 + (n - (labels.length - 1) / 2) * LINE_HEIGHT}
+              >
+                {label}
+              </text>
+            ))}
           </g>
         ))}
         {places.map(({ name, x, y }) => (
@@ -43,6 +56,20 @@ export function RegionMap({ names }: { readonly names: readonly string[] }) {
           </g>
         ))}
       </svg>
+      <ul class="in-effect" aria-label="Latencies and faults of the links">
+        {links
+          .filter(({ conditions }) => conditions.length > 0)
+          .map(({ from, to, conditions }) => (
+            <li key={`${from.name} ${to.name}`}>
+              <strong>
+                {from.name} and {to.name}
+              </strong>
+              {conditions.map(({ description }) => (
+                <div key={description}>{description}</div>
+              ))}
+            </li>
+          ))}
+      </ul>
     </section>
   );
 }
@@ -60,12 +87,4 @@ function reaches(from: string, to: string): boolean | undefined {
   const state = regions.value.get(from);
   if (state?.failure !== undefined) return undefined;
   return state?.seen?.summary.Regions?.includes(to);
-}
-
-/** What is known where the links are bad on purpose. */
-function slownessOf(one: string, other: string): string {
-  const rule = cluster.value?.links.find(
-    ({ from, to, cut }) => !cut && ((from === one && to === other) || (from === other && to === one)),
-  );
-  return rule === undefined ? "" : `${rule.latencyMs} ms${rule.loss > 0 ? `, ${rule.loss * 100}% loss` : ""}`;
 }
