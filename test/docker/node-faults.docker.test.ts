@@ -5,6 +5,7 @@ import { beforeAll, expect, test } from "vitest";
 import { call } from "../kit/api.ts";
 import { checksPass, expectAll, HTTPD, type Instance, PATIENCE, serve, serving, webJob } from "../kit/web-service.ts";
 import { buildImages, findEngine } from "./engine.ts";
+import { onlyAddress } from "./peers.ts";
 import { importSmallImage } from "./small-image.ts";
 
 const image = "steppe-test/node-faults:1";
@@ -74,10 +75,13 @@ test("in containers, docker jobs answer the host and each other, and follow thei
   await call("PUT", `${http}/v1/jobs`, { Job: webJob("refused", { mode: "bridge" }) });
   const back = await serve(http, "back", { image });
   const page = '{{ range nomadService "back" }}http://{{ .Address }}:{{ .Port }}/{{ end }}';
-  const script = `wget -qO /local/fetched "$(cat /local/index.html)"; ${HTTPD}`;
+  const lookUp = "wget -qO /local/listed http://us-api:4646/v1/service/back";
+  const script = `wget -qO /local/fetched "$(cat /local/index.html)"; ${lookUp}; ${HTTPD}`;
   const front = await serve(http, "front", { image, mode: "bridge", page, script });
 
   expect(await (await fetch(`${front.url}fetched`)).text()).toBe("back");
+  const listed = onlyAddress(await (await fetch(`${front.url}listed`)).text());
+  expect(`http://${listed}/`).toBe(await (await fetch(front.url)).text());
   for (const instance of [back, front]) {
     expect(instance.url).toContain("//127.0.0.1:");
     await checksPass(http, instance);

@@ -181,6 +181,7 @@ class Agent implements NodeAgent {
       drivers: createDrivers({
         config: this.#config,
         nodeId: this.node.ID,
+        nodeAddress: machine.network.address,
         machine: {
           cpuTotalMhz: this.node.NodeResources?.Cpu?.CpuShares ?? 0,
           coreCount: machine.cores.length,

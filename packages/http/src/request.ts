@@ -3,6 +3,7 @@ import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "@st
 import { SteppeError } from "@steppe/model";
 import type { HttpNeeds } from "./needs.ts";
 import type { CompleteOptions } from "./options.ts";
+import { hasOwnLoopback } from "./own-loopback.ts";
 import type { Match } from "./paths.ts";
 import { readBody } from "./read-body.ts";
 import type { RouteRequest } from "./route.ts";
@@ -93,6 +94,10 @@ export class IncomingRequest implements RouteRequest {
       else this.#response.once("close", () => this.#response.writableFinished || controller.abort(CLIENT_GONE));
     }
     return this.#controller.signal;
+  }
+
+  hasOwnLoopback(): boolean {
+    return hasOwnLoopback(this.#request.socket);
   }
 
   mayBlock(): void {

@@ -45,6 +45,7 @@ export { annotateDiff, diffJobs } from "./job-diff.ts";
 export { fromJson, listToJson, toJson } from "./json.ts";
 export { JsonNumber, parseJson } from "./json-numbers.ts";
 export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions } from "./known-regions.ts";
+export { formatMovedPorts, type MovedPorts, parseMovedPorts } from "./moved-ports.ts";
 export { multiError } from "./multi-error.ts";
 export { copyFor, countIn, isRegionalCopy, namesRegions, regionsOf } from "./multiregion.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";

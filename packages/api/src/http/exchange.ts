@@ -32,6 +32,8 @@ export interface HttpRequest {
   body(): Promise<Buffer>;
   /** Tells writes apart by path, parameters and the body, if that was read; not by the region they are sent through. */
   fingerprint(): string;
+  /** Whether the caller is a task or another container, for which 127.0.0.1 is not the Docker engine's host. */
+  hasOwnLoopback(): boolean;
   /** The request may wait long: it is ended when the agent shuts down. */
   mayBlock(): void;
 }

@@ -18,7 +18,7 @@ import { switchParam, textParam } from "../http/params.ts";
 import { ifFound, noBody, rows } from "../http/replies.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
-import { withPublishedAddress } from "../node-agents/published-address.ts";
+import { queryWithOrigin, withPublishedAddress } from "../node-agents/published-address.ts";
 import type { Region } from "../region.ts";
 
 /** Tasks find the services of others without any policy. */
@@ -67,6 +67,7 @@ export const services: Methods<"services"> = {
       route: "GET /v1/service/{id}",
       id: "ServiceName",
       params: { Choose: CHOOSE, Passing: PASSING },
+      request: queryWithOrigin,
       reply: REGISTRATIONS,
     },
     async handle(request, call) {
@@ -79,7 +80,9 @@ export const services: Methods<"services"> = {
         (view, page) => {
           const { byService, changedAt, checkedAt } = view.services;
           const stored = [...(byService.get(id)?.values() ?? [])].filter((it) => !Passing || isPassing(view, it));
-          const value = page(isForTemplate(request) ? stored : stored.map((it) => withPublishedAddress(view, it)));
+          const value = page(
+            isForTemplate(request) ? stored : stored.map((it) => withPublishedAddress(view, it, call.query)),
+          );
           const index = Math.max(changedAt.get(id) ?? 0, (Passing && checkedAt.get(id)) || 0);
           return foundAt(view, "services", index || undefined, value);
         },
@@ -102,6 +105,7 @@ export const services: Methods<"services"> = {
       otherParams: {
         nearest: "List this region's passing instances or, if it has none, those of the nearest region that has any.",
       },
+      request: queryWithOrigin,
       reply: REGISTRATIONS,
     },
     async handle(request, call, here) {
@@ -138,6 +142,7 @@ export const services: Methods<"services"> = {
       id: "ServiceName",
       params: { Choose: CHOOSE, Passing: PASSING },
       otherParams: { all: "List the instances of all regions, and the last known ones of an unreachable region." },
+      request: queryWithOrigin,
       check(_, { params }) {
         if (switchParam(params, "nearest")) throw new SteppeError("invalid", "all cannot be combined with nearest");
       },
@@ -175,11 +180,16 @@ export const services: Methods<"services"> = {
     access: may("read-job"),
     merged: false,
     fromCopy: true,
-    http: { route: "GET /v1/job/{id}/services", id: "JobID", reply: ifFound(REGISTRATIONS, () => "job not found") },
+    http: {
+      route: "GET /v1/job/{id}/services",
+      id: "JobID",
+      request: queryWithOrigin,
+      reply: ifFound(REGISTRATIONS, () => "job not found"),
+    },
     handle: ({ JobID }, call) =>
       call.read({ kind: "job-allocations", id: jobKey(call.namespace, JobID) }, (view) => {
         const job = view.jobs.get(call.namespace, JobID);
-        const Registrations = [...(job?.allocations ?? [])].flatMap(({ ID }) => registrationsOf(view, ID));
+        const Registrations = [...(job?.allocations ?? [])].flatMap(({ ID }) => registrationsOf(view, ID, call.query));
         return foundAt(view, "jobs", job?.allocationsIndex, { Registrations, Found: job !== undefined });
       }),
   },
@@ -193,12 +203,13 @@ export const services: Methods<"services"> = {
     http: {
       route: "GET /v1/allocation/{id}/services",
       id: "AllocID",
+      request: queryWithOrigin,
       reply: ifFound(REGISTRATIONS, () => "alloc not found"),
     },
     handle: ({ AllocID }, call) =>
       call.read({ kind: "allocation", id: AllocID }, (view) => {
         const stored = view.allocations.get(AllocID);
-        const Registrations = stored ? registrationsOf(view, AllocID) : [];
+        const Registrations = stored ? registrationsOf(view, AllocID, call.query) : [];
         return foundAt(view, "allocations", stored?.ModifyIndex, { Registrations, Found: stored !== undefined });
       }),
   },
@@ -263,9 +274,9 @@ async function getFromCopy(request: RegionRequest, held: Call, call: ReadCall, h
   return await readCopy({ copies, callerAccess }, read, Query).catch(undefinedIfDenied);
 }
 
-function registrationsOf(view: StateView, allocationId: string): ServiceRegistration[] {
+function registrationsOf(view: StateView, allocationId: string, query: QueryOptions): ServiceRegistration[] {
   return [...(view.services.byAllocation.get(allocationId)?.values() ?? [])].map((it) =>
-    withPublishedAddress(view, it),
+    withPublishedAddress(view, it, query),
   );
 }
 

@@ -15,15 +15,16 @@ import { type Options, type OptionTable, readOptions } from "./read-options.ts";
 export interface DriverParts {
   readonly config: CompiledConfig;
   readonly nodeId: string;
+  readonly nodeAddress: string;
   readonly machine: { readonly cpuTotalMhz: number; readonly coreCount: number };
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 const MAKERS: Readonly<Record<CompiledConfig["drivers"][number], (parts: DriverParts) => Driver>> = {
-  docker: ({ config, nodeId, machine, clock, logger }) => {
+  docker: ({ config, nodeId, nodeAddress, machine, clock, logger }) => {
     const options = compileDockerOptions(config.driverOptions.docker ?? {}, config.hostEnv);
-    return new DockerDriver({ options, nodeId, machine, clock, logger, stateDir: config.stateDir });
+    return new DockerDriver({ options, nodeId, nodeAddress, machine, clock, logger, stateDir: config.stateDir });
   },
   podman: (parts) => new PodmanDriver(parts, pluginOf(parts, "podman", PODMAN_PLUGIN), parts.config.hostEnv),
   exec: (parts) => new ExecDriver(parts, pluginOf(parts, "exec", ISOLATED_PLUGIN)),

@@ -1,15 +1,20 @@
 // For an agent that itself runs in a container of the engine. Its tasks' containers are then siblings of its own, and the
 // engine knows neither the agent's paths nor its address. Each request to create a container is translated here.
 import { join, relative } from "node:path";
+import { formatMovedPorts, type MovedPorts } from "@steppe/model";
 import { readIfThere } from "../../durable-files.ts";
 import { isInside } from "../../inside-dir.ts";
 import * as is from "../../shape.ts";
 import type { Engine } from "./engine.ts";
+import { MOVED_PORTS_LABEL } from "./moved-ports.ts";
 import type { PortBindings } from "./published-ports.ts";
 
 export interface AgentContainer {
   readonly image: string;
+  /** The one that it was created on. */
   readonly network: string;
+  /** The one that has the node's address, if that is another. Tasks join both. */
+  readonly advertisedNetwork: string | undefined;
   readonly mounts: readonly { readonly Source: string; readonly Destination: string }[];
   /** For its tasks' containers, so that they can be found when the agent is gone. */
   readonly labels: Readonly<Record<string, string>>;
@@ -33,22 +38,33 @@ const INSPECTED = is.object({
   Image: is.id,
   Config: is.object({ Labels: is.optional(is.map(is.string)) }),
   HostConfig: is.object({ NetworkMode: is.name }),
+  NetworkSettings: is.object({ Networks: is.optional(is.map(is.object({ IPAddress: is.name }))) }),
   Mounts: is.array(is.object({ Source: is.string, Destination: is.string })),
 });
 
-export async function inspectAgentContainer(engine: Engine, publishAddress: string): Promise<AgentContainer> {
+export async function inspectAgentContainer(
+  engine: Engine,
+  publishAddress: string,
+  nodeAddress: string | undefined,
+): Promise<AgentContainer> {
   // The host name may be any, but the engine mounts its file from a directory that is named after the container.
   const id = /\/([0-9a-f]{64})\/\S*hostname \/etc\/hostname /.exec(readIfThere("/proc/self/mountinfo") ?? "")?.[1];
   if (id === undefined) throw new Error("STEPPE_DOCKER_PUBLISH is only for a node agent in a container: unset it");
-  const { Name, Image, Config, HostConfig, Mounts } = INSPECTED(await engine.get(`/containers/${id}/json`));
+  const { Name, Image, Config, HostConfig, NetworkSettings, Mounts } = INSPECTED(
+    await engine.get(`/containers/${id}/json`),
+  );
   const labels = {
     "steppe.agent_container": Name.replace(/^\//, ""),
     "steppe.compose_project": Config.Labels?.["com.docker.compose.project"] ?? "",
   };
-  return { image: Image, network: HostConfig.NetworkMode, mounts: Mounts, labels, publishAddress };
+  const network = HostConfig.NetworkMode;
+  const networks = Object.entries(NetworkSettings.Networks ?? {});
+  const advertised = networks.find(([, { IPAddress }]) => IPAddress === nodeAddress)?.[0];
+  const advertisedNetwork = networks.length > 1 && advertised !== network ? advertised : undefined;
+  return { image: Image, network, advertisedNetwork, mounts: Mounts, labels, publishAddress };
 }
 
-export function asSibling(request: CreateRequest, agent: AgentContainer): CreateRequest {
+export function asSibling(request: CreateRequest, agent: AgentContainer, moved: MovedPorts): CreateRequest {
   const { NetworkMode, Binds = [], Mounts = [], PortBindings = {} } = request.HostConfig ?? {};
   const HostConfig = {
     ...request.HostConfig,
@@ -62,11 +78,15 @@ export function asSibling(request: CreateRequest, agent: AgentContainer): Create
     PortBindings: Object.fromEntries(
       Object.entries(PortBindings).map(([port, bindings]) => [
         port,
-        bindings.map(({ HostPort }) => ({ HostIp: agent.publishAddress, HostPort })),
+        bindings.map(({ HostPort }) => ({
+          HostIp: agent.publishAddress,
+          HostPort: String(moved.get(Number(HostPort)) ?? HostPort),
+        })),
       ]),
     ),
   };
-  return { ...request, Labels: { ...request.Labels, ...agent.labels }, HostConfig };
+  const Labels = { ...request.Labels, ...agent.labels, [MOVED_PORTS_LABEL]: formatMovedPorts(moved) };
+  return { ...request, Labels, HostConfig };
 }
 
 /** A path outside the agent's mounts is taken to be the host's already. */

@@ -1,16 +1,28 @@
 // What the containers of tasks and of group networks have in common: where the agent stands to the engine.
-import type { Logger } from "@steppe/model";
+import { type Logger, type MovedPorts, own } from "@steppe/model";
 import { type AgentContainer, asSibling, inspectAgentContainer } from "./agent-container.ts";
 import type { Engine } from "./engine.ts";
 import { recordEngine } from "./engine-record.ts";
+import { withFreePorts } from "./moved-ports.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import { PortRelays } from "./port-relays.ts";
 
 interface HostParts {
   readonly options: DockerOptions;
   readonly nodeId: string;
+  readonly nodeAddress?: string;
   readonly logger: Logger;
   readonly stateDir?: string;
+}
+
+export interface ContainerFacts {
+  readonly Id: string;
+  readonly Config?: { readonly Hostname?: string };
+  readonly HostConfig?: { readonly NetworkMode?: string };
+  readonly State: { readonly Running: boolean; readonly Pid: number };
+  readonly NetworkSettings: {
+    readonly Networks?: Readonly<Record<string, { readonly IPAddress?: string; readonly GlobalIPv6Address?: string }>>;
+  };
 }
 
 export class ContainerHost {
@@ -29,16 +41,46 @@ export class ContainerHost {
   /** Undefined for an agent on the engine's host. */
   async agentContainer(): Promise<AgentContainer | undefined> {
     const { publishAddress } = this.#parts.options;
-    if (publishAddress !== undefined) this.#agent ??= await inspectAgentContainer(this.#engine, publishAddress);
+    if (publishAddress === undefined) return undefined;
+    this.#agent ??= await inspectAgentContainer(this.#engine, publishAddress, this.#parts.nodeAddress);
     return this.#agent;
   }
 
+  /** `start` creates and starts a container. A port that this node's previous allocation still holds is waited for. */
+  withFreePorts<T>(start: (moved: MovedPorts) => Promise<T>): Promise<T> {
+    return withFreePorts(start, (port) => this.relays !== undefined && this.relays.targetOf(port) === undefined);
+  }
+
+  /** Where other tasks reach the container directly. Empty for one without a network of its own. */
+  addressOf({ NetworkSettings }: ContainerFacts, isIpv6 = false): string {
+    const networks = NetworkSettings.Networks ?? {};
+    const all = [own(networks, this.#agent?.advertisedNetwork ?? ""), ...Object.values(networks)];
+    return all.map((it) => (isIpv6 ? it?.GlobalIPv6Address : it?.IPAddress)).find(Boolean) ?? "";
+  }
+
   /** Resolves with the container's ID. */
-  async create(name: string, request: object): Promise<string> {
+  async create(name: string, request: object, moved: MovedPorts): Promise<string> {
     const { stateDir, nodeId, options } = this.#parts;
     if (stateDir !== undefined) recordEngine(stateDir, nodeId, options);
     const agent = await this.agentContainer();
-    const body = agent === undefined ? request : asSibling(request, agent);
-    return (await this.#engine.post<{ readonly Id: string }>("/containers/create", { query: { name }, body })).Id;
+    const body = agent === undefined ? request : asSibling(request, agent, moved);
+    const { Id } = await this.#engine.post<{ readonly Id: string }>("/containers/create", { query: { name }, body });
+    await this.#joinAdvertisedNetwork(Id);
+    return Id;
+  }
+
+  /** For a container that an earlier agent started, perhaps before the node had its second network. Never rejects. */
+  async adopt(container: string): Promise<void> {
+    await this.#joinAdvertisedNetwork(container).catch((err: unknown) =>
+      this.#parts.logger.warn({ err, container }, "cannot connect the container to the node's network"),
+    );
+  }
+
+  async #joinAdvertisedNetwork(Container: string): Promise<void> {
+    const { network, advertisedNetwork } = (await this.agentContainer()) ?? {};
+    if (advertisedNetwork === undefined) return;
+    const { HostConfig, NetworkSettings } = await this.#engine.get<ContainerFacts>(`/containers/${Container}/json`);
+    if (HostConfig?.NetworkMode !== network || own(NetworkSettings.Networks ?? {}, advertisedNetwork)) return;
+    await this.#engine.post(`/networks/${advertisedNetwork}/connect`, { body: { Container } });
   }
 }

@@ -3,7 +3,7 @@
 // 1. A container is named after its task and allocation; one of that name that is there already is replaced.
 // 2. The engine ends and outlives the agent on its own terms: whoever waits for a container waits through its absence.
 // 3. A container is removed once its task's end is on record, so that an agent that is killed learns of it all the same.
-import { type Clock, type Logger, pause, retry } from "@steppe/model";
+import { type Clock, formatMovedPorts, type Logger, type MovedPorts, pause, retry } from "@steppe/model";
 import {
   type Driver,
   DriverError,
@@ -21,13 +21,13 @@ import { hostsMount, resolverMounts } from "../name-files.ts";
 import { prepareOwnDirectories } from "../own-directories.ts";
 import { readOptions } from "../read-options.ts";
 import { containerName, containerOf } from "./container.ts";
-import { ContainerHost } from "./container-host.ts";
+import { type ContainerFacts, ContainerHost } from "./container-host.ts";
 import { removeDangling } from "./dangling.ts";
 import { Engine, EngineError } from "./engine.ts";
 import { execInContainer } from "./exec.ts";
 import { watchEngine } from "./health.ts";
 import { Images } from "./images.ts";
-import { addressOf, type ContainerFacts, DockerNetworks } from "./networks.ts";
+import { DockerNetworks } from "./networks.ts";
 import { ContainerOutput } from "./output.ts";
 import { withPinnedSources } from "./pinned-sources.ts";
 import type { DockerOptions } from "./plugin-options.ts";
@@ -36,6 +36,8 @@ import { type ContainerTask, TASK_OPTIONS } from "./task-options.ts";
 export interface DockerParts {
   readonly options: DockerOptions;
   readonly nodeId: string;
+  /** Tells an agent in a container on which of its networks it is advertised. */
+  readonly nodeAddress?: string;
   readonly machine: { readonly cpuTotalMhz: number; readonly coreCount: number };
   readonly clock: Clock;
   readonly logger: Logger;
@@ -91,11 +93,13 @@ export class DockerDriver implements Driver {
       // Podman would resolve a short name in another way than its pull did.
       const wanted: object = task.podman ? { ...body, Image: image } : body;
       const parts = { volumesEnabled: options.volumes.enabled, logger };
-      const container = await withPinnedSources(context, wanted, parts, async (pinned) => {
-        const created = await this.#create(context, task, pinned);
-        await this.#launch(created, this.#output(context, created, task.tty ?? false));
-        return created;
-      });
+      const container = await withPinnedSources(context, wanted, parts, (pinned) =>
+        this.#host.withFreePorts(async (moved) => {
+          const created = await this.#create(context, task, pinned, moved);
+          await this.#launch(created, this.#output(context, created, task.tty ?? false));
+          return created;
+        }),
+      );
       await this.#host.relays?.open(container);
       return this.#handle(context, {
         container,
@@ -119,6 +123,7 @@ export class DockerDriver implements Driver {
       if (error instanceof EngineError && error.status === 404) return undefined;
       // Rule 2.
     }
+    await this.#host.adopt(id);
     await this.#host.relays?.open(id);
     return this.#handle(context, state);
   }
@@ -141,7 +146,13 @@ export class DockerDriver implements Driver {
   }
 
   watch(tell: (standing: DriverStanding) => void, signal: AbortSignal): void {
-    void watchEngine(this.engine, this.#parts.options, this.#parts.clock, tell, signal);
+    const { relays } = this.#host;
+    const report = (standing: DriverStanding): void => {
+      const moved = relays?.moved.size ? { moved_ports: formatMovedPorts(relays.moved) } : {};
+      tell({ ...standing, attributes: { ...standing.attributes, ...moved } });
+      if (relays !== undefined) relays.onMoved = () => report(standing);
+    };
+    void watchEngine(this.engine, this.#parts.options, this.#parts.clock, report, signal);
     this.removeDangling(signal);
   }
 
@@ -157,17 +168,17 @@ export class DockerDriver implements Driver {
   async #place(container: string, task: ContainerTask): Promise<HandleState> {
     // The container runs, and must get its handle whatever the engine says now.
     const facts = await this.engine.get<ContainerFacts>(`/containers/${container}/json`).catch(() => undefined);
-    const address = facts === undefined ? "" : addressOf(facts, task.advertise_ipv6_address);
+    const address = facts === undefined ? "" : this.#host.addressOf(facts, task.advertise_ipv6_address);
     const isOnBridge = task.podman === undefined && ["bridge", "default"].includes(task.network_mode || "bridge");
     return { address, advertised: isOnBridge && !task.advertise_ipv6_address ? "no" : "yes" };
   }
 
-  async #create(context: TaskContext, task: ContainerTask, body: object): Promise<string> {
+  async #create(context: TaskContext, task: ContainerTask, body: object, moved: MovedPorts): Promise<string> {
     const name = containerName(context);
     const attempts = task.container_exists_attempts ?? this.#parts.options.containerExistsAttempts;
     for (let attempt = 0; ; attempt += 1) {
       try {
-        return await this.#host.create(name, body);
+        return await this.#host.create(name, body, moved);
       } catch (error) {
         if (!(error instanceof EngineError) || error.status !== 409 || attempt >= attempts) {
           throw failure("failed to create container", error);

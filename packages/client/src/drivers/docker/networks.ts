@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { Readable } from "node:stream";
 import { DriverError, type GroupNetwork, type GroupNetworkRequest, type NetworkMaker } from "../driver.ts";
 import { LABELS } from "./container.ts";
-import type { ContainerHost } from "./container-host.ts";
+import type { ContainerFacts, ContainerHost } from "./container-host.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { Images } from "./images.ts";
 import type { DockerOptions } from "./plugin-options.ts";
@@ -17,15 +17,6 @@ const EMPTY_ARCHIVE = Buffer.alloc(1024);
 const HOST_PROGRAMS = ["/usr", "/bin", "/lib", "/lib64"];
 /** An agent in a container cannot see the host's programs. Not every busybox knows `infinity`. */
 const SLEEP_IN_AGENT_IMAGE = { Entrypoint: ["sleep", String(2 ** 31 - 1)], Healthcheck: { Test: ["NONE"] } };
-
-export interface ContainerFacts {
-  readonly Id: string;
-  readonly Config?: { readonly Hostname?: string };
-  readonly State: { readonly Running: boolean; readonly Pid: number };
-  readonly NetworkSettings: {
-    readonly Networks?: Readonly<Record<string, { readonly IPAddress?: string; readonly GlobalIPv6Address?: string }>>;
-  };
-}
 
 export class DockerNetworks implements NetworkMaker {
   readonly #engine: Engine;
@@ -50,9 +41,10 @@ export class DockerNetworks implements NetworkMaker {
     const name = holderName(request.allocId);
     try {
       const known = await this.#find(name);
-      const holder = known?.State.Running === true ? known : await this.#start(name, request, known !== undefined);
+      const holder = known?.State.Running === true ? known : await this.#start(name, request);
+      if (holder === known) await this.#host.adopt(name);
       await this.#host.relays?.open(name);
-      const network = networkOf(holder);
+      const network = networkOf(holder, this.#host.addressOf(holder));
       // The engine's PIDs mean nothing inside the agent's container.
       return this.#options.publishAddress === undefined ? network : { ...network, namespace: "" };
     } catch (error) {
@@ -72,10 +64,13 @@ export class DockerNetworks implements NetworkMaker {
     }
   }
 
-  async #start(name: string, request: GroupNetworkRequest, replace: boolean): Promise<ContainerFacts> {
-    if (replace) await this.#engine.delete(`/containers/${name}`, { query: { force: true } });
-    await this.#host.create(name, await this.#holder(request));
-    await this.#engine.post(`/containers/${name}/start`);
+  async #start(name: string, request: GroupNetworkRequest): Promise<ContainerFacts> {
+    const holder = await this.#holder(request);
+    await this.#host.withFreePorts(async (moved) => {
+      if (await this.#find(name)) await this.#engine.delete(`/containers/${name}`, { query: { force: true } });
+      await this.#host.create(name, holder, moved);
+      await this.#engine.post(`/containers/${name}/start`);
+    });
     const made = await this.#find(name);
     if (made?.State.Running !== true) throw new Error("the infra container exited");
     return made;
@@ -163,14 +158,7 @@ function readOnlyMounts(paths: readonly string[]): object[] {
   return paths.map((path) => ({ Type: "bind", Source: path, Target: path, ReadOnly: true }));
 }
 
-function networkOf(facts: ContainerFacts): GroupNetwork {
-  const { Id, State, Config } = facts;
+function networkOf({ Id, State, Config }: ContainerFacts, address: string): GroupNetwork {
   const hostname = Config?.Hostname ?? "";
-  return { namespace: `/proc/${State.Pid}/ns/net`, container: Id, address: addressOf(facts), hostname };
-}
-
-/** Empty for a container without a network of its own. */
-export function addressOf({ NetworkSettings }: ContainerFacts, isIpv6 = false): string {
-  const all = Object.values(NetworkSettings.Networks ?? {});
-  return all.map((it) => (isIpv6 ? it.GlobalIPv6Address : it.IPAddress)).find(Boolean) ?? "";
+  return { namespace: `/proc/${State.Pid}/ns/net`, container: Id, address, hostname };
 }
