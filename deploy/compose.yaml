@@ -197,10 +197,11 @@ services:
   us-client-1:
     <<: *server
     hostname: us-client-1
-    networks: [us]
+    networks: { us: {}, wan: { aliases: [us-client-1.wan] } }
     command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
+        STEPPE_NODE_HOST: us-client-1.wan,
         STEPPE_LOCAL_CONFIG: '{
           "name": "us-client-1", "region": "us", "advertise": { "http": "us-client-1" },
           "client": { "servers": ["us-server-1", "us-server-2", "us-server-3"] } }',
@@ -213,10 +214,11 @@ services:
     <<: *server
     hostname: us-client-2
     profiles: [ha]
-    networks: [us]
+    networks: { us: {}, wan: { aliases: [us-client-2.wan] } }
     command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
+        STEPPE_NODE_HOST: us-client-2.wan,
         STEPPE_LOCAL_CONFIG: '{
           "name": "us-client-2", "region": "us", "advertise": { "http": "us-client-2" },
           "client": { "servers": ["us-server-1", "us-server-2", "us-server-3"] } }',
@@ -349,10 +351,11 @@ services:
   eu-client-1:
     <<: *server
     hostname: eu-client-1
-    networks: [eu]
+    networks: { eu: {}, wan: { aliases: [eu-client-1.wan] } }
     command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
+        STEPPE_NODE_HOST: eu-client-1.wan,
         STEPPE_LOCAL_CONFIG: '{
           "name": "eu-client-1", "region": "eu", "advertise": { "http": "eu-client-1" },
           "client": { "servers": ["eu-server-1", "eu-server-2", "eu-server-3"] } }',
@@ -365,10 +368,11 @@ services:
     <<: *server
     hostname: eu-client-2
     profiles: [ha]
-    networks: [eu]
+    networks: { eu: {}, wan: { aliases: [eu-client-2.wan] } }
     command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
+        STEPPE_NODE_HOST: eu-client-2.wan,
         STEPPE_LOCAL_CONFIG: '{
           "name": "eu-client-2", "region": "eu", "advertise": { "http": "eu-client-2" },
           "client": { "servers": ["eu-server-1", "eu-server-2", "eu-server-3"] } }',
@@ -501,10 +505,11 @@ services:
   ap-client-1:
     <<: *server
     hostname: ap-client-1
-    networks: [ap]
+    networks: { ap: {}, wan: { aliases: [ap-client-1.wan] } }
     command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
+        STEPPE_NODE_HOST: ap-client-1.wan,
         STEPPE_LOCAL_CONFIG: '{
           "name": "ap-client-1", "region": "ap", "advertise": { "http": "ap-client-1" },
           "client": { "servers": ["ap-server-1", "ap-server-2", "ap-server-3"] } }',
@@ -517,10 +522,11 @@ services:
     <<: *server
     hostname: ap-client-2
     profiles: [ha]
-    networks: [ap]
+    networks: { ap: {}, wan: { aliases: [ap-client-2.wan] } }
     command: [agent, -config, /etc/steppe/client.hcl]
     environment:
       {
+        STEPPE_NODE_HOST: ap-client-2.wan,
         STEPPE_LOCAL_CONFIG: '{
           "name": "ap-client-2", "region": "ap", "advertise": { "http": "ap-client-2" },
           "client": { "servers": ["ap-server-1", "ap-server-2", "ap-server-3"] } }',
@@ -555,7 +561,8 @@ services:
       - ./monitoring/grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/steppe.yaml:ro
       - ./monitoring/grafana/steppe.json:/etc/grafana/dashboards/steppe.json:ro
 
-# Each region has its own network. Servers reach other regions over the wide-area network.
+# Each region has its own network. Servers and tasks reach other regions over the wide-area network, so node agents
+# advertise their tasks there. Which interface that is, Docker does not say: STEPPE_NODE_HOST names the node's alias on it.
 networks:
   us: {}
   eu: {}

@@ -11,11 +11,14 @@ import { call } from "../kit/api.ts";
 import { checksPass, expectAll, PATIENCE, serve } from "../kit/web-service.ts";
 import { composeCommand } from "./compose.ts";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
+import { ask, expectReach, onlyAddress, publishedPeer, runPeer } from "./peers.ts";
 import { importSmallImage } from "./small-image.ts";
 
 const run = promisify(execFile);
 
-test("with containers.yaml a docker job answers on the host, and `down` removes it", { tags: ["slow"] }, async () => {
+test("with containers.yaml docker jobs answer the host and other regions, and `down` removes them", {
+  tags: ["slow"],
+}, async () => {
   process.env.DOCKER_HOST = findEngine();
   if (process.env.STEPPE_IMAGE === undefined) buildImages("dev", true);
   const image = "steppe-test/compose-web:1";
@@ -37,6 +40,19 @@ test("with containers.yaml a docker job answers on the host, and `down` removes 
   };
   const [command = "", ...first] = composeCommand();
   const files = ["compose.yaml", "containers.yaml"].flatMap((file) => ["-f", join(ROOT, "deploy", file)]);
+  // Agents look up peers that this test does not start. Offline, each such lookup would delay the others by 10 s.
+  const agents = [
+    "us-server-1",
+    "us-worker-1",
+    "us-client-1",
+    "us-client-2",
+    "eu-server-1",
+    "eu-worker-1",
+    "eu-client-1",
+  ];
+  const services = Object.fromEntries(agents.map((name) => [name, { dns: "127.0.0.1" }]));
+  writeFileSync(join(folder, "no-dns.json"), JSON.stringify({ services }));
+  files.push("-f", join(folder, "no-dns.json"));
   const compose = (...args: string[]) => run(command, [...first, "-p", project, ...files, ...args], { env });
   onTestFinished(async () => {
     await compose("down", "-v");
@@ -44,6 +60,7 @@ test("with containers.yaml a docker job answers on the host, and `down` removes 
   }, PATIENCE.timeoutMs);
 
   await compose("up", "-d", "us-nats-1", "us-server-1", "us-worker-1", "us-client-2");
+  await compose("up", "-d", "eu-nats-1", "eu-server-1", "eu-worker-1", "eu-client-1");
   const api = `http://${address}:4646`;
   await until("the node is there", async () => (await call("GET", `${api}/v1/nodes`)).body[0]?.ID, PATIENCE);
   const instances = await Promise.all([serve(api, "web", { image }), serve(api, "bridged", { image, mode: "bridge" })]);
@@ -51,6 +68,22 @@ test("with containers.yaml a docker job answers on the host, and `down` removes 
     expect(instance.url).toContain("//127.0.0.1:");
     await checksPass(api, instance);
   }
+
+  await until("eu has a node", async () => (await call("GET", `${api}/v1/nodes?region=eu`)).body[0]?.ID, PATIENCE);
+  await runPeer(api, "us", "peer");
+  await runPeer(api, "eu", "process", { driver: "raw_exec" });
+  await runPeer(api, "eu", "plain", { addressMode: "driver" });
+  await runPeer(api, "eu", "bridged", { addressMode: "alloc", mode: "bridge" });
+  const us = await publishedPeer(api, "us", "peer");
+  const lookUp = async (name: string) =>
+    onlyAddress(await ask(us, "tcp", `us-server-1:4646/v1/service/${name}?region=eu`));
+  for (const service of ["process", "plain", "plain-direct", "bridged", "bridged-direct"]) {
+    await expectReach(us, `eu/${service.replace("-direct", "")}`, () => lookUp(service));
+  }
+  const throughProcess = `${await lookUp("process")}/?udp=${await ask(us, "env", "NOMAD_ADDR_peer")}`;
+  expect(await ask(us, "tcp", throughProcess)).toBe("us/peer");
+  // NATS is only on the region's own network.
+  expect(await ask(us, "tcp", "us-nats-1:4222")).toContain("Parse Error");
 
   await compose("up", "-d", "--no-deps", "us-client-1");
   const isAdopted = async () => (await call("GET", `${api}/v1/node/${earlierNode}`)).status === 200;
