@@ -18,14 +18,18 @@ test("a client in a partitioned eu keeps working there, and reaches us again aft
   await using client = await steppe.join("eu", image).start();
   const run = (command: string) => client.exec(command.split(" "));
   const readUs = () => run("steppe var get -region us -item text greeting");
+  const askUsDirectly = (seconds: number) =>
+    run(`timeout ${seconds} steppe var get -address ${steppe.getInternalUrl("us")} -region us greeting`);
   expect((await readUs()).stdout).toContain("howdy");
 
-  await cluster.cut("eu");
+  await cluster.partition("eu");
+  expect((await askUsDirectly(3)).exitCode).not.toBe(0);
   await until("requests for us are rejected", async () => (await readUs()).stderr.includes("No path to region"));
   expect(await run("steppe var put greeting text=bonjour")).toMatchObject({ exitCode: 0 });
   expect((await run("steppe var get -item text greeting")).stdout).toContain("bonjour");
 
   await cluster.heal();
+  expect((await askUsDirectly(60)).stdout).toContain("howdy");
   await until("eu reaches us again", async () => (await readUs()).stdout.includes("howdy"));
   const written = await until("us reaches eu again", async () => {
     const response = await fetch(`${steppe.getUrl("us")}/v1/var/greeting?region=eu`);

@@ -23,6 +23,11 @@ export async function outcomes(from: Peer, to: Peer, timeoutMs: number): Promise
   return [...new Set(await Promise.all(attempts))];
 }
 
+async function isForwarded(cluster: BaseCluster, timeoutMs = SILENCE_MS): Promise<boolean> {
+  const sent = cluster.region("us").request("GET", "/v1/jobs?region=eu", undefined, { timeoutMs });
+  return (await sent.catch(() => undefined))?.status === 200;
+}
+
 export function networkCases(setup: () => Setup): void {
   afterEach(() => setup().cluster.heal());
 
@@ -34,9 +39,7 @@ export function networkCases(setup: () => Setup): void {
     await cluster.partition("eu");
     const during = [outcomes(us, eu, SILENCE_MS), outcomes(eu, us, SILENCE_MS), us.call("useHeld", SILENCE_MS)];
     expect((await Promise.all(during)).flat()).toEqual(["timeout", "timeout", "timeout"]);
-    await expect(
-      cluster.region("us").request("GET", "/v1/jobs?region=eu", undefined, { timeoutMs: SILENCE_MS }),
-    ).rejects.toThrow();
+    expect(await isForwarded(cluster)).toBe(false);
     expect(await cluster.region("eu").request("PUT", "/v1/var/a", { Items: { a: "b" } })).toMatchObject({
       status: 200,
     });
@@ -44,6 +47,7 @@ export function networkCases(setup: () => Setup): void {
     await cluster.heal();
     expect(await us.call("useHeld", ANSWER_MS)).toBe("ok");
     expect(await outcomes(eu, us, ANSWER_MS)).toEqual(["ok"]);
+    await until("requests are forwarded again", () => isForwarded(cluster, ANSWER_MS));
   });
 
   test("under a one-way partition, the target receives nothing, but its datagrams arrive", async () => {
@@ -61,8 +65,7 @@ export function networkCases(setup: () => Setup): void {
     await cluster.cut("eu");
 
     expect(await outcomes(us, eu, ANSWER_MS)).toEqual(["ok"]);
-    const forwarded = cluster.region("us").request("GET", "/v1/jobs?region=eu", undefined, { timeoutMs: SILENCE_MS });
-    expect(await forwarded.then(({ status }) => status, String)).not.toBe(200);
+    expect(await isForwarded(cluster)).toBe(false);
   });
 
   test("degrade delays an open connection, limits its rate, and drops datagrams", async () => {

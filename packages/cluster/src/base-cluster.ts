@@ -254,7 +254,9 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /** See `Cluster.commandIn`. In containers it rejects: use `runContainer`. */
   async commandIn(_name?: string): Promise<readonly string[]> {
-    throw new Error("a program of this machine cannot join a network of containers: run it in a container");
+    throw new Error(
+      "a program of this machine cannot join a network of containers: run it in a container, or use the control API as its CONNECT proxy",
+    );
   }
 
   /** Copies the logs of all processes, and their tasks' output, into the directory. */

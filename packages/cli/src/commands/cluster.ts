@@ -2,12 +2,13 @@ import { NoCluster, reap } from "@steppe/cluster";
 import type { Command } from "../command.ts";
 import { COMMON_FLAGS } from "./cluster/arguments.ts";
 import { down } from "./cluster/down.ts";
+import { exec } from "./cluster/exec.ts";
 import { logs } from "./cluster/logs.ts";
 import { OPERATIONS_HELP, runOperation } from "./cluster/operations.ts";
 import { status } from "./cluster/status.ts";
 import { daemon, up } from "./cluster/up.ts";
 
-const subcommands = { up, status, logs, down };
+const subcommands = { up, status, logs, exec, down };
 
 /** `hold` and `reap` are run by Steppe itself. */
 const COMMANDS = new Map(Object.entries({ ...subcommands, hold: daemon, reap: { run: reaper } }));

@@ -47,7 +47,8 @@ export const up = clusterCommand({
     const now = await statusOf(folder);
     const taskAddresses = await taskAddressesOf(now);
     const noun = taskAddresses.length === 1 ? "address" : "addresses";
-    const tasks = taskAddresses.length === 0 ? [] : [`Tasks get the ${noun} ${taskAddresses.join(", ")}.`];
+    const hint = now.network && !now.containers ? " To reach one: steppe cluster exec curl ADDRESS:PORT" : "";
+    const tasks = taskAddresses.length === 0 ? [] : [`Tasks get the ${noun} ${taskAddresses.join(", ")}.${hint}`];
     return print(flags, { ...now, taskAddresses }, [...describeStatus(now), "", ...tasks, ready]);
   },
 });

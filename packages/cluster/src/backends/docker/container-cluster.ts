@@ -165,7 +165,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   }
 
   protected override async suspendBackend(): Promise<void> {
-    await this.links.stopEmulator();
+    await this.links.removeEmulator();
     if (!isUp(await inspect(this.links.router.container))) return;
     if (this.#plan.diskSizeMb !== undefined) await this.links.router.client.call("saveDisks");
     await docker("stop", this.links.router.container);

@@ -1,6 +1,6 @@
 // The host's end of the two sidecars. The router proxies Steppe's own connections, and so carries out `cut` and `slow`.
 // The emulator acts on packets. It has far-reaching privileges, so it runs only in a cluster that uses it.
-import { docker, inspect, isUp } from "../../host/docker.ts";
+import { docker, inspect } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";
 import { createSerial } from "../../serial.ts";
@@ -32,15 +32,17 @@ export class ContainerLinks implements Links {
     this.#engine = engine;
     const { network, latency } = engine.plan;
     const startEmulator = async (): Promise<void> => {
-      if (network || latency !== undefined || isUp(await inspect(this.#emulator.container)))
-        await this.#startEmulator();
+      const isWanted = network || latency !== undefined;
+      // One that is left from an earlier run may still have entries in the other containers.
+      if (isWanted || (await inspect(this.#emulator.container)).status !== "removed") await this.#startEmulator();
     };
     await onEach([() => this.#startRouter(), startEmulator], (start) => start());
   }
 
   setRules(rules: readonly Rule[]): Promise<void> {
     return this.#inOrder(async () => {
-      if (!this.#emulator.isOpen && rules.some(({ reachesTasks }) => reachesTasks)) await this.#startEmulator();
+      await this.#repairEmulator();
+      if (!this.#emulator.isOpen && forPackets(rules).length > 0) await this.#startEmulator();
       if (this.#emulator.isOpen) await this.#emulator.client.call("setRules", forPackets(rules));
       await this.router.client.call("setRules", forProxy(rules));
       this.#rules = rules;
@@ -50,18 +52,11 @@ export class ContainerLinks implements Links {
 
   /** Restarts a sidecar that was stopped from outside, by the engine's `statuses`. Resolves with whether the router ran. */
   async repair(statuses: ReadonlyMap<string, string>): Promise<boolean> {
-    const runs = async (it: Router | Sidecar<EmulatorCommands>): Promise<boolean> =>
-      statuses.get(it.container) === "running" && (await it.responds());
     await this.#inOrder(async () => {
-      if (this.#emulator.isOpen && !(await runs(this.#emulator))) {
-        this.onWarning(
-          "The network emulator's container was stopped externally, which disturbed the network faults. It has been restarted.",
-        );
-        await this.#startEmulator();
-      }
+      await this.#repairEmulator(statuses.get(this.#emulator.container) === "paused");
       await this.#warnOfOutsiders();
     });
-    if (await runs(this.router)) return true;
+    if (statuses.get(this.router.container) === "running" && (await this.router.responds())) return true;
     this.onWarning(
       "The router container was stopped externally, which interrupted all connections between processes. It has been restarted.",
     );
@@ -69,11 +64,12 @@ export class ContainerLinks implements Links {
     return false;
   }
 
-  /** A graceful stop, at which it restores the neighbour entries of containers that outlive the cluster's. */
-  async stopEmulator(): Promise<void> {
+  /** Stops it gracefully, so that it restores the neighbour entries of containers that outlive the cluster's. */
+  async removeEmulator(): Promise<void> {
     if (!this.#emulator.isOpen) return;
     this.#emulator.close();
     await docker("stop", this.#emulator.container);
+    await docker("rm", this.#emulator.container);
   }
 
   close(): void {
@@ -95,14 +91,24 @@ export class ContainerLinks implements Links {
   }
 
   async #startEmulator(): Promise<void> {
-    await this.#emulator.start(emulatorArguments(this.#engine as Engine)).catch((cause: Error) => {
+    const { container } = this.#emulator;
+    await this.#emulator.start(emulatorArguments(this.#engine as Engine)).catch(async (cause: Error) => {
+      // Otherwise the cluster's next start would try again, and fail.
+      await docker("rm", "--force", container).catch(() => undefined);
+      this.#emulator.close();
       const needs =
         "a container with CAP_SYS_ADMIN, the engine's socket and the host's PID namespace, on Node 26.10 or newer";
       const remedy =
         "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes with -network";
       throw new Error(`partition, degrade and latency need ${needs} (${cause.message}). ${remedy}.`, { cause });
     });
-    if (this.#rules !== undefined) await this.#emulator.client.call("setRules", forPackets(this.#rules));
+    await this.#emulator.client.call("setRules", this.#rules === undefined ? null : forPackets(this.#rules));
+  }
+
+  async #repairEmulator(isPaused = false): Promise<void> {
+    if (!this.#emulator.isOpen || (!isPaused && (await this.#emulator.responds()))) return;
+    this.onWarning("The emulator's container was stopped externally, which cut all links under a fault. It has been restarted.");
+    await this.#startEmulator();
   }
 
   async #warnOfOutsiders(): Promise<void> {

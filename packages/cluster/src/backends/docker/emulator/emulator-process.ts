@@ -21,13 +21,13 @@ if (own === undefined) throw new Error("the container has no network interface")
 
 const emulator = new Emulator({ device: own.name, mac: own.mac, latency: settings.latency, gateway: settings.gateway });
 const containers = new Containers(settings);
-let rules: readonly Rule[] = [];
-const steer = (): void => emulator.apply(containers.members, rules);
+let rules: readonly Rule[] | undefined;
+const steer = (): void => rules && emulator.apply(containers.members, rules);
 
 const commands: Commands = {
   ping() {},
   setRules(newRules) {
-    rules = newRules;
+    rules = newRules ?? rules ?? [];
     steer();
   },
   outsiders: () => containers.outsiders,
@@ -38,5 +38,4 @@ process.on("SIGTERM", () => {
   process.exit();
 });
 await Promise.all([containers.follow(steer), emulator.ready]);
-steer();
 createControlPort({ secret, commands, mayReach: () => false }).listen(CONTROL_PORT, "0.0.0.0");

@@ -18,7 +18,8 @@ export interface Settings {
 
 export interface Commands {
   ping(): void;
-  setRules(rules: readonly Rule[]): void;
+  /** Null keeps the rules that it has. Until the first call it changes nothing, so a restart does not lift a partition. */
+  setRules(rules: readonly Rule[] | null): void;
   /** The names of the running docker tasks that are on another network, and so outside every fault. */
   outsiders(): string[];
 }

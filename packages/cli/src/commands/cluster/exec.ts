@@ -1,0 +1,33 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { constants } from "node:os";
+import { findControls, request } from "@steppe/cluster";
+import { UsageError } from "../../command-line.ts";
+import { flag } from "../../flag.ts";
+import { clusterCommand } from "./arguments.ts";
+
+export const exec = clusterCommand({
+  usage: "cluster exec [options] COMMAND [ARGUMENT…]",
+  description:
+    "Run a program of this machine on the network of a cluster of processes, where it reaches the tasks. Exits with the program's exit code.",
+  flags: {
+    in: flag.text(
+      "NAME",
+      "Run it on this node, or on this region's first, and under its faults. Default: outside all faults.",
+    ),
+  },
+  flagsFirst: true,
+  maxNames: Number.POSITIVE_INFINITY,
+  async run({ folder, flags, names }) {
+    if (names.length === 0) throw new UsageError("a command is required");
+    const url = `${await findControls(folder)}/v1/command?in=${encodeURIComponent(flags.in ?? "")}`;
+    const { status, body } = await request<string[] & { error: string }>("GET", url);
+    if (status !== 200) throw new Error(body.error);
+    const [command = "", ...args] = [...body, ...names];
+    const child = spawn(command, args, { stdio: "inherit" });
+    // A terminal sends SIGINT to the program too, which decides what it means.
+    process.on("SIGINT", () => {}).on("SIGTERM", () => child.kill());
+    const [code, signal] = await once(child, "exit");
+    return code ?? 128 + constants.signals[signal as NodeJS.Signals];
+  },
+});
