@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { steppeIn } from "../kit/chaos-command.ts";
-import { chaosArguments, dependentService } from "../kit/dependent-service.ts";
 import { ContainerCluster } from "@steppe/cluster/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { steppeIn } from "../kit/chaos-command.ts";
+import { chaosArguments, dependentService } from "../kit/dependent-service.ts";
 import { ANSWER_MS, networkCases, outcomes, type Setup, SILENCE_MS } from "../kit/network-cases.ts";
 import { runPeer } from "../kit/network-peers.ts";
 import { buildImages, findEngine } from "./engine.ts";
@@ -82,7 +82,11 @@ test("a docker task in us that needs one in eu fails a chaos run under partition
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const [name, text] of Object.entries(dependentService({ image }))) writeFileSync(join(folder, name), text);
 
-  const { code, stdout, stderr } = await steppeIn(folder, [...chaosArguments("partition eu"), "-docker", "-docker-jobs"]);
+  const { code, stdout, stderr } = await steppeIn(folder, [
+    ...chaosArguments("partition eu"),
+    "-docker",
+    "-docker-jobs",
+  ]);
   expect(code, stderr).toBe(3);
   expect(stdout).toContain("502");
 });

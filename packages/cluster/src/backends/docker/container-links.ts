@@ -107,7 +107,9 @@ export class ContainerLinks implements Links {
 
   async #repairEmulator(isPaused = false): Promise<void> {
     if (!this.#emulator.isOpen || (!isPaused && (await this.#emulator.responds()))) return;
-    this.onWarning("The emulator's container was stopped externally, which cut all links under a fault. It has been restarted.");
+    this.onWarning(
+      "The emulator's container was stopped externally, which cut all links under a fault. It has been restarted.",
+    );
     await this.#startEmulator();
   }
 
