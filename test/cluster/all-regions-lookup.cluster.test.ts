@@ -166,3 +166,25 @@ test("the etcd example: crash eu and its return restart no other member", SLOW, 
   await expectKeysInEu(cluster, "before/eu", "during/us", "during/ap");
   expect(await startsOf(cluster, ["us", "ap"])).toEqual(starts);
 });
+
+test("the etcd example: under partition eu, only eu's member rejects writes, and none restarts", SLOW, async () => {
+  await using cluster = await Cluster.start({ regions: REGIONS, servers: 1, natsNodes: 0, network: true });
+  await startEtcd(cluster);
+  const starts = await startsOf(cluster, REGIONS);
+
+  await cluster.partition("eu");
+  expect(await etcd(cluster, "eu", "put", { key: btoa("minority") })).toMatchObject({
+    error: expect.stringMatching(/^etcdserver: request timed out/),
+  });
+  await expect.poll(() => lastKnownRegions(cluster, "us")).toBe("eu");
+  await expect.poll(() => lastKnownRegions(cluster, "eu")).toBe("ap, us");
+  await untilWritable(cluster, ["us", "ap"], "during");
+  await keepWriting(cluster);
+
+  await cluster.heal();
+  await untilWritable(cluster, REGIONS, "after");
+  await expect.poll(() => lastKnownRegions(cluster, "eu")).toBeUndefined();
+  await keepWriting(cluster);
+  await expectKeysInEu(cluster, "before/eu", "during/us", "during/ap");
+  expect(await startsOf(cluster, REGIONS)).toEqual(starts);
+});
