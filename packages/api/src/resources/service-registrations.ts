@@ -160,7 +160,7 @@ export const services: Methods<"services"> = {
           isDark: here.isDark,
           ask: (region, query, held) => servicesFor(region, call, here).get(requestFor(region, request, query), held),
           askCopy: (region, query, held) => getFromCopy(requestFor(region, request, query), held, call, here),
-          contentOf: ({ Registrations }) => Registrations.map((it) => [it.ID, it.ModifyIndex, it.Address]),
+          contentOf: ({ Registrations }) => Registrations.map((it) => [it.ID, it.ModifyIndex, it.Address, it.Port]),
         },
         call.query,
         call,
