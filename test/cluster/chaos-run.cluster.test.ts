@@ -183,3 +183,27 @@ test("the example scenario passes", SLOW, async () => {
   const result = await runChaos(cluster, join(EXAMPLES, "scenario.hcl"));
   expect(result.verdict, describeResult(result)).toBe("passed");
 });
+
+test.each([
+  [[], 0, /partition eu at .* hit shop.web\[0\] \(web\) on eu\/client-1\n[\s\S]*Passed/],
+  [ONLY_IN_EU, 3, /VIOLATED +checkout: no outage/],
+])("the example of a partition with %j exits with %d", SLOW, async (args, code, output) => {
+  expectExit(await chaos(newFolder(), join(EXAMPLES, "partition.hcl"), "-nats-nodes", "0", ...args), code, output);
+});
+
+test("command probes run on the cluster's network, and under a partition only with a region", SLOW, async () => {
+  const cwd = newFolder();
+  // The address is kept from before the partition, so that only the request to the task can fail.
+  const script = String.raw`
+    test -s "$1" || curl -fsS "$NOMAD_ADDR/v1/service/shop?region=eu" | sed -nE 's/.*"Address":"([^"]+)".*"Port":([0-9]+).*/\1:\2/p' >"$1"
+    test -s "$1" && curl -fsS -m 2 "http://$(cat "$1")/"`;
+  writeFileSync(join(cwd, "probe.sh"), script);
+  const probes = Object.entries({ outside: "", us: 'region = "us"', eu: 'region = "eu"' }).map(
+    ([name, region]) => `probe "${name}" {\ncommand = "sh probe.sh ${name}"\nmax_outage = "unlimited"\n${region}\n}`,
+  );
+  const checks = ["outside", "us", "eu"].map((it) => `check {\nat = "1s"\nprobe = "${it}"\npasses = ${it !== "us"}\n}`);
+  writeFileSync(join(cwd, "probes.hcl"), [...probes, ...checks].join("\n"));
+  const partition = ["-fault", "partition job:shop -at 500ms", "-duration", "1s"];
+  expectExit(await chaos(cwd, "probes.hcl", ...SMALL, ...SHOP, ...ONLY_IN_EU, ...partition), 0, "Passed");
+  expect(resultIn(cwd).scenario).toMatch(/network += true/);
+});

@@ -15,7 +15,7 @@ import type { WorkloadContext } from "../workloads/workload.ts";
 import type { RunContext } from "./context.ts";
 import { judgeJobs } from "./job-recovery.ts";
 import { submitJobs } from "./jobs.ts";
-import { recordJobs } from "./leftovers.ts";
+import { recordJobs, rejectRollbacks } from "./leftovers.ts";
 import { notesOnHits, notesOnKinds, notesOnOtherJobs, notesOnPlan, notesOnWrites } from "./notes.ts";
 import { Timeline } from "./timeline.ts";
 
@@ -65,7 +65,7 @@ export class Experiment {
     const { target, plan } = this.#context;
     const timeline = new Timeline(this.#context);
     const since = new Date().toISOString();
-    const running = (await this.#guard(() => this.#prepare(timeline))) ?? [];
+    const running = (await this.#guard(() => this.#prepare(timeline, since))) ?? [];
     const writing = this.#start && target.ledger.startWriting();
     if (writing) await this.#guard(() => timeline.play());
     const seen = { startedAt: this.#start?.time ?? since, ...timeline.observations() };
@@ -92,7 +92,7 @@ export class Experiment {
   }
 
   /** Resolves with the allocations that run when the test begins. */
-  async #prepare({ steadyState }: Timeline): Promise<Allocation[]> {
+  async #prepare({ steadyState }: Timeline, since: string): Promise<Allocation[]> {
     const { plan, regions, inventory, log, note } = this.#context;
     for (const text of notesOnPlan(this.#context)) note(text);
     await submitJobs(this.#context);
@@ -100,6 +100,7 @@ export class Experiment {
     // Twice: the run may be killed while it waits, and a multiregion job may reach a region only meanwhile.
     await record();
     await steadyState.reach().finally(record);
+    await rejectRollbacks(this.#context, since);
     await inventory.refresh();
     const running = (await Promise.all(regions.map((it) => inventory.running(it)))).flat();
     log(`Ready. Testing for ${formatDuration(plan.durationMs)}`);

@@ -47,6 +47,21 @@ export async function recordJobs(context: RunContext): Promise<void> {
   await Promise.all(regions.map(record));
 }
 
+/** Rejects if `auto_revert` has put an earlier version in place of a job that was submitted at `since`. */
+export async function rejectRollbacks(context: RunContext, since: string): Promise<void> {
+  for (const region of context.regions) {
+    for (const job of jobsIn(context, region)) {
+      const options = { id: job.ID, namespace: namespaceOf(job), query: { stale: true } };
+      const all = await readRegion(context.target, region, "GET /v1/job/{id}/deployments", options).catch(() => []);
+      const failed = all.find(
+        (it) => it.CreateTime / 1e6 >= Date.parse(since) && it.StatusDescription.includes("- rolling back"),
+      );
+      if (failed === undefined) continue;
+      throw new Error(`job ${job.ID} in ${region} is not the version under test: ${failed.StatusDescription}`);
+    }
+  }
+}
+
 async function findLeftovers(context: RunContext, region: string): Promise<JobListStub[]> {
   const { target } = context;
   const stale = { stale: true };

@@ -107,6 +107,16 @@ test("a task that does not come back fails the run, although another answers the
   ]);
 });
 
+test.each([
+  ["this run's", 3_600_000, "error"],
+  ["an earlier", -3_600_000, "passed"],
+])("a rollback of %s deployment, created %d ms from now, ends in %s", async (_, offsetMs, verdict) => {
+  const cluster = await ShopCluster.start("us/client-1");
+  const StatusDescription = "Failed due to unhealthy allocations - rolling back to job version 0";
+  cluster.deployments = [{ CreateTime: (Date.now() + offsetMs) * 1e6, StatusDescription }];
+  expect(await cluster.run({ steps: ["crash us"] })).toMatchObject({ verdict });
+});
+
 test("a job is not blamed for a fault that was there before the run", async () => {
   const cluster = await ShopCluster.start(...THREE);
   await cluster.apply({ kind: "crash", target: "eu/client-1" });

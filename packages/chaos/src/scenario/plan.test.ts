@@ -75,6 +75,7 @@ test.each<[object, string]>([
     },
     "use -docker -docker-jobs",
   ],
+  [{ seed: 1, cluster: { latency: "1ms", network: false } }, "latency requires network"],
   [{ steps: ["crash job:shop"] }, "unknown job shop"],
   [{ steps: ["cut eu -from service:shop"] }, "unknown service shop"],
   [{ steps: ["crash job:shop@mars"] }, "unknown region mars"],

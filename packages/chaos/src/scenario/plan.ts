@@ -33,6 +33,7 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   checkFields(FIELDS.scenario, scenario, ["cluster", "jobs", "probes", "steps", "checks", "expect"]);
   const { name = "chaos run", cluster = {}, expect = {}, checks = [], readyTimeoutMs = READY_TIMEOUT_MS } = scenario;
   checkFields(FIELDS.cluster, cluster);
+  if (cluster.latency !== undefined && cluster.network === false) throw new Error("latency requires network");
   checkFields(FIELDS.expect, expect);
   checkCombination(scenario);
   const untimed = (scenario.steps ?? []).map(readStep);

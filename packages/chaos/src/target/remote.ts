@@ -75,6 +75,10 @@ export class RemoteTarget implements ChaosTarget {
     return openTunnel(this.#url, host, port);
   }
 
+  commandIn(name = ""): Promise<string[]> {
+    return this.#call("GET", `/v1/command?in=${encodeURIComponent(name)}`);
+  }
+
   async saveLogs(folder: string): Promise<void> {
     const saved = await this.#call<{ folder: string }>("POST", "/v1/logs");
     await cp(saved.folder, folder, { recursive: true });

@@ -35,6 +35,7 @@ export interface ChaosTarget {
   apply(operation: Operation): Promise<Fault | undefined>;
   liveAllocations(region: string): Promise<readonly string[]>;
   connect(host: string, port: number): Promise<Duplex>;
+  commandIn?(name?: string): Promise<readonly string[]>;
   saveLogs(folder: string): Promise<void>;
 }
 

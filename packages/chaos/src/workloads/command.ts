@@ -33,16 +33,23 @@ export const COMMAND_PROBE: ProbeKind<{ readonly command: string }> = {
         if (target.containers) proxy ??= openProxy(target, context.signal);
         // To curl, an empty proxy is none, so the same command works on every cluster.
         const env = { ...environment(context, region), STEPPE_PROXY: (await proxy) ?? "" };
+        const launcher = target.network && !target.containers ? await target.commandIn?.(region) : undefined;
         signal.throwIfAborted();
-        return await runCommand(command, signal, { cwd: dir, env });
+        return await runCommand(command, signal, { cwd: dir, env }, launcher);
       },
     };
   },
 };
 
 /** Passes on exit code 0. The command has a process group of its own, so that nothing it starts outlives the attempt. */
-export async function runCommand(command: string, signal: AbortSignal, options: SpawnOptions): Promise<undefined> {
-  const child = spawn(command, { ...options, shell: true, detached: true, stdio: ["ignore", "pipe", "pipe"] });
+export async function runCommand(
+  command: string,
+  signal: AbortSignal,
+  options: SpawnOptions,
+  launcher: readonly string[] = [],
+): Promise<undefined> {
+  const [program = "", ...args] = [...launcher, "/bin/sh", "-c", command];
+  const child = spawn(program, args, { ...options, detached: true, stdio: ["ignore", "pipe", "pipe"] });
   const killGroup = (): void => {
     signal.removeEventListener("abort", killGroup);
     child.off("exit", killGroup);

@@ -39,6 +39,9 @@ function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: reado
   const namespaces = probe.namespace === undefined && declaring.length > 0 ? declaring : [probe.namespace ?? "default"];
   const lastKnown = new Map<string, readonly Instance[]>();
   let [atStart, fewest] = [0, Infinity];
+  const countAtStart = (responded: readonly string[]): void => {
+    if (context.now() === 0) atStart = Math.max(atStart, responded.length);
+  };
 
   const list = async (server: TargetProcess): Promise<Instance[]> => {
     // A stale read succeeds even while the region's log is down.
@@ -50,7 +53,7 @@ function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: reado
     return instances;
   };
   /** Sends to all instances at once, so that one that hangs delays nothing. Resolves with the reasons of all failures. */
-  const askAll = async (signal: AbortSignal, onResponse: (instance: string) => void): Promise<string> => {
+  const askRegion = async (region: string, signal: AbortSignal, onResponse: (instance: string) => void) => {
     const reasons = new Set<string>();
     const fail = (error: unknown): void => void reasons.add(messageOf(error));
     // Each server of a region lists the same instances, which get only one request each.
@@ -61,21 +64,18 @@ function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: reado
           requests.set(addressOf(it), request(target, it, path, signal).then(onResponse, fail));
       }
     };
-    const inRegion = async (region: string): Promise<void> => {
-      const lookups = runningServers(target, region).map(async (server) => {
-        const instances = await list(server);
-        if (instances.length === 0) fail(`${region} lists no instance`);
-        ask(instances);
-      });
-      await Promise.any(lookups).catch((error) => {
-        fail(lookups.length === 0 ? `no server in ${region} is running` : error);
-        ask(lastKnown.get(region) ?? []);
-      });
-      await Promise.allSettled(lookups);
-    };
-    await Promise.all(regions.map(inRegion));
+    const lookups = runningServers(target, region).map(async (server) => {
+      const instances = await list(server);
+      if (instances.length === 0) fail(`${region} lists no instance`);
+      ask(instances);
+    });
+    await Promise.any(lookups).catch((error) => {
+      fail(lookups.length === 0 ? `no server in ${region} is running` : error);
+      ask(lastKnown.get(region) ?? []);
+    });
+    await Promise.allSettled(lookups);
     await Promise.all(requests.values());
-    return [...reasons].join("; ");
+    return [...reasons];
   };
   return {
     attempt: () =>
@@ -83,10 +83,12 @@ function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: reado
         const [atMs, responded] = [context.now(), [] as string[]];
         const onResponse = (instance: string): void => {
           if (responded.push(instance) === minInstances) resolve(responded.join(", "));
-          if (atMs === 0) atStart = Math.max(atStart, responded.length);
+          countAtStart(responded);
         };
+        const askAll = async (signal: AbortSignal): Promise<string> =>
+          (await Promise.all(regions.map((it) => askRegion(it, signal, onResponse)))).flat().join("; ");
         // The requests go on after the attempt has passed, to count the instances that respond.
-        void attemptWithin(timeoutMs, context.signal, (signal) => askAll(signal, onResponse)).then(({ detail }) => {
+        void attemptWithin(timeoutMs, context.signal, askAll).then(({ detail }) => {
           if (atMs > 0 && !context.signal.aborted) fewest = Math.min(fewest, responded.length);
           const shortfall =
             minInstances > 1 && `${responded.length} of the required ${minInstances} instances responded`;
@@ -95,11 +97,11 @@ function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: reado
       }),
     instances: () => ({ atStart, fewest: Math.min(fewest, atStart) }),
     async attemptAll(signal): Promise<undefined> {
-      const inRegion = async (region: string): Promise<unknown> => {
+      const inRegion = async (region: string): Promise<string[]> => {
         const instances = await onAnyServer(target, region, list).catch(() => []);
         return await Promise.all(instances.map((instance) => request(target, instance, path, signal)));
       };
-      await Promise.all(regions.map(inRegion));
+      countAtStart((await Promise.all(regions.map(inRegion))).flat());
     },
   };
 }

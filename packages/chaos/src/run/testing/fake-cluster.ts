@@ -78,6 +78,7 @@ export async function serve(listener: RequestListener): Promise<number> {
  */
 export class ShopCluster extends FakeCluster {
   driver = "raw_exec";
+  deployments: object[] = [];
   meta: Record<string, string> = {};
   /** The nodes whose task does not run, whatever the faults. */
   readonly dead = new Set<string>();
@@ -151,6 +152,7 @@ export class ShopCluster extends FakeCluster {
       const listed = nodes.filter((it) => !searchParams.has("passing") || !this.failing.has(it));
       return listed.map((AllocID) => ({ AllocID, Address: "127.0.0.1", Port: this.#ports.get(AllocID) }));
     }
+    if (pathname.endsWith("/deployments")) return this.deployments;
     if (pathname === "/v1/status/leader") return "";
     if (pathname !== "/v1/job/shop") return [];
     const Tasks = [{ Name: "app", Driver: this.driver }];
