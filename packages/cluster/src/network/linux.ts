@@ -66,15 +66,24 @@ export function inNamespace<T>(path: string, action: () => T): T {
   }
 }
 
-export function tcpSocket(): number {
-  return checked("socket", libc.socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+export type Protocol = "tcp" | "udp";
+
+export function inetSocket(protocol: Protocol): number {
+  const type = protocol === "tcp" ? SOCK_STREAM : SOCK_DGRAM;
+  return checked("socket", libc.socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-/** Binds a TCP socket to a port of 127.0.0.1, or to a free one for 0. */
-export function bindToLoopback(socket: number, port: number): void {
+/** Binds the socket and returns it, or closes it and throws. */
+export function bound(socket: number, host: string, port: number): number {
   setOption(socket, SOL_SOCKET, SO_REUSEADDR, 1);
-  const address = inetAddress("127.0.0.1", port);
-  checked("bind", libc.bind(socket, address, address.length));
+  const address = inetAddress(host, port);
+  try {
+    checked("bind", libc.bind(socket, address, address.length));
+    return socket;
+  } catch (error) {
+    closeSync(socket);
+    throw error;
+  }
 }
 
 /** The addresses that have a permanent neighbour entry on the interface. */
@@ -89,7 +98,7 @@ export function pinnedNeighbours(device: string): string[] {
 
 /** Sets the permanent neighbour entry of each address, or deletes it where the MAC address is undefined. */
 export function setNeighbours(device: string, macs: ReadonlyMap<string, string | undefined>): void {
-  const socket = checked("socket", libc.socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  const socket = inetSocket("udp");
   try {
     for (const [address, mac] of macs) {
       // struct arpreq: protocol address, hardware address, flags, netmask and device.

@@ -28,7 +28,7 @@ import {
 import { agentProgram, configuredHttp, movesData } from "./agent.ts";
 import { Hub, type SavedHub } from "./hub/hub.ts";
 import { endpointsOf, machineOf, namespaced } from "./hub/namespaced.ts";
-import { SUBNET } from "./hub/protocol.ts";
+import { isOnNetwork } from "./hub/protocol.ts";
 import { type Endpoint, LocalBackend, LocalProcess, type Program, type SavedProcess } from "./local-process.ts";
 import { natsProgram } from "./nats.ts";
 import { ProcessLinks } from "./process-links.ts";
@@ -143,9 +143,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
 
   /** Opens a TCP connection. With `network`, a task's address is reached through a tunnel. */
   override connect(host: string, port: number): Promise<Duplex> {
-    return this.#hub !== undefined && host.startsWith(`${SUBNET}.`)
-      ? this.#hub.connect(host, port)
-      : super.connect(host, port);
+    return this.#hub !== undefined && isOnNetwork(host) ? this.#hub.connect(host, port) : super.connect(host, port);
   }
 
   /**

@@ -1,22 +1,24 @@
 // The program of the hub. It owns a network namespace with a bridge and the emulator, and one for each of the cluster's
-// processes. None is linked to the host's network, and all end with the last process that uses them.
+// processes. None has an interface in the host's network, and all end with the last process that uses them.
 import { execFileSync } from "node:child_process";
+import { getServers } from "node:dns";
 import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, isIPv4 } from "node:net";
 import { Worker } from "node:worker_threads";
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
 import { Emulator, type Member } from "../../../network/emulator.ts";
 import { ipBytes } from "../../../network/forwarder.ts";
-import { andReturn, enterNewNamespace, inNamespace, tcpSocket } from "../../../network/linux.ts";
+import { andReturn, enterNewNamespace, inetSocket, inNamespace } from "../../../network/linux.ts";
 import { createSerial } from "../../../serial.ts";
-import { forwardPort, type SocketSource } from "./port-forward.ts";
+import { forwardDns, forwardTcp, type SocketSource } from "./port-forward.ts";
 import {
   AGENT_HTTP,
   type Attached,
   type Commands,
   DEVICE,
+  isOnNetwork,
   type Machine,
   SECRET_VARIABLE,
   STARTED,
@@ -25,6 +27,11 @@ import {
 
 const BRIDGE = "bridge0";
 const ADDRESS = `${SUBNET}.0.1`;
+
+const LOOPBACK = "127.0.0.1";
+/** For SSH, HTTP and HTTPS the hub is a transparent proxy to the world outside, as for artifact downloads. */
+const OUTBOUND_PORTS = [22, 80, 443];
+const NAME_SERVERS = [...new Set(getServers())].filter((it) => isIPv4(it) && it !== "0.0.0.0" && !isOnNetwork(it));
 
 const secret = process.env[SECRET_VARIABLE];
 if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
@@ -44,15 +51,21 @@ const commands: Commands = {
 
 // These two are created before the hub leaves the host's namespace.
 const hostSocket = startHostSockets();
-const control = createControlPort({ secret, commands, mayReach: (host) => host.startsWith(`${SUBNET}.`) });
-await once(control.listen(0, "127.0.0.1"), "listening");
+const control = createControlPort({ secret, commands, mayReach: isOnNetwork });
+await once(control.listen(0, LOOPBACK), "listening");
 
 const hub: Member = { id: undefined, address: ADDRESS, mac: macOf(ADDRESS), namespace: createNamespace() };
 // A new namespace copies the host's settings. The kernel must neither route the steered packets nor spend time on a firewall.
 setKernel("ipv4/ip_forward", 0);
 setKernel("bridge/bridge-nf-call-iptables", 0);
-configure(BRIDGE, ADDRESS, `link add ${BRIDGE} address ${hub.mac} type bridge`);
+// The last route makes the hub accept connections to any address outside the network.
+ip(
+  `link add ${BRIDGE} address ${hub.mac} type bridge`,
+  ...setUp(BRIDGE, ADDRESS),
+  "route add local default dev lo table main",
+);
 const emulator = new Emulator({ device: BRIDGE, mac: hub.mac, latency: process.argv[2], gateway: undefined });
+await openOutbound();
 console.log(JSON.stringify({ msg: STARTED, port: (control.address() as AddressInfo).port }));
 
 async function attach(machine: Machine): Promise<Attached> {
@@ -69,18 +82,37 @@ async function createMember({ id, address, controlPorts, apiPort }: Machine): Pr
   const port = `port${members.size}`;
   const namespace = andReturn(createNamespace);
   ip(`link add ${port} up master ${BRIDGE} type veth peer name ${DEVICE} address ${mac} netns ${namespace}`);
-  inNamespace(namespace, () => configure(DEVICE, address));
-  const httpPort = apiPort === undefined ? 0 : await forwardPort(hostSocket, 0, socketsIn(namespace), AGENT_HTTP);
+  inNamespace(namespace, () => ip(...setUp(DEVICE, address), `route add default via ${ADDRESS}`));
+  await resolveNamesIn(namespace);
+  const httpPort =
+    apiPort === undefined
+      ? 0
+      : await forwardTcp(hostSocket, { host: LOOPBACK, port: 0 }, socketsIn(namespace), () => AGENT_HTTP);
   return { id, address, mac, controlPorts, namespace, httpPort };
 }
 
 async function forwardToHost(namespace: string, port: number): Promise<void> {
   if (forwarded.has(`${namespace} ${port}`)) return;
   forwarded.add(`${namespace} ${port}`);
-  await forwardPort(socketsIn(namespace), port, hostSocket, { host: "127.0.0.1", port }).catch((error) => {
+  const address = { host: LOOPBACK, port };
+  await forwardTcp(socketsIn(namespace), address, hostSocket, () => address).catch((error) => {
     // A task that already has the port keeps it.
     if (error.code !== "EADDRINUSE") throw error;
   });
+}
+
+async function openOutbound(): Promise<void> {
+  for (const port of OUTBOUND_PORTS) {
+    await forwardTcp(inetSocket, { host: "0.0.0.0", port }, hostSocket, ({ localAddress: host }) =>
+      host === undefined || isOnNetwork(host) ? undefined : { host, port },
+    );
+  }
+  await resolveNamesIn(hub.namespace);
+}
+
+/** The host's name servers may be on its loopback, so each namespace has their addresses itself. */
+async function resolveNamesIn(namespace: string): Promise<void> {
+  for (const address of NAME_SERVERS) await forwardDns(socketsIn(namespace), address, hostSocket);
 }
 
 function steer(): void {
@@ -95,8 +127,14 @@ function createNamespace(): string {
   return path;
 }
 
-function configure(device: string, address: string, ...before: readonly string[]): void {
-  ip(...before, `address add ${address}/16 broadcast + dev ${device}`, `link set ${device} up`, "link set lo up");
+/** The lines for `ip` that give a namespace its addresses. */
+function setUp(device: string, address: string): string[] {
+  return [
+    `address add ${address}/16 broadcast + dev ${device}`,
+    `link set ${device} up`,
+    "link set lo up",
+    ...NAME_SERVERS.map((it) => `route replace local ${it} dev lo`),
+  ];
 }
 
 function ip(...lines: readonly string[]): void {
@@ -114,16 +152,16 @@ function macOf(address: string): string {
 }
 
 function socketsIn(namespace: string): SocketSource {
-  return () => inNamespace(namespace, tcpSocket);
+  return (protocol) => inNamespace(namespace, () => inetSocket(protocol));
 }
 
 function startHostSockets(): SocketSource {
   const waiting: ((fd: number) => void)[] = [];
   const thread = new Worker(new URL("./host-socket-thread.js", import.meta.url));
   thread.on("message", (fd: number) => waiting.shift()?.(fd));
-  return () =>
+  return (protocol) =>
     new Promise((resolve) => {
       waiting.push(resolve);
-      thread.postMessage("socket");
+      thread.postMessage(protocol);
     });
 }

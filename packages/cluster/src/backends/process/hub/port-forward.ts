@@ -1,32 +1,59 @@
-// TCP forwarding between network namespaces, by sockets that were created in each.
+// Forwarding between network namespaces, by sockets that were created in each.
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { closeSync } from "node:fs";
 import { type AddressInfo, createServer, Socket } from "node:net";
 import { pipeline } from "node:stream";
 import type { Target } from "../../../links/listener.ts";
-import { bindToLoopback } from "../../../network/linux.ts";
+import { bound, type Protocol } from "../../../network/linux.ts";
 
-/** Creates a TCP socket in one namespace. */
-export type SocketSource = () => number | Promise<number>;
+/** Creates a socket in one namespace. */
+export type SocketSource = (protocol: Protocol) => number | Promise<number>;
 
 /** Thousands of blocking queries may connect at once. The system lowers this to its own limit. */
 const BACKLOG = 65_535;
+const DNS_PORT = 53;
+/** As long as a resolver waits by default. */
+const DNS_TIMEOUT_MS = 5_000;
 
-/** Listens on a port of 127.0.0.1, or on a free one for 0, and resolves with it. */
-export async function forwardPort(from: SocketSource, port: number, to: SocketSource, target: Target): Promise<number> {
-  const fd = await from();
-  try {
-    bindToLoopback(fd, port);
-  } catch (error) {
-    closeSync(fd);
-    throw error;
-  }
+/** Listens at `address`, where port 0 is any free one, and resolves with the port. A client without a target is closed. */
+export async function forwardTcp(
+  from: SocketSource,
+  address: Target,
+  to: SocketSource,
+  targetOf: (client: Socket) => Target | undefined,
+): Promise<number> {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, async (client) => {
     client.on("error", () => client.destroy());
-    const upstream = new Socket({ fd: await to(), allowHalfOpen: true }).connect(target);
+    const target = targetOf(client);
+    if (target === undefined) return void client.destroy();
+    const upstream = new Socket({ fd: await to("tcp"), allowHalfOpen: true }).connect(target);
     // A failure on either side closes both.
     pipeline(client, upstream.setNoDelay(), client, () => {});
   });
-  await once(server.listen({ fd }, BACKLOG), "listening");
+  await once(server.listen({ fd: bound(await from("tcp"), address.host, address.port) }, BACKLOG), "listening");
   return (server.address() as AddressInfo).port;
+}
+
+/** Passes the queries for a name server to the same address in the other namespace. */
+export async function forwardDns(from: SocketSource, nameServer: string, to: SocketSource): Promise<void> {
+  const server = createSocket("udp4").bind({ fd: bound(await from("udp"), nameServer, DNS_PORT) });
+  server.on("message", async (query, { address, port }) => {
+    const answer = await ask(await to("udp"), nameServer, query).catch(() => serverFailure(query));
+    server.send(answer, port, address, () => {});
+  });
+}
+
+async function ask(fd: number, nameServer: string, query: Buffer): Promise<Buffer> {
+  await using socket = createSocket("udp4").bind({ fd });
+  const options = { signal: AbortSignal.timeout(DNS_TIMEOUT_MS) };
+  socket.connect(DNS_PORT, nameServer);
+  await once(socket, "connect", options);
+  socket.send(query);
+  const [answer] = await once(socket, "message", options);
+  return answer;
+}
+
+/** The query as a response with the code SERVFAIL, so that a lookup on a host without a network fails at once. */
+function serverFailure(query: Buffer): Buffer {
+  return Buffer.concat([query.subarray(0, 2), Buffer.from([0x81, 0x82]), query.subarray(4)]);
 }

@@ -31,3 +31,7 @@ export interface Commands {
   attach(machine: Machine): Promise<Attached>;
   setRules(rules: readonly Rule[]): void;
 }
+
+export function isOnNetwork(host: string): boolean {
+  return host.startsWith(`${SUBNET}.`);
+}
