@@ -2,3 +2,4 @@
 export { isUndoneBy, OPERATIONS, type OperationKind } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation } from "./faults/read-operation.ts";
+export { parseLatency } from "./network/latency.ts";

@@ -115,6 +115,12 @@ export class ContainerLinks implements Links {
 
   async #warnOfOutsiders(): Promise<void> {
     if (!this.#emulator.isOpen) return;
+    const { STEPPE_TASK_ADDRESS: published } = process.env;
+    if (this.#engine?.plan.dockerJobs && published && !/^(127\.|::1$)/.test(published)) {
+      this.onWarning(
+        `partition, degrade and latency do not affect connections to ${published}, where STEPPE_TASK_ADDRESS publishes docker tasks.`,
+      );
+    }
     for (const name of await this.#emulator.client.call("outsiders")) {
       this.onWarning(
         `partition, degrade and latency do not affect the task ${name}: its network_mode takes it off the cluster's network.`,

@@ -28,7 +28,7 @@ import {
 import { agentProgram, configuredHttp, movesData } from "./agent.ts";
 import { Hub, type SavedHub } from "./hub/hub.ts";
 import { endpointsOf, machineOf, namespaced } from "./hub/namespaced.ts";
-import { isOnNetwork } from "./hub/protocol.ts";
+import { isOnNetwork, type Machine } from "./hub/protocol.ts";
 import { type Endpoint, LocalBackend, LocalProcess, type Program, type SavedProcess } from "./local-process.ts";
 import { natsProgram } from "./nats.ts";
 import { ProcessLinks } from "./process-links.ts";
@@ -246,11 +246,9 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   }
 
   #namespacedProgram(hub: Hub, site: Site, region: RegionPlan): Program {
-    const endpoints = endpointsOf(site.role, machineOf(site, this.regions).address).slice(
-      0,
-      hasRoutes(site, region) ? 2 : 1,
-    );
-    return namespaced(this.#program(site, endpoints), hub, () => machineOf(site, this.regions));
+    const machine = (): Machine => machineOf(site, this.regions);
+    const endpoints = endpointsOf(site.role, machine().address);
+    return namespaced(this.#program(site, hasRoutes(site, region) ? endpoints : endpoints.slice(0, 1)), hub, machine);
   }
 
   #program(site: Site, [rpc, routes]: readonly Endpoint[]): Program {

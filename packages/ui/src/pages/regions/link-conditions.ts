@@ -1,6 +1,6 @@
 // What a local cluster does to the link between two regions: its standing latency, and its network faults.
 import type { ClusterStatus } from "@steppe/cluster";
-import { VALUE_TYPES } from "@steppe/cluster/operations";
+import { parseLatency, VALUE_TYPES } from "@steppe/cluster/operations";
 
 type Rule = ClusterStatus["links"][number];
 
@@ -15,7 +15,7 @@ export function conditionsOf(
   one: string,
   other: string,
 ): Condition[] {
-  const ms = standingLatency(status.network?.latency ?? "", one, other);
+  const ms = parseLatency(status.network?.latency ?? "0")(one, other);
   const standing = ms > 0 ? [{ label: `${ms} ms`, description: `standing latency of ${ms} ms each way` }] : [];
   const faults = status.links.flatMap((rule) => {
     const isForward = covers(rule, one, other);
@@ -24,14 +24,6 @@ export function conditionsOf(
     return covers(rule, other, one) && !isBothWays ? faultOf(rule, `only from ${other} to ${one}`) : [];
   });
   return [...standing, ...faults];
-}
-
-/** The cluster has checked the text: `40ms`, `us:eu=40ms`, or a list of both forms. */
-function standingLatency(text: string, one: string, other: string): number {
-  const items = text.split(",").map((item) => item.trim().split("="));
-  const ofPair = items.find(([pair]) => pair === `${one}:${other}` || pair === `${other}:${one}`);
-  const value = (ofPair ?? items.find(({ length }) => length === 1))?.at(-1);
-  return value ? Number(VALUE_TYPES.latency.parse(value)) : 0;
 }
 
 /** Also if it names only one process of a region. */

@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { json } from "node:stream/consumers";
 import type { Member } from "../../../network/emulator.ts";
 import { AGENT_LABEL } from "../../../tasks/container-tasks.ts";
-import { ENGINE_SOCKET, JOINED_LABELS, type Settings } from "./protocol.ts";
+import { ENGINE_SOCKET, type Settings } from "./protocol.ts";
 
 interface Container {
   readonly Name: string;
@@ -17,6 +17,8 @@ interface Container {
   };
 }
 
+/** A container with the cluster's network name and a region in these labels belongs to that region. */
+const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region" } as const;
 const EVENTS = { type: ["container", "network"], event: ["start", "die", "connect", "disconnect"] };
 
 export class Containers {

@@ -3,8 +3,6 @@ import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
 export const ENGINE_SOCKET = "/var/run/docker.sock";
-/** A container with the cluster's network name and a region in these labels belongs to that region. */
-export const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region" } as const;
 
 /** The program's argument, as JSON. */
 export interface Settings {

@@ -1,4 +1,4 @@
-// What the host and the router container agree on.
+// What the host and the router container agree on. The emulator's container has the same control port, secret and code.
 import type { Rule } from "../../../links/rules.ts";
 import type { ClusterProcess } from "../../../process.ts";
 

@@ -27,7 +27,6 @@ import {
 
 const BRIDGE = "bridge0";
 const ADDRESS = `${SUBNET}.0.1`;
-
 const LOOPBACK = "127.0.0.1";
 /** For SSH, HTTP and HTTPS the hub is a transparent proxy to the world outside, as for artifact downloads. */
 const OUTBOUND_PORTS = [22, 80, 443];
