@@ -31,3 +31,20 @@ test("in containers that are up, a service in us and eu survives `crash eu`", { 
   const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, "-max-outage", "1m"]);
   expect(code, `${stderr}${stdout}`).toBe(0);
 });
+
+test("in containers, a command reaches a task under a partition through the proxy", { tags: ["slow"] }, async () => {
+  const address = String.raw`curl -fsS "$NOMAD_ADDR_EU/v1/service/shop?stale" | sed -E 's/.*"Address":"([^"]+)".*"Port":([0-9]+).*/\1:\2/'`;
+  const probe = ["-probe", `curl -fsS -p -x "$STEPPE_PROXY" "http://$(${address})/"`];
+  const faults = ["-fault", "partition job:shop", "-duration", "3s", "-report", "out"];
+  const { code, stdout, stderr } = await steppeIn(cwd, [
+    "chaos",
+    "run",
+    ...SMALL,
+    ...SHOP,
+    ...ONLY_IN_EU,
+    ...probe,
+    ...faults,
+  ]);
+  expect(code, `${stderr}${stdout}`).toBe(0);
+  expect(stdout).toMatch(/partition job:shop at .* hit shop.web\[0\] \(web\) on eu\/client-1/);
+});
