@@ -89,4 +89,5 @@ test("a docker task in us that needs one in eu fails a chaos run under partition
   ]);
   expect(code, stderr).toBe(3);
   expect(stdout).toContain("502");
+  expect(stdout).toMatch(/partition eu at .* hit back\.back\[0\]/);
 });

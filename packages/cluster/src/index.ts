@@ -16,7 +16,7 @@ export { NoCluster } from "./folder/daemon-file.ts";
 export { steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
-export { openTunnel } from "./http/tunnel.ts";
+export { openTunnel, serveTunnel } from "./http/tunnel.ts";
 export { processLogs } from "./logs/kept-logs.ts";
 export { parseLatency } from "./network/latency.ts";
 export { STOP_ORDER } from "./process.ts";

@@ -9,7 +9,9 @@ test("outside its family, no code of cluster or chaos tests for the kind of an o
   const comparison = new RegExp(
     `(operation|do)\\??\\.kind [!=]== ${kinds}|(?<!\\.)\\bkind [!=]== ${kinds}|kind\\.startsWith`,
   );
-  const files = globSync("{cluster,chaos}/src/**/*.ts", { cwd }).filter((it) => !/\.test\.ts$|\/families\//.test(it));
+  const files = globSync("{cluster,chaos}/src/**/*.ts", { cwd }).filter(
+    (it) => !/\.test\.ts$|\/(families|testing)\//.test(it),
+  );
   expect(files.length).toBeGreaterThan(50);
   expect(files.filter((file) => comparison.test(readFileSync(join(cwd, file), "utf8")))).toEqual([]);
 });

@@ -65,7 +65,7 @@ ip(
 );
 const emulator = new Emulator({ device: BRIDGE, mac: hub.mac, latency: process.argv[2], gateway: undefined });
 await openOutbound();
-console.log(JSON.stringify({ msg: STARTED, port: (control.address() as AddressInfo).port }));
+console.log(JSON.stringify({ msg: STARTED, port: (control.address() as AddressInfo).port, namespace: hub.namespace }));
 
 async function attach(machine: Machine): Promise<Attached> {
   const member = members.get(machine.id) ?? (await createMember(machine));

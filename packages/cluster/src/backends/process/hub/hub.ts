@@ -22,12 +22,20 @@ export interface SavedHub {
   readonly process: SavedRun;
   readonly port: number;
   readonly secret: string;
+  /** The path of its network namespace. /proc/PID/ns/net will not do, since the hub enters the others for moments. */
+  readonly namespace: string;
 }
 
 export interface HubSetup {
   readonly folder: string;
   readonly latency: string | undefined;
   readonly saved: SavedHub | undefined;
+}
+
+interface Running {
+  readonly run: Run;
+  readonly saved: SavedHub;
+  readonly client: ControlClient<Commands>;
 }
 
 const START_TIMEOUT_MS = 60_000;
@@ -40,7 +48,7 @@ export class Hub implements Links {
   onFailure = (): void => {};
   readonly #setup: HubSetup;
   readonly #inOrder = createSerial();
-  #current: { readonly run: Run; readonly saved: SavedHub; readonly client: ControlClient<Commands> } | undefined;
+  #current: Running | undefined;
   #rules: readonly Rule[] = [];
   #isClosed = false;
 
@@ -68,10 +76,9 @@ export class Hub implements Links {
   }
 
   /** Default: the hub's own namespace, which is outside every fault. */
-  launcher(namespace?: string): string[] {
-    const own = `/proc/${this.#running.run.saved.pid}/ns`;
-    const user = IS_ROOT ? [] : [`--user=${own}/user`, "--preserve-credentials"];
-    return ["nsenter", ...user, `--net=${namespace ?? `${own}/net`}`, "--"];
+  launcher(namespace: string = this.#running.saved.namespace): string[] {
+    const user = IS_ROOT ? [] : [`--user=/proc/${this.#running.saved.process.pid}/ns/user`, "--preserve-credentials"];
+    return ["nsenter", ...user, `--net=${namespace}`, "--"];
   }
 
   setRules(rules: readonly Rule[]): Promise<void> {
@@ -99,7 +106,7 @@ export class Hub implements Links {
     this.#current = undefined;
   }
 
-  get #running(): { readonly run: Run; readonly client: ControlClient<Commands> } {
+  get #running(): Running {
     if (this.#current === undefined) throw new Error("the cluster's network is not running");
     return this.#current;
   }
@@ -122,7 +129,12 @@ export class Hub implements Links {
     const started = () => run.log.read().find(({ msg }) => msg === STARTED);
     await until("the network is up", () => run.exit ?? started(), { timeoutMs: START_TIMEOUT_MS, pauseMs: 5 });
     if (run.exit !== undefined) throw explainFailure([...run.log.read().map(({ msg }) => msg), run.exit]);
-    this.#follow(run, { process: run.saved, port: Number(started()?.port), secret });
+    this.#follow(run, {
+      process: run.saved,
+      port: Number(started()?.port),
+      secret,
+      namespace: String(started()?.namespace),
+    });
     if (this.#rules.length > 0) await this.#running.client.call("setRules", this.#rules);
   }
 

@@ -3,7 +3,7 @@ import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
 export const SECRET_VARIABLE = "STEPPE_HUB_SECRET";
-/** The message of the log line that has the control port. */
+/** The message of the log line that has the control port and the hub's namespace. */
 export const STARTED = "hub started";
 /** The first two bytes of every address. The third is the region's number, and the fourth the process's. */
 export const SUBNET = "10.77";
