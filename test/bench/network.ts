@@ -29,7 +29,8 @@ export const containerNetwork: Scenario = {
 };
 
 async function measure(kind: string, start: Start, image: string | undefined): Promise<Table[]> {
-  const starts = await rounds(ROUNDS, async (round) => {
+  // A start varies by more than the network adds.
+  const starts = await rounds(image === undefined ? 3 * ROUNDS : ROUNDS, async (round) => {
     const times = new Map<boolean, number>();
     for (const network of round % 2 === 0 ? [false, true] : [true, false])
       times.set(network, await startSeconds(start, network));

@@ -48,7 +48,7 @@ const commands = {
     startedAt: performance.timeOrigin,
     host: Object.values(networkInterfaces())
       .flat()
-      .find((it) => !it.internal).address,
+      .find((it) => !it.internal)?.address,
     port: echoPort,
   }),
   tcp(to, timeoutMs) {

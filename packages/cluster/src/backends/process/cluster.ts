@@ -81,8 +81,9 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     rejectSuspended(options.folder);
     const cluster = new Cluster(options);
     return await cluster.launch(warnings, async () => {
-      await cluster.#hub?.start();
-      return await cluster.#plan(options);
+      const planned = cluster.#plan(options);
+      await onEach([planned, cluster.#hub?.start()], (it) => it);
+      return await planned;
     });
   }
 

@@ -38,13 +38,15 @@ const members = new Map<string, Member & Attached>();
 /** `namespace port` for each port of the host that is forwarded. */
 const forwarded = new Set<string>();
 const inOrder = createSerial();
+const latency = process.argv[2];
 let rules: readonly Rule[] = [];
+let emulator: Emulator | undefined;
 
 const commands: Commands = {
   attach: (machine) => inOrder(() => attach(machine)),
   setRules(newRules) {
     rules = newRules;
-    steer();
+    return steer();
   },
 };
 
@@ -63,14 +65,13 @@ ip(
   ...setUp(BRIDGE, ADDRESS),
   "route add local default dev lo table main",
 );
-const emulator = new Emulator({ device: BRIDGE, mac: hub.mac, latency: process.argv[2], gateway: undefined });
 await openOutbound();
 console.log(JSON.stringify({ msg: STARTED, port: (control.address() as AddressInfo).port, namespace: hub.namespace }));
 
 async function attach(machine: Machine): Promise<Attached> {
   const member = members.get(machine.id) ?? (await createMember(machine));
   members.set(machine.id, member);
-  steer();
+  await steer();
   for (const port of machine.hostPorts) await forwardToHost(member.namespace, port);
   if (machine.apiPort !== undefined) await forwardToHost(hub.namespace, machine.apiPort);
   return member;
@@ -114,7 +115,11 @@ async function resolveNamesIn(namespace: string): Promise<void> {
   for (const address of NAME_SERVERS) await forwardDns(socketsIn(namespace), address, hostSocket);
 }
 
-function steer(): void {
+/** The emulator starts when it is first needed, so that the cluster starts sooner. */
+async function steer(): Promise<void> {
+  if (emulator === undefined && rules.length === 0 && latency === undefined) return;
+  emulator ??= new Emulator({ device: BRIDGE, mac: hub.mac, latency, gateway: undefined });
+  await emulator.ready;
   emulator.apply([hub, ...members.values()], rules);
 }
 

@@ -29,7 +29,7 @@ export interface Attached {
 export interface Commands {
   /** Creates the machine's namespace, unless it has one. */
   attach(machine: Machine): Promise<Attached>;
-  setRules(rules: readonly Rule[]): void;
+  setRules(rules: readonly Rule[]): Promise<void>;
 }
 
 export function isOnNetwork(host: string): boolean {
