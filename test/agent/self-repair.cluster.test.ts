@@ -88,7 +88,7 @@ describe.concurrent("three servers", () => {
     await put(three[0], "after");
   });
 
-  test("a start on a tight disk, then two disks that are full for a while", SYSTEM, async () => {
+  test("a start on a tight disk, then two disks that are full for a while", SLOW, async () => {
     await using machines = new Machines();
     await using disks = new AsyncDisposableStack();
     const three = await machines.three();
@@ -118,7 +118,7 @@ describe.concurrent("three servers", () => {
 
   test(
     "one flipped bit in a running server's log: it steps aside for a replacement, then repairs itself",
-    SYSTEM,
+    SLOW,
     async () => {
       await using machines = new Machines();
       const three = await machines.three();

@@ -55,7 +55,9 @@ test("with TLS, only a server's certificate joins", async () => {
   await expectRefused(machines.folder, three[0], "authentication error", { ...ofNode, insecure: true });
 });
 
-test("with no key and no TLS, servers on the network trust only the certificates at their join addresses", async () => {
+test("with no key and no TLS, servers on the network trust only the certificates at their join addresses", {
+  tags: ["slow"],
+}, async () => {
   await using machines = new Machines();
   const three = await machines.three("global", `${DEBUG}\naddresses { serf = "0.0.0.0" }`);
   await expectOneRegion(three);

@@ -87,7 +87,7 @@ test("nats-server hands over before a stop, is started again, and ends with its 
   await expect.poll(() => isRunning(other.natsPid)).toBe(false);
 });
 
-test("one server on its embedded log grows to three without losing a write", async () => {
+test("one server on its embedded log grows to three without losing a write", SLOW, async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [first, ...added] = three;

@@ -12,7 +12,10 @@ async function timed(method: string, url: string, body?: object) {
   return { status, text, tookMs: performance.now() - start };
 }
 
-test("link between regions slow, losing packets, then silent one way: requests arrive or are refused, regions work on (2 regions)", async () => {
+test("link between regions slow, losing packets, then silent one way: requests arrive or are refused, regions work on (2 regions)", {
+  tags: ["slow"],
+  timeout: 120_000,
+}, async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu"],
     servers: 1,
@@ -47,7 +50,7 @@ test("link between regions slow, losing packets, then silent one way: requests a
     if (status !== 200) throw new Error(text);
     expect(JSON.parse(text)).toHaveLength(30);
   });
-}, 120_000);
+});
 
 test("server's link to NATS slow and losing packets, it goes on writing, each write once (1 region, 2 servers)", {
   tags: ["slow"],

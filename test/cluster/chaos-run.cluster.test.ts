@@ -128,7 +128,7 @@ describe("on a running cluster with access control", () => {
   });
 });
 
-test("jobs that cannot run end the run with their reasons, long before its timeout", async () => {
+test("jobs that cannot run end the run with their reasons, long before its timeout", SLOW, async () => {
   await using cluster = await Cluster.start({ regions: ["eu"], natsNodes: 0, logFolder: false });
   const job = (ID: string, task: object) => ({
     job: {

@@ -63,7 +63,10 @@ test("drain without deadline, the service moves one by one and the drain complet
   expect((await call("PUT", `${http}/v1/node/${first}/evaluate`)).body.EvalIDs).toBeNull();
 }, 120_000);
 
-test("drain with a deadline, a batch task runs on until then and is given up, as its evaluation says (1 region, 2 nodes)", async () => {
+test("drain with a deadline, a batch task runs on until then and is given up, as its evaluation says (1 region, 2 nodes)", {
+  tags: ["slow"],
+  timeout: 120_000,
+}, async () => {
   await using cluster = await Cluster.start({ regions: [], natsNodes: 0 });
   const { region, http, first } = await twoNodes(cluster);
   const url = `${http}/v1/job/worker`;
@@ -79,7 +82,7 @@ test("drain with a deadline, a batch task runs on until then and is given up, as
   await watchUntil<Json>(`${http}/v1/node/${first}`, (it) => it.LastDrain?.Status === "complete", 20_000);
   const { body: evaluations } = await call<Json[]>("GET", `${url}/evaluations`);
   expect(evaluations.map((it) => it.StatusDescription).join()).toContain("a node drain stopped unfinished allocations");
-}, 120_000);
+});
 
 test("a node agent is frozen and comes back, its allocation was unknown and is kept (1 region, 2 nodes)", async () => {
   await using cluster = await Cluster.start({

@@ -29,7 +29,9 @@ test("kill -9 of a follower, then of the leader: a client that retries elsewhere
   }
 });
 
-test("a worker, then the leader, stop gracefully: evaluations wait for no timeout (2 servers, 2 workers)", async () => {
+test("a worker, then the leader, stop gracefully: evaluations wait for no timeout (2 servers, 2 workers)", {
+  tags: ["slow"],
+}, async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, workers: 2, clients: 0, config });
   const region = cluster.region("us");
   const leader = await leaderOf(region);

@@ -57,7 +57,10 @@ test.each(["journal", "log"])(
   60_000,
 );
 
-test("two NATS servers and an embedded log: no members in common, and another region uses one only", async () => {
+test("two NATS servers and an embedded log: no members in common, and another region uses one only", {
+  tags: ["slow"],
+  timeout: 120_000,
+}, async () => {
   await using first = await startNats();
   await using second = await startNats();
   const a = await start("a", {}, { nats: { servers: [first.url] } });
@@ -80,4 +83,4 @@ test("two NATS servers and an embedded log: no members in common, and another re
   await a.process.stop();
   await eventually("eu is missing", 20_000, async () => expect(await us.get("/v1/regions")).toEqual(["us"]));
   expect(await call("GET", `${us.http}/v1/jobs?region=eu`)).toMatchObject({ status: 500, text: "No path to region" });
-}, 120_000);
+});

@@ -82,7 +82,10 @@ test.each([
   200_000,
 );
 
-test("log rebuild by an operator: too few servers are left, the one that is asked rebuilds (3 servers, 1 NATS node)", async () => {
+test("log rebuild by an operator: too few servers are left, the one that is asked rebuilds (3 servers, 1 NATS node)", {
+  tags: ["slow"],
+  timeout: 200_000,
+}, async () => {
   const config = () => ({ server: { bootstrap_expect: 3 } });
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, clients: 0, config });
   const region = cluster.region("us");
@@ -104,7 +107,7 @@ test("log rebuild by an operator: too few servers are left, the one that is aske
   const status = await steppe("operator", "log", "status", "-data-dir", dataDir);
   expect(status).toMatch(/status +following\n/);
   expect(status).toMatch(/log epoch +1\n/);
-}, 200_000);
+});
 
 test("log rebuild by an operator: NATS has lost the old log's seal, and elects no leader for it (1 server, 3 NATS nodes)", {
   tags: ["slow"],
@@ -167,7 +170,10 @@ test("snapshot saved and restored through a server of another region (2 regions)
   expect(again).toContain("saved region eu at index");
 });
 
-test("a snapshot and the keyring's folder, make an empty region of the same name the old one, (1 server each)", async () => {
+test("a snapshot and the keyring's folder, make an empty region of the same name the old one, (1 server each)", {
+  tags: ["slow"],
+  timeout: 180_000,
+}, async () => {
   const config = () => ({ acl: { enabled: true } });
   const options = { regions: ["us"], servers: 1, clients: 0, natsNodes: 0, config } as const;
   const secrets = ["0a3e6f1d-4f0e-4d59-9c5b-1f3a7e110c5b", "5b9d59aa-0c5b-4f3a-8e11-0a3e6f1d4f0e"] as const;
@@ -221,4 +227,4 @@ test("a snapshot and the keyring's folder, make an empty region of the same name
   await eventually("it has what the old one had", LIMIT_MS, async () => expect(await all(after)).toEqual(expected));
   expect(await call("GET", `${after.http}/v1/var/app`, undefined, as(SecretID))).toMatchObject({ status: 200 });
   expect(await call("GET", `${after.http}/v1/var/app`, undefined, as(secrets[1]))).toMatchObject({ status: 403 });
-}, 180_000);
+});

@@ -163,7 +163,7 @@ describe.each(["docker", "podman"])("%s", (driver) => {
   });
 });
 
-test("docker pulls a missing infra_image for a bridge group", async () => {
+test("docker pulls a missing infra_image for a bridge group", { tags: ["slow"] }, async () => {
   await agent.process.stop(30_000);
   const auths = { [image.split("/")[0] ?? ""]: { auth: btoa("ann:secret") } };
   writeFileSync(join(folder, "auth.json"), JSON.stringify({ auths }));
