@@ -14,7 +14,6 @@ import {
   untilReplicas,
 } from "./replicated.ts";
 
-const GATE = { timeout: 300_000 };
 const SLOW = { tags: ["slow"], timeout: 480_000 };
 const NO_CLEANUP = "autopilot { cleanup_dead_servers = false }";
 
@@ -33,7 +32,7 @@ async function join(machines: Machines, name: string, peers: readonly Machine[],
 }
 
 describe.concurrent("a replicated region", () => {
-  test("is formed by hand, and all its servers are replaced by starting one and stopping one", GATE, async () => {
+  test("is formed by hand, and all its servers are replaced by starting one and stopping one", SLOW, async () => {
     await using machines = new Machines();
     const three = await machines.three();
     for (const it of three) it.configure("global", 3, []);

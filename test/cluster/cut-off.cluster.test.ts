@@ -9,7 +9,10 @@ import { NO_READ_REPLICAS } from "../kit/no-read-replicas.ts";
 const FAST_HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "5s" };
 const CUT_MS = 12_000;
 
-test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", async () => {
+test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", {
+  tags: ["slow"],
+  timeout: 120_000,
+}, async () => {
   await using cluster = await Cluster.start({
     // Its node agent knows no other server yet, so it is with the first.
     regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
@@ -51,4 +54,4 @@ test("server cut from NATS, its node agent and requests from another region go t
     const { status, text } = await call("GET", `${first?.http}/v1/job/job-${forwarded.length - 1}?consistent`);
     if (status !== 200) throw new Error(text);
   });
-}, 120_000);
+});

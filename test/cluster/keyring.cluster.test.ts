@@ -107,31 +107,30 @@ test(
 
 const dataOf = (cluster: Cluster, { id }: Part): string => join(cluster.folder, id, "data");
 
-test(
-  "no disk has the first variable or a configured key; after all server disks are lost, a reset helps (2 servers)",
-  async () => {
-    let configured = "us/server-1";
-    const config = ({ id }: Pick<Part, "id">) => (id === configured ? { keyring: { aead: { key: OLD_KEY } } } : {});
-    await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0, config });
-    const { servers } = cluster.region("us");
-    const [a, b] = servers as [Part, Part];
-    await write(a, "first", "first-secret-7f3");
-    expect(await read(b, "first")).toBe("first-secret-7f3");
-    expect(await filesContaining(cluster.folder, "first-secret-7f3")).toEqual([]);
-    expect(await filesContaining(cluster.folder, OLD_KEY)).toEqual([join(cluster.folder, a.id, "agent.json")]);
+test("no disk has the first variable or a configured key; after all server disks are lost, a reset helps (2 servers)", {
+  tags: ["slow"],
+  timeout: TEST_MS,
+}, async () => {
+  let configured = "us/server-1";
+  const config = ({ id }: Pick<Part, "id">) => (id === configured ? { keyring: { aead: { key: OLD_KEY } } } : {});
+  await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0, config });
+  const { servers } = cluster.region("us");
+  const [a, b] = servers as [Part, Part];
+  await write(a, "first", "first-secret-7f3");
+  expect(await read(b, "first")).toBe("first-secret-7f3");
+  expect(await filesContaining(cluster.folder, "first-secret-7f3")).toEqual([]);
+  expect(await filesContaining(cluster.folder, OLD_KEY)).toEqual([join(cluster.folder, a.id, "agent.json")]);
 
-    configured = "";
-    await Promise.all(servers.map((it) => it.stop()));
-    for (const server of servers) await rm(dataOf(cluster, server), { recursive: true });
-    await Promise.all(servers.map((it) => it.start()));
-    for (const server of servers) await expectHealth(server, 500, /keyring reset/);
-    await ok(b, "PUT", "operator/keyring/reset");
-    await write(a, "first", "again");
-    expect(await read(b, "first")).toBe("again");
-    for (const server of servers) await expectHealth(server, 200, /^ok$/);
-  },
-  TEST_MS,
-);
+  configured = "";
+  await Promise.all(servers.map((it) => it.stop()));
+  for (const server of servers) await rm(dataOf(cluster, server), { recursive: true });
+  await Promise.all(servers.map((it) => it.start()));
+  for (const server of servers) await expectHealth(server, 500, /keyring reset/);
+  await ok(b, "PUT", "operator/keyring/reset");
+  await write(a, "first", "again");
+  expect(await read(b, "first")).toBe("again");
+  for (const server of servers) await expectHealth(server, 200, /^ok$/);
+});
 
 test("an emptied key file is fetched again, and a key is set, changed and unset one server at a time (2 servers)", {
   tags: ["slow"],

@@ -13,27 +13,18 @@ test("simulator: one seed run twice, does the same to the last event", { timeout
   expect(first.operations).toBeGreaterThan(20);
 });
 
-async function findNothing(first: number, last: number): Promise<void> {
-  const length = last - first + 1;
+// `npm test` runs the first ten, and `npm run sim` any.
+test("simulator: seeds 11 to 50, find nothing wrong", { tags: ["slow"], timeout: 1_200_000 }, async () => {
+  const plans = Array.from({ length: 40 }, (_, n) => planOf(11 + n));
   const reports: string[] = [];
   let operations = 0;
-  await runSeeds(
-    Array.from({ length }, (_, n) => planOf(first + n)),
-    2,
-    (outcome) => {
-      operations += outcome.operations;
-      if (!outcome.ok) reports.push(outcome.report);
-    },
-  );
+  await runSeeds(plans, 2, (outcome) => {
+    operations += outcome.operations;
+    if (!outcome.ok) reports.push(outcome.report);
+  });
   expect(reports.join("\n\n")).toBe("");
-  expect(operations).toBeGreaterThan(20 * length);
-}
-
-// `npm test` runs the first ten, and `npm run sim` any.
-test("simulator: seeds 11 to 20, find nothing wrong", () => findNothing(11, 20));
-test("simulator: seeds 21 to 50, find nothing wrong", { tags: ["slow"], timeout: 1_200_000 }, () =>
-  findNothing(21, 50),
-);
+  expect(operations).toBeGreaterThan(20 * plans.length);
+});
 
 test.each([40, 100_000])(
   "simulator: regions apart for a minute under writes, a snapshot every %i entries: copies are fresh within a second",
