@@ -2,6 +2,7 @@
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { LongFilesFirst } from "./test/runner/long-files-first.ts";
 import { SummaryReporter } from "./test/runner/summary-reporter.ts";
 
 /**
@@ -37,6 +38,7 @@ function suite(name: string, options: TestProjectInlineConfiguration["test"] = {
 export default defineConfig({
   test: {
     reporters: ["default", new SummaryReporter()],
+    sequence: { sequencer: LongFilesFirst },
     slowTestThreshold: 5_000,
     maxWorkers: availableParallelism(),
     tags: [

@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // The same jobs on real Docker and real Podman, with an image that both pull from a real registry.
+/** @module-tag slow */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -163,7 +164,7 @@ describe.each(["docker", "podman"])("%s", (driver) => {
   });
 });
 
-test("docker pulls a missing infra_image for a bridge group", { tags: ["slow"] }, async () => {
+test("docker pulls a missing infra_image for a bridge group", async () => {
   await agent.process.stop(30_000);
   const auths = { [image.split("/")[0] ?? ""]: { auth: btoa("ann:secret") } };
   writeFileSync(join(folder, "auth.json"), JSON.stringify({ auths }));
