@@ -5,8 +5,11 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { networkInterfaces } from "node:os";
 
-/** Below the dynamic ports of tasks (from 20000) and the ephemeral ports of Linux (32768) and macOS (49152). */
-const RANGE = [10_000, 20_000] as const;
+/**
+ * Above 10080, the last port that browsers and `fetch` block. Below the dynamic ports of tasks (from 20000) and the
+ * ephemeral ports of Linux (32768) and macOS (49152).
+ */
+const RANGE = [10_081, 20_000] as const;
 const ATTEMPTS = 100;
 const PRIVATE_IPV4 = /^(10|172\.(1[6-9]|2\d|3[01])|192\.168)\./;
 
