@@ -19,12 +19,13 @@ test("a job is registered in a container of its own", async () => {
   const container = await new LoopbackContainer("steppe:dev")
     .withCommand(["agent", "-dev", "-bind", "0.0.0.0"])
     .withLoopbackPort(4646)
-    .withWaitStrategy(Wait.forHttp("/v1/agent/health", 4646))
+    .withWaitStrategy(Wait.forLogMessage("agent started"))
     .start();
   onTestFinished(async () => {
     await container.stop();
   });
-  const url = `http://${container.getHost()}:${container.getMappedPort(4646)}`;
+  // Not getHost(): inside a development container, that is the bridge's address, where the port is not published.
+  const url = `http://127.0.0.1:${container.getMappedPort(4646)}`;
 
   const job = {
     ID: "hello",
