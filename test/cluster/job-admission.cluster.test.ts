@@ -1,4 +1,5 @@
 // Rollbacks and periodic launches make job versions too, with a real leader and scheduler.
+/** @module-tag slow */
 import { Cluster } from "@steppe/cluster";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, eventually } from "../kit/api.ts";

@@ -1,4 +1,5 @@
 // A job of several megabytes is larger than a record of the log. Catches: pieces that a reader, a start or a snapshot loses.
+/** @module-tag slow */
 import { Cluster } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";

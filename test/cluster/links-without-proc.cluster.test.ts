@@ -1,5 +1,8 @@
 // macOS has no /proc. Hiding it here takes a mount namespace.
-/** @module-tag system */
+/**
+ * @module-tag system
+ * @module-tag slow
+ */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

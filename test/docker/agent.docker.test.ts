@@ -51,7 +51,9 @@ function argumentsOf(): readonly string[] {
   return ["-dev", "-dc", "us2", "-data-dir", join(folder, "data"), "-config", join(folder, "agent.hcl")];
 }
 
-test("the seed document's job, its constraints set to this machine's own values: both drivers' tasks run", async () => {
+test("the seed document's job, its constraints set to this machine's own values: both drivers' tasks run", {
+  tags: ["slow"],
+}, async () => {
   const [{ ID }] = (await call("GET", `${agent.http}/v1/nodes`)).body;
   const { Attributes } = (await call("GET", `${agent.http}/v1/node/${ID}`)).body;
   const here = (constraints: Json) =>

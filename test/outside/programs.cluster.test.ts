@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // Programs that people really run, each under an isolating driver, and each answering a request.
+/** @module-tag slow */
 import { execFileSync } from "node:child_process";
 import { chmodSync, createReadStream, mkdtempSync, writeFileSync } from "node:fs";
 import { get } from "node:https";

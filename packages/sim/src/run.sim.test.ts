@@ -28,7 +28,7 @@ test("simulator: seeds 11 to 50, find nothing wrong", { tags: ["slow"], timeout:
 
 test.each([40, 100_000])(
   "simulator: regions apart for a minute under writes, a snapshot every %i entries: copies are fresh within a second",
-  { timeout: 300_000 },
+  { tags: ["slow"], timeout: 300_000 },
   async (snapshotEntries) => {
     const plan = planOf(1);
     const regions = ["eu", "us"].map((name) => ({ name, servers: 2, workers: 0, nodes: 3 }));
