@@ -23,7 +23,7 @@ export interface Operation<Call = unknown, Result = unknown> {
   /** When the response arrived or the client gave up. Only an `unknown` operation may have none. */
   readonly end?: number;
   readonly outcome: Outcome;
-  /** Present if the outcome is `ok`; `null` if there is nothing to return. */
+  /** Present if the outcome is `ok`, except that a `write` or `cas` may have none. */
   readonly result?: Result;
   /** Why the outcome is not `ok`. */
   readonly error?: string | undefined;
@@ -48,28 +48,31 @@ export function parseHistory<Call, Result>(text: string): Operation<Call, Result
 }
 
 function parseLine<Call, Result>(line: string, number: number): Operation<Call, Result> {
-  let record: Partial<Operation<Call, Result>> | null;
+  let record: unknown;
   try {
     record = JSON.parse(line);
   } catch (error) {
     throw new Error(`line ${number} of the history is not JSON`, { cause: error });
   }
-  const problem = validate(record ?? {});
+  const problem = recordProblem(record);
   if (problem !== undefined) throw new Error(`line ${number} of the history ${problem}`);
   return record as Operation<Call, Result>;
 }
 
-function validate({ client, region, key, call, start, end, outcome, result, error }: Partial<Operation>) {
+/** Why a parsed JSON value is not an operation, completing "line 7 of the history …". Undefined if it is one. */
+export function recordProblem(record: unknown): string | undefined {
+  const { client, region, key, call, start, end, outcome, result, error }: Partial<Operation> = record ?? {};
   if (typeof client !== "string" || typeof key !== "string") return "has no client or no key";
   if (region !== undefined && typeof region !== "string") return "has a region that is not a string";
   if (error !== undefined && typeof error !== "string") return "has an error that is not a string";
   if (call === undefined) return "has no call";
-  if (typeof start !== "number") return "has no start";
+  if (typeof start !== "number" || !Number.isFinite(start)) return "has no start";
   if (outcome !== "ok" && outcome !== "failed" && outcome !== "unknown") {
     return `has the outcome ${JSON.stringify(outcome)}`;
   }
   if (outcome === "unknown" && end === undefined) return undefined;
-  if (typeof end !== "number" || end < start) return "has no end, or one before its start";
-  if (outcome === "ok" && result === undefined) return "has no result";
+  if (typeof end !== "number" || !Number.isFinite(end) || end < start) return "has no end, or one before its start";
+  const op = (call as { readonly op?: unknown } | null)?.op;
+  if (outcome === "ok" && result === undefined && op !== "write" && op !== "cas") return "has no result";
   return undefined;
 }
