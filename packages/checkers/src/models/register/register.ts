@@ -1,31 +1,50 @@
-import { checkLinearizable, type Model } from "../../linearizable.ts";
-import { type Judgement, judge, witnessOf } from "../judgement.ts";
+// A register with read, write and compare-and-set. Unique values are decided by their zones, in O(n log n). Repeated
+// values and acknowledged mismatches need a search, which may run into its limits.
+import type { Value } from "../calls.ts";
+import { byStart, deadlineOf, type Judgement, judge, type Limits } from "../judgement.ts";
 import { count } from "../wording.ts";
-import { describe, type RegisterOperation, type State, writtenBy } from "./operation.ts";
+import { Budget, BudgetExceeded } from "./budget.ts";
+import { explain, type Finding, unplaceable } from "./findings.ts";
+import { isMismatch, type RegisterOperation, seenBy, writtenBy } from "./operation.ts";
+import { findUnplaceable } from "./search.ts";
+import { checkZones } from "./zones.ts";
 
-const register: Model<State, RegisterOperation["call"], unknown> = {
-  initial: null,
-  step(state, call, result) {
-    if (call.op === "read") return result === state ? state : undefined;
-    if (call.op === "write") return call.value;
-    if (result === false) return state === call.expected ? undefined : state;
-    return state === call.expected ? call.value : undefined;
-  },
-  identity: (state) => JSON.stringify(state),
-};
-
-export function checkRegister(history: readonly RegisterOperation[]): Judgement {
-  const relevant = history.filter(({ call, outcome }) => outcome === "ok" || call.op !== "read");
-  const writes = relevant.filter((it) => it.outcome === "ok" && writtenBy(it) !== undefined).length;
-  const reads = relevant.filter(({ call }) => call.op === "read").length;
-  const observed = `${count(reads, "read")}, ${count(writes, "acknowledged write")}`;
-  const [violation] = checkLinearizable(relevant, register);
-  if (violation?.kind === "undecided") return judge([], observed, "the search ran out of time");
-  const witness = witnessOf(violation?.operations.slice(0, 4) as RegisterOperation[], describe);
-  const anomalies = violation ? [{ kind: violation.kind, text: "No order explains these operations.", witness }] : [];
-  return judge(
-    anomalies,
-    observed,
-    writes === 0 ? "no write was acknowledged" : reads === 0 ? "no read succeeded" : undefined,
+export function checkRegister(history: readonly RegisterOperation[], limits: Limits): Judgement {
+  const budget = new Budget(limits);
+  const sorted = history.toSorted(byStart);
+  const operations = sorted.filter(
+    ({ call, outcome }) => outcome === "ok" || (outcome === "unknown" && call.op !== "read"),
   );
+  const reads = operations.filter(({ call }) => call.op === "read").length;
+  const writes = operations.filter((it) => it.outcome === "ok" && writtenBy(it) !== undefined).length;
+  const observed = `${count(reads, "read")}, ${count(writes, "acknowledged write")}`;
+  const whyEmpty = writes === 0 ? "no write was acknowledged" : reads === 0 ? "no read succeeded" : undefined;
+  try {
+    return judge(explain(find(operations, budget), sorted), observed, whyEmpty);
+  } catch (error) {
+    if (error instanceof BudgetExceeded) return judge([], observed, error.message);
+    throw error;
+  }
+}
+
+function find(operations: readonly RegisterOperation[], budget: Budget): Finding[] {
+  // Leaving out the mismatches can hide a violation, but never makes one.
+  const matches = operations.filter((it) => !isMismatch(it));
+  const byZones = checkZones(matches);
+  const findings = byZones ?? findUnwritten(matches);
+  if (findings.length > 0 || (byZones !== undefined && matches.length === operations.length)) return findings;
+  const operation = findUnplaceable(operations, budget);
+  return operation === undefined ? [] : [unplaceable(operation, operations)];
+}
+
+/** Needs no search, and so is found however hard the rest of the history is. */
+function findUnwritten(operations: readonly RegisterOperation[]): Finding[] {
+  const firstStarts = new Map<Value | undefined, number>(
+    operations.toReversed().map((it) => [writtenBy(it), it.start]),
+  );
+  return operations.flatMap((operation) => {
+    const seen = seenBy(operation) ?? null;
+    const isExplained = seen === null || (firstStarts.get(seen) ?? Infinity) <= deadlineOf(operation);
+    return isExplained ? [] : [{ kind: "never written", operation, context: () => [] }];
+  });
 }
