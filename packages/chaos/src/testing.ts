@@ -6,6 +6,7 @@ export { readScenario } from "./scenario/files.ts";
 export type {
   AllocationRecord,
   ChaosResult,
+  ClientActivity,
   ExpectationResult,
   FaultRecord,
   InstanceCounts,
@@ -15,15 +16,21 @@ export type {
   RegionTimeline,
   Verdict,
   Violation,
+  WitnessOperation,
+  WorkloadResult,
 } from "./schema/result.ts";
 export type {
   Check,
+  ClientSession,
   ClusterShape,
+  CommandOptions,
   Expectations,
   JobSource,
   Probe,
   ProbeLimits,
   Scenario,
+  ScenarioCommand,
   Step,
+  Workload,
 } from "./schema/scenario.ts";
 export type { ChaosTarget } from "./target/target.ts";

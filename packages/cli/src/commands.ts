@@ -195,6 +195,11 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     () => import("./commands/chaos/run.ts"),
     "run",
   ),
+  "chaos check": lazy(
+    "Check a history of operations for violations",
+    () => import("./commands/chaos/check.ts"),
+    "check",
+  ),
   demo: lazy("Watch a service survive the loss of a region", () => import("./commands/demo.ts"), "demo"),
   "operator snapshot save": lazy("Save a snapshot of a region's state", operator, "save"),
   "operator snapshot restore": lazy("Restore a region's state from a snapshot", operator, "restore"),

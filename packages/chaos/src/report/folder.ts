@@ -5,16 +5,23 @@ import { lstatSync } from "node:fs";
 import { appendFile, mkdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-export const FILES = { page: "index.html", json: "result.json", junit: "junit.xml", scenario: "scenario.hcl" } as const;
+export const FILES = {
+  page: "index.html",
+  json: "result.json",
+  junit: "junit.xml",
+  scenario: "scenario.hcl",
+  history: "history.jsonl",
+} as const;
 export const LOGS = "logs";
 /** In the format of `sha256sum`. */
 const MANIFEST = ".steppe-report";
 
 /** Removes an earlier report. Throws, with nothing removed, if someone else's file is in the way of a new one. */
-export async function clearFolder(folder: string): Promise<void> {
+export async function clearFolder(folder: string, hasHistory: boolean): Promise<void> {
   await mkdir(folder, { recursive: true });
   const own = await ownFiles(folder);
-  const conflicts: string[] = Object.values(FILES).filter((name) => isTaken(folder, name) && !own.includes(name));
+  const names = Object.values(FILES).filter((name) => hasHistory || name !== FILES.history);
+  const conflicts: string[] = names.filter((name) => isTaken(folder, name) && !own.includes(name));
   if (isTaken(folder, LOGS) && !lstatSync(join(folder, LOGS)).isDirectory()) conflicts.push(LOGS);
   if (conflicts.length > 0) {
     throw new Error(

@@ -1,4 +1,4 @@
-import type { FaultRecord, Violation } from "../schema/result.ts";
+import type { FaultRecord, Violation, WitnessOperation } from "../schema/result.ts";
 
 /** `40ms`, `1.25s`, `12m3.5s`. Seconds are rounded up, as in the expectations' texts. */
 export function formatTime(ms: number): string {
@@ -7,6 +7,11 @@ export function formatTime(ms: number): string {
   const hundredths = Math.ceil(ms / 10);
   const [minutes, seconds] = [Math.floor(hundredths / 6000), (hundredths % 6000) / 100];
   return `${minutes > 0 ? `${minutes}m` : ""}${seconds > 0 ? `${seconds}s` : ""}`;
+}
+
+/** To the millisecond, since the order of a witness's operations may hang on one. */
+export function formatInstant(ms: number): string {
+  return `${(ms / 1000).toFixed(3)}s`;
 }
 
 export function formatPeriod(startMs: number, endMs: number = startMs): string {
@@ -18,8 +23,23 @@ export function formatShare(share: number): string {
   return `${Math.floor(share * 10_000 + 1e-9) / 100}%`;
 }
 
-export function formatViolation({ atMs, endMs, text }: Violation): string {
-  return `${formatPeriod(atMs, endMs)}: ${text}`;
+export function formatViolation({ atMs, endMs, text, witness }: Violation): string {
+  return witness ? text : `${formatPeriod(atMs, endMs)}: ${text}`;
+}
+
+/** Such as `write "v7" was acknowledged, during partition eu`. */
+export function formatWitness({ text, fault }: WitnessOperation): string {
+  return fault === undefined ? text : `${text}, ${fault}`;
+}
+
+/** A line for each operation, with its time and client in columns. */
+export function witnessLines({ witness = [] }: Violation): string[] {
+  const width = (texts: readonly string[]): number => Math.max(...texts.map(({ length }) => length));
+  const times = witness.map(({ startMs, endMs }) => `${formatInstant(startMs)} to ${formatInstant(endMs)}`);
+  const clientWidth = width(witness.map(({ client }) => client));
+  return witness.map(
+    (it, n) => `  ${times[n]?.padStart(width(times))}  ${it.client.padEnd(clientWidth)}  ${formatWitness(it)}`,
+  );
 }
 
 /** Such as `shop.web[0] (web, proxy) on eu/client-1`, with the tasks in parentheses. Undefined if they are unknown. */

@@ -1,5 +1,5 @@
 import type { ChaosResult, ExpectationResult } from "../schema/result.ts";
-import { formatStep, formatViolation } from "./format.ts";
+import { formatStep, formatViolation, witnessLines } from "./format.ts";
 import { type Content, markup } from "./markup.ts";
 
 /** One test case for the run itself, so that a run that broke off is never green, and one for each expectation. */
@@ -37,6 +37,6 @@ function outcomeOf({ status, observed, violations }: ExpectationResult): Content
     case "unchecked":
       return markup`<skipped message="${observed}"/>`;
     case "violated":
-      return markup`<failure type="violated" message="${observed}">${violations.map(formatViolation).join("\n")}</failure>`;
+      return markup`<failure type="violated" message="${observed}">${violations.flatMap((it) => [formatViolation(it), ...witnessLines(it)]).join("\n")}</failure>`;
   }
 }

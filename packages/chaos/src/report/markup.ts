@@ -19,7 +19,10 @@ export function markup(literals: TemplateStringsArray, ...values: readonly Conte
 function render(content: Content): string {
   if (content === false || content === undefined) return "";
   if (typeof content === "object") return "source" in content ? content.source : content.map(render).join("");
-  return String(content)
-    .replace(UNPRINTABLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
-    .replace(SPECIAL, (character) => `&#${character.charCodeAt(0)};`);
+  return printable(String(content)).replace(SPECIAL, (character) => `&#${character.charCodeAt(0)};`);
+}
+
+/** Also for a terminal, which would obey the control characters in what a service has printed. */
+export function printable(text: string): string {
+  return text.replace(UNPRINTABLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
 }

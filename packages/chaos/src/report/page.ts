@@ -4,7 +4,16 @@ import { FILES } from "./folder.ts";
 import { formatTime } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { STYLE } from "./style.ts";
-import { expectationTable, faultTable, folded, ledgerTables, outageTable, probeTable, STATUSES } from "./tables.ts";
+import {
+  expectationTable,
+  faultTable,
+  folded,
+  ledgerTables,
+  outageTable,
+  probeTable,
+  STATUSES,
+  workloadTable,
+} from "./tables.ts";
 import { renderTimeline } from "./timeline.ts";
 
 const HEADLINES: Readonly<Record<Verdict, string>> = {
@@ -18,7 +27,8 @@ export function renderPage(result: ChaosResult): string {
   const { durationMs, probes, faults, ledger } = result;
   const sections = [
     section("Timeline", durationMs > 0 ? renderTimeline(result) : absent("The run ended before the test began.")),
-    section("Probes", probeTable(probes) ?? absent("No probe results were recorded.")),
+    section("Workloads", workloadTable(result)),
+    section("Probes", probeTable(probes) ?? (!result.workloads && absent("No probe results were recorded."))),
     section("Outages", outageTable(result)),
     section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
     section(
@@ -51,7 +61,7 @@ function header(result: ChaosResult): Markup {
 <h1><strong>${HEADLINES[verdict]}</strong> ${result.name}</h1>
 <p class="faint">${counts.length > 0 ? `Expectations: ${counts.join(", ")}` : "No expectation was checked"} ·
 ran for ${formatTime(result.durationMs)} · started ${result.startedAt} · ${seed !== undefined && `seed ${seed} ·`}
-<a href="${FILES.json}">JSON</a> · <a href="${FILES.junit}">JUnit XML</a></p>
+<a href="${FILES.json}">JSON</a> · <a href="${FILES.junit}">JUnit XML</a>${result.workloads && markup` · <a href="${FILES.history}">history</a>`}</p>
 ${error !== undefined && markup`<pre>${error}</pre>`}
 ${expectationTable(result)}
 ${result.notes.map((note) => markup`<p class="note">${note}</p>`)}

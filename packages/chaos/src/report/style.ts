@@ -33,6 +33,7 @@ th, td { padding: .35rem 1.25rem .35rem 0; text-align: left; vertical-align: top
 th { color: var(--faint); font-size: .83rem; font-weight: 500; white-space: nowrap }
 td { min-width: 6rem; border-top: 1px solid var(--line); white-space: pre-wrap }
 section td:first-child { min-width: var(--label) }
+td .witnesses { margin: .1rem 0 .4rem; padding-left: 1.4rem; font-size: .9em }
 td p { margin: 0; color: var(--tone) }
 strong { color: var(--tone); white-space: nowrap }
 .passed, .held { --tone: var(--good) }
@@ -70,5 +71,7 @@ strong { color: var(--tone); white-space: nowrap }
 .failing { z-index: 2; background: var(--bad); color: var(--sheet) }
 .value { background: linear-gradient(to top, color-mix(in srgb, var(--value) 25%, var(--sheet)) var(--level, 100%), var(--sheet) 0); box-shadow: inset 1px -1px var(--value) }
 .unknown { z-index: 1; background: repeating-linear-gradient(-45deg, var(--faint) 0 10%, var(--sheet) 0 50%) 0 0 / 6px 6px }
+.witness { z-index: 2; min-width: 6px; translate: -3px; border-radius: 3px; background: var(--bad) }
+.caption { position: absolute; padding: 0 9px; overflow: hidden; line-height: 22px; white-space: nowrap; text-overflow: ellipsis }
 .unknown b { margin: 3px 0; background: var(--sheet); line-height: 16px }
 `;

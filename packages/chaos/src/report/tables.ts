@@ -1,8 +1,8 @@
 // The page's tables: the exact figures behind the timeline.
 import { lengthOf, longest, type Outage, percentile } from "@steppe/checkers";
 import type { WriteCounts } from "@steppe/cluster";
-import type { ChaosResult, FaultRecord, ProbeResult, WriteSummary } from "../schema/result.ts";
-import { formatHits, formatShare, formatTime, formatViolation } from "./format.ts";
+import type { ChaosResult, FaultRecord, ProbeResult, Violation, WriteSummary } from "../schema/result.ts";
+import { formatHits, formatInstant, formatShare, formatTime, formatViolation, formatWitness } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { faultSpan } from "./timeline.ts";
 
@@ -16,7 +16,7 @@ const SIGNS = { violated: "✗", unchecked: "?", held: "✓" } as const;
 export function expectationTable({ expectations }: ChaosResult): Content {
   const sorted = STATUSES.flatMap((status) => expectations.filter((it) => it.status === status));
   const rows = sorted.map(({ status, name, observed, violations }) => {
-    const lines = violations.map((it) => markup`<p class="faint">${formatViolation(it)}</p>`);
+    const lines = violations.map((it) => markup`<p class="faint">${formatViolation(it)}</p>${witnessList(it)}`);
     const rest = lines.splice(VIOLATIONS_MAX);
     return [
       markup`<strong class="${status}">${SIGNS[status]} ${status}</strong>`,
@@ -25,6 +25,21 @@ export function expectationTable({ expectations }: ChaosResult): Content {
     ];
   });
   return table(["Result", "Expectation", "Observed"], rows);
+}
+
+function witnessList({ witness }: Violation): Content {
+  const items = witness?.map(
+    (it) =>
+      markup`<li>${formatInstant(it.startMs)} to ${formatInstant(it.endMs)}, ${it.client}: ${formatWitness(it)}</li>`,
+  );
+  return items && markup`<ol class="witnesses">${items}</ol>`;
+}
+
+export function workloadTable({ workloads = [] }: ChaosResult): Content {
+  const rows = workloads.flatMap(({ name, model, clients }) =>
+    clients.map((it) => [`${name} (${model})`, it.name, it.ok, it.failed, it.unknown, it.error ?? "–"]),
+  );
+  return longTable("clients", ["Workload", "Client", "Acknowledged", "Not done", "Unknown", "Last error"], rows);
 }
 
 export function probeTable(probes: readonly ProbeResult[]): Content {

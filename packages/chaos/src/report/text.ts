@@ -2,7 +2,9 @@ import { join } from "node:path";
 import { seconds } from "@steppe/checkers";
 import type { ChaosResult, ExpectationResult, FaultRecord } from "../schema/result.ts";
 import { FILES } from "./folder.ts";
-import { formatStep } from "./format.ts";
+import { formatStep, witnessLines } from "./format.ts";
+import type { HistoryCheck } from "./history-file.ts";
+import { printable } from "./markup.ts";
 
 const VIOLATIONS_SHOWN = 5;
 const STEPS_SHOWN = 20;
@@ -18,7 +20,15 @@ export function describeResult(result: ChaosResult): string {
     notes.map((note) => `Note: ${note}`),
     [describeVerdict(result), ...(report === undefined ? [] : describeReport(report))],
   ];
-  return sections.flatMap((lines) => lines.join("\n") || []).join("\n\n");
+  return printable(sections.flatMap((lines) => lines.join("\n") || []).join("\n\n"));
+}
+
+export function describeHistoryCheck({ verdict, expectations }: HistoryCheck): string {
+  const ending =
+    verdict === "error"
+      ? `Could not check: ${expectations.length === 0 ? "the history has no operation" : shareOf(expectations, "unchecked")}.`
+      : describeVerdict({ verdict, expectations, durationMs: 0 });
+  return printable([expectations.flatMap(describeExpectation).join("\n"), ending].filter(Boolean).join("\n\n"));
 }
 
 function describeSteps(steps: readonly FaultRecord[]): string[] {
@@ -30,23 +40,28 @@ function describeSteps(steps: readonly FaultRecord[]): string[] {
 }
 
 function describeExpectation({ name, status, observed, violations }: ExpectationResult): string[] {
-  const details = violations.slice(0, VIOLATIONS_SHOWN).map(({ atMs, text }) => `at ${seconds(atMs)}: ${text}`);
+  const details = violations
+    .slice(0, VIOLATIONS_SHOWN)
+    .flatMap((it) => [it.witness ? it.text : `at ${seconds(it.atMs)}: ${it.text}`, ...witnessLines(it)]);
   if (violations.length > VIOLATIONS_SHOWN) details.push(`and ${violations.length - VIOLATIONS_SHOWN} more`);
   const label = status === "violated" ? "VIOLATED" : status;
   return [
     `${label.padEnd(STATUS_WIDTH)}${name} (${observed})`,
     ...details.map((it) => `${" ".repeat(STATUS_WIDTH)}${it}`),
-  ];
+  ].map((line) => line.replace(/[\r\n]+/g, " "));
 }
 
-function describeVerdict({ verdict, error, expectations, durationMs }: ChaosResult): string {
-  const share = (status: ExpectationResult["status"]): string =>
-    `${expectations.filter((it) => it.status === status).length} of ${expectations.length} expectations ${status}`;
+function shareOf(expectations: readonly ExpectationResult[], status: ExpectationResult["status"]): string {
+  return `${expectations.filter((it) => it.status === status).length} of ${expectations.length} expectations ${status}`;
+}
+
+function describeVerdict(result: Pick<ChaosResult, "verdict" | "error" | "expectations" | "durationMs">): string {
+  const { verdict, error, expectations, durationMs } = result;
   switch (verdict) {
     case "passed":
-      return `Passed: ${share("held")}.`;
+      return `Passed: ${shareOf(expectations, "held")}.`;
     case "violated":
-      return `Failed: ${share("violated")}.`;
+      return `Failed: ${shareOf(expectations, "violated")}.`;
     case "interrupted":
       return durationMs === 0 ? "Interrupted before the test began." : `Interrupted after ${seconds(durationMs)}.`;
     case "error":

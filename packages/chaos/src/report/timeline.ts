@@ -1,18 +1,10 @@
-// Faults, probes and regions on one time axis. Positions are percentages, so the page zooms without a script.
-import { lengthOf, percentile } from "@steppe/checkers";
+// Faults, workloads, probes and regions on one time axis.
+import { percentile } from "@steppe/checkers";
 import type { ChaosResult, FaultRecord, ProbeResult, RegionTimeline } from "../schema/result.ts";
-import { formatPeriod, formatTime } from "./format.ts";
+import { formatTime } from "./format.ts";
+import { drawSpans, group, lane, percent, type Span } from "./lanes.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-
-/** An interval in a lane. Time that no observation covers is `unknown`. */
-interface Span {
-  readonly kind: "fault" | "passing" | "failing" | "value" | "unknown";
-  readonly startMs: number;
-  readonly endMs: number;
-  readonly text: string;
-  /** For a quantity: its share of the lane's height, 0 to 1. */
-  readonly level?: number;
-}
+import { activitySpans, witnessGroups } from "./workload-lanes.ts";
 
 type Change = Omit<Span, "endMs">;
 
@@ -33,16 +25,27 @@ const START_MS = 250;
 
 export function renderTimeline(result: ChaosResult): Markup {
   const { durationMs } = result;
-  const spans = (label: string, all: readonly Span[]) => lane(label, drawSpans(all, durationMs));
-  const violations = result.expectations
-    .flatMap((it) => it.violations)
+  const found = result.expectations.flatMap((it) => it.violations);
+  // Final reads and steps at the end come after the test.
+  const later = [...found.flatMap(({ witness = [] }) => witness), ...result.faults];
+  const widthMs = later.reduce((most, { endMs = 0 }) => Math.max(most, endMs), durationMs);
+  const spans = (label: string, all: readonly Span[]) => lane(label, drawSpans(all, widthMs));
+  const violations = found
+    .filter(({ witness }) => witness === undefined)
     .map(({ atMs, endMs = atMs, text }): Span => ({ kind: "failing", startMs: atMs, endMs, text }));
   const faults = faultRows(result).map(([label, row]) => spans(label, row));
   const groups = [
     faults.length > 0 && group("Faults", faults),
     violations.length > 0 && group("Expectations", spans("violations", violations)),
+    witnessGroups(result, widthMs),
+    result.workloads?.map(({ name, model, clients }) =>
+      group(
+        `Workload ${name}`,
+        clients.map((it) => spans(it.name, activitySpans(model, it))),
+      ),
+    ),
     result.probes.map((it) =>
-      group(`Probe ${it.name}`, [spans("result", probeSpans(it, durationMs)), latencyLane(it, durationMs)]),
+      group(`Probe ${it.name}`, [spans("result", probeSpans(it, durationMs)), latencyLane(it, widthMs)]),
     ),
     result.regions.map((it) =>
       group(`Region ${it.name}`, [
@@ -51,7 +54,7 @@ export function renderTimeline(result: ChaosResult): Markup {
       ]),
     ),
   ];
-  const axes = ZOOMS.map((zoom) => axis(zoom, durationMs));
+  const axes = ZOOMS.map((zoom) => axis(zoom, widthMs));
   return markup`<div class="legend">
 ${["fault", "passing", "failing", "unknown"].map((kind) => markup`<span><i class="${kind}"></i>${kind}</span>`)}
 <span role="radiogroup" aria-label="Zoom">Zoom ${ZOOMS.map(zoomChoice)}</span></div>
@@ -63,25 +66,6 @@ function faultRows({ faults, durationMs }: ChaosResult): [label: string, spans: 
   return [...new Set(faults.map(({ region }) => region))].sort().flatMap((region) => {
     const spans = faults.filter((it) => it.region === region).map((it) => faultSpan(it, durationMs));
     return packRows(spans).map((row): [string, Span[]] => [region ?? "other steps", row]);
-  });
-}
-
-function group(title: string, lanes: Content): Markup {
-  return markup`\n<div class="group"><h3 title="${title}">${title}</h3>${lanes}</div>`;
-}
-
-function lane(label: string, track: Content): Markup {
-  return markup`\n<div class="lane"><div class="label" title="${label}">${label}</div><div class="track">${track}</div></div>`;
-}
-
-/** A span has a minimum width, and short ones are drawn last, so that a long neighbour cannot cover them. */
-function drawSpans(spans: readonly Span[], durationMs: number): Markup[] {
-  const longestFirst = spans.toSorted((a, b) => lengthOf(b) - lengthOf(a));
-  return longestFirst.map(({ kind, startMs, endMs, text, level }) => {
-    const position = `left:${percent(startMs / durationMs)};right:${percent(1 - endMs / durationMs)}`;
-    const style = level === undefined ? position : `${position};--level:${percent(level)}`;
-    const title = `${formatPeriod(startMs, endMs)}: ${text}`;
-    return markup`<div class="span ${kind}" style="${style}" title="${title}"><b>${text}</b></div>`;
   });
 }
 
@@ -114,10 +98,6 @@ function axis(zoom: number, durationMs: number): Markup {
 function zoomChoice(zoom: number): Markup {
   return markup`<label><input type="radio" name="zoom" id="x${zoom}" ${zoom === 1 && "checked"}>${zoom}×</label>
 <style>body:has(#x${zoom}:checked) { --zoom: ${zoom} } body:has(#x${zoom}:checked) .x${zoom} { display: block }</style>`;
-}
-
-function percent(share: number): string {
-  return `${Number((100 * Math.min(1, Math.max(0, share))).toFixed(4))}%`;
 }
 
 export function faultSpan({ text, startMs, endMs, error }: FaultRecord, durationMs: number): Span {

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ChaosResult, LogFile } from "../schema/result.ts";
 import { addFile, clearFolder, FILES, isTaken, LOGS } from "./folder.ts";
+import { formatSavedHistory, type SavedHistory } from "./history-file.ts";
 import { renderJunit } from "./junit.ts";
 import { renderPage } from "./page.ts";
 import { redact, redactBytes, redactJson, type Secrets } from "./redact.ts";
@@ -13,6 +14,7 @@ type SaveLogs = (directory: string) => Promise<unknown>;
 
 export interface ReportOptions {
   readonly saveLogs?: SaveLogs | undefined;
+  readonly history?: SavedHistory | undefined;
   /** Strings that must appear nowhere in the report, such as the cluster's token. */
   readonly secrets?: Secrets | undefined;
 }
@@ -23,9 +25,14 @@ const LOG_NAME_LENGTH_MAX = 120;
  * Replaces an earlier report with the scenario alone. Called before a run, it finds an unusable folder early, and a run
  * that is killed leaves its scenario instead of the previous verdict.
  */
-export async function beginReport(folder: string, scenario: string, secrets: Secrets = []): Promise<void> {
+export async function beginReport(
+  folder: string,
+  scenario: string,
+  secrets: Secrets = [],
+  hasHistory = false,
+): Promise<void> {
   try {
-    await clearFolder(folder);
+    await clearFolder(folder, hasHistory);
     await addFile(folder, FILES.scenario, redact(scenario, secrets));
   } catch (cause) {
     throw new Error(`cannot write the report to ${folder}: ${(cause as Error).message}`, { cause });
@@ -36,15 +43,16 @@ export async function beginReport(folder: string, scenario: string, secrets: Sec
 export async function writeReport(
   result: ChaosResult,
   folder: string,
-  { saveLogs, secrets = [] }: ReportOptions = {},
+  { saveLogs, history, secrets = [] }: ReportOptions = {},
 ): Promise<ChaosResult> {
-  await beginReport(folder, result.scenario, secrets);
+  await beginReport(folder, result.scenario, secrets, history !== undefined);
   const { logs = [], notes = [] } = saveLogs === undefined ? {} : await addLogs(folder, saveLogs, secrets);
   if (redact(result.scenario, secrets) !== result.scenario) {
     notes.push(`A token was redacted from ${FILES.scenario}. To replay the run, put it back in a copy of that file.`);
   }
   const written = redactJson({ ...result, logs, notes: [...result.notes, ...notes] }, secrets);
   await addFile(folder, FILES.json, `${JSON.stringify(written, undefined, 2)}\n`);
+  if (history !== undefined) await addFile(folder, FILES.history, redact(formatSavedHistory(history), secrets));
   await addFile(folder, FILES.junit, renderJunit(written));
   await addFile(folder, FILES.page, renderPage(written));
   return written;

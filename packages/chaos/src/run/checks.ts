@@ -7,14 +7,14 @@ import type { ExpectationResult } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
 import { countRunning } from "../target/observe.ts";
 import { type AttemptResult, attemptWithin, callFunction } from "../workloads/attempt.ts";
+import { COMMAND_TIMEOUT_MS, cannotStart, runCommand } from "../workloads/command.ts";
 import type { RunContext } from "./context.ts";
 
 const POLL_MS = 200;
-const FUNCTION_TIMEOUT_MS = 60_000;
 
 export function describeCheck(check: Check): string {
   const { atMs, withinMs, name = claimOf(check) } = check;
-  return `at ${formatDuration(atMs)}${withinMs === undefined ? "" : `, within ${formatDuration(withinMs)}`}: ${name}`;
+  return `at ${atMs === Infinity ? "the end" : formatDuration(atMs)}${withinMs === undefined ? "" : `, within ${formatDuration(withinMs)}`}: ${name}`;
 }
 
 export async function runCheck(context: RunContext, check: Check): Promise<ExpectationResult> {
@@ -37,19 +37,26 @@ export async function runCheck(context: RunContext, check: Check): Promise<Expec
   }
 }
 
-function claimOf({ probe, passes = true, running, minRunning, job, region, live, run }: Check): string {
+function claimOf({ probe, passes = true, running, minRunning, job, region, live, command, run }: Check): string {
   if (run !== undefined) return "the function passes";
-  if (probe !== undefined) return `${probe} ${passes ? "passes" : "fails"}`;
+  if ((probe ?? command) !== undefined) return `${probe ?? command} ${passes ? "passes" : "fails"}`;
   const noun = (running ?? minRunning) === 1 ? "allocation" : "allocations";
   return `${running ?? `at least ${minRunning}`} ${live ? "live" : "running"} ${noun}${job ? ` of ${job}` : ""}${region ? ` in ${region}` : ""}`;
 }
 
 async function attempt(context: RunContext, check: Check): Promise<AttemptResult> {
-  const { run, passes = true, withinMs = FUNCTION_TIMEOUT_MS } = check;
+  const { run, command, passes = true, withinMs = COMMAND_TIMEOUT_MS, timeoutMs = COMMAND_TIMEOUT_MS } = check;
   if (run !== undefined) return await attemptWithin(withinMs, context.signal, (signal) => callFunction(run, signal));
   const prober = context.probers.find(({ probe }) => probe.name === check.probe);
-  if (prober === undefined) return await count(context, check).catch((it) => ({ ok: false, detail: messageOf(it) }));
-  const { ok, detail } = await prober.attempt();
+  const attempted =
+    command === undefined
+      ? await prober?.attempt()
+      : await attemptWithin(timeoutMs, context.signal, (signal) => runCommand(context, command, check, signal));
+  if (attempted === undefined) return await count(context, check).catch((it) => ({ ok: false, detail: messageOf(it) }));
+  const { ok, detail = "" } = attempted;
+  // A mistyped command must not satisfy a check that expects a failure.
+  if (command !== undefined && cannotStart(detail))
+    throw new Error(`could not check "${describeCheck(check)}": ${detail}`);
   return { ok: ok === passes, detail: ok ? "passed" : `failed: ${detail}` };
 }
 

@@ -1,12 +1,14 @@
 import type { Plan } from "../scenario/plan.ts";
 import type { Inventory } from "../target/inventory.ts";
+import type { ClientContext } from "../workloads/context.ts";
 import type { Prober } from "../workloads/prober.ts";
-import type { WorkloadContext } from "../workloads/workload.ts";
+import type { WorkloadRunner } from "../workloads/workload-runner.ts";
 
 /** What the components of one run share. */
-export interface RunContext extends WorkloadContext {
+export interface RunContext extends ClientContext {
   readonly plan: Plan;
   readonly probers: readonly Prober[];
+  readonly workloads: readonly WorkloadRunner[];
   readonly inventory: Inventory;
   /** Adds a sentence to the result's notes. */
   note(text: string): void;

@@ -1,23 +1,30 @@
-// One run, from submitting its jobs to its verdict. Whatever goes wrong, it ends with a result and no writer or probe left.
+// One run, from submitting its jobs to its verdict. Whatever goes wrong, it ends with a result and no writer or client left.
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
+import { judgeWorkload, workloadResult } from "../expectations/workloads.ts";
 import { judgeWrites } from "../expectations/writes.ts";
+import type { SavedHistory } from "../report/history-file.ts";
+import { printable } from "../report/markup.ts";
 import { formatScenario } from "../scenario/format.ts";
 import type { Plan } from "../scenario/plan.ts";
 import type { ChaosResult, ExpectationResult, FaultRecord, Verdict, WriteSummary } from "../schema/result.ts";
 import { type Allocation, Inventory } from "../target/inventory.ts";
+import { Programs } from "../target/programs.ts";
+import { Services } from "../target/services.ts";
 import { type ChaosTarget, regionNames } from "../target/target.ts";
 import { unlessAborted } from "../workloads/attempt.ts";
+import type { ClientContext } from "../workloads/context.ts";
 import { Prober } from "../workloads/prober.ts";
-import type { WorkloadContext } from "../workloads/workload.ts";
+import { WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { RunContext } from "./context.ts";
 import { judgeJobs } from "./job-recovery.ts";
 import { submitJobs } from "./jobs.ts";
 import { recordJobs, rejectRollbacks } from "./leftovers.ts";
 import { notesOnHits, notesOnKinds, notesOnOtherJobs, notesOnPlan, notesOnWrites } from "./notes.ts";
 import { Timeline } from "./timeline.ts";
+import { historyOf, notesOnWorkload } from "./workloads.ts";
 
 /** The options that control a run while it is in progress. */
 export interface ExperimentOptions {
@@ -34,10 +41,13 @@ const LEDGER_TIMEOUT_MS = 20_000;
 const LEDGER_POLL_MS = 500;
 
 export class Experiment {
+  /** Set by `run`, if the plan has workloads. */
+  history: SavedHistory | undefined;
   readonly #context: RunContext;
   readonly #interrupt: AbortSignal;
   readonly #isDisposable: boolean;
   readonly #over = new AbortController();
+  readonly #closed = new AbortController();
   readonly #errors: string[] = [];
   readonly #notes: string[] = [];
   #start: { readonly time: string; readonly clockMs: number } | undefined;
@@ -45,24 +55,37 @@ export class Experiment {
   constructor(target: ChaosTarget, plan: Plan, { signal, onProgress, isDisposable = false }: ExperimentOptions) {
     this.#interrupt = signal ?? new AbortController().signal;
     this.#isDisposable = isDisposable;
-    const now = (): number => (this.#start === undefined ? 0 : Math.round(performance.now() - this.#start.clockMs));
-    const context: WorkloadContext = {
+    const elapsedMs = (): number => (this.#start === undefined ? 0 : performance.now() - this.#start.clockMs);
+    const now = (): number => Math.round(elapsedMs());
+    // Clients outlast the timed phase, for the final reads and the checks at the end.
+    const clients = AbortSignal.any([this.#interrupt, this.#closed.signal]);
+    const context: ClientContext = {
       target,
       regions: regionNames(target.parts),
-      history: [],
-      signal: AbortSignal.any([this.#interrupt, this.#over.signal]),
+      programs: new Programs(target),
+      services: new Services(target, plan.jobs, clients),
+      signal: clients,
       now,
+      exactNow: () => Math.round(elapsedMs() * 1000) / 1000,
       log: (text) =>
-        onProgress?.(this.#start === undefined ? text : `${(now() / 1000).toFixed(1).padStart(6)}s  ${text}`),
+        onProgress?.(
+          printable(this.#start === undefined ? text : `${(now() / 1000).toFixed(1).padStart(6)}s  ${text}`),
+        ),
     };
-    const probers = plan.probes.map((probe) => new Prober(context, probe, plan.jobs));
-    const inventory = new Inventory(target);
-    this.#context = { ...context, plan, probers, inventory, note: (text) => this.#notes.push(text) };
-    setMaxListeners(Infinity, this.#context.signal);
+    this.#context = {
+      ...context,
+      plan,
+      signal: AbortSignal.any([this.#interrupt, this.#over.signal]),
+      probers: plan.probes.map((probe) => new Prober(context, probe, plan.jobs)),
+      workloads: plan.workloads.map((workload) => new WorkloadRunner(context, workload)),
+      inventory: new Inventory(target),
+      note: (text) => this.#notes.push(text),
+    };
+    setMaxListeners(Infinity, clients, this.#context.signal);
   }
 
   async run(): Promise<ChaosResult> {
-    const { target, plan } = this.#context;
+    const { target, plan, workloads, programs } = this.#context;
     const timeline = new Timeline(this.#context);
     const since = new Date().toISOString();
     const running = (await this.#guard(() => this.#prepare(timeline, since))) ?? [];
@@ -75,30 +98,62 @@ export class Experiment {
       writing && this.#guard(() => unlessAborted(this.#interrupt, () => this.#checkLedger(since))),
       this.#judgeJobs(timeline),
     ]);
+    if (this.#isOnCourse(timeline)) await this.#guard(() => timeline.finish(this.#interrupt));
+    this.#closed.abort();
+    await programs.close();
+    const ofClients = [...this.#judgeWorkloads(timeline), ...seen.expectations, ...timeline.checks];
     const ofWrites = judgeWrites(plan.expect, { ...seen, ledger });
-    const expectations = [...seen.expectations, ...ofJobs, ...ofWrites];
+    const expectations = [...ofClients, ...ofJobs, ...ofWrites];
+    const faults = [...seen.faults, ...timeline.injector.records.slice(seen.faults.length)];
     // Jobs and writes may stay unchecked, unless nothing else has held.
-    const required = expectations.some(({ status }) => status === "held") ? seen.expectations : expectations;
-    const [verdict, error] = this.#verdict(expectations, required, seen.faults);
+    const required = expectations.some(({ status }) => status === "held") ? ofClients : expectations;
+    const [verdict, error] = this.#verdict(expectations, required, faults);
     const kinds = [...plan.steps.flatMap((it) => it.do?.kind ?? []), ...timeline.injector.kinds];
     const notes = [
       ...this.#notes,
+      ...workloads.flatMap(notesOnWorkload),
       ...notesOnOtherJobs(this.#context, running),
       ...notesOnKinds(plan.jobs.length + running.length > 0 ? kinds : []),
       ...notesOnHits(this.#context, seen.faults, running),
       ...notesOnWrites(ledger, ofWrites),
     ];
-    return { ...emptyResult(plan, verdict, error), ...seen, expectations, ledger, notes };
+    const activity = this.history?.workloads.map((it, n) => workloadResult(it, 1000 / (plan.workloads[n]?.rate ?? 1)));
+    return {
+      ...emptyResult(plan, verdict, error),
+      ...seen,
+      faults,
+      expectations,
+      ...(activity && { workloads: activity }),
+      ledger,
+      notes,
+    };
+  }
+
+  /** Whether the test has run to its end, and nothing has gone wrong since. */
+  #isOnCourse({ isComplete }: Timeline): boolean {
+    return isComplete && this.#errors.length === 0 && !this.#interrupt.aborted;
+  }
+
+  #judgeWorkloads(timeline: Timeline): ExpectationResult[] {
+    const { workloads: runners, log } = this.#context;
+    if (runners.length === 0) return [];
+    const workloads = runners.map((it) => historyOf(it, this.#isOnCourse(timeline)));
+    const faults = timeline.injector.records.filter(({ error }) => error === undefined);
+    this.history = { workloads, faults };
+    if (this.#start !== undefined)
+      log(`checking ${workloads.reduce((sum, it) => sum + it.operations.length, 0)} operations`);
+    return workloads.map((it) => judgeWorkload(it, faults));
   }
 
   /** Resolves with the allocations that run when the test begins. */
   async #prepare({ steadyState }: Timeline, since: string): Promise<Allocation[]> {
-    const { plan, regions, inventory, log, note } = this.#context;
+    const { plan, regions, inventory, signal, log, note } = this.#context;
     for (const text of notesOnPlan(this.#context)) note(text);
     await submitJobs(this.#context);
     const record = () => this.#isDisposable || recordJobs(this.#context);
     // Twice: the run may be killed while it waits, and a multiregion job may reach a region only meanwhile.
     await record();
+    await unlessAborted(signal, () => this.#startContainers());
     await steadyState.reach().finally(record);
     await rejectRollbacks(this.#context, since);
     await inventory.refresh();
@@ -108,10 +163,24 @@ export class Experiment {
     return running;
   }
 
-  async #judgeJobs({ isComplete, steadyState }: Timeline): Promise<ExpectationResult[]> {
+  /** In advance, because pulling an image takes longer than a command may. */
+  async #startContainers(): Promise<void> {
+    const { plan, workloads, programs, target, log } = this.#context;
+    const commands = [...plan.probes, ...plan.steps, ...plan.checks].filter(
+      (it) => it.command && programs.isInContainer(it),
+    );
+    if (target.containers !== undefined && commands.length + workloads.length > 0)
+      log("Starting the containers of the clients");
+    await Promise.all([
+      ...commands.map((it) => programs.prepare(it)),
+      ...workloads.map((it) => it.placement.prepare()),
+    ]);
+  }
+
+  async #judgeJobs(timeline: Timeline): Promise<ExpectationResult[]> {
     const context = { ...this.#context, signal: this.#interrupt };
-    const isReady = isComplete && this.#errors.length === 0;
-    const judged = isReady && (await this.#guard(() => judgeJobs(context, steadyState.startedWith)));
+    const { startedWith } = timeline.steadyState;
+    const judged = this.#isOnCourse(timeline) && (await this.#guard(() => judgeJobs(context, startedWith)));
     return judged || (await judgeJobs(context));
   }
 

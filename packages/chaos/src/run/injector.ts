@@ -12,6 +12,8 @@ import { inContext, messageOf } from "../errors.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord } from "../schema/result.ts";
 import { endsOf, selectorsOf } from "../schema/selector.ts";
+import { within } from "../workloads/attempt.ts";
+import { COMMAND_TIMEOUT_MS, runCommand } from "../workloads/command.ts";
 import { Aim, regionOf } from "./aim.ts";
 import type { RunContext } from "./context.ts";
 
@@ -60,16 +62,16 @@ export class Injector {
   }
 
   /** A step whose job or service matches nothing is recorded with an error, and the run goes on. */
-  apply(step: PlannedStep): Promise<void> {
+  apply(step: PlannedStep, signal = this.#context.signal): Promise<void> {
     return inContext(step, `could not apply "${nameOf(step)}"`, async () => {
-      const { now, log, signal } = this.#context;
+      const { now, log } = this.#context;
       const injection: Injection = { record: { text: nameOf(step), startMs: now() }, ids: [] };
       const { record } = injection;
       this.#injections.set(step, injection);
       try {
         if (step.do !== undefined) return await this.#operate(step.do, injection);
         log(record.text);
-        const undo = await step.run?.(signal);
+        const undo = await (step.command === undefined ? step.run?.(signal) : this.#runCommand(step, signal));
         if (typeof undo === "function") injection.undo = () => undo();
         else if (step.forMs !== undefined) throw new Error("a step with forMs must return a function that undoes it");
       } catch (error) {
@@ -113,6 +115,15 @@ export class Injector {
       injection.record.undoMs = undoMs;
       injection.record.endMs = this.#context.now();
     }
+  }
+
+  /** Resolves with the function that undoes it, if any. That must work after the run was interrupted, too. */
+  async #runCommand(step: PlannedStep, signal: AbortSignal): Promise<(() => unknown) | undefined> {
+    const { command = "", undo, timeoutMs = COMMAND_TIMEOUT_MS } = step;
+    const run = (text: string, stop: AbortSignal) =>
+      within(timeoutMs, stop, (it) => runCommand(this.#context, text, step, it));
+    await run(command, signal);
+    return undo === undefined ? undefined : () => run(undo, new AbortController().signal);
   }
 
   async #operate(written: Operation, injection: Injection): Promise<void> {

@@ -1,15 +1,18 @@
 // Submits the scenario's jobs, and finds out why one is not up yet.
-import type { AllocListStub, Evaluation, Job, Route, Routes } from "@steppe/api-client";
+import { type AllocListStub, type Evaluation, type Job, type Route, type Routes, readText } from "@steppe/api-client";
 import { OPERATIONS, until } from "@steppe/cluster";
+import { apiAt } from "@steppe/cluster/api";
 import { inContext, messageOf } from "../errors.ts";
 import { type JobSpec, namespaceOf, regionsOf } from "../schema/job.ts";
-import { callServer, readRegion, runningServers } from "../target/api.ts";
+import { callServer, onAnyServer, readRegion, runningServers } from "../target/api.ts";
 import type { ChaosTarget, TargetProcess } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
 import { stopLeftovers } from "./leftovers.ts";
 
 const WRITE_TIMEOUT_MS = 60_000;
 const EVENTS_SHOWN = 4;
+const OUTPUT_BYTES = 300;
+const OUTPUT_TIMEOUT_MS = 1_000;
 
 /** Changes nothing unless all jobs are valid. */
 export async function submitJobs(context: RunContext): Promise<void> {
@@ -86,7 +89,7 @@ export async function jobProblem(
   live?: ReadonlySet<string>,
 ): Promise<Problem | undefined> {
   const read: Read = (route) => readRegion(target, region, route, { id: job.ID, namespace: namespaceOf(job) });
-  const found = await inspect(read, live).catch(
+  const found = await inspect(read, live, (stub) => errorOutput(target, region, stub)).catch(
     (error): Problem => ({
       severity: runningServers(target, region).length > 0 ? "pending" : "minor",
       text: messageOf(error),
@@ -95,7 +98,11 @@ export async function jobProblem(
   return found && { ...found, job, region, text: `job ${job.ID} in ${region}: ${found.text}` };
 }
 
-async function inspect(read: Read, live: ReadonlySet<string> | undefined): Promise<Problem | undefined> {
+async function inspect(
+  read: Read,
+  live: ReadonlySet<string> | undefined,
+  outputOf: (allocation: AllocListStub) => Promise<string[]>,
+): Promise<Problem | undefined> {
   const [job, all] = await Promise.all([read("GET /v1/job/{id}"), read("GET /v1/job/{id}/allocations")]);
   if (job.Periodic || job.ParameterizedJob || job.Stop) return undefined;
   const current = all.filter(
@@ -112,7 +119,10 @@ async function inspect(read: Read, live: ReadonlySet<string> | undefined): Promi
   if (up >= wanted) return await unregistered(read, job, running);
   const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));
   const isStuck = pending.length === 0 && unplaced.length + failed.length > 0 && failed.every(hasFailedPermanently);
-  const reasons = new Set([...unplaced, ...failed.concat(pending).flatMap(taskEvents)]);
+  const down = failed.concat(pending);
+  // The allocations of a job usually fail for one reason.
+  const output = down[0] === undefined ? [] : await outputOf(down[0]);
+  const reasons = new Set([...unplaced, ...down.flatMap(taskEvents), ...output]);
   const text = [`${up} of ${wanted} allocations are running`, ...reasons].join("\n    ");
   if (!isStuck) return { severity: "pending", text };
   return { severity: up === 0 ? "fatal" : "minor", text };
@@ -146,6 +156,23 @@ function taskEvents({ TaskStates }: AllocListStub): string[] {
   return Object.entries(TaskStates ?? {}).flatMap(([task, { Events }]) =>
     (Events ?? []).slice(-EVENTS_SHOWN).map(({ Type, DisplayMessage }) => `task ${task}: ${Type}: ${DisplayMessage}`),
   );
+}
+
+/** The end of the standard error of each task that has exited with an error, which often is the only explanation. */
+async function errorOutput(target: ChaosTarget, region: string, allocation: AllocListStub): Promise<string[]> {
+  const tails = Object.entries(allocation.TaskStates ?? {})
+    .filter(([, { Events }]) => Events?.some(({ Type, ExitCode }) => Type === "Terminated" && ExitCode !== 0))
+    .map(async ([task]) => {
+      const query = { task, type: "stderr", origin: "end", offset: OUTPUT_BYTES, plain: true };
+      const options = { id: allocation.ID, namespace: allocation.Namespace, query };
+      const read = async ({ directHttp }: TargetProcess): Promise<string> =>
+        readText(
+          await apiAt(directHttp, target.token, OUTPUT_TIMEOUT_MS).stream("GET /v1/client/fs/logs/{id}", options),
+        );
+      const text = await onAnyServer(target, region, read).catch(() => "");
+      return text.trim() === "" ? [] : `task ${task}: standard error ends with: ${text.replace(/\s+/g, " ").trim()}`;
+    });
+  return (await Promise.all(tails)).flat();
 }
 
 function placementFailures(evaluations: readonly Evaluation[]): string[] {

@@ -11,7 +11,9 @@ export function notesOnPlan({ plan, target }: RunContext): string[] {
   const earlier = target.faults.map(({ operation }) => formatOperation(operation)).join(", ");
   return [
     earlier !== "" && `These faults were active before the run, and are not part of its scenario: ${earlier}.`,
-    plan.probes.length === 0 && "The run has no probe, so it says nothing about any service.",
+    plan.probes.length + plan.workloads.length === 0 &&
+      !plan.checks.some(({ command }) => command) &&
+      "The run has no probe, so it says nothing about any service.",
     plan.steps.length === 0 && "The run has no fault.",
   ].filter((it) => it !== false);
 }

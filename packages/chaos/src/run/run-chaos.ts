@@ -19,6 +19,11 @@ export interface ChaosOptions extends ExperimentOptions {
   readonly report?: string | undefined;
 }
 
+export interface RunOptions extends ChaosOptions {
+  /** Decides whether the report is written. Until then, an earlier one stays in its directory. */
+  readonly wantsReport?: (result: ChaosResult) => boolean;
+}
+
 /** A library's cluster has no control API, so only runs in this process can share it. */
 const inUse = new WeakSet<ChaosTarget>();
 
@@ -53,13 +58,27 @@ export async function checkPlan(target: ChaosTarget, plan: Plan): Promise<Plan> 
   return fitted;
 }
 
-export async function runPlan(target: ChaosTarget, plan: Plan, options: ChaosOptions): Promise<ChaosResult> {
-  const secrets = [target.token];
-  if (options.report !== undefined) await beginReport(options.report, formatScenario(plan), secrets);
-  const result = await new Experiment(target, plan, options).run();
-  if (options.report === undefined && result.verdict === "passed") return result;
+export async function runPlan(target: ChaosTarget, plan: Plan, options: RunOptions): Promise<ChaosResult> {
+  if (options.report !== undefined && options.wantsReport === undefined)
+    await prepareReport(options.report, plan, target.token);
+  const experiment = new Experiment(target, plan, options);
+  const result = await experiment.run();
+  const isWanted = options.wantsReport?.(result) ?? (options.report !== undefined || result.verdict !== "passed");
+  if (!isWanted) return result;
   const report = options.report ?? (await temporaryReportFolder());
-  return { ...(await writeReport(result, report, { saveLogs: (folder) => target.saveLogs(folder), secrets })), report };
+  const secrets = [target.token];
+  return {
+    ...(await writeReport(result, report, {
+      saveLogs: (folder) => target.saveLogs(folder),
+      history: experiment.history,
+      secrets,
+    })),
+    report,
+  };
+}
+
+export function prepareReport(folder: string, plan: Plan, token?: string): Promise<void> {
+  return beginReport(folder, formatScenario(plan), [token], plan.workloads.length > 0);
 }
 
 export function temporaryReportFolder(): Promise<string> {

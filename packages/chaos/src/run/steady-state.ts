@@ -4,9 +4,11 @@ import { formatDuration, OPERATIONS } from "@steppe/cluster";
 import { regionsOf } from "../schema/job.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
+import type { WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { RunContext } from "./context.ts";
 import { JOB_RECOVERY_MS } from "./job-recovery.ts";
 import { jobProblem, type Problem } from "./jobs.ts";
+import { workloadProblem } from "./workloads.ts";
 
 const POLL_MS = 200;
 const LOG_EVERY_MS = 5_000;
@@ -23,10 +25,10 @@ export class SteadyState {
     this.#context = context;
   }
 
-  /** Rejects with the reasons if jobs and probes do not come up. */
+  /** Rejects with the reasons if jobs, probes and workloads do not come up. */
   async reach(): Promise<void> {
-    const { plan, note } = this.#context;
-    const left = await this.#wait(plan.readyTimeoutMs, PATIENCE_MS);
+    const { plan, workloads, note } = this.#context;
+    const left = await this.#wait(plan.readyTimeoutMs, PATIENCE_MS, workloads);
     const worst = worstOf(left);
     if (worst === "fatal") throw new Error(`the test cannot start:${listed(left)}`);
     if (worst === "pending") throw new Error(`not ready within ${formatDuration(plan.readyTimeoutMs)}:${listed(left)}`);
@@ -48,13 +50,17 @@ export class SteadyState {
   }
 
   /** Resolves with the problems that remain. */
-  async #wait(timeoutMs: number, patienceMs: Partial<typeof PATIENCE_MS>): Promise<Problem[]> {
+  async #wait(
+    timeoutMs: number,
+    patienceMs: Partial<typeof PATIENCE_MS>,
+    workloads: readonly WorkloadRunner[] = [],
+  ): Promise<Problem[]> {
     const { signal, log } = this.#context;
     const begun = performance.now();
     let loggedAt = begun;
     let phase = { worst: "", since: begun };
     for (;;) {
-      const problems = await this.#findProblems();
+      const problems = await this.#findProblems(workloads);
       signal.throwIfAborted();
       const [worst, now] = [worstOf(problems), performance.now()];
       if (worst === undefined || now - begun >= timeoutMs) return problems;
@@ -69,7 +75,7 @@ export class SteadyState {
   }
 
   /** Checks jobs first: once their services are registered, the probes see every instance. */
-  async #findProblems(): Promise<Problem[]> {
+  async #findProblems(workloads: readonly WorkloadRunner[]): Promise<Problem[]> {
     const { target, regions, plan, probers } = this.#context;
     const isInService = (region: string): boolean =>
       !target.faults.some(
@@ -82,7 +88,8 @@ export class SteadyState {
           .map((region) => jobProblem(target, job, region)),
       ),
     );
-    return [...ofJobs, ...(await Promise.all(probers.map(probeProblem)))].filter((it) => it !== undefined);
+    const ofClients = await Promise.all([...probers.map(probeProblem), ...workloads.map(workloadProblem)]);
+    return [...ofJobs, ...ofClients].filter((it) => it !== undefined);
   }
 }
 

@@ -38,9 +38,9 @@ export class Timeline {
 
   /** Rejects at the first step that fails. */
   async play(): Promise<void> {
-    const { target, regions, plan, probers, signal, now } = this.#context;
+    const { target, regions, plan, probers, workloads, signal, now } = this.#context;
     this.#regions = regions.map((name) => watchRegion(target, name, signal, now));
-    for (const prober of probers) prober.start();
+    for (const it of [...probers, ...workloads]) it.start();
     try {
       for (const event of timelineOf(plan.steps, plan.checks)) {
         await this.#advanceTo(event.atMs);
@@ -49,42 +49,56 @@ export class Timeline {
       }
       await this.#advanceTo(plan.durationMs);
     } finally {
-      await Promise.all(probers.map((prober) => prober.stop()));
+      await Promise.all([...probers, ...workloads].map((it) => it.stop()));
     }
     await this.#overtime();
     signal.throwIfAborted();
     this.#isComplete = true;
   }
 
-  /** What has been observed up to now, however far the run has come. */
+  /** What follows once the faults are undone and the jobs have recovered. `signal` outlasts the timed phase. */
+  async finish(signal: AbortSignal): Promise<void> {
+    const { plan, workloads } = this.#context;
+    const isAtEnd = ({ atMs }: { readonly atMs: number }): boolean => atMs === Infinity;
+    for (const step of plan.steps.filter(isAtEnd)) await this.injector.apply(step, signal);
+    await Promise.all(workloads.map((it) => it.readFinally()));
+    for (const check of plan.checks.filter(isAtEnd)) await this.#check(check, signal);
+  }
+
+  get checks(): ExpectationResult[] {
+    return this.#context.plan.checks.map((it) => this.#checked.get(it) ?? unchecked(describeCheck(it), "not reached"));
+  }
+
+  /** What has been observed up to now, however far the run has come. The expectations are those of the probes. */
   observations(): Pick<ChaosResult, "durationMs" | "expectations" | "faults" | "probes" | "regions"> {
-    const { plan, now } = this.#context;
+    const { now } = this.#context;
     const [durationMs, faults] = [now(), this.injector.records];
     const probes = this.#probes(durationMs);
-    const expectations = [
-      ...probes.flatMap(judgeProbe),
-      ...plan.checks.map((check) => this.#checked.get(check) ?? unchecked(describeCheck(check), "not reached")),
-    ];
+    const expectations = probes.flatMap(judgeProbe);
     return { durationMs, expectations, faults, probes: probes.map(probeResult), regions: this.#regions };
   }
 
   #probes(durationMs = this.#context.now()) {
-    const { plan, history, probers } = this.#context;
-    const recording = { history, faults: this.injector.records, durationMs, isComplete: this.#isComplete };
-    return probers.map(({ probe, instances }) => selectProbe(probe, plan, { ...recording, instances }));
+    const { plan, probers } = this.#context;
+    const recording = { faults: this.injector.records, durationMs, isComplete: this.#isComplete };
+    return probers.map(({ probe, history, instances }) =>
+      selectProbe(probe, plan, { ...recording, history, instances }),
+    );
   }
 
   async #perform(event: TimelineEvent): Promise<void> {
-    if (event.kind === "check") {
-      const result = await runCheck(this.#context, event.check);
-      this.#checked.set(event.check, result);
-      return this.#context.log(`check ${result.status} ${result.name}`);
-    }
+    if (event.kind === "check") return await this.#check(event.check, this.#context.signal);
     if (event.kind === "undo") return await this.injector.undo(event.step);
     if (event.step.settle) await this.steadyState.regain();
     // The step may take down the servers, which alone know the job of each allocation.
     await this.#context.inventory.refresh();
     await this.injector.apply(event.step);
+  }
+
+  async #check(check: Check, signal: AbortSignal): Promise<void> {
+    const result = await runCheck({ ...this.#context, signal }, check);
+    this.#checked.set(check, result);
+    this.#context.log(`check ${result.status} ${result.name}`);
   }
 
   async #advanceTo(atMs: number): Promise<void> {
@@ -116,9 +130,15 @@ export class Timeline {
   }
 
   #logProgress(): void {
-    const { plan, probers, log } = this.#context;
-    const passing = `${probers.filter(({ isPassing }) => isPassing).length} of ${probers.length}`;
-    const faults = this.injector.activeSteps.map(nameOf).join(", ") || "none";
-    log(`${formatDuration(plan.durationMs - this.#positionMs)} left; probes passing: ${passing}; faults: ${faults}`);
+    const { plan, probers, workloads, log } = this.#context;
+    const operations = workloads.reduce((sum, { history }) => sum + history.length, 0);
+    const parts = [
+      `${formatDuration(plan.durationMs - this.#positionMs)} left`,
+      (probers.length > 0 || workloads.length === 0) &&
+        `probes passing: ${probers.filter(({ isPassing }) => isPassing).length} of ${probers.length}`,
+      workloads.length > 0 && `operations: ${operations}`,
+      `faults: ${this.injector.activeSteps.map(nameOf).join(", ") || "none"}`,
+    ];
+    log(parts.filter(Boolean).join("; "));
   }
 }

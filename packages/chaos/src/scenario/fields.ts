@@ -1,9 +1,19 @@
 // The options of a scenario, declared once for reading files and flags, writing files, and checking the library's input.
+import { MODELS } from "@steppe/checkers";
 import { PROBE_EXPECTATIONS } from "../expectations/probes.ts";
 import { WRITE_EXPECTATIONS } from "../expectations/writes.ts";
 import type { Field, Fields } from "../schema/field-types.ts";
 import * as types from "../schema/field-types.ts";
+import { COMMAND_FIELDS } from "../workloads/command.ts";
 import { PROBE_KINDS } from "../workloads/probe-kinds.ts";
+
+/** The options of a check or step that runs a command. */
+export const ONE_COMMAND = {
+  command: ["command", types.TEXT],
+  ...COMMAND_FIELDS,
+  from: ["from", types.TEXT],
+  timeout: ["timeoutMs", types.SPAN],
+} as const satisfies Fields;
 
 export const FIELDS = {
   scenario: {
@@ -39,21 +49,39 @@ export const FIELDS = {
   },
   probe: {
     ...Object.fromEntries(PROBE_KINDS.flatMap(({ fields }) => Object.entries(fields))),
-    region: ["region", types.TEXT],
     interval: ["intervalMs", types.SPAN],
     timeout: ["timeoutMs", types.SPAN],
     ...fieldsOf(PROBE_EXPECTATIONS),
   },
+  workload: {
+    model: ["model", types.oneOf(Object.keys(MODELS))],
+    write: ["write", types.COMMAND],
+    read: ["read", types.COMMAND],
+    cas: [
+      "cas",
+      { expected: "a command, or true", accepts: (it) => types.COMMAND.accepts(it) || types.SWITCH.accepts(it) },
+    ],
+    client: ["client", types.TEXT],
+    failure_codes: ["failureCodes", types.EXIT_CODES],
+    ...COMMAND_FIELDS,
+    regions: ["regions", types.TEXTS],
+    clients: ["clients", types.COUNT],
+    rate: ["rate", types.orUnlimited(types.RATE)],
+    timeout: ["timeoutMs", types.SPAN],
+    recovery_timeout: ["recoveryTimeoutMs", types.TIME],
+  },
   step: {
     name: ["name", types.TEXT],
-    at: ["atMs", types.TIME],
+    at: ["atMs", types.MOMENT],
     do: ["do", types.OPERATION],
     for: ["forMs", types.SPAN],
     settle: ["settle", types.SWITCH],
+    ...ONE_COMMAND,
+    undo: ["undo", types.TEXT],
   },
   check: {
     name: ["name", types.TEXT],
-    at: ["atMs", types.TIME],
+    at: ["atMs", types.MOMENT],
     within: ["withinMs", types.SPAN],
     probe: ["probe", types.TEXT],
     passes: ["passes", types.SWITCH],
@@ -62,6 +90,7 @@ export const FIELDS = {
     running: ["running", types.COUNT],
     min_running: ["minRunning", types.COUNT],
     live: ["live", types.SWITCH],
+    ...ONE_COMMAND,
   },
   expect: {
     ...fieldsOf(PROBE_EXPECTATIONS),

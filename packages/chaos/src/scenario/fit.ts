@@ -9,10 +9,9 @@ import {
 } from "@steppe/cluster";
 import { inContext, requireKnown } from "../errors.ts";
 import { CONTAINER_DRIVERS, driversOf, mayDeclare, regionsOf, servicesOf } from "../schema/job.ts";
-import type { ClusterShape } from "../schema/scenario.ts";
+import type { ClusterShape, Located, Probe, Workload } from "../schema/scenario.ts";
 import { parseSelector, selectorsOf, withEnds } from "../schema/selector.ts";
 import { expectedLayout, type Layout, regionNames } from "../target/target.ts";
-import { kindOf } from "../workloads/probe-kinds.ts";
 import { FIELDS } from "./fields.ts";
 import { randomSteps } from "./generate.ts";
 import type { Plan } from "./plan.ts";
@@ -27,8 +26,7 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
     for (const region of regionsOf(job, regions))
       inContext({}, `job ${job.ID}`, () => requireKnown("region", region, regions));
   }
-  for (const it of plan.probes) inContext(it, `probe "${it.name}"`, () => requireKnown("region", it.region, regions));
-  for (const it of plan.checks) inContext(it, "check", () => requireKnown("region", it.region, regions));
+  for (const [subject, it] of itemsOf(plan)) inContext(it, subject, () => checkPlace(it, layout));
   const steps = plan.seed === undefined ? plan.steps : randomSteps({ ...plan, seed: plan.seed }, layout);
   rehearse(steps, layout);
   checkDrivers(plan, layout.shape);
@@ -39,15 +37,21 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
 
 /** For a cluster that is yet to start, and so will have only the plan's own jobs and services. */
 export function checkForNewCluster(plan: Plan): void {
-  const { jobs, probes, steps, checks } = fitPlan(plan, expectedLayout(plan.cluster));
+  const { jobs, steps, checks } = fitPlan(plan, expectedLayout(plan.cluster));
   const ids = jobs.map(({ ID }) => ID);
   for (const check of checks) inContext(check, "check", () => requireKnown("job", check.job, ids));
-  for (const it of probes) inContext(it, `probe "${it.name}"`, () => kindOf(it).checkJobs?.(it, jobs));
+  const requireService = (name: string): void => {
+    if (!jobs.some((job) => mayDeclare(job, name))) requireKnown("service", name, jobs.flatMap(servicesOf));
+  };
+  for (const [subject, it] of itemsOf(plan)) {
+    const [name] = it.service?.split(/[/?|]/, 1) ?? [];
+    if (name !== undefined) inContext(it, subject, () => requireService(name));
+  }
   for (const step of steps) {
     inContext(step, `step "${nameOf(step)}"`, () => {
       for (const { type, name } of step.do === undefined ? [] : selectorsOf(step.do)) {
         if (type === "job") requireKnown("job", name, ids);
-        else if (!jobs.some((job) => mayDeclare(job, name))) requireKnown("service", name, jobs.flatMap(servicesOf));
+        else requireService(name);
       }
     });
   }
@@ -72,6 +76,25 @@ export function withStandIns(operation: Operation, { processes }: Layout): Opera
     return [OPERATIONS[operation.kind].scope === "processes" ? node.id : node.region];
   });
   return checkable;
+}
+
+/** The options by which an item of a scenario names a place or a service. */
+type Placed = Located & Pick<Probe, "region" | "from" | "image" | "service"> & Pick<Workload, "regions">;
+
+function itemsOf({ probes, workloads, steps, checks }: Plan): [subject: string, item: Placed][] {
+  return [
+    ...probes.map((it): [string, Placed] => [`probe "${it.name}"`, it]),
+    ...workloads.map((it): [string, Placed] => [`workload "${it.name}"`, it]),
+    ...steps.map((it): [string, Placed] => [`step "${nameOf(it)}"`, it]),
+    ...checks.map((it): [string, Placed] => ["check", it]),
+  ];
+}
+
+function checkPlace({ region, regions = [], from, image }: Placed, { processes, shape }: Layout): void {
+  const all = regionNames(processes);
+  for (const it of [region, ...regions]) requireKnown("region", it, all);
+  requireKnown("region or node", from, [...all, ...processes.flatMap(({ id, role }) => (role === "client" ? id : []))]);
+  if (image !== undefined && !shape.docker) throw new Error("image requires a cluster in containers (-docker)");
 }
 
 function checkDrivers({ jobs }: Plan, { network, docker }: ClusterShape): void {

@@ -1,6 +1,7 @@
 import type { Fields } from "../schema/field-types.ts";
 import { FIELDS } from "./fields.ts";
 import type { Plan } from "./plan.ts";
+import { hasFunctions } from "./workloads.ts";
 
 /** A scenario file that needs no other file. Random faults are written out, so that they can be edited. */
 export function formatScenario(plan: Plan): string {
@@ -12,6 +13,9 @@ export function formatScenario(plan: Plan): string {
     options(FIELDS.scenario, isDrawn ? { name, durationMs, readyTimeoutMs } : plan).join("\n"),
     block("cluster", FIELDS.cluster, plan.cluster),
     ...probes.map((it) => (it.run ? omitted("probe", it.name) : block(`probe ${quote(it.name)}`, FIELDS.probe, it))),
+    ...plan.workloads.map((it) =>
+      hasFunctions(it) ? omitted("workload", it.name) : block(`workload ${quote(it.name)}`, FIELDS.workload, it),
+    ),
     ...steps.map((it) => (it.run ? omitted("step", it.name) : block("step", FIELDS.step, it))),
     ...plan.checks.map((it) =>
       it.run || functionProbes.includes(it.probe ?? "") ? omitted("check", it.name) : block("check", FIELDS.check, it),

@@ -1,11 +1,10 @@
 import { dirname, parse, resolve } from "node:path";
 import { type Body, BodyReader, EMPTY_SCOPE, errorAt, evaluate, formatPlace, parseHcl } from "@steppe/jobspec";
 import { type Fields, readFields } from "../schema/field-types.ts";
-import type { Check, JobSource, Probe, Scenario, Step } from "../schema/scenario.ts";
-import { kindOf } from "../workloads/probe-kinds.ts";
+import type { Check, JobSource, Probe, Scenario, Step, Workload } from "../schema/scenario.ts";
 import { FIELDS } from "./fields.ts";
 
-const BLOCKS = ["cluster", "job", "probe", "step", "check", "expect"] as const;
+const BLOCKS = ["cluster", "job", "probe", "workload", "step", "check", "expect"] as const;
 
 type BlockType = (typeof BLOCKS)[number];
 
@@ -13,6 +12,8 @@ type BlockType = (typeof BLOCKS)[number];
 export function parseScenario(text: string, filename: string): Scenario {
   const body = parseHcl(text, filename);
   const path = (name: string): string => resolve(dirname(filename), name);
+  const withDir = <T extends { dir?: string }>(it: T): T => ({ ...it, dir: path(it.dir ?? ".") });
+  const ofCommand = <T extends Probe | Step | Check>(it: T): T => (it.command === undefined ? it : withDir(it));
   return {
     name: parse(filename).name,
     ...readOptions(body, FIELDS.scenario, BLOCKS),
@@ -23,11 +24,10 @@ export function parseScenario(text: string, filename: string): Scenario {
       ...(job.file !== undefined && { file: path(job.file) }),
       ...(job.varFiles !== undefined && { varFiles: job.varFiles.map(path) }),
     })),
-    probes: readBlocks<Probe>(body, "probe").map((probe) =>
-      "dir" in kindOf(probe).fields ? { ...probe, dir: path(probe.dir ?? ".") } : probe,
-    ),
-    steps: readBlocks<Step>(body, "step"),
-    checks: readBlocks<Check>(body, "check"),
+    probes: readBlocks<Probe>(body, "probe").map(ofCommand),
+    workloads: readBlocks<Workload>(body, "workload").map(withDir),
+    steps: readBlocks<Step>(body, "step").map(ofCommand),
+    checks: readBlocks<Check>(body, "check").map(ofCommand),
   };
 }
 
@@ -46,9 +46,10 @@ export function assignedVariables(text: string, filename: string): string[] {
 }
 
 function readBlocks<T>(file: Body, type: BlockType): T[] {
-  const unnamed = file.blocks.find((it) => it.type === "probe" && it.labels.length === 0);
-  if (unnamed !== undefined) throw errorAt(unnamed.at, 'a probe block requires a name: probe "shop" { … }');
-  return new BodyReader(file).blocks(type, type === "probe" ? 1 : 0).map(({ labels: [name], body, at }) => {
+  const isNamed = type === "probe" || type === "workload";
+  const unnamed = file.blocks.find((it) => isNamed && it.type === type && it.labels.length === 0);
+  if (unnamed !== undefined) throw errorAt(unnamed.at, `a ${type} block requires a name: ${type} "shop" { … }`);
+  return new BodyReader(file).blocks(type, isNamed ? 1 : 0).map(({ labels: [name], body, at }) => {
     return { ...(name !== undefined && { name }), ...readOptions(body, FIELDS[type]), origin: formatPlace(at) } as T;
   });
 }

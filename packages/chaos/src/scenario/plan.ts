@@ -6,10 +6,12 @@ import { checkFields } from "../schema/field-types.ts";
 import { type JobSpec, namespaceOf } from "../schema/job.ts";
 import type { Check, ClusterShape, Expectations, Scenario, Step } from "../schema/scenario.ts";
 import type { PlannedProbe } from "../workloads/probe-kind.ts";
+import type { PlannedWorkload } from "../workloads/workload-runner.ts";
 import { FIELDS } from "./fields.ts";
 import { readJobs } from "./files.ts";
 import { planProbe } from "./probes.ts";
-import { type PlannedStep, readStep, timeSteps } from "./steps.ts";
+import { type PlannedStep, readStep, timeSteps, withCommand } from "./steps.ts";
+import { planWorkload } from "./workloads.ts";
 
 export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim"> {
   readonly name: string;
@@ -18,6 +20,7 @@ export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim
   readonly readyTimeoutMs: number;
   readonly jobs: readonly JobSpec[];
   readonly probes: readonly PlannedProbe[];
+  readonly workloads: readonly PlannedWorkload[];
   readonly steps: readonly PlannedStep[];
   readonly checks: readonly Check[];
   readonly expect: Expectations;
@@ -30,8 +33,8 @@ const TAIL_MS = 10_000;
 const READY_TIMEOUT_MS = 120_000;
 
 export async function planScenario(scenario: Scenario): Promise<Plan> {
-  checkFields(FIELDS.scenario, scenario, ["cluster", "jobs", "probes", "steps", "checks", "expect"]);
-  const { name = "chaos run", cluster = {}, expect = {}, checks = [], readyTimeoutMs = READY_TIMEOUT_MS } = scenario;
+  checkFields(FIELDS.scenario, scenario, ["cluster", "jobs", "probes", "workloads", "steps", "checks", "expect"]);
+  const { name = "chaos run", cluster = {}, expect = {}, readyTimeoutMs = READY_TIMEOUT_MS } = scenario;
   checkFields(FIELDS.cluster, cluster);
   if (cluster.latency !== undefined && cluster.network === false) throw new Error("latency requires network");
   checkFields(FIELDS.expect, expect);
@@ -41,13 +44,19 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   const steps = timeSteps(untimed, durationMs);
   const probes = (scenario.probes ?? []).map((probe) => planProbe(probe, expect));
   const names = probes.map((probe) => probe.name);
-  const twice = names.find((it, index) => names.indexOf(it) !== index);
-  if (twice !== undefined) throw new Error(`two probes are named ${twice}`);
-  for (const check of checks) inContext(check, "check", () => validateCheck(check, names, durationMs));
+  const workloads = (scenario.workloads ?? []).map(planWorkload);
+  rejectNamesakes("probes", probes);
+  rejectNamesakes("workloads", workloads);
+  const checks = (scenario.checks ?? []).map((it) => inContext(it, "check", () => planCheck(it, names, durationMs)));
   const read = await readJobs((scenario.jobs ?? []).map((it) => (typeof it === "string" ? { file: it } : it)));
   // A later job replaces an earlier one, as it would in the cluster.
   const jobs = [...new Map(read.map((job) => [`${job.Region ?? ""}/${namespaceOf(job)}/${job.ID}`, job])).values()];
-  return { ...scenario, name, cluster, durationMs, readyTimeoutMs, jobs, probes, steps, checks, expect };
+  return { ...scenario, name, cluster, durationMs, readyTimeoutMs, jobs, probes, workloads, steps, checks, expect };
+}
+
+function rejectNamesakes(noun: string, items: readonly { readonly name: string }[]): void {
+  const twice = items.find(({ name }, index) => items.findIndex((it) => it.name === name) !== index);
+  if (twice !== undefined) throw new Error(`two ${noun} are named ${twice.name}`);
 }
 
 function checkCombination(scenario: Scenario): void {
@@ -55,8 +64,8 @@ function checkCombination(scenario: Scenario): void {
   if (seed === undefined) {
     if (kinds !== undefined || overlap || aim)
       throw new Error("kinds, overlap and aim apply only to random faults: set a seed");
-    if (steps.length + probes.length + checks.length === 0)
-      throw new Error("nothing to test: specify a probe, and a fault or a seed");
+    if (steps.length + probes.length + checks.length + (scenario.workloads?.length ?? 0) === 0)
+      throw new Error("nothing to test: specify a probe or a workload, and a fault or a seed");
   } else if (steps.length > 0)
     throw new Error("a seed generates random faults: specify either a seed or faults, not both");
   if (expect.maxJobRecoveryMs !== undefined && expect.maxJobRecoveryMs !== Infinity && jobs.length === 0)
@@ -67,21 +76,24 @@ function checkCombination(scenario: Scenario): void {
 }
 
 function defaultDuration({ seed, checks = [] }: Scenario, steps: readonly Step[]): number {
-  const ends = [...steps.map(({ atMs = 0, forMs = 0 }) => atMs + forMs), ...checks.map(({ atMs = 0 }) => atMs)];
+  const times = [...steps.map(({ atMs = 0, forMs = 0 }) => atMs + forMs), ...checks.map(({ atMs = 0 }) => atMs)];
+  const ends = times.filter((it) => it !== Infinity);
   const isTimed = seed === undefined && ends.length > 0 && steps.every(({ atMs }) => atMs !== undefined);
   return Math.max(isTimed ? 0 : DURATION_MS, ...ends.map((end) => end + TAIL_MS));
 }
 
-function validateCheck(check: Check, probes: readonly string[], durationMs: number): void {
+function planCheck(check: Check, probes: readonly string[], durationMs: number): Check {
   checkFields(FIELDS.check, check, ["run"]);
-  const { atMs, probe, passes, running, minRunning, job, region, live, run } = check;
-  requireOne("probe, running and min_running", probe, running, minRunning, run);
+  const { atMs, probe, passes, running, minRunning, job, region, live, command, run } = check;
+  requireOne("probe, command, running and min_running", probe, command, running, minRunning, run);
   requireKnown("probe", probe, probes);
-  if (!(atMs <= durationMs))
-    throw new Error(`"at" must be a time within the run's duration of ${formatDuration(durationMs)}`);
-  if (passes !== undefined && probe === undefined) throw new Error("passes requires probe");
+  if (!(atMs <= durationMs || atMs === Infinity))
+    throw new Error(`"at" must be a time within the run's duration of ${formatDuration(durationMs)}, or "end"`);
+  if (passes !== undefined && (probe ?? command) === undefined) throw new Error("passes requires probe or command");
   if (live && (running ?? minRunning) === undefined) throw new Error("live requires running or min_running");
   if ((job ?? region) !== undefined && (running ?? minRunning) === undefined) {
-    throw new Error("job and region require running or min_running");
+    const hint = command === undefined ? "" : "; to run a command inside a region, set from";
+    throw new Error(`job and region require running or min_running${hint}`);
   }
+  return withCommand(check);
 }

@@ -29,13 +29,13 @@ export function planProbe(given: string | Probe, limits: ProbeLimits): PlannedPr
 function checkOptions(probe: Probe, kind: ProbeKind): void {
   checkFields(FIELDS.probe, probe, ["name", "run"]);
   const inFiles = PROBE_KINDS.filter(({ property }) => Object.hasOwn(FIELDS.probe, property));
-  requireOne(listOf(inFiles, "conjunction"), ...PROBE_KINDS.map(({ property }) => probe[property]));
+  const others = PROBE_KINDS.filter((it) => it === kind || !Object.hasOwn(kind.fields, it.property));
+  requireOne(listOf(inFiles, "conjunction"), ...others.map(({ property }) => probe[property]));
   for (const [option, [property]] of Object.entries(FIELDS.probe)) {
-    const owners = PROBE_KINDS.filter((it) =>
-      option === "region" ? it.acceptsRegion : Object.hasOwn(it.fields, option),
-    );
+    const owners = PROBE_KINDS.filter((it) => Object.hasOwn(it.fields, option));
     if (probe[property] === undefined || owners.length === 0 || owners.includes(kind)) continue;
-    throw new Error(`${option} applies only to a ${listOf(owners, "disjunction")} probe`);
+    const hint = option === "region" && "from" in kind.fields ? "; to probe from inside a region, set from" : "";
+    throw new Error(`${option} applies only to a ${listOf(owners, "disjunction")} probe${hint}`);
   }
 }
 

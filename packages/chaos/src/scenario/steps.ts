@@ -8,9 +8,10 @@ import {
 } from "@steppe/cluster";
 import { inContext, requireOne } from "../errors.ts";
 import { checkFields, readFields } from "../schema/field-types.ts";
-import type { Check, Step } from "../schema/scenario.ts";
+import type { Check, ScenarioCommand, Step } from "../schema/scenario.ts";
 import { selectorsOf } from "../schema/selector.ts";
-import { FIELDS } from "./fields.ts";
+import { planCommand } from "../workloads/command.ts";
+import { FIELDS, ONE_COMMAND } from "./fields.ts";
 
 interface ParsedStep extends Step {
   readonly do?: Operation;
@@ -33,7 +34,7 @@ export function leadIn(durationMs: number): number {
 }
 
 export function nameOf(step: ParsedStep): string {
-  return step.name ?? (step.do === undefined ? "function" : formatOperation(step.do));
+  return step.name ?? (step.do === undefined ? (step.command ?? "function") : formatOperation(step.do));
 }
 
 export function readStep(given: string | Step): ParsedStep {
@@ -41,8 +42,14 @@ export function readStep(given: string | Step): ParsedStep {
   const { do: written, ...step } = given;
   return inContext(step, typeof written === "string" ? `step "${written}"` : "step", () => {
     checkFields(FIELDS.step, given, ["run"]);
-    requireOne("do and run (library only)", written, step.run);
-    if (written === undefined) return step;
+    requireOne("do, command and run (library only)", written, step.command, step.run);
+    if (step.undo !== undefined && step.command === undefined) throw new Error("undo requires command");
+    if (step.command !== undefined && step.forMs !== undefined && step.undo === undefined)
+      throw new Error('"for" requires undo, the command that ends the fault');
+    if (step.atMs === Infinity && (written ?? step.undo ?? step.forMs) !== undefined)
+      throw new Error("a step at the end can only run a command, because all faults have been undone by then");
+    const planned = withCommand(step);
+    if (written === undefined) return planned;
     const operation = typeof written === "string" ? parseOperation(written) : readOperation(written);
     if ("id" in operation)
       throw new Error('undo cannot be a step, because fault IDs differ between runs: set "for" on the fault instead');
@@ -55,18 +62,26 @@ export function readStep(given: string | Step): ParsedStep {
   });
 }
 
+/** A check or step with the options of its command checked, or without any such options. */
+export function withCommand<Item extends ScenarioCommand>(item: Item): Item {
+  if (item.command !== undefined) return planCommand(item);
+  const [stray] = Object.entries(ONE_COMMAND).find(([, [property]]) => item[property] !== undefined) ?? [];
+  if (stray !== undefined) throw new Error(`${stray} requires command`);
+  return item;
+}
+
 /** Steps without a time are spread evenly up to the next timed step, or to the end of the run. */
 export function timeSteps(steps: readonly ParsedStep[], durationMs: number): PlannedStep[] {
   const timed: PlannedStep[] = [];
   for (const [index, step] of steps.entries()) {
-    const previous = timed.at(-1)?.atMs;
+    const previous = timed.findLast(({ atMs }) => atMs !== Infinity)?.atMs;
     const times = [...steps.slice(index).map(({ atMs }) => atMs), durationMs];
     const untimed = times.findIndex((it) => it !== undefined);
-    const next = times[untimed] ?? durationMs;
+    const next = Math.min(times[untimed] ?? durationMs, durationMs);
     const spread = previous === undefined ? leadIn(next) : previous + Math.floor((next - previous) / (untimed + 1));
     const { atMs = spread, forMs = 0 } = step;
     inContext(step, `step "${nameOf(step)}"`, () => {
-      if (atMs < durationMs && atMs + forMs <= durationMs) return;
+      if (atMs === Infinity || (atMs < durationMs && atMs + forMs <= durationMs)) return;
       throw new Error(
         `it lasts until ${formatDuration(atMs + forMs)}, but the run ends at ${formatDuration(durationMs)}: increase the duration`,
       );
@@ -76,14 +91,14 @@ export function timeSteps(steps: readonly ParsedStep[], durationMs: number): Pla
   return timed;
 }
 
-/** In the order in which they happen. At the same time, faults end first and checks come last. */
+/** In the order in which they happen. At the same time, faults end first and checks come last. It omits the end. */
 export function timelineOf(steps: readonly PlannedStep[], checks: readonly Check[] = []): TimelineEvent[] {
   const events: TimelineEvent[] = [
     ...steps.flatMap((step) => (step.forMs ? { kind: "undo" as const, atMs: step.atMs + step.forMs, step } : [])),
     ...steps.map((step) => ({ kind: "apply" as const, atMs: step.atMs, step })),
     ...checks.map((check) => ({ kind: "check" as const, atMs: check.atMs, check })),
   ];
-  return events.sort((a, b) => a.atMs - b.atMs);
+  return events.filter(({ atMs }) => atMs !== Infinity).sort((a, b) => a.atMs - b.atMs);
 }
 
 /** Separates the timing flags from the operation in `crash eu -at 5s -for 10s`. */

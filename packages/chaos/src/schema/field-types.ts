@@ -49,6 +49,27 @@ export const SPAN: FieldType = {
   expected: 'a duration such as "5s", above 0 and at most 24h',
   accepts: (it) => TIME.accepts(it) && it !== 0,
 };
+/** A time of the run, or its end: after the last fault has been undone. */
+export const MOMENT: FieldType = {
+  expected: `${TIME.expected}, or "end"`,
+  accepts: (it) => it === Infinity || TIME.accepts(it),
+  read: (it) => (it === "end" ? Infinity : TIME.read?.(it)),
+  write: (it) => (it === Infinity ? "end" : TIME.write?.(it)),
+};
+export const RATE: FieldType = {
+  expected: "a number of operations per second, at least 0.01",
+  accepts: (it) => typeof it === "number" && it >= 0.01,
+  read: (it) => it,
+};
+export const EXIT_CODES: FieldType = {
+  expected: "a list of exit codes from 1 to 255",
+  accepts: (it) => Array.isArray(it) && it.every((code) => Number.isInteger(code) && code >= 1 && code <= 255),
+};
+/** In the library, it may also be a function. */
+export const COMMAND: FieldType = {
+  expected: "a command",
+  accepts: (it) => TEXT.accepts(it) || typeof it === "function",
+};
 export const SHARE: FieldType = {
   expected: 'a percentage such as "99.5%", or a fraction such as 0.995',
   accepts: VALUE_TYPES.share.accepts,
@@ -92,9 +113,13 @@ export function checkFields(fields: Fields, given: object, others: readonly stri
       throw new Error(`unknown option ${property}: expected one of ${[...types.keys(), ...others].join(", ")}`);
     const expected = type.expected
       .replace('a duration such as "5s"', "milliseconds")
-      .replace('"unlimited"', "Infinity");
+      .replace(/"unlimited"|"end"/, "Infinity");
     if (!type.accepts(value)) throw new Error(`${property} must be ${expected}, got ${JSON.stringify(value)}`);
   }
+}
+
+export function oneOf(choices: readonly string[]): FieldType {
+  return { expected: `one of ${choices.join(", ")}`, accepts: (it) => choices.some((choice) => choice === it) };
 }
 
 export function orUnlimited(type: FieldType): FieldType {

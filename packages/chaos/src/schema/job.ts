@@ -66,3 +66,9 @@ export function servicesOf({ TaskGroups }: Pick<JobSpec, "TaskGroups">): string[
 export function mayDeclare(job: Pick<JobSpec, "TaskGroups">, service: string): boolean {
   return servicesOf(job).some((name) => name === service || name === "" || name.includes("${"));
 }
+
+/** Where to look a service up: in the given namespace, or else in those of the jobs that declare it. */
+export function namespacesOf(jobs: readonly JobSpec[], service: string, given: string | undefined): string[] {
+  const declaring = [...new Set(jobs.filter((job) => mayDeclare(job, service)).map(namespaceOf))];
+  return given === undefined && declaring.length > 0 ? declaring : [given ?? "default"];
+}

@@ -21,6 +21,8 @@ export interface ChaosResult {
   readonly expectations: readonly ExpectationResult[];
   readonly faults: readonly FaultRecord[];
   readonly probes: readonly ProbeResult[];
+  /** Absent if the run has none. Their operations are in the report's `history.jsonl`. */
+  readonly workloads?: readonly WorkloadResult[] | undefined;
   readonly regions: readonly RegionTimeline[];
   /** The acknowledged writes to Steppe's own jobs and variables, not to your service. Absent if they were not checked. */
   readonly ledger?: WriteSummary | undefined;
@@ -53,6 +55,44 @@ export interface Violation {
   readonly atMs: number;
   readonly endMs?: number | undefined;
   readonly text: string;
+  /** For a workload: the few operations that show the violation, in the order of time. */
+  readonly witness?: readonly WitnessOperation[] | undefined;
+}
+
+/** An operation that is part of the proof of a violation. */
+export interface WitnessOperation {
+  readonly workload: string;
+  /** Such as `eu#1`. */
+  readonly client: string;
+  readonly startMs: number;
+  readonly endMs: number;
+  /** What it did and what it got. */
+  readonly text: string;
+  /** Such as `during partition eu` or `120ms before crash eu`. Absent if no fault was within 10 s. */
+  readonly fault?: string | undefined;
+}
+
+/** What the clients of one workload did. */
+export interface WorkloadResult {
+  readonly name: string;
+  readonly model: string;
+  readonly clients: readonly ClientActivity[];
+}
+
+/** The operations of one client, counted by their outcome. */
+export interface ClientActivity {
+  /** Such as `eu#1`. */
+  readonly name: string;
+  readonly ok: number;
+  readonly failed: number;
+  readonly unknown: number;
+  /** Of its last operation that had one. */
+  readonly error?: string | undefined;
+  /** From its first operation to its last, without the final read. */
+  readonly startMs: number;
+  readonly endMs: number;
+  /** The longer periods without an acknowledgement or, for `exclusive`, without a claim to the role. */
+  readonly pauses: readonly { readonly startMs: number; readonly endMs: number }[];
 }
 
 /** A step that was applied or attempted. */

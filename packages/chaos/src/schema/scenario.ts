@@ -1,3 +1,4 @@
+import type { Duplex } from "node:stream";
 import type { Operation } from "@steppe/cluster";
 
 /** Describes a chaos run. Scenario files and the flags of `steppe chaos run` are read into this form. */
@@ -10,6 +11,8 @@ export interface Scenario {
   readonly jobs?: readonly (string | JobSource)[];
   /** A string is a URL, `service:NAME/PATH` or a shell command. */
   readonly probes?: readonly (string | Probe)[];
+  /** Clients that write to your service and read from it, and whose history is checked. */
+  readonly workloads?: readonly Workload[];
   /** A string is an operation, such as `crash eu`, which may be followed by `-at 5s` and `-for 10s`. */
   readonly steps?: readonly (string | Step)[];
   /** Generates random faults from this seed. Cannot be combined with `steps`. */
@@ -67,6 +70,76 @@ export interface JobSource extends Located {
   readonly region?: string;
 }
 
+/** Where a shell command runs, and what it is told. */
+export interface CommandOptions {
+  /** Its working directory. */
+  readonly dir?: string;
+  /** Runs it in a container of this image, with `dir` mounted. Requires a cluster in containers. */
+  readonly image?: string;
+  /** `NAME` or `NAME|passing`. `STEPPE_ADDR` is then the `host:port` of an instance, in the same region if possible. */
+  readonly service?: string;
+  /** The service's namespace. Default: the namespace of the job that declares it. */
+  readonly namespace?: string;
+}
+
+/** The command of a check or step. */
+export interface ScenarioCommand extends CommandOptions {
+  /** A shell command. It fails unless it exits with 0. */
+  readonly command?: string;
+  /** Runs it inside this region, or on this node, and under its network faults. Default: outside all faults. */
+  readonly from?: string;
+  /** Default: 1 minute. */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * Clients in each region, whose operations must conform to a model. Set `write` and `read`, or else `client`. A command
+ * acknowledges by exit code 0, and a function by returning. After anything else the outcome is unknown.
+ */
+export interface Workload extends CommandOptions, Located {
+  readonly name: string;
+  /** What the service promises. `exclusive` has no `write`. */
+  readonly model: "set" | "register" | "exclusive";
+  /** Adds the value to the set, or stores it in the register. A function returns `false` if it certainly did not. */
+  readonly write?: string | ((value: string, session: ClientSession) => unknown);
+  /** Returns all values of the set, the register's value or `null`, or whether the instance holds the role. */
+  readonly read?: string | ((session: ClientSession) => unknown);
+  /**
+   * Stores the value if the register has the expected one. A function returns `false` if it certainly did not. With
+   * `client`, set it to `true` if that supports the operation.
+   */
+  readonly cas?: string | boolean | ((expected: string, value: string, session: ClientSession) => unknown);
+  /** A command that starts a long-lived client, which reads requests and writes replies as JSON lines. */
+  readonly client?: string;
+  /** The exit codes that mean that the operation certainly had no effect, and never will. */
+  readonly failureCodes?: readonly number[];
+  /** The regions that have clients. Default: all. */
+  readonly regions?: readonly string[];
+  /** The number of clients in each region. Default: one on each node. */
+  readonly clients?: number;
+  /** Operations per second of each client, at most; `Infinity` for no limit. Default: 5. */
+  readonly rate?: number;
+  /** The timeout of each operation. Default: 2 s. */
+  readonly timeoutMs?: number;
+  /** How long the final reads are repeated while they fail or miss a value. Default: 30 s. */
+  readonly recoveryTimeoutMs?: number;
+}
+
+/** What a workload's function gets for one operation. */
+export interface ClientSession {
+  /** The client's region. */
+  readonly region: string;
+  /** The `host:port` of an instance of the workload's `service`. */
+  readonly address: string | undefined;
+  /** Aborts when the operation ends or times out. */
+  readonly signal: AbortSignal;
+  /**
+   * Opens a TCP connection from inside the region, by default to `address`, and closes it when the operation ends. The
+   * function itself runs in your process, outside all faults.
+   */
+  connect(host?: string, port?: number): Promise<Duplex>;
+}
+
 /**
  * A health check that is repeated throughout the run. Set one of `url`, `service`, `command` and `run`. Its limits
  * override those of the scenario.
@@ -74,10 +147,15 @@ export interface JobSource extends Located {
 export interface Probe extends ProbeLimits, Located {
   /** Default: the URL, service or command. */
   readonly name?: string;
-  /** Passes on a 2xx response. Redirects are not followed. */
+  /** Passes on a 2xx response; redirects are not followed. `tcp://HOST:PORT` and `tcp://SERVICE` pass on a connection. */
   readonly url?: string;
-  /** `NAME/PATH`. Passes if any instance in a reachable region responds to `GET /PATH` with 2xx. */
+  /**
+   * `NAME/PATH`. Passes if any instance in a reachable region responds to `GET /PATH` with 2xx. With `command`, it is as
+   * in `CommandOptions`.
+   */
   readonly service?: string;
+  /** With `tcp`, an instance of the service only has to accept a connection. Default: `http`. */
+  readonly protocol?: "http" | "tcp";
   /** The service's namespace. Default: the namespace of the job that declares it. */
   readonly namespace?: string;
   /** How many of the service's instances must respond for an attempt to pass. Default: 1. */
@@ -86,6 +164,10 @@ export interface Probe extends ProbeLimits, Located {
   readonly command?: string;
   /** The command's working directory. */
   readonly dir?: string;
+  /** Runs the command in a container of this image. Requires a cluster in containers. */
+  readonly image?: string;
+  /** Probes from inside this region, or from this node, and under its network faults. Default: outside all faults. */
+  readonly from?: string;
   /**
    * Looks up the service only in this region, or points the command's `NOMAD_ADDR` at it. In a `Cluster` with `network`,
    * the command also runs on that region's network.
@@ -126,14 +208,19 @@ export interface Expectations extends ProbeLimits {
   readonly maxUncheckedWrites?: number;
 }
 
-/** A fault or other action during the run. Set either `do` or `run`. */
-export interface Step extends Located {
-  /** When to apply it. By default, steps are spread evenly over the run. */
+/** A fault or other action during the run. Set one of `do`, `command` and `run`. */
+export interface Step extends ScenarioCommand, Located {
+  /**
+   * When to apply it. By default, steps are spread evenly over the run. With `Infinity`, a command or function runs after
+   * the last fault has been undone and the jobs have recovered.
+   */
   readonly atMs?: number;
   /** Any operation except `undo`, such as `crash eu`. It may name a job or service, as in `crash job:shop@eu`. */
   readonly do?: string | Operation;
   /** A custom action. If it returns a function, the step is a fault and that function undoes it. */
   readonly run?: (signal: AbortSignal) => unknown;
+  /** A shell command that undoes `command`, which makes the step a fault. */
+  readonly undo?: string;
   /** Its label in the report. */
   readonly name?: string;
   /** Undo the fault after this long. Default: at the end of the run. */
@@ -142,9 +229,9 @@ export interface Step extends Located {
   readonly settle?: boolean;
 }
 
-/** An assertion about one moment of the run. Set one of `probe`, `running`, `minRunning` and `run`. */
-export interface Check extends Located {
-  /** When to check. */
+/** An assertion about one moment of the run. Set one of `probe`, `running`, `minRunning`, `command` and `run`. */
+export interface Check extends ScenarioCommand, Located {
+  /** When to check. `Infinity` is after the last fault has been undone and the jobs have recovered. */
   readonly atMs: number;
   /** Keep trying for this long. Default: one attempt. */
   readonly withinMs?: number;
@@ -152,7 +239,7 @@ export interface Check extends Located {
   readonly name?: string;
   /** The name of a probe that must pass. */
   readonly probe?: string;
-  /** Set to `false` to require that the probe fails. */
+  /** Set to `false` to require that the probe or command fails. */
   readonly passes?: boolean;
   /** The exact number of allocations that must be running. */
   readonly running?: number;

@@ -24,6 +24,7 @@ export class RemoteTarget implements ChaosTarget {
   readonly token: string | undefined;
   containers: ContainerSettings | undefined;
   network: NetworkSettings | undefined;
+  networkName: string | undefined;
   parts: readonly TargetProcess[] = [];
   faults: readonly Fault[] = [];
   readonly ledger: ChaosTarget["ledger"] = {
@@ -85,7 +86,7 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async #readStatus(): Promise<void> {
-    const { regions, faults, containers, network } = await this.#call<ClusterStatus>(
+    const { regions, faults, containers, network, networkName } = await this.#call<ClusterStatus>(
       "GET",
       "/v1/cluster?leaders=false",
     );
@@ -98,6 +99,7 @@ export class RemoteTarget implements ChaosTarget {
     this.faults = faults;
     this.containers = containers;
     this.network = network;
+    this.networkName = networkName;
   }
 
   /** The daemon writes for as long as this request is open. */

@@ -23,6 +23,7 @@ export interface ChaosTarget {
   readonly token: string | undefined;
   readonly containers: ContainerSettings | undefined;
   readonly network?: NetworkSettings | undefined;
+  readonly networkName?: string | undefined;
   /** Like `faults`, current as of the last `refresh` or `apply`. */
   readonly parts: readonly TargetProcess[];
   readonly faults: readonly Fault[];

@@ -14,16 +14,24 @@ export const DETAIL_MAX = 400;
 
 /** Never rejects, and returns in time even if the attempt ignores its signal. */
 export async function attemptWithin(timeoutMs: number, stop: AbortSignal, attempt: Attempt): Promise<AttemptResult> {
+  try {
+    return { ok: true, detail: await within(timeoutMs, stop, attempt) };
+  } catch (error) {
+    return { ok: false, detail: messageOf(error).slice(0, DETAIL_MAX) };
+  }
+}
+
+/** Rejects after the timeout or at `stop`. The action's signal aborts as soon as nobody waits for it, also on success. */
+export async function within<T>(
+  timeoutMs: number,
+  stop: AbortSignal,
+  action: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const ended = new AbortController();
   setMaxListeners(Infinity, ended.signal);
   const timer = setTimeout(() => ended.abort(new Error(`timed out after ${formatDuration(timeoutMs)}`)), timeoutMs);
   try {
-    return {
-      ok: true,
-      detail: await unlessAborted(stop, () => unlessAborted(ended.signal, () => attempt(ended.signal))),
-    };
-  } catch (error) {
-    return { ok: false, detail: messageOf(error).slice(0, DETAIL_MAX) };
+    return await unlessAborted(stop, () => unlessAborted(ended.signal, () => action(ended.signal)));
   } finally {
     clearTimeout(timer);
     ended.abort();

@@ -2,11 +2,15 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { FakeCluster, serve } from "../run/testing/fake-cluster.ts";
+import { Programs } from "../target/programs.ts";
+import { Services } from "../target/services.ts";
 import { type AttemptResult, attemptWithin } from "./attempt.ts";
 import { runCommand } from "./command.ts";
 
 function attempt(command: string, timeoutMs = 3_600_000, stop = new AbortController()): Promise<AttemptResult> {
-  return attemptWithin(timeoutMs, stop.signal, (signal) => runCommand(command, signal, { cwd: "/" }));
+  const cluster = new FakeCluster();
+  const context = { programs: new Programs(cluster), services: new Services(cluster, [], stop.signal) };
+  return attemptWithin(timeoutMs, stop.signal, (signal) => runCommand(context, command, { dir: "/" }, signal));
 }
 
 test("a command passes by its exit code, and is not waited for past its end or its timeout", async () => {

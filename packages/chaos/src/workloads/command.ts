@@ -1,84 +1,105 @@
-import { type SpawnOptions, spawn } from "node:child_process";
+// The user's shell commands, as probes, checks, steps and the operations of workloads run them.
 import { once } from "node:events";
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
-import { sendSignal } from "@steppe/cluster";
-import { TEXT } from "../schema/field-types.ts";
-import { runningServers } from "../target/api.ts";
-import { openProxy } from "../target/proxy.ts";
+import { type Fields, TEXT } from "../schema/field-types.ts";
+import type { CommandOptions } from "../schema/scenario.ts";
+import type { Place, Program } from "../target/programs.ts";
+import { instanceVariables, nearest } from "../target/services.ts";
 import { DETAIL_MAX } from "./attempt.ts";
+import type { ClientContext } from "./context.ts";
 import type { ProbeKind } from "./probe-kind.ts";
-import type { WorkloadContext } from "./workload.ts";
+
+/** The options of `CommandOptions`. */
+export const COMMAND_FIELDS = {
+  dir: ["dir", TEXT],
+  image: ["image", TEXT],
+  service: ["service", TEXT],
+  namespace: ["namespace", TEXT],
+} as const satisfies Fields;
+
+/** Of a check or step. */
+export const COMMAND_TIMEOUT_MS = 60_000;
+/** Room for a set of several million values. */
+const OUTPUT_MAX = 256 * 2 ** 20;
 
 export const COMMAND_PROBE: ProbeKind<{ readonly command: string }> = {
   property: "command",
-  fields: { command: ["command", TEXT], dir: ["dir", TEXT] },
-  acceptsRegion: true,
+  fields: { command: ["command", TEXT], ...COMMAND_FIELDS, region: ["region", TEXT], from: ["from", TEXT] },
   runsUserCode: true,
   // Starting a process costs more than a request does.
   pace: { intervalMs: 500, timeoutMs: 5_000 },
   parse: (text) => ({ command: text.replace(/^(cmd|command):/, "") }),
   defaultName: ({ command }) => command,
-  plan({ dir = ".", ...probe }) {
-    if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`dir ${dir} is not a directory`);
-    return { ...probe, dir: resolve(dir) };
-  },
-  // The shell's exit codes for a command that it cannot execute or find.
-  isPermanent: (message) => /^exit code 12[67]\b/.test(message),
-  createClient({ command, dir, region }, context) {
-    const { target } = context;
-    let proxy: Promise<string> | undefined;
-    return {
-      async attempt(signal) {
-        if (target.containers) proxy ??= openProxy(target, context.signal);
-        // To curl, an empty proxy is none, so the same command works on every cluster.
-        const env = { ...environment(context, region), STEPPE_PROXY: (await proxy) ?? "" };
-        const launcher = target.network && !target.containers ? await target.commandIn?.(region) : undefined;
-        signal.throwIfAborted();
-        return await runCommand(command, signal, { cwd: dir, env }, launcher);
-      },
-    };
-  },
+  plan: planCommand,
+  isPermanent: cannotStart,
+  createClient: (probe, context) => ({ attempt: (signal) => runCommand(context, probe.command, probe, signal) }),
 };
 
-/** Passes on exit code 0. The command has a process group of its own, so that nothing it starts outlives the attempt. */
-export async function runCommand(
-  command: string,
-  signal: AbortSignal,
-  options: SpawnOptions,
-  launcher: readonly string[] = [],
-): Promise<undefined> {
-  const [program = "", ...args] = [...launcher, "/bin/sh", "-c", command];
-  const child = spawn(program, args, { ...options, detached: true, stdio: ["ignore", "pipe", "pipe"] });
-  const killGroup = (): void => {
-    signal.removeEventListener("abort", killGroup);
-    child.off("exit", killGroup);
-    if (child.pid !== undefined) sendSignal(-child.pid, "SIGKILL");
-  };
-  signal.addEventListener("abort", killGroup);
-  child.on("exit", killGroup);
-  let output = "";
-  for (const stream of [child.stdout, child.stderr]) {
-    signal.addEventListener("abort", () => stream.destroy());
-    stream.setEncoding("utf8").on("data", (text) => {
-      output = `${output}${text}`.slice(-DETAIL_MAX / 2);
-    });
-  }
-  const [code, killedBy] = await once(child, "close");
-  if (code === 0) return;
-  const tail = output.replace(/[\s\p{Cc}]+/gu, " ").trim();
-  throw new Error(`${code === null ? `killed by ${killedBy}` : `exit code ${code}`}${tail && `: ${tail}`}`);
+/** Throws if the options are invalid, and otherwise returns them with an absolute `dir`. */
+export function planCommand<Options extends CommandOptions>(options: Options): Options {
+  const { dir = ".", service, namespace } = options;
+  if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`dir ${dir} is not a directory`);
+  if (service === undefined && namespace !== undefined) throw new Error("namespace requires service");
+  if (service !== undefined && !/^[\w.-]+(\|passing)?$/.test(service))
+    throw new Error(`service must be NAME or NAME|passing, got ${JSON.stringify(service)}`);
+  return { ...options, dir: resolve(dir) };
 }
 
-function environment({ target, regions }: WorkloadContext, home = regions[0]): NodeJS.ProcessEnv {
-  const addressOf = (region = ""): string | undefined =>
-    (runningServers(target, region)[0] ?? target.parts.find((it) => it.region === region && it.role === "server"))
-      ?.http;
-  return {
-    // The user's own NOMAD_ variables point at another cluster.
-    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^NOMAD_(?!VAR_)/.test(name))),
-    ...Object.fromEntries(regions.map((it) => [`NOMAD_ADDR_${it.toUpperCase().replaceAll("-", "_")}`, addressOf(it)])),
-    NOMAD_ADDR: addressOf(home),
-    NOMAD_TOKEN: target.token,
-  };
+/** 126 and 127 are the shell's exit codes for a command that it cannot execute or find. */
+export function cannotStart(message: string): boolean {
+  return /^(exit code 12[67]\b|cannot start a container)/.test(message);
+}
+
+/** Rejects unless it exits with 0. With a `service`, it is told the first of the nearest instances. */
+export async function runCommand(
+  { programs, services }: Pick<ClientContext, "programs" | "services">,
+  command: string,
+  options: CommandOptions & Place,
+  signal: AbortSignal,
+): Promise<undefined> {
+  const { service, namespace, from, region = from?.split("/")[0] } = options;
+  const isForContainers = programs.isInContainer(options);
+  const instances = service === undefined ? [] : await services.instances({ service, namespace, isForContainers });
+  const instance = instances.find(({ node }) => from !== undefined && node === from) ?? nearest(instances, region)[0];
+  if (service !== undefined && instance === undefined) throw new Error(`no instance of ${service} is registered`);
+  await exitOf(await programs.start(shell(command), options, { env: instanceVariables(instance), signal }));
+}
+
+export function shell(command: string): string[] {
+  return ["/bin/sh", "-c", command];
+}
+
+export class ExitError extends Error {
+  /** Null if a signal ended it. */
+  readonly code: number | null;
+
+  constructor(code: number | null, killedBy: string | null, output: string) {
+    const tail = output.replace(/[\s\p{Cc}]+/gu, " ").trim();
+    super(`${code === null ? `killed by ${killedBy}` : `exit code ${code}`}${tail && `: ${tail}`}`);
+    this.code = code;
+  }
+}
+
+/** Rejects with an `ExitError`, which has the end of what it wrote to `streams`, unless it exits with 0. */
+export async function exitOf(program: Program, streams = [program.stdout, program.stderr]): Promise<void> {
+  let tail = "";
+  for (const stream of streams) {
+    stream.setEncoding("utf8").on("data", (text) => {
+      tail = `${tail}${text}`.slice(-DETAIL_MAX / 2);
+    });
+  }
+  const [code, killedBy] = await once(program, "close");
+  if (code !== 0) throw new ExitError(code, killedBy, tail);
+}
+
+/** As `exitOf`, but resolves with its standard output. */
+export async function outputOf(program: Program): Promise<string> {
+  let output = "";
+  program.stdout.on("data", (text) => {
+    if (output.length <= OUTPUT_MAX) output += text;
+  });
+  await exitOf(program);
+  if (output.length > OUTPUT_MAX) throw new Error(`it printed more than ${OUTPUT_MAX / 2 ** 20} MB`);
+  return output;
 }

@@ -3,7 +3,7 @@ import type { JobSpec } from "../schema/job.ts";
 import type { InstanceCounts } from "../schema/result.ts";
 import type { Probe } from "../schema/scenario.ts";
 import type { Attempt } from "./attempt.ts";
-import type { WorkloadContext } from "./workload.ts";
+import type { ClientContext } from "./context.ts";
 
 /** A probe with its defaults filled in. */
 export type PlannedProbe = Probe & Required<Pick<Probe, "name" | "intervalMs" | "timeoutMs">>;
@@ -12,9 +12,8 @@ export type PlannedProbe = Probe & Required<Pick<Probe, "name" | "intervalMs" | 
 export interface ProbeKind<Own = unknown> {
   /** A probe is of this kind if it has this property. */
   readonly property: keyof Probe;
-  /** Its options in a scenario file, which probes of other kinds may not have. */
+  /** Its options in a scenario file, besides those that every probe has. */
   readonly fields: Fields;
-  readonly acceptsRegion?: boolean;
   /** The user's code may not be safe to run twice at once, and may test something other than tasks. */
   readonly runsUserCode?: boolean;
   /** Overrides the defaults, which suit a request. */
@@ -24,11 +23,9 @@ export interface ProbeKind<Own = unknown> {
   defaultName(probe: Own): string;
   /** Throws if the probe is invalid, and otherwise returns it with the defaults of its own options. */
   plan?(probe: Probe & Own): Probe;
-  /** Throws if it cannot pass on a cluster that has only these jobs. */
-  checkJobs?(probe: Own, jobs: readonly JobSpec[]): void;
   /** Whether a failure with this message will not go away, so that the run need not wait for the probe. */
   isPermanent?(message: string): boolean;
-  createClient(probe: PlannedProbe & Own, context: WorkloadContext, jobs: readonly JobSpec[]): ProbeClient;
+  createClient(probe: PlannedProbe & Own, context: ClientContext, jobs: readonly JobSpec[]): ProbeClient;
 }
 
 export interface ProbeClient {

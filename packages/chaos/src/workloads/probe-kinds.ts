@@ -18,5 +18,6 @@ export const PROBE_KINDS: readonly ProbeKind[] = [URL_PROBE, SERVICE_PROBE, COMM
 
 /** A probe of no kind counts as a function until `planProbe` rejects it. */
 export function kindOf(probe: Probe): ProbeKind {
-  return PROBE_KINDS.find(({ property }) => probe[property] !== undefined) ?? FUNCTION_PROBE;
+  // A command may name a service too.
+  return PROBE_KINDS.findLast(({ property }) => probe[property] !== undefined) ?? FUNCTION_PROBE;
 }

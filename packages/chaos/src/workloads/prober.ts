@@ -1,17 +1,19 @@
+import type { Operation } from "@steppe/checkers";
 import type { JobSpec } from "../schema/job.ts";
 import type { InstanceCounts } from "../schema/result.ts";
 import { type AttemptResult, attemptWithin } from "./attempt.ts";
+import type { ClientContext } from "./context.ts";
 import type { PlannedProbe, ProbeClient } from "./probe-kind.ts";
 import { kindOf } from "./probe-kinds.ts";
-import type { Workload, WorkloadContext } from "./workload.ts";
 
 /** Requests overlap, so that one that hangs does not hide a recovery. The limit spares the server's connections. */
 const OVERLAP_MAX = 20;
 
-/** Repeats a probe. From `start` on, it emits each attempt as an operation whose key is the probe's name. */
-export class Prober implements Workload {
+/** Repeats a probe. From `start` on, it records each attempt as an operation whose key is the probe's name. */
+export class Prober {
   readonly probe: PlannedProbe;
-  readonly #context: WorkloadContext;
+  readonly history: Operation[] = [];
+  readonly #context: ClientContext;
   readonly #client: ProbeClient;
   readonly #overlapMax: number;
   /** The attempts in progress, by client number. In a history, the operations of one client never overlap. */
@@ -19,7 +21,7 @@ export class Prober implements Workload {
   #latest = { start: 0, ok: true };
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(context: WorkloadContext, probe: PlannedProbe, jobs: readonly JobSpec[]) {
+  constructor(context: ClientContext, probe: PlannedProbe, jobs: readonly JobSpec[]) {
     this.probe = probe;
     this.#context = context;
     this.#client = kindOf(probe).createClient(probe, context, jobs);
@@ -56,20 +58,20 @@ export class Prober implements Workload {
     return await result;
   }
 
-  /** Stricter than the probe, for which one instance of a service is enough. It is not emitted. */
+  /** Stricter than the probe, for which one instance of a service is enough. It is not recorded. */
   attemptAll(): Promise<AttemptResult> {
     return attemptWithin(this.probe.timeoutMs, this.#context.signal, async (it) => await this.#client.attemptAll?.(it));
   }
 
   async #attemptAs(client: number): Promise<AttemptResult> {
-    const { now, signal, history, log } = this.#context;
+    const { now, signal, log } = this.#context;
     const { name, timeoutMs } = this.probe;
     const start = now();
     const { ok, detail } = await attemptWithin(timeoutMs, signal, this.#client.attempt);
     if (this.#timer === undefined || signal.aborted) return { ok, detail };
     const call = { client: `${name}#${client}`, key: name, call: { op: "probe" }, start, end: now() };
     // A probe changes nothing under its key, so even a timeout is `failed` rather than `unknown`.
-    history.push(
+    this.history.push(
       ok ? { ...call, outcome: "ok", result: detail ?? null } : { ...call, outcome: "failed", error: detail },
     );
     if (start >= this.#latest.start) {

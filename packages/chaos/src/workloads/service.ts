@@ -1,27 +1,29 @@
-import { messageOf, requireKnown } from "../errors.ts";
-import { COUNT, TEXT } from "../schema/field-types.ts";
-import { type JobSpec, mayDeclare, namespaceOf, servicesOf } from "../schema/job.ts";
+import { messageOf } from "../errors.ts";
+import { COUNT, oneOf, TEXT } from "../schema/field-types.ts";
+import { type JobSpec, namespacesOf } from "../schema/job.ts";
 import { callServer, onAnyServer, runningServers } from "../target/api.ts";
-import type { ChaosTarget, TargetProcess } from "../target/target.ts";
+import type { TargetProcess } from "../target/target.ts";
 import { attemptWithin } from "./attempt.ts";
+import type { ClientContext } from "./context.ts";
 import type { PlannedProbe, ProbeClient, ProbeKind } from "./probe-kind.ts";
-import { getThrough } from "./url.ts";
-import type { WorkloadContext } from "./workload.ts";
+import { reach } from "./url.ts";
 
 export const SERVICE_PROBE: ProbeKind<{ readonly service: string }> = {
   property: "service",
-  fields: { service: ["service", TEXT], namespace: ["namespace", TEXT], min_instances: ["minInstances", COUNT] },
-  acceptsRegion: true,
+  fields: {
+    service: ["service", TEXT],
+    namespace: ["namespace", TEXT],
+    protocol: ["protocol", oneOf(["http", "tcp"])],
+    min_instances: ["minInstances", COUNT],
+    region: ["region", TEXT],
+    from: ["from", TEXT],
+  },
   parse: (text) => (text.startsWith("service:") ? { service: text.slice("service:".length) } : undefined),
   defaultName: ({ service }) => `service:${service}`,
   plan(probe) {
     if (probe.minInstances === 0) throw new Error("min_instances must be at least 1");
     if (/^[\w.-]+$/.test(splitService(probe.service).name)) return probe;
     throw new Error("service must have the form NAME/PATH, such as shop/health");
-  },
-  checkJobs({ service }, jobs) {
-    const { name } = splitService(service);
-    if (!jobs.some((job) => mayDeclare(job, name))) requireKnown("service", name, jobs.flatMap(servicesOf));
   },
   createClient,
 };
@@ -30,19 +32,28 @@ export const SERVICE_PROBE: ProbeKind<{ readonly service: string }> = {
  * Looks the service up again for each attempt. While no server of a region responds, it uses the region's last known
  * instances: tasks outlive their control plane, and so do the addresses that their clients have.
  */
-function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: readonly JobSpec[]): ProbeClient {
-  const { service = "", timeoutMs, minInstances = 1 } = probe;
+function createClient(probe: PlannedProbe, context: ClientContext, jobs: readonly JobSpec[]): ProbeClient {
+  const { service = "", timeoutMs, minInstances = 1, protocol = "http", from } = probe;
   const { target } = context;
   const { name, path } = splitService(service);
   const regions = probe.region === undefined ? context.regions : [probe.region];
-  const declaring = [...new Set(jobs.filter((job) => mayDeclare(job, name)).map(namespaceOf))];
-  const namespaces = probe.namespace === undefined && declaring.length > 0 ? declaring : [probe.namespace ?? "default"];
+  const namespaces = namespacesOf(jobs, name, probe.namespace);
   const lastKnown = new Map<string, readonly Instance[]>();
   let [atStart, fewest] = [0, Infinity];
   const countAtStart = (responded: readonly string[]): void => {
     if (context.now() === 0) atStart = Math.max(atStart, responded.length);
   };
 
+  /** Resolves with the instance's address and region, for the report. */
+  const request = async (instance: Instance, signal: AbortSignal): Promise<string> => {
+    const label = `${addressOf(instance)} in ${instance.region}`;
+    try {
+      await reach(context, from, `${protocol}://${addressOf(instance)}${path}`, signal);
+      return label;
+    } catch (cause) {
+      throw new Error(`${label}: ${(cause as NodeJS.ErrnoException).code ?? messageOf(cause)}`, { cause });
+    }
+  };
   const list = async (server: TargetProcess): Promise<Instance[]> => {
     // A stale read succeeds even while the region's log is down.
     const options = { id: name, query: { stale: true }, timeoutMs };
@@ -60,8 +71,7 @@ function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: reado
     const requests = new Map<string, Promise<void>>();
     const ask = (instances: readonly Instance[]): void => {
       for (const it of instances) {
-        if (!requests.has(addressOf(it)))
-          requests.set(addressOf(it), request(target, it, path, signal).then(onResponse, fail));
+        if (!requests.has(addressOf(it))) requests.set(addressOf(it), request(it, signal).then(onResponse, fail));
       }
     };
     const lookups = runningServers(target, region).map(async (server) => {
@@ -99,7 +109,7 @@ function createClient(probe: PlannedProbe, context: WorkloadContext, jobs: reado
     async attemptAll(signal): Promise<undefined> {
       const inRegion = async (region: string): Promise<string[]> => {
         const instances = await onAnyServer(target, region, list).catch(() => []);
-        return await Promise.all(instances.map((instance) => request(target, instance, path, signal)));
+        return await Promise.all(instances.map((instance) => request(instance, signal)));
       };
       countAtStart((await Promise.all(regions.map(inRegion))).flat());
     },
@@ -110,17 +120,6 @@ interface Instance {
   readonly host: string;
   readonly port: number;
   readonly region: string;
-}
-
-/** Resolves with the instance's address and region, for the report. */
-async function request(target: ChaosTarget, instance: Instance, path: string, signal: AbortSignal): Promise<string> {
-  const name = `${addressOf(instance)} in ${instance.region}`;
-  try {
-    await getThrough(target, `http://${addressOf(instance)}${path}`, signal);
-    return name;
-  } catch (cause) {
-    throw new Error(`${name}: ${(cause as NodeJS.ErrnoException).code ?? messageOf(cause)}`, { cause });
-  }
 }
 
 function addressOf({ host, port }: Instance): string {

@@ -3,36 +3,47 @@ import { isIP } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { finished } from "node:stream/promises";
 import { TEXT } from "../schema/field-types.ts";
-import type { ChaosTarget } from "../target/target.ts";
+import type { ClientContext } from "./context.ts";
 import type { ProbeKind } from "./probe-kind.ts";
 
 export const URL_PROBE: ProbeKind<{ readonly url: string }> = {
   property: "url",
-  fields: { url: ["url", TEXT] },
+  fields: { url: ["url", TEXT], from: ["from", TEXT] },
   parse: (url) => (/^\w+:\/\//.test(url) ? { url } : undefined),
   defaultName: ({ url }) => url,
-  plan(probe) {
-    if (!/^https?:\/\//i.test(probe.url) || !URL.canParse(probe.url)) throw new Error("not a valid http or https URL");
-    return probe;
+  plan({ url, ...probe }) {
+    if (!/^(https?|tcp):\/\//i.test(url) || !URL.canParse(url)) throw new Error("not a valid http, https or tcp URL");
+    const { protocol, hostname, port } = new URL(url);
+    if (protocol !== "tcp:" || port !== "") return { ...probe, url };
+    if (!/^[\w.-]+$/.test(hostname) || isIP(hostname)) throw new Error("expected tcp://HOST:PORT or tcp://SERVICE");
+    return { ...probe, service: hostname, protocol: "tcp" };
   },
-  // Only a cluster with its own network has addresses that this machine cannot reach.
-  createClient: ({ url }, { target }) => ({
-    attempt: (signal) =>
-      target.network || target.containers ? getThrough(target, url, signal) : getUrl(url, { signal, agent: false }),
-  }),
+  createClient({ url, from }, context) {
+    // Only a cluster with its own network has addresses that this machine cannot reach.
+    const isDirect = !context.target.network && !context.target.containers && /^http/i.test(url);
+    return {
+      attempt: (signal) => (isDirect ? getUrl(url, { signal, agent: false }) : reach(context, from, url, signal)),
+    };
+  },
 };
 
-/** As `getUrl`, over a connection that the cluster opens, so that it reaches tasks too. */
-export async function getThrough(target: ChaosTarget, url: string, signal: AbortSignal): Promise<undefined> {
+/** As `getUrl`, over a connection that the cluster opens, so that it reaches tasks too. For `tcp:`, it only connects. */
+export async function reach(
+  { programs }: ClientContext,
+  from: string | undefined,
+  url: string,
+  signal: AbortSignal,
+): Promise<undefined> {
   const { protocol, hostname, port } = new URL(url);
   const [isSecure, host] = [protocol === "https:", hostname.replace(/^\[|\]$/g, "")];
   const defaultPort = isSecure ? 443 : 80;
   signal.throwIfAborted();
-  const socket = await target.connect(host, Number(port || defaultPort));
+  const socket = await programs.connect(from, host, Number(port || defaultPort));
   // An abort before or after the request would otherwise be an unhandled error of the socket.
   socket.on("error", () => undefined);
   addAbortSignal(signal, socket);
   signal.throwIfAborted();
+  if (protocol === "tcp:") return void socket.destroy();
   const secure = () =>
     process.getBuiltinModule("node:tls").connect({ socket, host, ...(!isIP(host) && { servername: host }) });
   await getUrl(url, { defaultPort, createConnection: isSecure ? secure : () => socket });

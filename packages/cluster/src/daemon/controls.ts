@@ -39,6 +39,8 @@ export interface ClusterStatus {
   readonly operations: readonly OperationKind[];
   readonly containers: ContainerSettings | undefined;
   readonly network: NetworkSettings | undefined;
+  /** The Docker network of a cluster in containers. */
+  readonly networkName?: string | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -90,7 +92,17 @@ export class Controls {
       return { from, to, cut: quality === "cut", latencyMs, jitterMs, loss, rate: limit, reachesTasks };
     });
     const { faults, operations, containers, network, warnings } = this.cluster;
-    return { regions: await Promise.all(regions), links, faults, operations, containers, network, warnings };
+    const { networkName } = this.cluster as Pick<ClusterStatus, "networkName">;
+    return {
+      regions: await Promise.all(regions),
+      links,
+      faults,
+      operations,
+      containers,
+      network,
+      networkName,
+      warnings,
+    };
   }
 
   /** Resolves once its effects have been observed. An invalid operation is rejected before anything changes. */

@@ -1,13 +1,13 @@
 // Which cluster a run takes: the one that is up, or a new one.
 import { resolve } from "node:path";
 import {
-  type ChaosOptions,
   type ChaosResult,
   checkForNewCluster,
   checkPlan,
   layoutOf,
   type Plan,
   RemoteTarget,
+  type RunOptions,
   runPlan,
   shapeDifferences,
   withNetwork,
@@ -17,7 +17,7 @@ import { UsageError } from "../../command-line.ts";
 import { checkUpFlags, givenUpFlags, start } from "../cluster/up-flags.ts";
 import { type ChaosFlags, upFlagsOf } from "./flags.ts";
 
-type Runner = (options: ChaosOptions) => Promise<ChaosResult>;
+type Runner = (options: RunOptions) => Promise<ChaosResult>;
 type Log = (line: string) => void;
 
 const USUAL_HTTP_PORT = 4646;

@@ -1,6 +1,6 @@
 // The command's flags as a scenario. A flag has the name of the scenario file's option, with dashes.
 
-import { type ClusterShape, FIELDS, type Fields, readFields, type Scenario } from "@steppe/chaos";
+import { type ClusterShape, FIELDS, type Fields, readFields, type Scenario, SPAN } from "@steppe/chaos";
 import { assignmentOf, type Flags, readArguments, UsageError } from "../../command-line.ts";
 import { flag, section } from "../../flag.ts";
 import { httpPortFlag, UP_FLAGS, type UpFlags } from "../cluster/up-flags.ts";
@@ -12,8 +12,8 @@ export const FLAGS = {
     "var-file": flag.texts("PATH", "Read job variables from a file. Can be repeated."),
     probe: flag.texts(
       "PROBE",
-      `What to probe: a URL, a shell command, or service:NAME/PATH. A service probe passes if any instance in a reachable
-      region responds with 2xx. Can be repeated.`,
+      `What to probe: a URL, a shell command, service:NAME/PATH, tcp://HOST:PORT or tcp://SERVICE. A service probe passes if
+      any instance in a reachable region responds with 2xx. Can be repeated.`,
     ),
     "ready-timeout": flag.text(
       "2m",
@@ -91,6 +91,12 @@ export function upFlagsOf(shape: ClusterShape): UpFlags {
     return value !== undefined && flagOf(name) in UP_FLAGS ? `-${flagOf(name)}=${value}` : [];
   });
   return readArguments(args, UP_FLAGS)[0];
+}
+
+/** In milliseconds. */
+export function durationOf(name: string, text: string | undefined): number | undefined {
+  const errorFor = (_: string, problem: string): Error => new UsageError(`-${name} ${problem}`);
+  return (readFields({ [name]: ["ms", SPAN] }, () => text, errorFor) as { ms?: number }).ms;
 }
 
 function jobsOf({ jobs = [] }: Scenario, flags: ChaosFlags): NonNullable<Scenario["jobs"]> {

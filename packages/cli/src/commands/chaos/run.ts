@@ -1,12 +1,10 @@
 import { existsSync } from "node:fs";
-import { constants } from "node:os";
 import {
-  beginReport,
   describeResult,
   emptyResult,
-  formatScenario,
   messageOf,
   planScenario,
+  prepareReport,
   readScenario,
   temporaryReportFolder,
   writeReport,
@@ -15,13 +13,13 @@ import { command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { chooseCluster } from "./choose-cluster.ts";
 import { FLAGS, withFlags } from "./flags.ts";
-
-const EXIT_CODES = { passed: 0, error: 1, violated: 3 } as const;
+import { EXIT_CODES, interruption, log } from "./process.ts";
 
 export const run = command({
   usage: "chaos run [options] [SCENARIO]",
   description: `Test that a service survives faults: run its jobs, wait until the probes pass, then inject faults while probing.
-  SCENARIO is a scenario file. Flags override its options, and add to its jobs, probes and faults.
+  SCENARIO is a scenario file. Flags override its options, and add to its jobs, probes and faults. Its workload
+  blocks check the data of the service.
 
     steppe chaos run -job shop.nomad.hcl -probe service:shop/health -fault 'crash eu' -max-outage 5s
     steppe chaos run -job shop.nomad.hcl -probe service:shop/ -seed 7 -duration 5m
@@ -38,7 +36,7 @@ export const run = command({
     const plan = await planScenario(withFlags(file === undefined ? {} : await readScenario(file), flags));
     const runOnCluster = await chooseCluster(plan, flags, log);
     const report = flags.report ?? (await temporaryReportFolder());
-    await beginReport(report, formatScenario(plan));
+    await prepareReport(report, plan);
     const signal = interruption();
     const result = await runOnCluster({ report, signal, onProgress: log }).catch(async (error: unknown) => {
       const unstarted = signal.aborted
@@ -51,22 +49,3 @@ export const run = command({
     return result.verdict === "interrupted" ? signal.reason : EXIT_CODES[result.verdict];
   },
 });
-
-function log(line: string): void {
-  process.stderr.write(`${line}\n`);
-}
-
-/** Aborts with the exit code that a shell gives for the signal. */
-function interruption(): AbortSignal {
-  const controller = new AbortController();
-  // A closed terminal or pipe must not keep faults from being undone.
-  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
-  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    // Not `once`: npm and `timeout` pass on a signal that the whole process group has already received.
-    process.on(name, () => {
-      log("Interrupted: cleaning up and writing the report");
-      controller.abort(128 + constants.signals[name]);
-    });
-  }
-  return controller.signal;
-}

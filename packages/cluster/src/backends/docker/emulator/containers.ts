@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { json } from "node:stream/consumers";
 import type { Member } from "../../../network/emulator.ts";
 import { AGENT_LABEL } from "../../../tasks/container-tasks.ts";
-import { ENGINE_SOCKET, type Settings } from "./protocol.ts";
+import { ENGINE_SOCKET, JOINED_LABELS, type Settings } from "./protocol.ts";
 
 interface Container {
   readonly Name: string;
@@ -17,8 +17,6 @@ interface Container {
   };
 }
 
-/** A container with the cluster's network name and a region in these labels belongs to that region. */
-const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region" } as const;
 const EVENTS = { type: ["container", "network"], event: ["start", "die", "connect", "disconnect"] };
 
 export class Containers {
@@ -76,12 +74,13 @@ export class Containers {
     return new Map(Object.entries(NetworkSettings.Networks ?? {})).get(this.#settings.network);
   }
 
-  /** A docker task is on its node's machine. A container that joined a region is a machine of its own. */
+  /** A docker task is on its node's machine. A container that joined a region is a machine of its own, unless it names one. */
   #machineOf(container: Container): string | undefined {
     const labels = new Map(Object.entries(container.Config.Labels ?? {}));
     const region =
       labels.get(JOINED_LABELS.cluster) === this.#settings.network ? labels.get(JOINED_LABELS.region) : undefined;
-    return this.#known.get(labels.get(AGENT_LABEL) ?? "")?.id ?? (region && `${region}/container:${nameOf(container)}`);
+    const joined = region && (labels.get(JOINED_LABELS.process) ?? `${region}/container:${nameOf(container)}`);
+    return this.#known.get(labels.get(AGENT_LABEL) ?? "")?.id ?? joined;
   }
 }
 

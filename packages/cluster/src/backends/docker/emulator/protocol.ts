@@ -21,3 +21,9 @@ export interface Commands {
   /** The names of the running docker tasks that are on another network, and so outside every fault. */
   outsiders(): string[];
 }
+
+/**
+ * A container with the cluster's network name and a region in these labels belongs to that region. If it also names one
+ * of the region's processes, it is on that process's machine.
+ */
+export const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region", process: "steppe.process" } as const;

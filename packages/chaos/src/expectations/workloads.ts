@@ -1,0 +1,90 @@
+// A workload's history, judged by its model, with the faults under which each operation of a witness ran.
+import {
+  type Anomaly,
+  checkModel,
+  gapsBetween,
+  type Limits,
+  lengthOf,
+  MODELS,
+  type ModelName,
+  type Operation,
+  type Span,
+  seconds,
+} from "@steppe/checkers";
+import type { ClientActivity, ExpectationResult, FaultRecord, Violation, WorkloadResult } from "../schema/result.ts";
+
+export interface WorkloadHistory {
+  readonly name: string;
+  readonly model: ModelName;
+  readonly operations: readonly Operation[];
+  /** Why the history cannot show that the model holds, although it can show a violation. */
+  readonly incomplete?: string | undefined;
+}
+
+export type FaultTimes = Pick<FaultRecord, "text" | "startMs" | "endMs">;
+
+/** A fault that is further from an operation is unlikely to explain it. */
+const NEARBY_MS = 10_000;
+/** A shorter pause in a client's acknowledgements is not drawn. */
+const PAUSE_MIN_MS = 1_000;
+
+export function judgeWorkload(
+  history: WorkloadHistory,
+  faults: readonly FaultTimes[],
+  limits?: Limits,
+): ExpectationResult {
+  const { model, operations, incomplete } = history;
+  const { status, observed, anomalies } = checkModel(model, operations, { ...limits, now: () => performance.now() });
+  const name = `${history.name}: ${MODELS[model].claim}`;
+  if (status === "violated")
+    return { name, status, observed, violations: anomalies.map((it) => explain(it, history, faults)) };
+  if (status === "held" && incomplete === undefined) return { name, status, observed, violations: [] };
+  const reason = incomplete ?? observed;
+  const cause = operations.findLast(({ error }) => error !== undefined)?.error;
+  return {
+    name,
+    status: "unchecked",
+    observed: cause === undefined ? reason : `${reason}; last error: ${cause}`,
+    violations: [],
+  };
+}
+
+function explain({ text, witness }: Anomaly, { name }: WorkloadHistory, faults: readonly FaultTimes[]): Violation {
+  const steps = witness.map(({ operation: { client, start: startMs, end: endMs = startMs }, text }) => {
+    return { workload: name, client, startMs, endMs, text, fault: relateToFaults({ startMs, endMs }, faults) };
+  });
+  return { atMs: steps[0]?.startMs ?? 0, text, witness: steps };
+}
+
+/** `during crash eu`, or `120ms before crash eu`. */
+function relateToFaults(operation: Span, faults: readonly FaultTimes[]): string | undefined {
+  const distances = faults.map(({ text, startMs, endMs = Infinity }) => {
+    const [beforeMs, afterMs] = [startMs - operation.endMs, operation.startMs - endMs];
+    return { text, ms: Math.max(beforeMs, afterMs), side: beforeMs > 0 ? "before" : "after" };
+  });
+  const active = distances.filter(({ ms }) => ms <= 0);
+  if (active.length > 0) return `during ${active.map(({ text }) => text).join(" and ")}`;
+  const [closest] = distances.filter(({ ms }) => ms <= NEARBY_MS).sort((a, b) => a.ms - b.ms);
+  return closest && `${seconds(closest.ms)} ${closest.side} ${closest.text}`;
+}
+
+/** What the report shows of a history. `intervalMs` is the time between the operations of a client that keeps its rate. */
+export function workloadResult({ name, model, operations }: WorkloadHistory, intervalMs: number): WorkloadResult {
+  const byClient = new Map<string, Operation[]>();
+  for (const it of operations) byClient.get(it.client)?.push(it) ?? byClient.set(it.client, [it]);
+  const clients = [...byClient].map(([client, own]) => activityOf(client, own, Math.max(PAUSE_MIN_MS, 3 * intervalMs)));
+  return { name, model, clients: clients.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })) };
+}
+
+function activityOf(name: string, all: readonly Operation[], pauseMinMs: number): ClientActivity {
+  const count = (outcome: string): number => all.filter((it) => it.outcome === outcome).length;
+  const timed = all.filter(({ call }) => !(call as { final?: true }).final);
+  // An instance that answers "no" does not claim the role.
+  const successes = timed.filter(({ outcome, result }) => outcome === "ok" && result !== false);
+  const [startMs, endMs] = [timed[0]?.start ?? 0, timed.at(-1)?.end ?? 0];
+  const pauses = gapsBetween(successes, startMs, endMs).filter(
+    (it) => successes.length === 0 || lengthOf(it) > pauseMinMs,
+  );
+  const error = all.findLast((it) => it.error !== undefined)?.error;
+  return { name, ok: count("ok"), failed: count("failed"), unknown: count("unknown"), error, startMs, endMs, pauses };
+}

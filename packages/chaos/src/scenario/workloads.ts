@@ -1,0 +1,50 @@
+import { inContext } from "../errors.ts";
+import { checkFields } from "../schema/field-types.ts";
+import type { Workload } from "../schema/scenario.ts";
+import { planCommand } from "../workloads/command.ts";
+import type { PlannedWorkload } from "../workloads/workload-runner.ts";
+import { FIELDS } from "./fields.ts";
+
+/** Each operation may start a process or two. */
+const RATE = 5;
+const TIMEOUT_MS = 2_000;
+/** After a partition, TCP may take about as long to retransmit as the partition lasted. */
+const RECOVERY_TIMEOUT_MS = 30_000;
+
+export function planWorkload(workload: Workload): PlannedWorkload {
+  return inContext(workload, `workload ${JSON.stringify(workload.name ?? "")}`, () => {
+    checkFields(FIELDS.workload, workload, ["name"]);
+    checkOperations(workload);
+    const { name, model, regions, clients } = workload;
+    if (typeof name !== "string" || name === "") throw new Error("name is required");
+    if (regions?.length === 0 || new Set(regions).size !== (regions?.length ?? 0))
+      throw new Error("regions must name at least one region, and none twice");
+    if (clients === 0) throw new Error("clients must be at least 1");
+    if (model === "exclusive" && clients !== undefined)
+      throw new Error("clients does not apply to the exclusive model, which has one for each instance");
+    const { rate = RATE, timeoutMs = TIMEOUT_MS, recoveryTimeoutMs = RECOVERY_TIMEOUT_MS } = workload;
+    return { ...planCommand(workload), rate, timeoutMs, recoveryTimeoutMs };
+  });
+}
+
+export function hasFunctions({ read, write, cas }: Workload): boolean {
+  return [read, write, cas].some((it) => typeof it === "function");
+}
+
+function checkOperations(workload: Workload): void {
+  const { model, client, read, write, cas, failureCodes, image } = workload;
+  if (model === undefined) throw new Error(`model is required: ${FIELDS.workload.model[1].expected}`);
+  if (cas && model !== "register") throw new Error("cas applies only to the register model");
+  if (write !== undefined && model === "exclusive") throw new Error("write does not apply to the exclusive model");
+  if (client !== undefined) {
+    if ((read ?? write ?? failureCodes) !== undefined || (cas && cas !== true))
+      throw new Error(
+        "client performs all operations, so it cannot be combined with read, write, failure_codes or a cas command",
+      );
+    return;
+  }
+  if (cas === true) throw new Error("cas must be a command, unless the workload has a client");
+  if (read === undefined || (write === undefined && model !== "exclusive"))
+    throw new Error(`requires ${model === "exclusive" ? "read" : "write and read"}, or else client`);
+  if (image !== undefined && hasFunctions(workload)) throw new Error("image applies only to commands");
+}

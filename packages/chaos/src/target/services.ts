@@ -1,0 +1,128 @@
+// The instances of the services that commands and workloads name. The lists are kept up to date in the background, so
+// that no operation waits for a server. While no server of a region responds, its last list stays: tasks outlive their
+// control plane, and so do the addresses that their clients have.
+import { once } from "node:events";
+import { get } from "node:http";
+import { addAbortSignal } from "node:stream";
+import { json } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type JobSpec, namespacesOf } from "../schema/job.ts";
+import { callServer, onAnyServer, readRegion } from "./api.ts";
+import { type ChaosTarget, regionNames, type TargetProcess } from "./target.ts";
+
+export interface Instance {
+  /** `host:port`. */
+  readonly address: string;
+  readonly host: string;
+  readonly port: number;
+  readonly region: string;
+  /** Such as `eu/client-1`; undefined if that is not one of the cluster's processes. */
+  readonly node: string | undefined;
+}
+
+export interface Lookup {
+  /** `NAME`, or `NAME|passing` for the instances whose checks all pass. */
+  readonly service: string;
+  readonly namespace: string | undefined;
+  /** A docker task has one address for this machine, and another for containers. */
+  readonly isForContainers: boolean;
+}
+
+interface Registration {
+  readonly Address: string;
+  readonly Port: number;
+  readonly NodeID: string;
+}
+
+const POLL_MS = 500;
+const TIMEOUT_MS = 3_000;
+
+export class Services {
+  readonly #target: ChaosTarget;
+  readonly #jobs: readonly JobSpec[];
+  readonly #signal: AbortSignal;
+  /** By lookup, and then by region. */
+  readonly #lists = new Map<string, Promise<Map<string, readonly Instance[]>>>();
+  /** The process of each node ID. */
+  readonly #nodes = new Map<string, string | undefined>();
+
+  constructor(target: ChaosTarget, jobs: readonly JobSpec[], signal: AbortSignal) {
+    this.#target = target;
+    this.#jobs = jobs;
+    this.#signal = signal;
+  }
+
+  /** In the order of the regions. Only the first call for a lookup waits. */
+  async instances(lookup: Lookup): Promise<Instance[]> {
+    const key = JSON.stringify([lookup.service, lookup.namespace, lookup.isForContainers]);
+    const lists = this.#lists.get(key) ?? this.#follow(lookup);
+    this.#lists.set(key, lists);
+    return [...(await lists).values()].flat();
+  }
+
+  async #follow(lookup: Lookup): Promise<Map<string, readonly Instance[]>> {
+    const lists = new Map<string, readonly Instance[]>(regionNames(this.#target.parts).map((it) => [it, []]));
+    const refresh = (region: string): Promise<unknown> =>
+      onAnyServer(this.#target, region, (server) => this.#list(server, lookup)).then(
+        (instances) => lists.set(region, instances),
+        () => undefined,
+      );
+    const poll = async (region: string): Promise<void> => {
+      for (;;) await sleep(POLL_MS, undefined, { signal: this.#signal }).then(() => refresh(region));
+    };
+    await Promise.all([...lists.keys()].map(refresh));
+    for (const region of lists.keys()) poll(region).catch(() => undefined);
+    return lists;
+  }
+
+  async #list(server: TargetProcess, { service, namespace: given, isForContainers }: Lookup): Promise<Instance[]> {
+    const { region } = server;
+    const [id = "", passing] = service.split("|");
+    // A stale read succeeds even while the region's log is down.
+    const query = { stale: true, ...(passing !== undefined && { passing: true }) };
+    const read = (namespace: string): Promise<readonly Registration[]> =>
+      isForContainers
+        ? this.#readAsContainer(server, `/v1/service/${id}`, { ...query, namespace })
+        : callServer(this.#target, server, "GET /v1/service/{id}", { id, namespace, query });
+    const listed = (await Promise.all(namespacesOf(this.#jobs, id, given).map(read))).flat();
+    if (listed.some(({ NodeID }) => !this.#nodes.has(NodeID))) await this.#readNodes(region);
+    return listed
+      .map(({ Address: host, Port: port, NodeID }) => {
+        const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+        return { address, host, port, region, node: this.#nodes.get(NodeID) };
+      })
+      .sort((a, b) => a.address.localeCompare(b.address));
+  }
+
+  async #readNodes(region: string): Promise<void> {
+    for (const { ID, Name } of await readRegion(this.#target, region, "GET /v1/nodes", { query: { stale: true } }))
+      this.#nodes.set(ID, this.#target.parts.find(({ id }) => id.replace("/", "-") === Name)?.id);
+  }
+
+  /** Through the cluster's tunnel, whose far end is a container. */
+  async #readAsContainer({ id }: TargetProcess, path: string, query: object): Promise<Registration[]> {
+    const { token } = this.#target;
+    const socket = await this.#target.connect(id.replace("/", "-"), 4646);
+    addAbortSignal(AbortSignal.timeout(TIMEOUT_MS), socket).on("error", () => undefined);
+    const url = `http://server${path}?${new URLSearchParams(Object.entries(query))}`;
+    const sent = get(url, { headers: token ? { "x-nomad-token": token } : {}, createConnection: () => socket });
+    const [response] = await once(sent, "response");
+    if (response.statusCode !== 200) throw new Error(`${id} returned ${response.statusCode}`);
+    return (await json(response)) as Registration[];
+  }
+}
+
+/** Those in the region, or else all. */
+export function nearest(instances: readonly Instance[], region: string | undefined): readonly Instance[] {
+  const local = instances.filter((it) => it.region === region);
+  return local.length > 0 ? local : instances;
+}
+
+/** The variables that tell a command its instance. They are empty if there is none. */
+export function instanceVariables(instance: Instance | undefined): NodeJS.ProcessEnv {
+  return {
+    STEPPE_ADDR: instance?.address ?? "",
+    STEPPE_HOST: instance?.host ?? "",
+    STEPPE_PORT: `${instance?.port ?? ""}`,
+  };
+}

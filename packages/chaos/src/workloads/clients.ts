@@ -1,0 +1,177 @@
+// The three ways in which a workload reaches the user's service: a command for each operation, one process that speaks
+// JSON lines, and functions.
+import { createInterface } from "node:readline";
+import type { Duplex } from "node:stream";
+import type { ClientSession, Workload } from "../schema/scenario.ts";
+import type { Place } from "../target/programs.ts";
+import { type Instance, instanceVariables } from "../target/services.ts";
+import { unlessAborted } from "./attempt.ts";
+import { ExitError, exitOf, outputOf, shell } from "./command.ts";
+import type { ClientContext } from "./context.ts";
+
+export interface Request {
+  readonly op: "read" | "write" | "cas";
+  readonly value?: string;
+  readonly expected?: string;
+}
+
+/** The operation certainly had no effect, and never will. */
+export class NotDone extends Error {}
+
+/** Makes one call at a time. */
+export interface Client {
+  /** Resolves with what a read returned. It rejects with `NotDone`, or with anything else if the outcome is unknown. */
+  call(request: Request, instance: Instance | undefined, signal: AbortSignal): Promise<unknown>;
+  /** Whether its next call has to start a process that may take a while to come up. */
+  readonly isCold?: boolean;
+}
+
+type ClientPlace = Place & { readonly region: string };
+
+export function createClient(workload: Workload, place: ClientPlace, context: ClientContext): Client {
+  if (workload.client !== undefined) return new ProcessClient(workload.client, place, context);
+  return {
+    call(request, instance, signal) {
+      const given = workload[request.op];
+      if (typeof given === "string") return callCommand(given, workload, request, instance, place, context, signal);
+      return callFunction(workload, request, sessionOf(place, instance, context, signal));
+    },
+  };
+}
+
+async function callCommand(
+  command: string,
+  { model, failureCodes = [] }: Workload,
+  { op, value = "", expected = "" }: Request,
+  instance: Instance | undefined,
+  place: Place,
+  { programs }: ClientContext,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const env = { ...instanceVariables(instance), STEPPE_VALUE: value, STEPPE_EXPECTED: expected };
+  const program = await programs.start(shell(command), place, { env, signal });
+  try {
+    if (op !== "read" || model === "exclusive") return await exitOf(program).then(() => true);
+    const output = await outputOf(program);
+    return model === "set" ? output.split("\n").flatMap((line) => line.trim() || []) : output.trim();
+  } catch (error) {
+    const isNotDone = error instanceof ExitError && failureCodes.some((code) => code === error.code);
+    throw isNotDone ? new NotDone(error.message) : error;
+  }
+}
+
+async function callFunction({ read, write, cas }: Workload, request: Request, session: ClientSession) {
+  const { op, value = "", expected = "" } = request;
+  if (op === "read" && typeof read === "function") return await read(session);
+  const result = await (op === "cas" && typeof cas === "function"
+    ? cas(expected, value, session)
+    : typeof write === "function" && write(value, session));
+  if (result === false) throw new NotDone("returned false");
+  return result;
+}
+
+function sessionOf(
+  { from, region }: ClientPlace,
+  instance: Instance | undefined,
+  { programs }: ClientContext,
+  signal: AbortSignal,
+): ClientSession {
+  const connect = async (host = instance?.host, port = instance?.port): Promise<Duplex> => {
+    if (host === undefined || port === undefined) throw new Error("connect requires a host and port, or a service");
+    const socket = await programs.connect(from, host, port);
+    // Not `addAbortSignal`, which raises an error on a socket that its user may have stopped listening to.
+    if (signal.aborted) socket.destroy();
+    else signal.addEventListener("abort", () => socket.destroy());
+    return socket;
+  };
+  return { region, address: instance?.address, signal, connect };
+}
+
+interface Connection {
+  readonly send: (line: string) => void;
+  /** Rejects once the process has ended. */
+  readonly nextLine: () => Promise<string>;
+  readonly close: () => void;
+}
+
+/** After a timeout or a line that is not the reply, the process is replaced: what it says next could be misread. */
+class ProcessClient implements Client {
+  readonly #command: string;
+  readonly #place: Place;
+  readonly #context: ClientContext;
+  #connection: Connection | undefined;
+  #id = 0;
+
+  constructor(command: string, place: Place, context: ClientContext) {
+    this.#command = command;
+    this.#place = place;
+    this.#context = context;
+  }
+
+  get isCold(): boolean {
+    return this.#connection === undefined;
+  }
+
+  async call(request: Request, instance: Instance | undefined, signal: AbortSignal): Promise<unknown> {
+    const { outcome, result, error } = await this.#exchange({ ...request, address: instance?.address }, signal);
+    if (outcome === "ok") return request.op === "cas" && result === false ? notSwapped() : result;
+    const reason = typeof error === "string" ? error : `the client replied "${outcome}"`;
+    throw outcome === "failed" ? new NotDone(reason) : new Error(reason);
+  }
+
+  async #exchange(request: object, signal: AbortSignal): Promise<Reply> {
+    const connection = this.#connection ?? (await this.#start(instanceVariables(undefined)));
+    const id = ++this.#id;
+    const close = (): void => {
+      connection.close();
+      if (this.#connection === connection) this.#connection = undefined;
+    };
+    try {
+      signal.throwIfAborted();
+      this.#connection = connection;
+      connection.send(JSON.stringify({ id, ...request }));
+      return parseReply(await unlessAborted(signal, connection.nextLine), id);
+    } catch (error) {
+      close();
+      throw error;
+    }
+  }
+
+  async #start(env: NodeJS.ProcessEnv): Promise<Connection> {
+    const { programs, signal: over } = this.#context;
+    const closed = new AbortController();
+    const signal = AbortSignal.any([over, closed.signal]);
+    const program = await programs.start(shell(this.#command), this.#place, { env, signal, readsInput: true });
+    const ended = exitOf(program, [program.stderr]).then(
+      () => new Error("the client exited"),
+      (error: Error) => error,
+    );
+    const lines = createInterface({ input: program.stdout })[Symbol.asyncIterator]();
+    return {
+      send: (line) => program.stdin.write(`${line}\n`),
+      nextLine: async () => (await lines.next()).value ?? Promise.reject(await ended),
+      close: () => closed.abort(),
+    };
+  }
+}
+
+interface Reply {
+  readonly id?: unknown;
+  readonly outcome?: unknown;
+  readonly result?: unknown;
+  readonly error?: unknown;
+}
+
+function parseReply(line: string, id: number): Reply {
+  try {
+    const reply: Reply = JSON.parse(line);
+    if (reply.id === id && ["ok", "failed", "unknown"].some((it) => it === reply.outcome)) return reply;
+  } catch {
+    // Reported below, like any other line that is not the reply.
+  }
+  throw new Error(`expected a line such as {"id":${id},"outcome":"ok"}, but the client printed: ${line}`);
+}
+
+function notSwapped(): never {
+  throw new NotDone("the register did not have the expected value");
+}

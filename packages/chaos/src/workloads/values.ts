@@ -1,0 +1,44 @@
+// The values that a workload writes. None is written twice, in this run or in another, so that a read names its write.
+import { randomBytes } from "node:crypto";
+import type { ModelName } from "@steppe/checkers";
+
+/** `r`, a random ID, `v`, and a counter. */
+const VALUE = /^(r[\da-f]{6}v)\d+$/;
+
+export class Values {
+  /** Whether a read has returned a value of another run or workload. Such a value counts as absent. */
+  hasSeenOthers = false;
+  readonly #prefix = `r${randomBytes(3).toString("hex")}v`;
+  #count = 0;
+
+  next(): string {
+    return `${this.#prefix}${++this.#count}`;
+  }
+
+  isOwn(value: unknown): value is string {
+    return typeof value === "string" && VALUE.exec(value)?.[1] === this.#prefix;
+  }
+
+  /** The result of a read, as the history has it. Throws if the client returned something of another type. */
+  resultOf(model: ModelName, returned: unknown): unknown {
+    if (model === "exclusive") {
+      if (typeof returned === "boolean") return returned;
+      throw new Error("a read must return true or false");
+    }
+    if (model === "register") {
+      const value = returned ?? "";
+      if (typeof value !== "string") throw new Error("a read must return a string, or null");
+      return value !== "" && this.#counts(value) ? value : null;
+    }
+    const values: unknown = returned instanceof Set ? [...returned] : returned;
+    if (!Array.isArray(values) || values.some((it) => typeof it !== "string"))
+      throw new Error("a read must return a list of strings");
+    return values.filter((it) => this.#counts(it));
+  }
+
+  #counts(value: string): boolean {
+    const isOthers = VALUE.test(value) && !this.isOwn(value);
+    this.hasSeenOthers ||= isOthers;
+    return !isOthers;
+  }
+}

@@ -1,0 +1,34 @@
+import { checkSavedHistory, describeHistoryCheck, FIELDS, isModel, readSavedHistory } from "@steppe/chaos";
+import { command } from "../../command.ts";
+import { UsageError } from "../../command-line.ts";
+import { flag } from "../../flag.ts";
+import { durationOf } from "./flags.ts";
+import { EXIT_CODES } from "./process.ts";
+
+export const check = command({
+  usage: "chaos check [options] FILE",
+  description: `Check a history of operations against its data models. FILE is the history.jsonl of a chaos run's report, or
+  JSON lines in that format from anywhere else. "-" is standard input.
+
+    steppe chaos check out/history.jsonl
+    steppe chaos check -model register recorded.jsonl
+
+  Exit codes: 0 passed; 3 a model was violated; 1 the file is invalid, or too little in it could be checked.`,
+  flags: {
+    model: flag.text("NAME", "The model of the keys that the file does not declare: set, register or exclusive."),
+    timeout: flag.text("1m", "How long to search for an order of one register's operations. Default: 1m."),
+    "max-memory": flag.number("MB", "How much memory that search may take. Default: 256."),
+    json: flag.switch("Print the result as JSON."),
+  },
+  async run({ flags, names: [file, extra] }) {
+    const { model } = flags;
+    if (file === undefined) throw new UsageError("expected a history file");
+    if (extra !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(extra)}`);
+    if (model !== undefined && !isModel(model))
+      throw new UsageError(`-model must be ${FIELDS.workload.model[1].expected}, got ${JSON.stringify(model)}`);
+    const limits = { timeoutMs: durationOf("timeout", flags.timeout), memoryMb: flags["max-memory"] };
+    const result = checkSavedHistory(await readSavedHistory(file, model), limits);
+    process.stdout.write(`${flags.json ? JSON.stringify(result, null, 2) : describeHistoryCheck(result)}\n`);
+    return EXIT_CODES[result.verdict];
+  },
+});

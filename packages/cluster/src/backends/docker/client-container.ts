@@ -1,0 +1,64 @@
+// A container on a cluster's network, in which a chaos run executes the user's commands.
+import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { JOINED_LABELS } from "./emulator/protocol.ts";
+import { defaultImages } from "./images.ts";
+
+export interface ClientContainerOptions {
+  readonly network: string;
+  /** The region or process whose network faults apply to it. Default: none do. */
+  readonly from: string | undefined;
+  /** Default: Steppe's. */
+  readonly image: string | undefined;
+  /** A directory of this machine, which is mounted at the same path and is the working directory. */
+  readonly dir: string | undefined;
+}
+
+export interface ClientContainer {
+  /** Resolves with its name once it runs. Rejects with the engine's message. */
+  readonly started: Promise<string>;
+  remove(): Promise<void>;
+}
+
+/** The container ends with its standard input, and so with this process, however that ends. */
+export function startClientContainer({ network, from, image, dir }: ClientContainerOptions): ClientContainer {
+  const name = `steppe-client-${randomUUID().slice(0, 8)}`;
+  const labels = { cluster: network, region: from?.split("/")[0], process: from?.includes("/") ? from : undefined };
+  const args = [
+    ...["run", "--rm", "--interactive", "--init", "--no-healthcheck", `--name=${name}`, `--network=${network}`],
+    ...(["cluster", "region", "process"] as const).flatMap((it) =>
+      labels[it] === undefined ? [] : `--label=${JOINED_LABELS[it]}=${labels[it]}`,
+    ),
+    // So that the commands can read the directory, and the user can delete what they write there.
+    `--user=${process.getuid?.()}:${process.getgid?.()}`,
+    ...(dir === undefined ? [] : [`--mount=type=bind,${csv(`source=${dir}`)},${csv(`target=${dir}`)}`]),
+    `--workdir=${dir ?? "/"}`,
+    ...["--entrypoint=/bin/sh", "--", image ?? defaultImages().steppe, "-c", "echo; read -r line"],
+  ];
+  const child = spawn("docker", args, { detached: true });
+  child.stdin.on("error", () => undefined);
+  const ended = Promise.all([text(child.stderr), once(child, "close")]).then(([reason]) => reason.trim(), String);
+  let isRunning = false;
+  const started = new Promise<string>((resolve, reject) => {
+    child.stdout.on("data", () => {
+      isRunning = true;
+      resolve(name);
+    });
+    void ended.then((reason) => reject(new Error(`cannot start a container: ${reason.replace(/\s+/g, " ")}`)));
+  });
+  return {
+    started,
+    async remove() {
+      child.stdin.end();
+      // It may still be pulling the image.
+      if (!isRunning) child.kill();
+      await ended;
+    },
+  };
+}
+
+function csv(field: string): string {
+  return `"${field.replaceAll('"', '""')}"`;
+}
