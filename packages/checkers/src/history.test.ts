@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { formatHistory, type Operation, parseHistory } from "./history.ts";
+import { formatHistory, type Operation, parseHistory, recordProblem } from "./history.ts";
 
 const history: Operation<unknown, unknown>[] = [
   { client: "c1", key: "eu/web", call: { op: "read" }, start: 1, end: 2.5, outcome: "ok", result: { value: null } },
@@ -34,4 +34,11 @@ test.each([
   ['{"client":"c","key":"k","call":1,"start":1,"end":1,"outcome":"ok"}', "line 2 of the history has no result"],
 ])("history: a line that is no operation (%s), is named", (line, message) => {
   expect(() => parseHistory(`${JSON.stringify(history[0])}\n${line}`)).toThrow(message);
+});
+
+test("history: an acknowledged write or cas, needs no result, but a read does", () => {
+  const problems = ["write", "cas", "read"].map((op) =>
+    recordProblem({ ...history[0], call: { op }, result: undefined }),
+  );
+  expect(problems).toEqual([undefined, undefined, "has no result"]);
 });

@@ -29,8 +29,9 @@ export function checkSet(history: readonly Operation<Write | Read>[]): Judgement
   const writes = history.filter((it): it is SetWrite => it.call.op === "write").sort(byStart);
   const reads = history.filter((it): it is SetRead => it.call.op === "read" && it.outcome === "ok").sort(byStart);
   const acknowledged = writes.filter(({ outcome }) => outcome === "ok");
+  const isMarked = history.some(({ call }) => call.op === "read" && call.final);
   const finals = new Set(
-    history.some(({ call }) => call.op === "read" && call.final)
+    isMarked
       ? reads.filter(({ call }) => call.final)
       : reads.slice(-1).filter((read) => acknowledged.every((write) => deadlineOf(write) < read.start)),
   );
@@ -50,7 +51,12 @@ export function checkSet(history: readonly Operation<Write | Read>[]): Judgement
     ...(doubled.size > 0 ? [`${figure(doubled.size)} doubled`] : []),
   ].join(", ");
   if (acknowledged.length === 0) return judge(anomalies, observed, "no write was acknowledged");
-  if (finals.size === 0) return judge(anomalies, observed, "no final read succeeded");
+  if (finals.size === 0)
+    return judge(
+      anomalies,
+      observed,
+      isMarked ? "no final read succeeded" : "no read began after the last acknowledged write",
+    );
   const isEmpty = late === acknowledged.length;
   return judge(anomalies, observed, isEmpty ? "no write was acknowledged before a final read" : undefined);
 }
@@ -109,10 +115,10 @@ function explainLost(lost: Findings, fromAll: number, finals: number): Anomaly[]
   if (first === undefined) return [];
   const [{ value, acknowledged }, read] = first;
   const all = finals === 1 ? "the final read" : `all ${finals} final reads`;
-  const some = `only some of the ${finals} final reads`;
-  const both = `${all} (${figure(fromAll)}) or from only some (${figure(lost.size - fromAll)})`;
-  const where = fromAll === lost.size ? all : fromAll === 0 ? some : both;
-  const text = `${count(lost.size, "acknowledged value")} ${lost.size === 1 ? "is" : "are"} missing from ${where}.`;
+  const mixed = `: ${figure(fromAll)} from ${all}, ${figure(lost.size - fromAll)} from only some`;
+  const where =
+    fromAll === lost.size ? ` from ${all}` : fromAll === 0 ? ` from only some of the ${finals} final reads` : mixed;
+  const text = `${count(lost.size, "acknowledged value")} ${lost.size === 1 ? "is" : "are"} missing${where}.`;
   const returned = `final read returned ${count(read.result.length, "value")}, without ${quote(value)}`;
   return [{ kind: "lost", text, witness: witness([acknowledged], read, returned) }];
 }

@@ -1,5 +1,6 @@
 // Long seeded histories of a correct system, for tests and the benchmark.
 import type { Operation } from "../history.ts";
+import { ok } from "./operations.ts";
 
 export interface RegisterLoad {
   readonly operations: number;
@@ -52,4 +53,15 @@ export function withStaleRead(history: readonly Operation[], age: number): Opera
   const at = history.findIndex((it, n) => n >= history.length * 0.9 && isRead(it));
   const result = history.findLast((it, n) => n <= at - age && isRead(it))?.result ?? null;
   return history.map((it, n) => (n === at ? { ...it, result } : it));
+}
+
+/** Appends two concurrent writes whose values are then read in turns. With repeated values, only a search finds that. */
+export function withFlipFlop(history: readonly Operation[]): Operation[] {
+  const ms = history.length + 1_000;
+  const writes = ["x", "y"].map((value) => ok(ms, ms + 1, { op: "write", value }));
+  return [
+    ...history,
+    ...writes,
+    ...["x", "y", "x"].map((it, n) => ok(ms + 2 + 2 * n, ms + 3 + 2 * n, { op: "read" }, it)),
+  ];
 }

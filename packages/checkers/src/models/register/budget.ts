@@ -8,8 +8,8 @@ export class BudgetExceeded extends Error {}
 const TIMEOUT_MS = 60_000;
 /** Leaves room for a history of 100,000 operations in a process of 500 MB. */
 const MEMORY_MB = 256;
-/** The rate of a slow core. A step is about one comparison of two configurations. */
-const STEPS_PER_MS = 10_000;
+/** Measured on a 2 GHz core. A step is about one comparison of two configurations. */
+const STEPS_PER_MS = 40_000;
 
 export class Budget {
   readonly #timeoutMs: number;

@@ -48,8 +48,29 @@ export class Supply {
     this.#counts.set(id, this.count(id) - 1);
   }
 
+  isEmpty(): boolean {
+    return this.#byTarget.size === 0;
+  }
+
   count(id: number): number {
     return this.#counts.get(id) ?? 0;
+  }
+
+  /** The first step of a shortest way from one state to another. A swap is preferred, since a write has more uses. */
+  firstStep(from: number, to: number, isLeft: (effect: Effect) => boolean): Effect | undefined {
+    const states = new Set([to]);
+    for (const state of states) {
+      let write: Effect | undefined;
+      const effects = this.#byTarget.get(state) ?? [];
+      for (const effect of effects) {
+        if (!canChange(effect, from) || !isLeft(effect)) continue;
+        if (effect.kind === "swap") return effect;
+        write = effect;
+      }
+      if (write !== undefined) return write;
+      for (const effect of effects) if (isLeft(effect)) states.add(effect.from);
+    }
+    return undefined;
   }
 
   /** Those that lead to one of the states, directly or through further swaps. Without states, all. */
@@ -67,4 +88,8 @@ export class Supply {
     }
     return effects;
   }
+}
+
+export function canChange({ kind, from }: Effect, state: number): boolean {
+  return kind === "write" || (kind === "swap" && from === state);
 }

@@ -1,7 +1,7 @@
 // From the operations that a check could not explain to anomalies with witnesses.
 import { type Anomaly, deadlineOf, least, witnessOf } from "../judgement.ts";
 import { firstOf } from "../wording.ts";
-import { describe, isMismatch, nameOf, type RegisterOperation, seenBy, writtenBy } from "./operation.ts";
+import { changesState, describe, isMismatch, nameOf, type RegisterOperation, seenBy, writtenBy } from "./operation.ts";
 
 export interface Finding {
   readonly kind: (typeof KINDS)[number];
@@ -83,8 +83,8 @@ export function unplaceable(operation: RegisterOperation, operations: readonly R
   return { kind: "not linearizable", operation, context: () => context };
 }
 
-/** What can have stored the value that the operation saw. A cas from a value to itself needs a source of its own. */
+/** What can have stored the value that the operation saw. */
 function sourcesOf(operation: RegisterOperation, operations: readonly RegisterOperation[]): RegisterOperation[] {
   const seen = seenBy(operation);
-  return operations.filter((it) => writtenBy(it) === seen && seenBy(it) !== seen && it.start <= deadlineOf(operation));
+  return operations.filter((it) => writtenBy(it) === seen && changesState(it) && it.start <= deadlineOf(operation));
 }

@@ -12,13 +12,18 @@ export interface Configuration {
   used: readonly number[];
 }
 
-/** What to do about configurations that differ only in which unknown operations they used, of which there is no end. */
+/** Which unknown operations to try: none, one on a shortest way to each state that is needed, or all that can help. */
+export type Guesses = "none" | "shortest" | "all";
+
+/** How a search treats unknown operations. Anything but `merge` can only lose linearizations. */
 export interface Approximation {
-  /** How many of them to keep. */
+  /** Where these lead nowhere, the search tries more. */
+  readonly guesses: Guesses;
+  /** How many to keep of the configurations that differ only in which unknown operations they used. */
   readonly width: number;
-  /** To `drop` the rest can only lose linearizations. To `merge` them forgets some uses, and can only add some. */
+  /** To `merge` the rest forgets some uses, which can only add linearizations. */
   readonly overflow: "drop" | "merge";
-  /** Whether nothing has overflowed. */
+  /** Whether the search has so far left nothing out. */
   isExact: boolean;
 }
 
@@ -60,6 +65,10 @@ export class Frontier {
     // A search has three at a time: the last, the next, and the one between.
     this.#budget.hold(3 * this.#bytes);
     return added;
+  }
+
+  has(configuration: Configuration): boolean {
+    return this.#byState.get(configuration.state)?.includes(configuration) ?? false;
   }
 
   /** Those that used the least come first, so that they are the ones to be kept. */

@@ -22,6 +22,11 @@ export function writtenBy(operation: RegisterOperation): Value | undefined {
   return operation.call.op === "read" || isMismatch(operation) ? undefined : operation.call.value;
 }
 
+/** Whether it is a write, or a swap other than from a value to itself. */
+export function changesState(operation: RegisterOperation): boolean {
+  return writtenBy(operation) !== undefined && writtenBy(operation) !== seenBy(operation);
+}
+
 export function describe(operation: RegisterOperation): string {
   const { call, outcome, result } = operation;
   if (call.op === "read") return `${call.final ? "final " : ""}read returned ${nameOf(result as State)}`;

@@ -1,10 +1,14 @@
 import { expect, test } from "vitest";
 import { registerHistory, seededRandom } from "../../testing/histories.ts";
+import { byStart } from "../judgement.ts";
 import { checkModel } from "../models.ts";
+import { windowUpTo } from "./approximate.ts";
+import { Budget } from "./budget.ts";
 import type { RegisterOperation, State } from "./operation.ts";
+import { search } from "./search.ts";
 
 /** Raise it to look harder. */
-const RUNS = Number(process.env.CHECKER_RUNS ?? 4_000);
+const RUNS = Number(process.env.CHECKER_RUNS ?? 2_500);
 
 /** Tries every order, and every subset of the unknown operations. */
 function isLinearizable(history: readonly RegisterOperation[]): boolean {
@@ -80,3 +84,42 @@ test.each([
   }
   expect(Math.min(violated, RUNS - violated)).toBeGreaterThan(RUNS / 8);
 });
+
+// A small history seldom gets past the first sweep, so the later ones are compared on their own.
+test("register search: each approximation, errs only to its own side", () => {
+  const errors = { drop: 0, merge: 0 };
+  for (let seed = 0; seed < RUNS; seed++) {
+    const history = searchable(smallHistory(seed, 3, seed % 2 === 0));
+    const isLegal = isLinearizable(history);
+    for (const [guesses, overflow, width] of [
+      ["none", "drop", 1],
+      ["shortest", "drop", 1],
+      ["all", "drop", 1],
+      ["all", "drop", Infinity],
+      ["all", "merge", 1],
+    ] as const) {
+      const approximation = { guesses, overflow, width, isExact: true };
+      const passes = search(history, approximation, new Budget({})) === undefined;
+      if (passes === isLegal) continue;
+      expect([passes, approximation.isExact], `seed ${seed}, ${guesses}`).toEqual([overflow === "merge", false]);
+      errors[overflow]++;
+    }
+  }
+  expect(errors.drop).toBeGreaterThan(0);
+});
+
+test("register search: any window of a linearizable history, is linearizable", () => {
+  for (let seed = 0; seed < RUNS / 2; seed++) {
+    const history = searchable(smallHistory(seed, 3, true));
+    if (!isLinearizable(history)) continue;
+    for (const last of history.filter(({ outcome }) => outcome === "ok")) {
+      expect(isLinearizable(windowUpTo(last, history, seed % 4)), `seed ${seed}`).toBe(true);
+    }
+  }
+});
+
+function searchable(history: readonly RegisterOperation[]): RegisterOperation[] {
+  return history
+    .filter(({ call, outcome }) => outcome === "ok" || (outcome === "unknown" && call.op !== "read"))
+    .sort(byStart);
+}

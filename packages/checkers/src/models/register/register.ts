@@ -1,12 +1,12 @@
 // A register with read, write and compare-and-set. Unique values are decided by their zones, in O(n log n). Repeated
 // values and acknowledged mismatches need a search, which may run into its limits.
-import type { Value } from "../calls.ts";
-import { byStart, deadlineOf, type Judgement, judge, type Limits } from "../judgement.ts";
+import { byStart, type Judgement, judge, type Limits } from "../judgement.ts";
 import { count } from "../wording.ts";
+import { findUnplaceable } from "./approximate.ts";
 import { Budget, BudgetExceeded } from "./budget.ts";
 import { explain, type Finding, unplaceable } from "./findings.ts";
-import { isMismatch, type RegisterOperation, seenBy, writtenBy } from "./operation.ts";
-import { findUnplaceable } from "./search.ts";
+import { isMismatch, type RegisterOperation, writtenBy } from "./operation.ts";
+import { checkSources } from "./sources.ts";
 import { checkZones } from "./zones.ts";
 
 export function checkRegister(history: readonly RegisterOperation[], limits: Limits): Judgement {
@@ -31,20 +31,8 @@ function find(operations: readonly RegisterOperation[], budget: Budget): Finding
   // Leaving out the mismatches can hide a violation, but never makes one.
   const matches = operations.filter((it) => !isMismatch(it));
   const byZones = checkZones(matches);
-  const findings = byZones ?? findUnwritten(matches);
+  const findings = byZones ?? checkSources(matches);
   if (findings.length > 0 || (byZones !== undefined && matches.length === operations.length)) return findings;
   const operation = findUnplaceable(operations, budget);
   return operation === undefined ? [] : [unplaceable(operation, operations)];
-}
-
-/** Needs no search, and so is found however hard the rest of the history is. */
-function findUnwritten(operations: readonly RegisterOperation[]): Finding[] {
-  const firstStarts = new Map<Value | undefined, number>(
-    operations.toReversed().map((it) => [writtenBy(it), it.start]),
-  );
-  return operations.flatMap((operation) => {
-    const seen = seenBy(operation) ?? null;
-    const isExplained = seen === null || (firstStarts.get(seen) ?? Infinity) <= deadlineOf(operation);
-    return isExplained ? [] : [{ kind: "never written", operation, context: () => [] }];
-  });
 }

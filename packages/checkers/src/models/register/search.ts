@@ -9,8 +9,8 @@
 // 4. An unknown operation is used only on the way to a state that an operation in progress needs.
 import { deadlineOf } from "../judgement.ts";
 import type { Budget } from "./budget.ts";
-import { type Effect, effectsOf, INITIAL, Supply } from "./effects.ts";
-import { type Approximation, type Configuration, Frontier, intersect, subtract } from "./frontier.ts";
+import { canChange, type Effect, effectsOf, INITIAL, Supply } from "./effects.ts";
+import { type Approximation, type Configuration, Frontier, type Guesses, intersect, subtract } from "./frontier.ts";
 import type { RegisterOperation } from "./operation.ts";
 
 /** An acknowledged operation in progress. */
@@ -20,22 +20,23 @@ interface Pending {
   readonly bit: bigint;
 }
 
-/**
- * An operation by whose end the history is no longer linearizable, or undefined. `operations` are sorted by start, and
- * none failed. Approximates from both sides, ever more closely, until one side decides.
- */
-export function findUnplaceable(
+type Visit = (next: Configuration) => void;
+
+/** The first operation that no configuration can place, if any. `operations` are sorted by start, and none failed. */
+export function search(
   operations: readonly RegisterOperation[],
+  approximation: Approximation,
   budget: Budget,
 ): RegisterOperation | undefined {
+  budget.spend(operations.length);
   const effects = effectsOf(operations);
-  for (let width = 1; ; width *= 4) {
-    const narrow: Approximation = { width, overflow: "drop", isExact: true };
-    const suspect = new Sweep(narrow, budget).run(operations, effects);
-    if (suspect === undefined || narrow.isExact) return suspect;
-    const culprit = new Sweep({ width, overflow: "merge", isExact: true }, budget).run(operations, effects);
-    if (culprit !== undefined) return culprit;
+  const sweep = new Sweep(approximation, budget);
+  for (const [n, operation] of operations.entries()) {
+    const unplaced = sweep.advanceTo(operation.start);
+    if (unplaced !== undefined) return unplaced;
+    sweep.invoke(operation, effects[n] as Effect);
   }
+  return sweep.advanceTo(Infinity);
 }
 
 class Sweep {
@@ -52,23 +53,24 @@ class Sweep {
     this.#budget = budget;
   }
 
-  run(operations: readonly RegisterOperation[], effects: readonly Effect[]): RegisterOperation | undefined {
-    for (let n = 0; ; ) {
-      const [operation, effect, first] = [operations[n], effects[n], this.#pending[0]];
-      // Operations that touch may have overlapped.
-      if (first !== undefined && deadlineOf(first.operation) < (operation?.start ?? Infinity)) {
-        this.#complete(first);
-        if (this.#configurations.length === 0) return first.operation;
-      } else if (operation === undefined || effect === undefined) {
-        return undefined;
-      } else {
-        this.#invoke(operation, effect);
-        n++;
-      }
+  /** Places the operations that returned before the time, and returns the first that it cannot. */
+  advanceTo(ms: number): RegisterOperation | undefined {
+    for (let first = this.#pending[0]; first && deadlineOf(first.operation) < ms; first = this.#pending[0]) {
+      const { guesses } = this.#approximation;
+      if (guesses !== "all" && !this.#supply.isEmpty()) this.#approximation.isExact = false;
+      let next = this.#complete(first.bit, guesses);
+      if (next.length === 0 && guesses === "none") next = this.#complete(first.bit, "shortest");
+      if (next.length === 0 && guesses !== "all") next = this.#complete(first.bit, "all");
+      this.#configurations = next;
+      if (this.#configurations.length === 0) return first.operation;
+      this.#pending.shift();
+      this.#bitsInUse &= ~first.bit;
+      this.#settle();
     }
+    return undefined;
   }
 
-  #invoke(operation: RegisterOperation, effect: Effect): void {
+  invoke(operation: RegisterOperation, effect: Effect): void {
     if (operation.outcome !== "ok") {
       this.#supply.add(effect);
       return;
@@ -85,7 +87,7 @@ class Sweep {
   }
 
   /** Continues each configuration in every way that ends with placing the operation. */
-  #complete({ bit }: Pending): void {
+  #complete(bit: bigint, guesses: Guesses): Configuration[] {
     const next = new Frontier(this.#approximation, this.#budget);
     const visited = new Frontier(this.#approximation, this.#budget);
     const queue: Configuration[] = [];
@@ -101,35 +103,40 @@ class Sweep {
       if ((it.must & bit) === 0n && (it.may & bit) !== 0n) next.add({ ...it, may: it.may & ~bit });
       visit(it);
     }
-    for (const configuration of queue) this.#expand(configuration, visit);
-
-    this.#pending.shift();
-    this.#bitsInUse &= ~bit;
-    this.#configurations = next.list();
-    this.#settle();
+    for (const configuration of queue) {
+      // It may have been dominated since it was queued.
+      if (!visited.has(configuration)) continue;
+      const tried = this.#tryPending(configuration, visit);
+      if (guesses !== "none") this.#tryUnknown(configuration, tried, guesses, visit);
+    }
+    return next.list();
   }
 
-  #expand(configuration: Configuration, visit: (next: Configuration) => void): void {
-    const { state, must, may, used } = configuration;
+  /** Returns the effects that it tried. */
+  #tryPending(configuration: Configuration, visit: Visit): Effect[] {
+    const { state, may, used } = configuration;
     const tried: Effect[] = [];
-    const isUntried = (effect: Effect): boolean =>
-      (effect.kind === "write" || effect.from === state) && !tried.includes(effect);
-    const wanted: number[] = [];
-    let wantsAnyChange = false;
     for (const { effect, bit } of this.#pending) {
-      if ((may & bit) !== 0n && isUntried(effect)) {
-        tried.push(effect);
-        visit(this.#place(configuration, effect, bit, used));
-      }
-      if ((must & bit) === 0n) continue;
-      if (effect.kind === "mismatch") wantsAnyChange = true;
-      else if (effect.kind !== "write") wanted.push(effect.from);
+      if (!canChange(effect, state) || (may & bit) === 0n || tried.includes(effect)) continue;
+      tried.push(effect);
+      visit(this.#place(configuration, effect, bit, used));
     }
-    const unknown = this.#supply.leadingTo(wantsAnyChange ? undefined : wanted);
-    this.#budget.spend(this.#pending.length + unknown.length);
-    for (const effect of unknown) {
+    return tried;
+  }
+
+  #tryUnknown(configuration: Configuration, tried: readonly Effect[], guesses: Guesses, visit: Visit): void {
+    const { state, must, used } = configuration;
+    const waiting = this.#pending.filter(({ effect, bit }) => effect.kind !== "write" && (must & bit) !== 0n);
+    const wanted = waiting.filter(({ effect }) => effect.kind !== "mismatch").map(({ effect }) => effect.from);
+    const isLeft = ({ id }: Effect): boolean => used.filter((it) => it === id).length < this.#supply.count(id);
+    const effects =
+      guesses === "shortest"
+        ? wanted.map((to) => (to === state ? undefined : this.#supply.firstStep(state, to, isLeft)))
+        : this.#supply.leadingTo(wanted.length < waiting.length ? undefined : wanted);
+    this.#budget.spend(this.#pending.length + effects.length);
+    for (const effect of effects) {
+      if (effect === undefined || !canChange(effect, state) || tried.includes(effect) || !isLeft(effect)) continue;
       const { id } = effect;
-      if (!isUntried(effect) || used.filter((it) => it === id).length >= this.#supply.count(id)) continue;
       visit(this.#place(configuration, effect, 0n, used.toSpliced(used.findLastIndex((it) => it < id) + 1, 0, id)));
     }
   }

@@ -1,0 +1,91 @@
+import { expect, test } from "vitest";
+import type { Operation } from "../history.ts";
+import { seededRandom } from "../testing/histories.ts";
+import { ended, ok, told } from "../testing/operations.ts";
+import { checkModel } from "./models.ts";
+
+type Answer = Operation<{ op: "read"; instance: string }>;
+
+/** One round each 100 ms: `T` is true, `f` false, and `?` no answer. */
+function rounds(instance: string, answers: string): Answer[] {
+  const call = { op: "read", instance } as const;
+  return [...answers].map((it, n) =>
+    it === "?" ? ended("unknown", n * 100, n * 100 + 10, call) : ok(n * 100, n * 100 + 10, call, it === "T"),
+  );
+}
+
+test("exclusive: two holders, are named with the length of their first overlap", () => {
+  const history = [...rounds("__proto__", "TTTTTTTTTT"), ...rounds("b", "ffTTTTfTTT"), ...rounds("c", "ff??")];
+  const judgement = checkModel("exclusive", history);
+  expect(judgement).toMatchObject({ status: "violated", observed: "3 instances asked, 2 held the role" });
+  expect(told(judgement)).toEqual([
+    'two holders: "__proto__" and "b" both held the role for 290ms (the first of 2 overlaps).',
+    ...[200, 300, 400].flatMap((ms) => [`${ms} "__proto__" held the role`, `${ms} "b" held the role`]),
+  ]);
+});
+
+test.each([
+  ["a handover", "TTTfff", "fffTTT", "held"],
+  ["two rounds in common", "TTTTff", "ffTTTT", "held"],
+  ["three rounds in common", "TTTTTf", "ffTTTT", "violated"],
+  ["a missing answer in the middle", "TT?TT", "TTTTT", "held"],
+  ["no holder", "ff?", "???", "unchecked"],
+])("exclusive: %s (%s, %s), is %s", (_, a, b, status) => {
+  expect(checkModel("exclusive", [...rounds("a", a), ...rounds("b", b)]).status).toBe(status);
+});
+
+test("exclusive: a slow false answer, may have come in the middle of a streak", () => {
+  const slow = ok(-10, 150, { op: "read", instance: "a" }, false);
+  expect(checkModel("exclusive", [slow, ...rounds("a", "TTT"), ...rounds("b", "TTT")]).status).toBe("held");
+});
+
+/** Tries every first, middle and last answer of each streak. The answers of one instance do not overlap. */
+function hasTwoHolders(history: readonly Answer[]): boolean {
+  const yes = history.filter(({ result }) => result === true);
+  const triples = yes.flatMap((first) =>
+    yes.flatMap((last) => {
+      const { instance } = first.call;
+      const between = history.filter(
+        (it) => it.call.instance === instance && it.start > first.start && it.start < last.start,
+      );
+      const isStreak = last.call.instance === instance && between.every(({ result }) => result === true);
+      return isStreak ? between.map((middle) => ({ instance, from: first.end ?? 0, middle, to: last.start })) : [];
+    }),
+  );
+  return triples.some((a) =>
+    triples.some(
+      (b) =>
+        a.instance !== b.instance &&
+        [a.middle, b.middle].every(
+          ({ start, end = 0 }) => start > Math.max(a.from, b.from) && end < Math.min(a.to, b.to),
+        ),
+    ),
+  );
+}
+
+test("exclusive: any small history, is judged as by trying all answers, and so is its witness", () => {
+  const random = seededRandom(1);
+  const below = (n: number): number => Math.floor(random() * n);
+  let violated = 0;
+  for (let run = 0; run < 3_000; run++) {
+    const history = ["a", "b", "c"].flatMap((instance) => {
+      const call = { op: "read", instance } as const;
+      let end = below(4);
+      return Array.from({ length: 2 + below(7) }, (): Answer => {
+        const start = end + below(3);
+        end = start + 1 + below(2);
+        return below(12) === 0
+          ? ended(below(2) ? "unknown" : "failed", start, end, call)
+          : ok(start, end, call, below(8) > 0);
+      });
+    });
+    const { status, anomalies } = checkModel("exclusive", history.toReversed());
+    expect(status === "violated", `run ${run}`).toBe(hasTwoHolders(history));
+    for (const { witness } of anomalies) {
+      violated++;
+      expect(witness).toHaveLength(6);
+      expect(hasTwoHolders(witness.map(({ operation }) => operation as Answer))).toBe(true);
+    }
+  }
+  expect(Math.min(violated, 3_000 - violated)).toBeGreaterThan(500);
+});

@@ -1,0 +1,119 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { Operation, Outcome } from "../history.ts";
+import { ended, ok, told } from "../testing/operations.ts";
+import type { Read, Value, Write } from "./calls.ts";
+import { checkModel } from "./models.ts";
+
+type SetOperation = Operation<Write | Read>;
+
+const write = (start: number, value: Value): Operation => ok(start, start + 1, { op: "write", value });
+const read = (start: number, values: Value[]): Operation => ok(start, start + 1, { op: "read" }, values);
+const final = (start: number, values: Value[]): Operation => ok(start, start + 1, { op: "read", final: true }, values);
+
+test("set: lost values, are counted, and the first is shown", () => {
+  const judgement = checkModel("set", [final(9, ["a"]), write(4, "c"), write(2, "__proto__"), write(0, "a")]);
+  expect(judgement).toMatchObject({ status: "violated", observed: "2 lost of 3 acknowledged" });
+  expect(told(judgement)).toEqual([
+    "lost: 2 acknowledged values are missing from the final read.",
+    '2 write "__proto__" was acknowledged',
+    '9 final read returned 1 value, without "__proto__"',
+  ]);
+});
+
+test.each([
+  [[], [], "2 acknowledged values are missing from all 2 final reads."],
+  [[1, 2], [1], "1 acknowledged value is missing from only some of the 2 final reads."],
+  [[1], [], "2 acknowledged values are missing: 1 from all 2 final reads, 1 from only some."],
+])("set: final reads of %j and %j, say where values are missing", (a, b, text) => {
+  expect(checkModel("set", [write(0, 1), write(0, 2), final(5, a), final(5, b)]).anomalies).toMatchObject([{ text }]);
+});
+
+test("set: a value that is made up and one that is doubled, violate it even without a final read", () => {
+  const failed = ended("failed", 0, 1, { op: "write", value: "b" });
+  expect(told(checkModel("set", [write(0, 1), failed, read(2, [1, "b", "1", 1]), write(5, 2)]))).toEqual([
+    'never written: A read returned "b", whose write failed (the first of 2 such values).',
+    '0 write "b" failed',
+    '2 read returned 4 values, with "b"',
+    "doubled: 1 was written once, but a read returned it twice.",
+    "0 write 1 was acknowledged",
+    "2 read returned 4 values, with 1 twice",
+  ]);
+});
+
+test.each([
+  ["no write was acknowledged", [ended("unknown", 0, 1, { op: "write", value: 1 }), final(2, [1])]],
+  ["no final read succeeded", [write(0, 1), read(2, [1]), ended("unknown", 4, 5, { op: "read", final: true })]],
+  ["no read began after the last acknowledged write", [write(0, 1), read(1, [1])]],
+  ["no write was acknowledged before a final read", [final(0, []), write(2, 1)]],
+])("set: is unchecked if %s", (observed, history) => {
+  expect(checkModel("set", history)).toEqual({ status: "unchecked", observed, anomalies: [] });
+});
+
+/** Whole times from a small range, so that operations often touch. */
+function anyOperation<Call>(
+  calls: fc.Arbitrary<readonly [call: Call, result: unknown]>,
+  lastStart: number,
+): fc.Arbitrary<Operation<Call>> {
+  const outcomes = fc.constantFrom<Outcome>("ok", "ok", "ok", "ok", "ok", "unknown", "unknown", "failed");
+  return fc
+    .noBias(fc.tuple(calls, outcomes, fc.nat(lastStart), fc.constantFrom(0, 1, 1, 2, 4, 8)))
+    .map(([[call, result], outcome, start, length]) =>
+      outcome === "ok" ? ok(start, start + length, call, result) : ended(outcome, start, start + length, call),
+    );
+}
+
+/** Tries every subset of the writes as those that a read saw. */
+function canReturn(read: SetOperation, writes: readonly SetOperation[]): boolean {
+  const subsets = writes.reduce<SetOperation[][]>((all, it) => all.flatMap((rest) => [rest, [...rest, it]]), [[]]);
+  return subsets.some(
+    (seen) =>
+      seen.every(({ outcome, start }) => outcome !== "failed" && start <= (read.end ?? 0)) &&
+      String(seen.map(({ call }) => (call as Write).value).sort()) === String((read.result as Value[]).toSorted()),
+  );
+}
+
+function bruteForce(history: readonly SetOperation[]): string {
+  const writes = history.filter(({ call }) => call.op === "write");
+  const acknowledged = writes.filter(({ outcome }) => outcome === "ok");
+  const reads = history.filter(({ call, outcome }) => call.op === "read" && outcome === "ok");
+  const last = reads.toSorted((a, b) => a.start - b.start || (a.end ?? 0) - (b.end ?? 0)).slice(-1);
+  const finals = history.some(({ call }) => (call as Read).final)
+    ? reads.filter(({ call }) => (call as Read).final)
+    : last.filter(({ start }) => acknowledged.every(({ end = 0 }) => end < start));
+  const due = finals.flatMap(({ start, result }) =>
+    acknowledged
+      .filter(({ end = 0 }) => end < start)
+      .map(({ call }) => (result as Value[]).includes((call as Write).value)),
+  );
+  if (due.includes(false) || !reads.every((it) => canReturn(it, writes))) return "violated";
+  return due.length > 0 ? "held" : "unchecked";
+}
+
+test("set: any small history, is judged as by trying every subset of the writes", () => {
+  const value = fc.constantFrom<Value>("constructor", 1);
+  const writes = anyOperation<Write | Read>(
+    value.map((value) => [{ op: "write", value }, undefined]),
+    6,
+  );
+  const reads = anyOperation<Write | Read>(
+    fc.tuple(fc.boolean(), fc.array(value, { maxLength: 3 })).map(([final, values]) => [{ op: "read", final }, values]),
+    14,
+  );
+  const seen: string[] = [];
+  fc.assert(
+    fc.property(
+      fc.array(writes, { minLength: 1, maxLength: 5 }),
+      fc.array(reads, { minLength: 1, maxLength: 3 }),
+      (a, b) => {
+        const { status, anomalies } = checkModel("set", [...b, ...a]);
+        seen.push(status, ...anomalies.map(({ kind }) => kind));
+        expect(status).toBe(bruteForce([...b, ...a]));
+      },
+    ),
+    { numRuns: 4_000, seed: 1 },
+  );
+  for (const kind of ["held", "unchecked", "lost", "doubled", "never written"]) {
+    expect(seen.filter((it) => it === kind).length, kind).toBeGreaterThan(200);
+  }
+});
