@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { access } from "./access.ts";
 import { against } from "./against.ts";
 import { blocking } from "./blocking.ts";
+import { checkers } from "./checkers.ts";
 import { cluster } from "./cluster.ts";
 import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
@@ -54,6 +55,7 @@ const SCENARIOS: readonly Scenario[] = [
   snapshot,
   pauses,
   access,
+  checkers,
   copies,
   failover,
   traefik,
