@@ -31,10 +31,20 @@ job "etcd" {
       provider = "nomad"
     }
 
-    # Restart in place: a new allocation would have neither this member's data nor its address.
+    # A new allocation would have neither this member's data nor its address. So restart in place, and wait for a lost node.
     restart {
-      delay = "1s"
-      mode  = "delay"
+      attempts = 3
+      delay    = "1s"
+    }
+
+    reschedule {
+      attempts  = 0
+      unlimited = false
+    }
+
+    disconnect {
+      lost_after = "1h"
+      replace    = false
     }
 
     task "etcd" {
@@ -58,7 +68,9 @@ job "etcd" {
       # when a region becomes unreachable.
       template {
         destination = "local/start.sh"
+        splay       = "1s"
         data        = <<-SH
+          command -v etcd >/dev/null || { echo "etcd is not on the PATH. Install etcd 3.4 or later." >&2; exit 127; }
           {{ $peers := nomadService "etcd-peer|all" -}}
           {{ if lt (len $peers) 3 -}}
           # etcd needs the full list only to form the cluster.
