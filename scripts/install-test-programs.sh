@@ -1,24 +1,27 @@
 #!/usr/bin/env bash
 # Installs the programs that the gate and the release tests run, where they are missing. Needs root on Debian, and
-# micromamba for those that Debian does not have. Arguments name further conda-forge packages.
+# micromamba for those that Debian does not have. Arguments name further conda-forge packages, as
+# PACKAGE[=VERSION][:PROGRAM,…]. By default, the program has the package's name.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 PATH="$PWD/node_modules/.bin:$PATH:/usr/sbin"
-has() { command -v "$1" >/dev/null; }
+has() { type "$@" >/dev/null 2>&1; }
 
 scripts/install-debian-packages.sh
 
-for package in nomad=1.11.3 vault consul "$@"; do
-  program="${package%=*}"
-  has "$program" && continue
+for entry in nomad=1.11.3 vault consul "$@"; do
+  package="${entry%:*}"
+  programs="${entry#*:}"
+  programs="${programs%=*}"
+  has ${programs//,/ } && continue
   prefix="${XDG_CACHE_HOME:-$HOME/.cache}/steppe/test-programs/${package/=/-}"
-  if [ ! -x "$prefix/bin/$program" ]; then
-    has micromamba || { echo "$program was not found. Put it on the PATH, or install micromamba." >&2; exit 1; }
+  if [ ! -x "$prefix/bin/${programs%%,*}" ]; then
+    has micromamba || { echo "$programs: not found. Put it on the PATH, or install micromamba." >&2; exit 1; }
     echo "installing conda-forge package: $package" >&2
     micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$package"
   fi
   # npm puts this folder on the PATH of every script.
-  ln -sf "$prefix/bin/$program" node_modules/.bin/
+  for program in ${programs//,/ }; do ln -sf "$prefix/bin/$program" node_modules/.bin/; done
 done
 
 nats=$("${NATS_SERVER-nats-server}" --version) || { echo "nats-server does not run. Check NATS_SERVER." >&2; exit 1; }

@@ -6,7 +6,7 @@ source scripts/steps.sh
 
 export STEPPE_SEED="${STEPPE_SEED:-$((RANDOM * 32768 + RANDOM))}"
 echo "To repeat this run: STEPPE_SEED=$STEPPE_SEED npm run test:release"
-step scripts/install-test-programs.sh traefik=3.7.1 etcd=3.4.16
+step scripts/install-test-programs.sh traefik=3.7.1 etcd=3.4.16:etcd,etcdctl postgresql=18:initdb,postgres,pg_basebackup,psql
 
 # The run is long, so it goes on after a failure and reports them all.
 failed=0
