@@ -1,13 +1,14 @@
 import { expect, test } from "vitest";
 import { registerHistory, seededRandom } from "../../testing/histories.ts";
+import { ended, ok } from "../../testing/operations.ts";
 import { byStart } from "../judgement.ts";
 import { checkModel } from "../models.ts";
-import { windowUpTo } from "./approximate.ts";
+import { findUnplaceable, windowUpTo } from "./approximate.ts";
 import { Budget } from "./budget.ts";
 import type { RegisterOperation, State } from "./operation.ts";
 import { search } from "./search.ts";
 
-/** Raise it to look harder. */
+/** `CHECKER_RUNS=100000` looks harder, and needs a longer `--testTimeout`. */
 const RUNS = Number(process.env.CHECKER_RUNS ?? 2_500);
 
 /** Tries every order, and every subset of the unknown operations. */
@@ -85,12 +86,26 @@ test.each([
   expect(Math.min(violated, RUNS - violated)).toBeGreaterThan(RUNS / 8);
 });
 
+/** A few unknown operations, and then reads that only the right choice among them explains. */
+function scarceHistory(seed: number): RegisterOperation[] {
+  const random = seededRandom(seed);
+  const value = (): number => Math.floor(random() * 999) % 3;
+  const call = (): RegisterOperation["call"] =>
+    value() === 0 ? { op: "write", value: value() } : { op: "cas", expected: value(), value: value() };
+  return [
+    ...Array.from({ length: 6 }, () => ended("unknown", 0, 0, call())),
+    ok(0, 0, { op: "write", value: value() }),
+    ...[1, 2, 3, 4, 5].map((ms): RegisterOperation => ok(ms, ms, { op: "read" }, value())),
+  ];
+}
+
 // A small history seldom gets past the first sweep, so the later ones are compared on their own.
 test("register search: each approximation, errs only to its own side", () => {
   const errors = { drop: 0, merge: 0 };
   for (let seed = 0; seed < RUNS; seed++) {
-    const history = searchable(smallHistory(seed, 3, seed % 2 === 0));
+    const history = searchable(seed % 2 === 0 ? scarceHistory(seed) : smallHistory(seed, 3, seed % 4 === 1));
     const isLegal = isLinearizable(history);
+    expect(findUnplaceable(history, new Budget({})) === undefined, `seed ${seed}`).toBe(isLegal);
     for (const [guesses, overflow, width] of [
       ["none", "drop", 1],
       ["shortest", "drop", 1],
@@ -105,7 +120,7 @@ test("register search: each approximation, errs only to its own side", () => {
       errors[overflow]++;
     }
   }
-  expect(errors.drop).toBeGreaterThan(0);
+  expect(Math.min(errors.drop, errors.merge)).toBeGreaterThan(0);
 });
 
 test("register search: any window of a linearizable history, is linearizable", () => {
