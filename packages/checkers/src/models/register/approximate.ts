@@ -8,8 +8,8 @@ import { search } from "./search.ts";
 
 /** These decide nearly every history. A violation usually shows within a window of the last few operations. */
 const QUICK_ROUNDS = [
-  { guesses: "none", window: 20 },
-  { guesses: "shortest", window: 500 },
+  { guesses: "none", windows: [10] },
+  { guesses: "shortest", windows: [10, 100, 1_000] },
 ] as const;
 
 /**
@@ -21,14 +21,16 @@ export function findUnplaceable(
   budget: Budget,
 ): RegisterOperation | undefined {
   for (let round = 0; ; round++) {
-    const { guesses, window } = QUICK_ROUNDS[round] ?? { guesses: "all", window: Infinity };
+    const { guesses, windows } = QUICK_ROUNDS[round] ?? { guesses: "all", windows: [Infinity] };
     const width = 4 ** Math.max(0, round - QUICK_ROUNDS.length);
     const fewer: Approximation = { guesses, width, overflow: "drop", isExact: true };
     const suspect = search(operations, fewer, budget);
     if (suspect === undefined || fewer.isExact) return suspect;
-    const more: Approximation = { guesses: "all", width, overflow: "merge", isExact: true };
-    const culprit = search(window === Infinity ? operations : windowUpTo(suspect, operations, window), more, budget);
-    if (culprit !== undefined) return culprit;
+    for (const length of windows) {
+      const window = length === Infinity ? operations : windowUpTo(suspect, operations, length);
+      const culprit = search(window, { guesses: "all", width, overflow: "merge", isExact: true }, budget);
+      if (culprit !== undefined) return culprit;
+    }
   }
 }
 
