@@ -49,6 +49,6 @@ export const EXIT_CODES: string = `| code | meaning |
 
 Some commands define their own codes, which their descriptions list: [\`job plan\`](#job-plan),
 [\`job dispatch -wait\`](#job-dispatch), [\`check\`](#check), [\`import\`](#import),
-[\`acl replication status\`](#acl-replication-status), [\`cluster\`](#cluster) and [\`chaos run\`](#chaos-run).
+[\`acl replication status\`](#acl-replication-status), [\`cluster\`](#cluster) and [\`chaos\`](#chaos).
 [\`alloc exec\`](#alloc-exec), [\`job action\`](#job-action) and [\`var lock\`](#var-lock) exit with the code of the command
 that they run.`;

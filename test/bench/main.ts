@@ -31,6 +31,7 @@ import { sizing } from "./sizing.ts";
 import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak.ts";
 import { start } from "./start.ts";
+import { workload } from "./workload.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const RESULTS = join(ROOT, ".cache/bench");
@@ -59,6 +60,7 @@ const SCENARIOS: readonly Scenario[] = [
   copies,
   failover,
   traefik,
+  workload,
   containerTimes,
   network,
   containerNetwork,

@@ -1,9 +1,12 @@
+import { execFileSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { ContainerCluster } from "steppe/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { ONLY_IN_EU, SHOP, steppeIn } from "../kit/chaos-command.ts";
+import { expectClientsOnTheirSide } from "../kit/region-clients.ts";
 import { buildImages, findEngine } from "./engine.ts";
 
 const SMALL = ["-docker", "-regions", "us,eu", "-nats-nodes", "0", "-http-port", "0"];
@@ -47,4 +50,12 @@ test("in containers, a command reaches a task under a partition through the prox
   ]);
   expect(code, `${stderr}${stdout}`).toBe(0);
   expect(stdout).toMatch(/partition job:shop at .* hit shop.web\[0\] \(web\) on eu\/client-1/);
+});
+
+test("in containers, clients and probes are on their side of a partition, and are removed", {
+  tags: ["slow"],
+}, async () => {
+  await using cluster = await ContainerCluster.start({ regions: ["us", "eu"], natsNodes: 0, workers: 0, acl: true });
+  await expectClientsOnTheirSide(cluster);
+  expect(execFileSync("docker", ["ps", "--quiet", "--filter=name=steppe-client-"], { encoding: "utf8" })).toBe("");
 });

@@ -195,6 +195,11 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     () => import("./commands/chaos/run.ts"),
     "run",
   ),
+  "chaos search": lazy(
+    "Search for faults that break a service, and shrink them",
+    () => import("./commands/chaos/search.ts"),
+    "search",
+  ),
   "chaos check": lazy(
     "Check a history of operations for violations",
     () => import("./commands/chaos/check.ts"),

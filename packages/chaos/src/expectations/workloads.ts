@@ -77,8 +77,8 @@ export function workloadResult({ name, model, operations }: WorkloadHistory, int
 }
 
 function activityOf(name: string, all: readonly Operation[], pauseMinMs: number): ClientActivity {
-  const count = (outcome: string): number => all.filter((it) => it.outcome === outcome).length;
   const timed = all.filter(({ call }) => !(call as { final?: true }).final);
+  const count = (outcome: string): number => timed.filter((it) => it.outcome === outcome).length;
   // An instance that answers "no" does not claim the role.
   const successes = timed.filter(({ outcome, result }) => outcome === "ok" && result !== false);
   const [startMs, endMs] = [timed[0]?.start ?? 0, timed.at(-1)?.end ?? 0];

@@ -32,7 +32,7 @@ function witnessList({ witness }: Violation): Content {
     (it) =>
       markup`<li>${formatInstant(it.startMs)} to ${formatInstant(it.endMs)}, ${it.client}: ${formatWitness(it)}</li>`,
   );
-  return items && markup`<ol class="witnesses">${items}</ol>`;
+  return items && markup`<ul class="witnesses">${items}</ul>`;
 }
 
 export function workloadTable({ workloads = [] }: ChaosResult): Content {

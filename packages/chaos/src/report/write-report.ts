@@ -31,12 +31,18 @@ export async function beginReport(
   secrets: Secrets = [],
   hasHistory = false,
 ): Promise<void> {
-  try {
-    await clearFolder(folder, hasHistory);
-    await addFile(folder, FILES.scenario, redact(scenario, secrets));
-  } catch (cause) {
-    throw new Error(`cannot write the report to ${folder}: ${(cause as Error).message}`, { cause });
-  }
+  await clearReport(folder, hasHistory);
+  await addFile(folder, FILES.scenario, redact(scenario, secrets)).catch(unwritable(folder));
+}
+
+export async function clearReport(folder: string, hasHistory: boolean): Promise<void> {
+  await clearFolder(folder, hasHistory).catch(unwritable(folder));
+}
+
+function unwritable(folder: string): (cause: Error) => never {
+  return (cause) => {
+    throw new Error(`cannot write the report to ${folder}: ${cause.message}`, { cause });
+  };
 }
 
 /** Resolves with the result as it was written: with its logs, and without tokens. */

@@ -12,7 +12,7 @@ import { requireKnown } from "../errors.ts";
 import { countIn, type JobSpec, regionsOf } from "../schema/job.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { type Layout, regionNames } from "../target/target.ts";
-import { leadIn, type PlannedStep } from "./steps.ts";
+import { LEAD_IN_MS, leadIn, type PlannedStep } from "./steps.ts";
 
 export interface RandomOptions extends Pick<Scenario, "kinds" | "overlap" | "aim"> {
   readonly jobs?: readonly JobSpec[];
@@ -24,6 +24,8 @@ type Choose = <T>(items: readonly T[]) => T;
 
 /** The longest outlast a node's heartbeat, so that its allocations are replaced. */
 const FAULT_SECONDS: readonly number[] = [6, 8, 10, 12, 15, 20, 30];
+/** Long enough for most systems to fail over. */
+const SWEEP_SECONDS: readonly number[] = [10, 12, 15];
 const CALM_SECONDS: readonly number[] = [4, 6, 8];
 /** Values of parameters, by their field or else by their type. Other parameters keep their defaults. */
 const VALUES = new Map<string, readonly unknown[]>([
@@ -37,11 +39,47 @@ const VALUES = new Map<string, readonly unknown[]>([
 
 export function randomSteps(options: RandomOptions, layout: Layout): PlannedStep[] {
   const choose = chooser(options.seed);
+  const regions = regionsToHit(options, layout);
+  const lanes = options.overlap ? regions.map((region) => [region]) : [regions];
+  return lanes.flatMap((lane) => drawLane(options, layout, lane, choose)).sort((a, b) => a.atMs - b.atMs);
+}
+
+/** One fault of the kind on each region in turn or, if the jobs run in only one, on that and on each of their allocations. */
+export function sweepSteps(kind: OperationKind, options: RandomOptions, layout: Layout): PlannedStep[] {
+  const choose = chooser(options.seed);
+  const regions = regionsToHit(options, layout);
+  const hasInstances = regions.length === 1 && OPERATIONS[kind].scope !== "region";
+  const targets = regions.flatMap((region) => {
+    const instances = hasInstances ? instancesIn(region, options, layout) : [];
+    // A lone region has no links to others.
+    const isPointless = OPERATIONS[kind].scope === "links" && regionNames(layout.processes).length === 1;
+    return [...(isPointless ? [] : [region]), ...instances].map((target) => ({ region, target }));
+  });
+  const next = dealer(targets, choose);
+  let atMs = LEAD_IN_MS;
+  return targets.flatMap((_, n) => {
+    const { region, target } = next();
+    const drawn = drawOperation(kind, region, { ...options, overlap: true }, layout, choose);
+    const timing = { atMs, forMs: choose(SWEEP_SECONDS) * 1000, ...(n > 0 && { settle: true }) };
+    atMs += timing.forMs + choose(CALM_SECONDS) * 1000;
+    return stepsOf({ ...drawn, target, ...("oneWay" in drawn && { oneWay: false }) } as Operation, timing);
+  });
+}
+
+function regionsToHit(options: RandomOptions, layout: Layout): string[] {
   const all = regionNames(layout.processes);
   const regions = options.aim ? all.filter((it) => instancesIn(it, options, layout).length > 0) : all;
   if (regions.length === 0) throw new Error("aim requires a service or system job, at whose tasks to aim the faults");
-  const lanes = options.overlap ? regions.map((region) => [region]) : [regions];
-  return lanes.flatMap((lane) => drawLane(options, layout, lane, choose)).sort((a, b) => a.atMs - b.atMs);
+  return regions;
+}
+
+/** A `wipe` needs a crash around it. */
+function stepsOf(operation: Operation, timing: Pick<PlannedStep, "atMs" | "forMs" | "settle">): PlannedStep[] {
+  if (!OPERATIONS[operation.kind].isDestructive || !("target" in operation)) return [{ ...timing, do: operation }];
+  return [
+    { ...timing, do: { kind: "crash", target: operation.target } },
+    { atMs: timing.atMs, do: operation },
+  ];
 }
 
 /** One fault after another in these regions, each undone before the next and before the end. */
@@ -57,15 +95,13 @@ function drawLane(options: RandomOptions, layout: Layout, regions: readonly stri
     const forMs = Math.min(choose(FAULT_SECONDS) * secondMs, endMs - atMs);
     const operation = drawOperation(nextKind(), nextRegion(), options, layout, choose);
     const timing = { atMs, forMs, ...(!overlap && steps.length > 0 && { settle: true }) };
-    if (OPERATIONS[operation.kind].isDestructive && "target" in operation)
-      steps.push({ ...timing, do: { kind: "crash", target: operation.target } }, { atMs, do: operation });
-    else steps.push({ ...timing, do: operation });
+    steps.push(...stepsOf(operation, timing));
     atMs += forMs + choose(CALM_SECONDS) * secondMs;
   }
   return steps;
 }
 
-function kindsOf({ kinds, aim }: RandomOptions, { shape }: Layout): OperationKind[] {
+export function kindsOf({ kinds, aim }: Pick<RandomOptions, "kinds" | "aim">, { shape }: Layout): OperationKind[] {
   const possible = OPERATION_KINDS.filter(
     (kind) => (isFault(kind) || OPERATIONS[kind].isDestructive) && (shape.docker || !OPERATIONS[kind].needsContainers),
   );

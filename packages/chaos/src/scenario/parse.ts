@@ -6,6 +6,14 @@ import { FIELDS } from "./fields.ts";
 
 const BLOCKS = ["cluster", "job", "probe", "workload", "step", "check", "expect"] as const;
 
+const COMMAND_VARIABLES = [
+  ...["ADDR", "HOST", "PORT", "REGION", "VALUE", "EXPECTED", "PROXY"].map((name) => `STEPPE_${name}`),
+  "NOMAD_ADDR",
+  "NOMAD_TOKEN",
+];
+/** A reference to one of them is left for the shell, as a job file leaves its runtime variables for the node. */
+const SCOPE = { ...EMPTY_SCOPE, variables: new Map(COMMAND_VARIABLES.map((name) => [name, `\${${name}}`])) };
+
 type BlockType = (typeof BLOCKS)[number];
 
 /** Paths in the file are relative to its directory. Throws with the file, line and column of what is wrong. */
@@ -70,7 +78,7 @@ function readOptions(body: Body, fields: Fields, blocks: readonly string[] = [])
     const attribute = reader.attribute(name);
     // The parser gives large whole numbers, such as a year in nanoseconds, as bigints, which JSON cannot hold.
     const plain = (_: string, value: unknown): unknown => (typeof value === "bigint" ? Number(value) : value);
-    return attribute && JSON.parse(JSON.stringify(evaluate(attribute.value, EMPTY_SCOPE), plain));
+    return attribute && JSON.parse(JSON.stringify(evaluate(attribute.value, SCOPE), plain));
   };
   return readFields(fields, written, (name, problem) =>
     errorAt((reader.attribute(name) ?? body).at, `${name} ${problem}`),

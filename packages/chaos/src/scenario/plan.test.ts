@@ -9,6 +9,8 @@ import { parseScenario } from "./parse.ts";
 import { type Plan, planScenario } from "./plan.ts";
 import { nameOf } from "./steps.ts";
 
+const SET = { name: "orders", model: "set", write: "true", read: "true" } as const;
+
 const fitted = async (scenario: Scenario): Promise<Plan> =>
   fitPlan(await planScenario(scenario), expectedLayout(scenario.cluster ?? {}));
 const replayed = (plan: Plan): Promise<Plan> => fitted(parseScenario(formatScenario(plan), "/elsewhere/scenario.hcl"));
@@ -89,6 +91,21 @@ test.each<[object, string]>([
   [{ seed: 1, aim: true }, "aim requires a service or system job"],
   [{ seed: 1, expect: { maxJobRecoveryMs: 1 } }, "requires a job"],
   [{ probes: [{ service: "shop", minInstances: 0 }] }, "at least 1"],
+  [{ workloads: [{ ...SET, model: "queue" }] }, "model must be one of set, register, exclusive"],
+  [{ workloads: [{ ...SET, model: undefined }] }, "model is required"],
+  [{ workloads: [{ ...SET, write: undefined }] }, "requires write and read, or else client"],
+  [{ workloads: [{ ...SET, model: "exclusive" }] }, "write does not apply"],
+  [{ workloads: [{ ...SET, cas: "true" }] }, "cas applies only to the register model"],
+  [{ workloads: [{ ...SET, client: "./client" }] }, "cannot be combined with read"],
+  [{ workloads: [{ ...SET, failureCodes: [0] }] }, "exit codes from 1 to 255"],
+  [{ workloads: [{ ...SET, regions: ["mars"] }] }, 'workload "orders": unknown region mars'],
+  [{ workloads: [{ ...SET, service: "redis" }] }, "unknown service redis"],
+  [{ workloads: [{ ...SET, image: "redis" }] }, "image requires a cluster in containers"],
+  [{ workloads: [SET, SET] }, "two workloads are named orders"],
+  [{ steps: [{ command: "true", forMs: 1 }] }, '"for" requires undo'],
+  [{ steps: [{ do: "crash eu", atMs: Infinity }] }, "can only run a command"],
+  [{ steps: [{ do: "crash eu", from: "us" }] }, "from requires command"],
+  [{ checks: [{ atMs: 0, command: "true", region: "eu" }] }, "set from"],
 ])("%j is rejected", async (scenario, message) => {
   await expect(planScenario(scenario).then(checkForNewCluster)).rejects.toThrow(message);
 });
@@ -148,6 +165,11 @@ test("paths in a file count from its folder", () => {
   });
 });
 
+test("a command's own variables need no escape", () => {
+  const command = `echo \${STEPPE_VALUE}x`;
+  expect(parseScenario(`check { command = "${command}" }`, "s.hcl")).toMatchObject({ checks: [{ command }] });
+});
+
 test("a written scenario reads back the same, whatever text it holds", async () => {
   const texts = fc.string({ unit: fc.constantFrom(...'$$%%{{}}"\\\n\r\t\0\b\f~ bé😀\u2028') }).map((it) => `x${it}`);
   await fc.assert(
@@ -157,8 +179,12 @@ test("a written scenario reads back the same, whatever text it holds", async () 
         cluster: { regions: ["eu", "us"], docker: true, diskSizeMb: 2048 },
         jobs: [{ job: { ID: text, Meta: { for: "", [text]: text }, Odd: [null, -1.5, 3e16, {}, []] } }],
         probes: [{ name: text, command: text, minAvailability: 0.995 }],
-        steps: ["slow us eu -latency 80ms -loss 5% -for 1.5s"],
-        checks: [{ atMs: 0, probe: text, passes: false }],
+        workloads: [{ ...SET, name: text, write: text, rate: Infinity, failureCodes: [2] }],
+        steps: ["slow us eu -latency 80ms -loss 5% -for 1.5s", { atMs: Infinity, command: text, from: "eu" }],
+        checks: [
+          { atMs: 0, probe: text, passes: false },
+          { atMs: Infinity, command: text },
+        ],
         expect: { maxOutageMs: Infinity, maxLostWrites: 2 },
       });
       expect(await replayed(plan)).toMatchObject(plan);

@@ -28,7 +28,7 @@ export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim
 
 const DURATION_MS = 30_000;
 /** Time to see what the last step does. */
-const TAIL_MS = 10_000;
+export const TAIL_MS = 10_000;
 /** Enough to pull a small image. */
 const READY_TIMEOUT_MS = 120_000;
 

@@ -7,7 +7,7 @@ import {
   readOperation,
 } from "@steppe/cluster";
 import { inContext, requireOne } from "../errors.ts";
-import { checkFields, readFields } from "../schema/field-types.ts";
+import { checkFields, MOMENT, readFields } from "../schema/field-types.ts";
 import type { Check, ScenarioCommand, Step } from "../schema/scenario.ts";
 import { selectorsOf } from "../schema/selector.ts";
 import { planCommand } from "../workloads/command.ts";
@@ -26,7 +26,7 @@ export type TimelineEvent =
   | { readonly kind: "check"; readonly atMs: number; readonly check: Check };
 
 /** The report shows this much of the healthy service before the first fault. */
-const LEAD_IN_MS = 2_000;
+export const LEAD_IN_MS = 2_000;
 const TIMING_FLAG = /\s--?(at|for)(?:=|\s+)(\S+)/g;
 
 export function leadIn(durationMs: number): number {
@@ -35,6 +35,17 @@ export function leadIn(durationMs: number): number {
 
 export function nameOf(step: ParsedStep): string {
   return step.name ?? (step.do === undefined ? (step.command ?? "function") : formatOperation(step.do));
+}
+
+/** As `-fault` takes it: `crash eu -at 5s -for 10s`. */
+export function formatTiming(step: PlannedStep): string {
+  const { atMs, forMs } = step;
+  return `${nameOf(step)} -at ${MOMENT.write?.(atMs)}${forMs === undefined ? "" : ` -for ${formatDuration(forMs)}`}`;
+}
+
+/** False for a command that only prepares or inspects something. */
+export function isFaultStep(step: PlannedStep): boolean {
+  return (step.do ?? step.undo) !== undefined;
 }
 
 export function readStep(given: string | Step): ParsedStep {

@@ -79,7 +79,7 @@ export interface WorkloadResult {
   readonly clients: readonly ClientActivity[];
 }
 
-/** The operations of one client, counted by their outcome. */
+/** The operations of one client, counted by their outcome. Its final read is left out. */
 export interface ClientActivity {
   /** Such as `eu#1`. */
   readonly name: string;
@@ -88,7 +88,7 @@ export interface ClientActivity {
   readonly unknown: number;
   /** Of its last operation that had one. */
   readonly error?: string | undefined;
-  /** From its first operation to its last, without the final read. */
+  /** From its first operation to its last. */
   readonly startMs: number;
   readonly endMs: number;
   /** The longer periods without an acknowledgement or, for `exclusive`, without a claim to the role. */

@@ -1,8 +1,10 @@
 // Starts the user's programs, and opens connections, at a place on the cluster's network.
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { setMaxListeners } from "node:events";
 import type { Duplex } from "node:stream";
-import { type ClientContainer, sendSignal, startClientContainer } from "@steppe/cluster";
+import { type ClientContainer, startClientContainer } from "@steppe/cluster";
 import { runningServers } from "./api.ts";
+import { ContainerShell } from "./container-shell.ts";
+import { exitOf, outputOf, type Program, spawnGroup } from "./program.ts";
 import { openProxy } from "./proxy.ts";
 import { RELAY_SCRIPT, Relay } from "./relay.ts";
 import { type ChaosTarget, regionNames } from "./target.ts";
@@ -16,21 +18,18 @@ export interface Place {
   readonly dir?: string | undefined;
 }
 
-/** It is killed, with all that it has started, when it exits or its signal aborts. */
-export type Program = ChildProcessWithoutNullStreams;
-
-/** Killing `docker exec` only closes the command's input, so a shell beside it waits for that and kills its group. */
-const UNTIL_INPUT_ENDS = 'exec 3<&0; { read -r line <&3; kill -9 0; } >/dev/null 2>&1 & "$@" </dev/null 3<&-';
-
 export class Programs {
   readonly #target: ChaosTarget;
   readonly #closed = new AbortController();
   readonly #containers = new Map<string, ClientContainer>();
+  /** By container. */
+  readonly #idleShells = new Map<string, ContainerShell[]>();
   readonly #relays = new Map<string, Promise<Relay>>();
   #proxy: Promise<string> | undefined;
 
   constructor(target: ChaosTarget) {
     this.#target = target;
+    setMaxListeners(Infinity, this.#closed.signal);
   }
 
   /** No program of this machine can join a network of containers. */
@@ -43,22 +42,35 @@ export class Programs {
     if (this.isInContainer(place)) await this.#containerAt(place);
   }
 
-  /** Unless it `readsInput`, its standard input is empty. */
-  async start(
-    command: readonly string[],
+  /** Runs a shell command, and rejects unless it exits with 0. If it `wantsOutput`, it resolves with that. */
+  async run(
+    command: string,
     place: Place,
-    { env: own, signal, readsInput = false }: { env?: NodeJS.ProcessEnv; signal: AbortSignal; readsInput?: boolean },
-  ): Promise<Program> {
+    env: NodeJS.ProcessEnv,
+    signal: AbortSignal,
+    wantsOutput = false,
+  ): Promise<string> {
+    if (!this.isInContainer(place)) {
+      const program = await this.start(["/bin/sh", "-c", command], place, env, signal);
+      program.stdin.end();
+      return wantsOutput ? await outputOf(program) : await exitOf(program).then(() => "");
+    }
+    const container = await this.#containerAt(place);
+    const idle = (this.#idleShells.get(container) ?? []).filter(({ isOpen }) => isOpen);
+    this.#idleShells.set(container, idle);
+    const shell = idle.pop() ?? new ContainerShell(await this.start(["/bin/sh"], place, {}, this.#closed.signal));
+    return await shell.run(command, env, signal).finally(() => this.#idleShells.get(container)?.push(shell));
+  }
+
+  /** Starts a program that reads its standard input. In a container, it must exit when that ends. */
+  async start(command: readonly string[], place: Place, own: NodeJS.ProcessEnv, signal: AbortSignal): Promise<Program> {
     const env = { ...(await this.#environment(place)), ...own };
-    const isInContainer = this.isInContainer(place);
-    const launcher = isInContainer
-      ? ["docker", "exec", "--interactive", ...namesOf(env), await this.#containerAt(place)]
+    // `docker` takes the values from its own environment, so that the token is not in the process list.
+    const names = Object.entries(env).flatMap(([name, value]) => (value === undefined ? [] : `--env=${name}`));
+    const launcher = this.isInContainer(place)
+      ? ["docker", "exec", "--interactive", ...names, await this.#containerAt(place)]
       : await this.#launcher(place);
-    const guard = isInContainer && !readsInput ? ["/bin/sh", "-c", UNTIL_INPUT_ENDS, "sh"] : [];
-    signal.throwIfAborted();
-    const program = spawnGroup([...launcher, ...guard, ...command], place.dir, env, signal);
-    if (!readsInput && !isInContainer) program.stdin.end();
-    return program;
+    return spawnGroup([...launcher, ...command], place.dir, env, signal);
   }
 
   /** Opens a TCP connection that is under the network faults of `from`. */
@@ -78,7 +90,7 @@ export class Programs {
   async #startRelay(from: string): Promise<Relay> {
     const { containers } = this.#target;
     const command = [containers === undefined ? process.execPath : "node", "-e", RELAY_SCRIPT];
-    const program = await this.start(command, { from }, { signal: this.#closed.signal, readsInput: true });
+    const program = await this.start(command, { from }, {}, this.#closed.signal);
     program.once("close", () => this.#relays.delete(from));
     return new Relay(program);
   }
@@ -123,30 +135,4 @@ export class Programs {
       STEPPE_PROXY: needsProxy ? await this.#proxy : "",
     };
   }
-}
-
-/** `docker` takes the values from its own environment, so that the token is not in the process list. */
-function namesOf(env: NodeJS.ProcessEnv): string[] {
-  return Object.entries(env).flatMap(([name, value]) => (value === undefined ? [] : `--env=${name}`));
-}
-
-function spawnGroup(command: string[], cwd: string | undefined, own: NodeJS.ProcessEnv, signal: AbortSignal): Program {
-  // The user's own NOMAD_ variables point at another cluster.
-  const inherited = Object.entries(process.env).filter(([name]) => !/^NOMAD_(?!VAR_)/.test(name));
-  const env = { ...Object.fromEntries(inherited), ...own };
-  const child = spawn(command[0] ?? "", command.slice(1), { cwd, env, detached: true });
-  const killGroup = (): void => {
-    child.off("exit", killGroup);
-    if (child.pid !== undefined) sendSignal(-child.pid, "SIGKILL");
-  };
-  const abort = (): void => {
-    if (child.exitCode === null && child.signalCode === null) killGroup();
-    // A process that has left the group may still hold the pipes.
-    for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();
-  };
-  signal.addEventListener("abort", abort);
-  child.on("exit", killGroup).once("close", () => signal.removeEventListener("abort", abort));
-  // A program that exits without reading is reported by its exit.
-  child.stdin.on("error", () => undefined);
-  return child;
 }

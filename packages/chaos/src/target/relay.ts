@@ -1,9 +1,9 @@
 // TCP connections from inside a region. A Node process there is an HTTP/2 CONNECT proxy on its standard input and
 // output, which are all that a network namespace and a container have in common.
-import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import type { ClientHttp2Session } from "node:http2";
 import { Duplex } from "node:stream";
+import type { Program } from "./program.ts";
 
 export const RELAY_SCRIPT = `
 const server = http2.createServer().on("stream", (caller, headers) => {
@@ -25,7 +25,7 @@ process.stdin.on("end", () => process.exit());
 export class Relay {
   readonly #session: ClientHttp2Session;
 
-  constructor(program: ChildProcessWithoutNullStreams) {
+  constructor(program: Program) {
     // The types of Node lack this documented form.
     const pipes = Duplex.from({ readable: program.stdout, writable: program.stdin } as never);
     this.#session = process.getBuiltinModule("node:http2").connect("http://relay", { createConnection: () => pipes });

@@ -3,10 +3,10 @@
 import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
 import type { ClientSession, Workload } from "../schema/scenario.ts";
+import { ExitError, exitOf } from "../target/program.ts";
 import type { Place } from "../target/programs.ts";
 import { type Instance, instanceVariables } from "../target/services.ts";
 import { unlessAborted } from "./attempt.ts";
-import { ExitError, exitOf, outputOf, shell } from "./command.ts";
 import type { ClientContext } from "./context.ts";
 
 export interface Request {
@@ -49,10 +49,10 @@ async function callCommand(
   signal: AbortSignal,
 ): Promise<unknown> {
   const env = { ...instanceVariables(instance), STEPPE_VALUE: value, STEPPE_EXPECTED: expected };
-  const program = await programs.start(shell(command), place, { env, signal });
   try {
-    if (op !== "read" || model === "exclusive") return await exitOf(program).then(() => true);
-    const output = await outputOf(program);
+    const wantsOutput = op === "read" && model !== "exclusive";
+    const output = await programs.run(command, place, env, signal, wantsOutput);
+    if (!wantsOutput) return true;
     return model === "set" ? output.split("\n").flatMap((line) => line.trim() || []) : output.trim();
   } catch (error) {
     const isNotDone = error instanceof ExitError && failureCodes.some((code) => code === error.code);
@@ -120,7 +120,7 @@ class ProcessClient implements Client {
   }
 
   async #exchange(request: object, signal: AbortSignal): Promise<Reply> {
-    const connection = this.#connection ?? (await this.#start(instanceVariables(undefined)));
+    const connection = this.#connection ?? (await this.#start());
     const id = ++this.#id;
     const close = (): void => {
       connection.close();
@@ -137,11 +137,11 @@ class ProcessClient implements Client {
     }
   }
 
-  async #start(env: NodeJS.ProcessEnv): Promise<Connection> {
+  async #start(): Promise<Connection> {
     const { programs, signal: over } = this.#context;
     const closed = new AbortController();
     const signal = AbortSignal.any([over, closed.signal]);
-    const program = await programs.start(shell(this.#command), this.#place, { env, signal, readsInput: true });
+    const program = await programs.start(["/bin/sh", "-c", this.#command], this.#place, {}, signal);
     const ended = exitOf(program, [program.stderr]).then(
       () => new Error("the client exited"),
       (error: Error) => error,

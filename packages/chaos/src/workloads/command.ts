@@ -1,12 +1,10 @@
 // The user's shell commands, as probes, checks, steps and the operations of workloads run them.
-import { once } from "node:events";
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Fields, TEXT } from "../schema/field-types.ts";
 import type { CommandOptions } from "../schema/scenario.ts";
-import type { Place, Program } from "../target/programs.ts";
+import type { Place } from "../target/programs.ts";
 import { instanceVariables, nearest } from "../target/services.ts";
-import { DETAIL_MAX } from "./attempt.ts";
 import type { ClientContext } from "./context.ts";
 import type { ProbeKind } from "./probe-kind.ts";
 
@@ -20,8 +18,6 @@ export const COMMAND_FIELDS = {
 
 /** Of a check or step. */
 export const COMMAND_TIMEOUT_MS = 60_000;
-/** Room for a set of several million values. */
-const OUTPUT_MAX = 256 * 2 ** 20;
 
 export const COMMAND_PROBE: ProbeKind<{ readonly command: string }> = {
   property: "command",
@@ -63,43 +59,5 @@ export async function runCommand(
   const instances = service === undefined ? [] : await services.instances({ service, namespace, isForContainers });
   const instance = instances.find(({ node }) => from !== undefined && node === from) ?? nearest(instances, region)[0];
   if (service !== undefined && instance === undefined) throw new Error(`no instance of ${service} is registered`);
-  await exitOf(await programs.start(shell(command), options, { env: instanceVariables(instance), signal }));
-}
-
-export function shell(command: string): string[] {
-  return ["/bin/sh", "-c", command];
-}
-
-export class ExitError extends Error {
-  /** Null if a signal ended it. */
-  readonly code: number | null;
-
-  constructor(code: number | null, killedBy: string | null, output: string) {
-    const tail = output.replace(/[\s\p{Cc}]+/gu, " ").trim();
-    super(`${code === null ? `killed by ${killedBy}` : `exit code ${code}`}${tail && `: ${tail}`}`);
-    this.code = code;
-  }
-}
-
-/** Rejects with an `ExitError`, which has the end of what it wrote to `streams`, unless it exits with 0. */
-export async function exitOf(program: Program, streams = [program.stdout, program.stderr]): Promise<void> {
-  let tail = "";
-  for (const stream of streams) {
-    stream.setEncoding("utf8").on("data", (text) => {
-      tail = `${tail}${text}`.slice(-DETAIL_MAX / 2);
-    });
-  }
-  const [code, killedBy] = await once(program, "close");
-  if (code !== 0) throw new ExitError(code, killedBy, tail);
-}
-
-/** As `exitOf`, but resolves with its standard output. */
-export async function outputOf(program: Program): Promise<string> {
-  let output = "";
-  program.stdout.on("data", (text) => {
-    if (output.length <= OUTPUT_MAX) output += text;
-  });
-  await exitOf(program);
-  if (output.length > OUTPUT_MAX) throw new Error(`it printed more than ${OUTPUT_MAX / 2 ** 20} MB`);
-  return output;
+  await programs.run(command, options, instanceVariables(instance), signal);
 }

@@ -38,7 +38,16 @@ export function ledgerWith(fields: Partial<WriteCounts> = {}): WriteSummary {
 /** Has that text wherever a user's text can be. */
 export function resultSaying(text: string): ChaosResult {
   const outage = { startMs: 0, endMs: 5000, isOpen: false, detail: text };
-  const expectation = { name: text, observed: text, violations: [{ atMs: 0, text }] };
+  const witness = [{ workload: text, client: text, startMs: 0, endMs: 1, text, fault: text }];
+  const client = { name: text, ok: 1, failed: 0, unknown: 0, error: text, startMs: 0, endMs: 1, pauses: [] };
+  const expectation = {
+    name: text,
+    observed: text,
+    violations: [
+      { atMs: 0, text },
+      { atMs: 0, text, witness },
+    ],
+  };
   return resultWith({
     name: text,
     verdict: "error",
@@ -55,6 +64,7 @@ export function resultSaying(text: string): ChaosResult {
       },
     ],
     probes: [{ ...probeWith([[0, 5000]]), name: text, outages: [outage] }],
+    workloads: [{ name: text, model: text, clients: [client] }],
     regions: [{ name: text, samples: [{ atMs: 0, leader: `server ${text}`, allocations: 1 }] }],
     ledger: { ...ledgerWith(), findings: [{ kind: "lost", region: text, time: "", text }] },
     notes: [text],

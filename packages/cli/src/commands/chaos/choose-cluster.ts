@@ -49,6 +49,19 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
   };
 }
 
+/** A search needs fresh data for each trial, so it never uses a running cluster. */
+export async function chooseTrialCluster(
+  first: Plan,
+  flags: ChaosFlags,
+): Promise<(plan: Plan, options: RunOptions) => Promise<ChaosResult>> {
+  const folder = flags.dir && resolve(flags.dir);
+  if (folder && (await findRunning(folder, flags)) !== undefined)
+    throw new UsageError(`a cluster is running in ${folder}, but a search starts a new one for each trial: omit -dir`);
+  const runnerFor = (plan: Plan, log: Log = () => {}): Runner => onNewCluster(plan, flags, folder, log);
+  runnerFor(first);
+  return async (plan, options) => await runnerFor(plan, options.onProgress)(options);
+}
+
 async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteTarget | undefined> {
   try {
     const target = new RemoteTarget(await findControls(folder), readState(folder)?.token);

@@ -5,8 +5,9 @@ import { assignmentOf, type Flags, readArguments, UsageError } from "../../comma
 import { flag, section } from "../../flag.ts";
 import { httpPortFlag, UP_FLAGS, type UpFlags } from "../cluster/up-flags.ts";
 
-export const FLAGS = {
-  ...section("What to test", {
+/** Those that `chaos run` and `chaos search` have in common. */
+export const SHARED_FLAGS = {
+  subject: section("What to test", {
     job: flag.texts("FILE", "Job file to run, in HCL or JSON. Can be repeated."),
     var: flag.texts("NAME=VALUE", "Set a variable in the job files. Can be repeated."),
     "var-file": flag.texts("PATH", "Read job variables from a file. Can be repeated."),
@@ -20,6 +21,39 @@ export const FLAGS = {
       "How long to wait for jobs to run and probes to pass before the test. Default: 2m.",
     ),
   }),
+  expectations: section("Expectations", {
+    "max-outage": flag.text(
+      "5s",
+      `Longest allowed outage of each probe, or "unlimited". An outage that never ends violates any limit.
+      Default: 5s, unless -min-availability or -max-recovery is set.`,
+    ),
+    "min-availability": flag.text("99%", "Minimum percentage of the run during which each probe must pass."),
+    "max-recovery": flag.text("10s", "How long an outage may continue after its fault is undone."),
+    "max-latency": flag.text("200ms", "Maximum 99th percentile latency of each probe."),
+    "max-job-recovery": flag.text(
+      "1m",
+      `How long after the end all allocations of each job must run again, or "unlimited" for no check. Default: 1m.`,
+    ),
+    "max-lost-writes": flag.text("N", "How many acknowledged writes to Steppe's own state may be lost. Default: 0."),
+    "max-doubled-writes": flag.text("N", "How many of those writes may be applied twice. Default: 0."),
+    "max-unchecked-writes": flag.text("N", "How many of those writes may remain unverified. Default: unlimited."),
+  }),
+  output: section("Output", {
+    report: flag.text(
+      "DIR",
+      "Directory for the report: HTML, JSON, JUnit XML, logs and scenario.hcl. Default: a temporary directory.",
+    ),
+    json: flag.switch("Print the result as JSON. Progress goes to standard error."),
+  }),
+  cluster: {
+    dir: flag.text("DIR", "The cluster's data directory. Default: ~/.cache/steppe/cluster."),
+    ...UP_FLAGS,
+    "http-port": httpPortFlag(0),
+  },
+};
+
+export const FLAGS = {
+  ...SHARED_FLAGS.subject,
   ...section("Faults", {
     fault: flag.texts(
       "'crash eu'",
@@ -38,41 +72,15 @@ export const FLAGS = {
     ),
     duration: flag.text("30s", "Length of the run. Default: 30s, or until 10s after the last timed step."),
   }),
-  ...section("Expectations", {
-    "max-outage": flag.text(
-      "5s",
-      `Longest allowed outage of each probe, or "unlimited". An outage that never ends violates any limit.
-      Default: 5s, unless -min-availability or -max-recovery is set.`,
-    ),
-    "min-availability": flag.text("99%", "Minimum percentage of the run during which each probe must pass."),
-    "max-recovery": flag.text("10s", "How long an outage may continue after its fault is undone."),
-    "max-latency": flag.text("200ms", "Maximum 99th percentile latency of each probe."),
-    "max-job-recovery": flag.text(
-      "1m",
-      `How long after the end all allocations of each job must run again, or "unlimited" for no check. Default: 1m.`,
-    ),
-    "max-lost-writes": flag.text("N", "How many acknowledged writes to Steppe's own state may be lost. Default: 0."),
-    "max-doubled-writes": flag.text("N", "How many of those writes may be applied twice. Default: 0."),
-    "max-unchecked-writes": flag.text("N", "How many of those writes may remain unverified. Default: unlimited."),
-  }),
-  ...section("Output", {
-    report: flag.text(
-      "DIR",
-      "Directory for the report: HTML, JSON, JUnit XML, logs and scenario.hcl. Default: a temporary directory.",
-    ),
-    json: flag.switch("Print the result as JSON. Progress goes to standard error."),
-  }),
-  ...section("Cluster (uses the running cluster, or starts a temporary one with these options)", {
-    dir: flag.text("DIR", "The cluster's data directory. Default: ~/.cache/steppe/cluster."),
-    ...UP_FLAGS,
-    "http-port": httpPortFlag(0),
-  }),
+  ...SHARED_FLAGS.expectations,
+  ...SHARED_FLAGS.output,
+  ...section("Cluster (uses the running cluster, or starts a temporary one with these options)", SHARED_FLAGS.cluster),
 };
 
-export type ChaosFlags = Flags<typeof FLAGS>;
+export type ChaosFlags = Flags<typeof SHARED_FLAGS.subject & typeof SHARED_FLAGS.cluster>;
 
 /** Flags override a file's options, and add to its jobs, probes and steps. */
-export function withFlags(file: Scenario, flags: ChaosFlags): Scenario {
+export function withFlags(file: Scenario, flags: ChaosFlags & { readonly fault: readonly string[] }): Scenario {
   return {
     ...file,
     ...optionsOf(FIELDS.scenario, flags),
@@ -94,9 +102,9 @@ export function upFlagsOf(shape: ClusterShape): UpFlags {
 }
 
 /** In milliseconds. */
-export function durationOf(name: string, text: string | undefined): number | undefined {
+export function durationOf(name: string, text: string | undefined, type = SPAN): number | undefined {
   const errorFor = (_: string, problem: string): Error => new UsageError(`-${name} ${problem}`);
-  return (readFields({ [name]: ["ms", SPAN] }, () => text, errorFor) as { ms?: number }).ms;
+  return (readFields({ [name]: ["ms", type] }, () => text, errorFor) as { ms?: number }).ms;
 }
 
 function jobsOf({ jobs = [] }: Scenario, flags: ChaosFlags): NonNullable<Scenario["jobs"]> {

@@ -1,0 +1,51 @@
+// The trials of a search, as a pure function of the scenario, the seed and the trial's number.
+//
+// After the scenario's own steps comes a sweep for each kind of fault, which hits every region of the jobs once. Most
+// violations need only one fault in the right place, which random faults would take many trials to try.
+import { fitPlan, withNetwork } from "../scenario/fit.ts";
+import { kindsOf, randomSteps, sweepSteps } from "../scenario/generate.ts";
+import { type Plan, TAIL_MS } from "../scenario/plan.ts";
+import { isFaultStep, type PlannedStep } from "../scenario/steps.ts";
+import { expectedLayout } from "../target/target.ts";
+
+/** In the order of their sweeps. */
+export const SEARCH_KINDS: readonly string[] = ["partition", "crash", "freeze"];
+const RANDOM_TRIAL_MS = 60_000;
+/** Every so many random trials, faults overlap. */
+const OVERLAP_EVERY = 3;
+
+/** Returns the plan of each trial, counted from 0. Throws if the scenario cannot be searched. */
+export function planTrials(scenario: Plan, seed: number, given: readonly string[] = SEARCH_KINDS): (n: number) => Plan {
+  if (scenario.jobs.length === 0) throw new Error("a search requires a job, at whose tasks to aim the faults");
+  if (scenario.workloads.length + scenario.probes.length + scenario.checks.length === 0)
+    throw new Error("nothing to test: specify a workload or a probe");
+  const { cluster } = withNetwork({ ...scenario, kinds: given });
+  const base = { ...scenario, cluster };
+  const layout = expectedLayout(cluster);
+  const kinds = kindsOf({ kinds: given }, layout).sort((a, b) => given.indexOf(a) - given.indexOf(b));
+  const hasFaults = scenario.steps.some(isFaultStep);
+  // Steps and checks in between are timed for the scenario's own faults.
+  const applies = ({ atMs }: { readonly atMs: number }): boolean => !hasFaults || atMs === 0 || atMs === Infinity;
+  const steps = scenario.steps.filter((it) => applies(it) && !isFaultStep(it));
+  const common = { ...base, steps, checks: scenario.checks.filter(applies) };
+  const generate = (n: number): PlannedStep[] => {
+    const options = { jobs: scenario.jobs, aim: true, seed: seed + n, durationMs: RANDOM_TRIAL_MS };
+    const kind = kinds[n];
+    if (kind !== undefined) return sweepSteps(kind, options, layout);
+    return randomSteps({ ...options, kinds, overlap: (n - kinds.length + 1) % OVERLAP_EVERY === 0 }, layout);
+  };
+  const trial = (n: number): Plan => {
+    if (hasFaults && n === 0) return base;
+    return withSteps(common, [...steps, ...generate(hasFaults ? n - 1 : n)]);
+  };
+  // Rejects a kind that the cluster does not support before the first trial, and not at its turn.
+  for (let n = 0; n <= kinds.length; n++) fitPlan(trial(n), layout);
+  return trial;
+}
+
+/** The plan with these steps, and only as long as they and its checks need. */
+export function withSteps(plan: Plan, steps: readonly PlannedStep[]): Plan {
+  const ends = [...steps.map(({ atMs, forMs = 0 }) => atMs + forMs), ...plan.checks.map(({ atMs }) => atMs)];
+  const durationMs = Math.max(0, ...ends.filter((it) => it !== Infinity)) + TAIL_MS;
+  return { ...plan, durationMs, steps: steps.toSorted((a, b) => a.atMs - b.atMs || 0) };
+}
