@@ -1,7 +1,9 @@
 # Starts the task of postgres.nomad.hcl.
 set -e
-# PostgreSQL refuses to run as root. In a user namespace, root has another ID and no capabilities, but still owns its files.
-[ "$(id -u)" != 0 ] || exec unshare --map-user=nobody --ipc sh "$0"
+# PostgreSQL refuses to run as root, and leaves shared memory behind when it crashes. In these namespaces it has another
+# user ID and no capabilities, but still owns its files, and the memory ends with it.
+unshare="unshare --map-user=nobody --ipc"
+if [ $# = 0 ] && $unshare true 2>/dev/null; then exec $unshare sh "$0" unshared; fi
 cd "$NOMAD_TASK_DIR"
 # Debian keeps the server programs off the PATH.
 command -v initdb >/dev/null || PATH=$(ls -dv /usr/lib/postgresql/*/bin 2>/dev/null | tail -n 1):$PATH
