@@ -1,0 +1,25 @@
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { acknowledgedIn, EXAMPLES, expectLossInEu, ROUNDS, run, violationsOf } from "./example.ts";
+
+const SLOW = { tags: ["slow"], timeout: 300_000 };
+const SCENARIO = join(EXAMPLES, "postgres/scenario.hcl");
+
+test.for(ROUNDS)("PostgreSQL: promoting an asynchronous standby loses writes in round %i", SLOW, async () => {
+  const done = await run(3, SCENARIO);
+  expect(Object.keys(violationsOf(done.result))).toEqual(["orders"]);
+  expectLossInEu(done, 2);
+});
+
+test.for(ROUNDS)("PostgreSQL: promoting a synchronous standby loses none in round %i", SLOW, async () => {
+  const done = await run(0, "-var", "synchronous=true", SCENARIO);
+  // The pass is earned: both primaries took writes, and the cut-off one was asked to and did not.
+  expect(acknowledgedIn("eu", done)).not.toEqual([]);
+  expect(acknowledgedIn("us", done)).not.toEqual([]);
+  const cutOffMs = done.result.faults[0]?.appliedMs ?? 0;
+  expect(acknowledgedIn("eu", done).filter(({ start }) => start > cutOffMs)).toEqual([]);
+  expect(done.history.filter(({ client }) => client === "eu#1").map(({ error }) => error)).toContain(
+    "timed out after 2s",
+  );
+  expect(done.history.filter(({ call }) => call.final)).toMatchObject([{ outcome: "ok" }, { outcome: "ok" }]);
+});
