@@ -12,6 +12,7 @@ import {
 } from "@steppe/checkers";
 import { messageOf } from "../errors.ts";
 import { type FaultTimes, judgeWorkload, type WorkloadHistory } from "../expectations/workloads.ts";
+import { isOutOfMemory } from "../memory.ts";
 import type { ExpectationResult } from "../schema/result.ts";
 
 export interface SavedHistory {
@@ -24,6 +25,8 @@ export interface HistoryCheck {
   readonly expectations: readonly ExpectationResult[];
 }
 
+const PIECE_LINES = 1_000;
+
 interface Line {
   readonly workload?: unknown;
   readonly model?: unknown;
@@ -33,13 +36,15 @@ interface Line {
   readonly end?: unknown;
 }
 
-export function formatSavedHistory({ workloads, faults }: SavedHistory): string {
+/** In pieces, since a long history does not fit in one string. */
+export function* formatSavedHistory({ workloads, faults }: SavedHistory): Generator<string> {
   const heads: Line[] = [
     ...workloads.map(({ name, model, incomplete }) => ({ workload: name, model, incomplete })),
     ...faults.map(({ text, startMs, endMs }) => ({ fault: text, start: startMs, end: endMs })),
   ];
+  yield heads.map((it) => `${JSON.stringify(it)}\n`).join("");
   const operations = workloads.flatMap((it) => it.operations).sort((a, b) => a.start - b.start);
-  return heads.map((it) => `${JSON.stringify(it)}\n`).join("") + formatHistory(operations);
+  for (let n = 0; n < operations.length; n += PIECE_LINES) yield formatHistory(operations.slice(n, n + PIECE_LINES));
 }
 
 /** `model` applies to the keys that the file does not declare. Rejects with the first line that is invalid. */
@@ -74,7 +79,10 @@ export async function readSavedHistory(file: string, model: ModelName | undefine
   };
   let number = 0;
   for await (const text of linesOf(file)) {
-    number++;
+    if (isOutOfMemory(++number))
+      throw new Error(
+        `out of memory at line ${number} of ${file}: allow more with NODE_OPTIONS=--max-old-space-size=MB`,
+      );
     // `trim` also removes a byte order mark.
     const line = text.trim() === "" ? undefined : parseLine(text.trim());
     const problem = line === null ? "is not a JSON object" : line && problemOf(line);

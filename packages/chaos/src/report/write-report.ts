@@ -58,7 +58,10 @@ export async function writeReport(
   }
   const written = redactJson({ ...result, logs, notes: [...result.notes, ...notes] }, secrets);
   await addFile(folder, FILES.json, `${JSON.stringify(written, undefined, 2)}\n`);
-  if (history !== undefined) await addFile(folder, FILES.history, redact(formatSavedHistory(history), secrets));
+  if (history !== undefined) {
+    const pieces = Array.from(formatSavedHistory(history), (it) => Buffer.from(redact(it, secrets)));
+    await addFile(folder, FILES.history, Buffer.concat(pieces));
+  }
   await addFile(folder, FILES.junit, renderJunit(written));
   await addFile(folder, FILES.page, renderPage(written));
   return written;

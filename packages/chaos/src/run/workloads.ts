@@ -11,6 +11,9 @@ export async function workloadProblem(runner: WorkloadRunner): Promise<Problem |
     severity,
     text: `workload ${name}: ${text}`,
   });
+  const unprepared = await runner.setUp();
+  if (unprepared !== undefined)
+    return problem(cannotStart(unprepared) ? "fatal" : "pending", `setup failed: ${unprepared}`);
   const reads = await runner.readAll();
   if (reads.length === 0) return problem("pending", `no instance of ${service} is registered`);
   const unstarted = reads.find(({ error = "" }) => cannotStart(error));
@@ -26,14 +29,17 @@ export async function workloadProblem(runner: WorkloadRunner): Promise<Problem |
 }
 
 /** `isComplete` says whether the run has come to its end. */
-export function historyOf(
-  { workload: { name, model }, history }: WorkloadRunner,
-  isComplete: boolean,
-): WorkloadHistory {
+export function historyOf(runner: WorkloadRunner, isComplete: boolean): WorkloadHistory {
+  const { name, model } = runner.workload;
+  return { name, model, operations: runner.history, incomplete: whyIncomplete(runner, isComplete) };
+}
+
+function whyIncomplete({ history, hasRunOutOfMemory }: WorkloadRunner, isComplete: boolean): string | undefined {
+  if (!isComplete) return "the run did not reach its end";
+  if (hasRunOutOfMemory) return `out of memory after ${history.length} operations: lower the rate or the duration`;
   const hasWritten = history.some(({ outcome, call }) => outcome === "ok" && call.op !== "read");
   const lacksRead = hasWritten && !history.some(({ outcome, call }) => outcome === "ok" && call.final);
-  const ofRun = isComplete ? undefined : "the run did not reach its end";
-  return { name, model, operations: history, incomplete: ofRun ?? (lacksRead ? "no final read succeeded" : undefined) };
+  return lacksRead ? "no final read succeeded" : undefined;
 }
 
 export function notesOnWorkload({ workload: { name }, history, values }: WorkloadRunner): string[] {

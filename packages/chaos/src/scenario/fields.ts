@@ -55,6 +55,7 @@ export const FIELDS = {
   },
   workload: {
     model: ["model", types.oneOf(Object.keys(MODELS))],
+    setup: ["setup", types.TEXT],
     write: ["write", types.COMMAND],
     read: ["read", types.COMMAND],
     cas: [

@@ -100,6 +100,8 @@ export interface Workload extends CommandOptions, Located {
   readonly name: string;
   /** What the service promises. `exclusive` has no `write`. */
   readonly model: "set" | "register" | "exclusive";
+  /** A command that prepares the service, such as by creating a table. It is repeated until it succeeds once. */
+  readonly setup?: string;
   /** Adds the value to the set, or stores it in the register. A function returns `false` if it certainly did not. */
   readonly write?: string | ((value: string, session: ClientSession) => unknown);
   /** Returns all values of the set, the register's value or `null`, or whether the instance holds the role. */

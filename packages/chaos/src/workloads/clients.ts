@@ -22,8 +22,8 @@ export class NotDone extends Error {}
 export interface Client {
   /** Resolves with what a read returned. It rejects with `NotDone`, or with anything else if the outcome is unknown. */
   call(request: Request, instance: Instance | undefined, signal: AbortSignal): Promise<unknown>;
-  /** Whether its next call has to start a process that may take a while to come up. */
-  readonly isCold?: boolean;
+  /** How much longer its next call may take, because it has to start a process. */
+  readonly startupMs?: number;
 }
 
 type ClientPlace = Place & { readonly region: string };
@@ -87,6 +87,8 @@ function sessionOf(
   return { region, address: instance?.address, signal, connect };
 }
 
+const STARTUP_MAX_MS = 10_000;
+
 interface Connection {
   readonly send: (line: string) => void;
   /** Rejects once the process has ended. */
@@ -101,6 +103,7 @@ class ProcessClient implements Client {
   readonly #context: ClientContext;
   #connection: Connection | undefined;
   #id = 0;
+  #firstCallMs = Infinity;
 
   constructor(command: string, place: Place, context: ClientContext) {
     this.#command = command;
@@ -108,8 +111,8 @@ class ProcessClient implements Client {
     this.#context = context;
   }
 
-  get isCold(): boolean {
-    return this.#connection === undefined;
+  get startupMs(): number {
+    return this.#connection === undefined ? Math.min(STARTUP_MAX_MS, 2 * this.#firstCallMs) : 0;
   }
 
   async call(request: Request, instance: Instance | undefined, signal: AbortSignal): Promise<unknown> {
@@ -120,6 +123,7 @@ class ProcessClient implements Client {
   }
 
   async #exchange(request: object, signal: AbortSignal): Promise<Reply> {
+    const [isCold, startMs] = [this.#connection === undefined, performance.now()];
     const connection = this.#connection ?? (await this.#start());
     const id = ++this.#id;
     const close = (): void => {
@@ -130,7 +134,9 @@ class ProcessClient implements Client {
       signal.throwIfAborted();
       this.#connection = connection;
       connection.send(JSON.stringify({ id, ...request }));
-      return parseReply(await unlessAborted(signal, connection.nextLine), id);
+      const reply = parseReply(await unlessAborted(signal, connection.nextLine), id);
+      if (isCold) this.#firstCallMs = performance.now() - startMs;
+      return reply;
     } catch (error) {
       close();
       throw error;

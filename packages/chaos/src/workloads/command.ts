@@ -16,7 +16,7 @@ export const COMMAND_FIELDS = {
   namespace: ["namespace", TEXT],
 } as const satisfies Fields;
 
-/** Of a check or step. */
+/** Of a check, a step, or a workload's setup. */
 export const COMMAND_TIMEOUT_MS = 60_000;
 
 export const COMMAND_PROBE: ProbeKind<{ readonly command: string }> = {

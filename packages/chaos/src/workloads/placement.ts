@@ -1,5 +1,6 @@
 // Which clients a workload has, on which nodes they run, and which of them reads each instance.
 import type { Workload } from "../schema/scenario.ts";
+import type { Place } from "../target/programs.ts";
 import type { Instance } from "../target/services.ts";
 import { type Client, createClient } from "./clients.ts";
 import type { ClientContext } from "./context.ts";
@@ -8,6 +9,7 @@ export interface PlacedClient {
   /** Such as `eu#1`. */
   readonly name: string;
   readonly region: string;
+  readonly place: Place;
   readonly client: Client;
 }
 
@@ -81,7 +83,8 @@ export class Placement {
   #add(region: string, from: string = region): PlacedClient {
     const { image, dir } = this.#workload;
     const name = `${region}#${this.#clients.filter((it) => it.region === region).length + 1}`;
-    const placed = { name, region, client: createClient(this.#workload, { from, region, image, dir }, this.#context) };
+    const place = { from, region, image, dir };
+    const placed = { name, region, place, client: createClient(this.#workload, place, this.#context) };
     this.#clients.push(placed);
     return placed;
   }

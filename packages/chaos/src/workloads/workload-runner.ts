@@ -6,10 +6,12 @@ import { setMaxListeners } from "node:events";
 import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
 import type { Operation } from "@steppe/checkers";
 import { messageOf } from "../errors.ts";
+import { isOutOfMemory } from "../memory.ts";
 import type { Workload } from "../schema/scenario.ts";
-import { nearest } from "../target/services.ts";
-import { DETAIL_MAX, within } from "./attempt.ts";
+import { instanceVariables, nearest } from "../target/services.ts";
+import { attemptWithin, DETAIL_MAX, within } from "./attempt.ts";
 import { NotDone, type Request } from "./clients.ts";
+import { COMMAND_TIMEOUT_MS } from "./command.ts";
 import type { ClientContext } from "./context.ts";
 import { type Caller, instanceName, type PlacedClient, Placement } from "./placement.ts";
 import { Values } from "./values.ts";
@@ -19,7 +21,7 @@ export type PlannedWorkload = Workload & Required<Pick<Workload, "rate" | "timeo
 
 export type Recorded = Operation<Request & { readonly instance?: string; readonly final?: true }>;
 
-/** For a read of a whole set, and for a long-lived client to start. */
+/** For a read of a whole set. */
 const LONG_TIMEOUT_MS = 10_000;
 /** Keeps a client without a rate limit from filling the history with refused connections. */
 const BACKOFF_MS = 10;
@@ -33,15 +35,34 @@ export class WorkloadRunner {
   readonly history: Recorded[] = [];
   readonly values = new Values();
   readonly placement: Placement;
+  hasRunOutOfMemory = false;
   readonly #context: ClientContext;
   readonly #stopped = new AbortController();
+  #isSetUp: boolean;
   #loops: readonly Promise<void>[] = [];
 
   constructor(context: ClientContext, workload: PlannedWorkload) {
     this.#context = context;
     this.workload = workload;
+    this.#isSetUp = workload.setup === undefined;
     this.placement = new Placement(context, workload);
     setMaxListeners(Infinity, this.#stopped.signal);
+  }
+
+  /** Tries `setup` on one instance after another, until it has succeeded once. Until then, it resolves with the reason. */
+  async setUp(): Promise<string | undefined> {
+    const { signal, programs } = this.#context;
+    const { setup = "" } = this.workload;
+    const errors: string[] = [];
+    for (const { place, instance } of this.#isSetUp ? [] : await this.placement.readers()) {
+      const { ok, detail = "" } = await attemptWithin(COMMAND_TIMEOUT_MS, signal, (it) =>
+        programs.run(setup, place, instanceVariables(instance), it),
+      );
+      this.#isSetUp = ok;
+      if (ok) return undefined;
+      errors.push(detail);
+    }
+    return errors[0];
   }
 
   /** One read of each instance, which is not recorded. */
@@ -103,7 +124,7 @@ export class WorkloadRunner {
       const instances = nearest(await this.placement.instances(), worker.region);
       const request = this.#nextRequest(known);
       const operation = await this.#perform({ ...worker, instance: instances[turn % instances.length] }, request);
-      this.history.push(operation);
+      this.#record(operation);
       if (request.op === "write" && !signal.aborted) report(operation);
       const value = operation.outcome === "ok" && (request.value ?? operation.result);
       known = this.values.isOwn(value) ? value : undefined;
@@ -130,7 +151,7 @@ export class WorkloadRunner {
     const holders = new Set<string>();
     const ask = async (reader: Caller): Promise<void> => {
       const operation = await this.#perform(reader, { op: "read" });
-      this.history.push(operation);
+      this.#record(operation);
       busy.delete(reader.name);
       const holds = operation.result === true;
       if (holds === holders.has(reader.name) || signal.aborted) return;
@@ -146,6 +167,13 @@ export class WorkloadRunner {
       for (const [name, reader] of readers) if (!busy.has(name)) busy.set(name, ask(reader));
     }
     await Promise.all(busy.values());
+  }
+
+  #record(operation: Recorded): void {
+    if (!isOutOfMemory(this.history.push(operation))) return;
+    this.hasRunOutOfMemory = true;
+    this.#stopped.abort();
+    this.#log("the history no longer fits in memory, so the clients stop");
   }
 
   /** Resolves with false if the workload is over. */
@@ -165,7 +193,7 @@ export class WorkloadRunner {
     const head = { client: name, region, key, call, start: exactNow() };
     try {
       if (service !== undefined && instance === undefined) throw new NotDone(`no instance of ${service} is registered`);
-      const limitMs = timeoutMs + (client.isCold ? LONG_TIMEOUT_MS : 0);
+      const limitMs = timeoutMs + (client.startupMs ?? 0);
       const returned = await within(limitMs, signal, (it) => client.call(request, instance, it));
       const done = { ...head, end: exactNow(), outcome: "ok" } as const;
       return request.op === "read"

@@ -58,6 +58,13 @@ test("a write that exits with an error may take effect, unless its exit code say
   expect(await run({ write, failureCodes: [7] })).toMatchObject({ verdict: "violated" });
 });
 
+test("setup is repeated until it succeeds, and no more", async () => {
+  rmSync(join(dir, "store"));
+  const setup = "echo >>setups; [ $(wc -l <setups) = 2 ] && touch store";
+  expect(await run({ setup })).toMatchObject({ verdict: "passed" });
+  expect(readFileSync(join(dir, "setups"), "utf8")).toBe("\n\n");
+});
+
 test("the final read is repeated until a replica has caught up", async () => {
   const read = "[ -e ended ] || exit 0; [ ! -e asked ] || cat store; touch asked";
   const steps = [{ atMs: Infinity, dir, command: "touch ended" }];
