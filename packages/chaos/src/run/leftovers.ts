@@ -52,8 +52,13 @@ export async function rejectRollbacks(context: RunContext, since: string): Promi
   for (const region of context.regions) {
     for (const job of jobsIn(context, region)) {
       const options = { id: job.ID, namespace: namespaceOf(job), query: { stale: true } };
-      const all = await readRegion(context.target, region, "GET /v1/job/{id}/deployments", options).catch(() => []);
-      const failed = all.find(
+      const all = await readRegion(context.target, region, "GET /v1/job/{id}/deployments", options).catch(
+        (error) =>
+          void context.note(
+            `Job ${job.ID} may have been rolled back in ${region}, whose deployments could not be read: ${messageOf(error)}`,
+          ),
+      );
+      const failed = all?.find(
         (it) => it.CreateTime / 1e6 >= Date.parse(since) && it.StatusDescription.includes("- rolling back"),
       );
       if (failed === undefined) continue;
