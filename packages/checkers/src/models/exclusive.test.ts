@@ -34,6 +34,15 @@ test.each([
   expect(checkModel("exclusive", [...rounds("a", a), ...rounds("b", b)]).status).toBe(status);
 });
 
+test("exclusive: a role that moves faster than it is asked, is violated only by a long overlap", () => {
+  const random = seededRandom(1);
+  const coinFlips = (): string => Array.from({ length: 5_000 }, () => (random() < 0.5 ? "T" : "f")).join("");
+  const judged = (stuck: string) =>
+    checkModel("exclusive", [...rounds("a", coinFlips() + stuck), ...rounds("b", coinFlips() + stuck)]);
+  expect(judged("")).toMatchObject({ status: "unchecked", observed: expect.stringContaining("too fast to tell") });
+  expect(judged("T".repeat(25)).status).toBe("violated");
+});
+
 test("exclusive: a slow false answer, may have come in the middle of a streak", () => {
   const slow = ok(-10, 150, { op: "read", instance: "a" }, false);
   expect(checkModel("exclusive", [slow, ...rounds("a", "TTT"), ...rounds("b", "TTT")]).status).toBe("held");

@@ -1,5 +1,6 @@
 // A role that at most one instance holds. Fast handovers can explain any samples, so this assumes that an instance
 // keeps the role between its consecutive true answers. Two hold it if each also claims it within the time they share.
+// If the history itself contradicts that assumption, only a long overlap counts.
 import { seconds } from "../availability.ts";
 import type { Operation } from "../history.ts";
 import { type Anomaly, byStart, deadlineOf, type Judgement, judge, least, witnessOf } from "./judgement.ts";
@@ -25,6 +26,12 @@ interface Overlap {
   readonly toMs: number;
 }
 
+/** The role is restless if it has changed hands this often, with fewer true answers than this for each time. */
+const RESTLESS_HANDOVERS = 10;
+const RESTLESS_ANSWERS = 10;
+/** Even if two instances both claimed a restless role in half of all rounds, this many in a row would be one in a million. */
+const LONG_OVERLAP_ANSWERS = 20;
+
 export function checkExclusive(history: readonly Answer[]): Judgement {
   const byInstance = new Map<string, Answer[]>();
   // At equal times, a true answer goes last, so that the order of the history does not matter.
@@ -34,10 +41,19 @@ export function checkExclusive(history: readonly Answer[]): Judgement {
   }
   const instances = [...byInstance.values()];
   const holders = instances.filter((answers) => answers.some(holds)).length;
+  const streaks = instances.flatMap(streaksOf).sort((a, b) => a.fromMs - b.fromMs);
+  const handovers = streaks.filter(({ instance }, n) => instance !== (streaks[n - 1]?.instance ?? instance)).length;
+  const isRestless = handovers >= RESTLESS_HANDOVERS && history.filter(holds).length < handovers * RESTLESS_ANSWERS;
+  const overlaps = [...overlapsOf(streaks.filter(({ fromMs, toMs }) => fromMs < toMs))];
+  const doubt = `the role changed hands ${figure(handovers)} times, too fast to tell ${count(overlaps.length, "short overlap")} from handovers`;
   return judge(
-    explain(instances.flatMap(streaksOf)),
+    explain(isRestless ? overlaps.filter(isLong) : overlaps),
     `${count(instances.length, "instance")} asked, ${figure(holders)} held the role`,
-    holders === 0 ? `no instance ever held the role (${figure(instances.length)} asked)` : undefined,
+    holders === 0
+      ? `no instance ever held the role (${figure(instances.length)} asked)`
+      : overlaps.length > 0
+        ? doubt
+        : undefined,
   );
 }
 
@@ -63,13 +79,13 @@ function streaksOf(answers: readonly Answer[]): Streak[] {
       streaks.push(streak);
     }
   }
-  return streaks.filter(({ fromMs, toMs }) => fromMs < toMs);
+  return streaks;
 }
 
-/** In the order of their starts. */
+/** Takes the streaks, and yields the overlaps, in the order of their starts. */
 function* overlapsOf(streaks: readonly Streak[]): Generator<Overlap> {
   let open: Streak[] = [];
-  for (const later of streaks.toSorted((a, b) => a.fromMs - b.fromMs)) {
+  for (const later of streaks) {
     const { fromMs } = later;
     open = open.filter(({ toMs }) => toMs > fromMs);
     for (const earlier of open) {
@@ -91,13 +107,15 @@ function answerWithin(streak: Streak, fromMs: number, toMs: number): Answer | un
   return undefined;
 }
 
-function explain(streaks: readonly Streak[]): Anomaly[] {
-  let first: Overlap | undefined;
-  let overlaps = 0;
-  for (const overlap of overlapsOf(streaks)) {
-    first ??= overlap;
-    overlaps++;
-  }
+function isLong({ streaks, answers: firsts, toMs }: Overlap): boolean {
+  return streaks.every(({ answers }, n) => {
+    const last = answers[answers.indexOf(firsts[n] as Answer) + LONG_OVERLAP_ANSWERS];
+    return last !== undefined && last.start <= toMs;
+  });
+}
+
+function explain(overlaps: readonly Overlap[]): Anomaly[] {
+  const [first] = overlaps;
   if (first === undefined) return [];
   const { fromMs, toMs } = first;
   const insideUntilMs = Math.max(...first.answers.map(deadlineOf));
@@ -109,7 +127,7 @@ function explain(streaks: readonly Streak[]): Anomaly[] {
   return [
     {
       kind: "two holders",
-      text: `${who} both held the role for ${seconds(toMs - fromMs)}${firstOf(overlaps, "overlap")}`,
+      text: `${who} both held the role for ${seconds(toMs - fromMs)}${firstOf(overlaps.length, "overlap")}`,
       witness: witnessOf([...around, ...first.answers], ({ call }) => `${quote(call.instance)} held the role`),
     },
   ];

@@ -22,9 +22,9 @@ test("set: lost values, are counted, and the first is shown", () => {
 });
 
 test.each([
-  [[], [], "2 acknowledged values are missing from all 2 final reads."],
+  [[], [], "2 acknowledged values are missing from both final reads."],
   [[1, 2], [1], "1 acknowledged value is missing from only some of the 2 final reads."],
-  [[1], [], "2 acknowledged values are missing: 1 from all 2 final reads, 1 from only some."],
+  [[1], [], "2 acknowledged values are missing: 1 from both final reads, 1 from only some."],
 ])("set: final reads of %j and %j, say where values are missing", (a, b, text) => {
   expect(checkModel("set", [write(0, 1), write(0, 2), final(5, a), final(5, b)]).anomalies).toMatchObject([{ text }]);
 });

@@ -114,7 +114,7 @@ function explainLost(lost: Findings, fromAll: number, finals: number): Anomaly[]
   const first = least([...lost], ([element]) => acknowledgedAt(element));
   if (first === undefined) return [];
   const [{ value, acknowledged }, read] = first;
-  const all = finals === 1 ? "the final read" : `all ${finals} final reads`;
+  const all = finals === 1 ? "the final read" : `${finals === 2 ? "both" : `all ${finals}`} final reads`;
   const mixed = `: ${figure(fromAll)} from ${all}, ${figure(lost.size - fromAll)} from only some`;
   const where =
     fromAll === lost.size ? ` from ${all}` : fromAll === 0 ? ` from only some of the ${finals} final reads` : mixed;
