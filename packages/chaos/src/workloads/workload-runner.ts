@@ -38,6 +38,7 @@ export class WorkloadRunner {
   hasRunOutOfMemory = false;
   readonly #context: ClientContext;
   readonly #stopped = new AbortController();
+  readonly #logged = new Map<string, { readonly isUsual: boolean; readonly atMs: number }>();
   #isSetUp: boolean;
   #loops: readonly Promise<void>[] = [];
 
@@ -114,9 +115,8 @@ export class WorkloadRunner {
   }
 
   async #work(worker: PlacedClient): Promise<void> {
-    const { exactNow, signal } = this.#context;
+    const { exactNow } = this.#context;
     const intervalMs = 1000 / this.workload.rate;
-    const report = this.#reporter(worker);
     let known: string | undefined;
     // Clients in step would only ever overlap, and never see each other's finished operations.
     let dueMs = exactNow() + Math.random() * Math.min(intervalMs, 200);
@@ -125,8 +125,10 @@ export class WorkloadRunner {
       const request = this.#nextRequest(known);
       const operation = await this.#perform({ ...worker, instance: instances[turn % instances.length] }, request);
       this.#record(operation);
-      if (request.op === "write" && !signal.aborted) report(operation);
-      const value = operation.outcome === "ok" && (request.value ?? operation.result);
+      const isOk = operation.outcome === "ok";
+      if (request.op === "write")
+        this.#report(worker, isOk, `writes of ${worker.name} ${isOk ? "succeed" : `fail: ${operation.error}`}`);
+      const value = isOk && (request.value ?? operation.result);
       known = this.values.isOwn(value) ? value : undefined;
       dueMs = Math.max(dueMs + intervalMs, exactNow() + (operation.outcome === "unknown" ? BACKOFF_MS : -BURST_MS));
     }
@@ -144,19 +146,16 @@ export class WorkloadRunner {
 
   /** All on one beat, so that a quick handover does not look like two holders. One that is still busy skips a round. */
   async #askInRounds(): Promise<void> {
-    const { exactNow, signal } = this.#context;
+    const { exactNow } = this.#context;
     // An instance that is no longer registered may still run, and is the likeliest second holder.
     const readers = new Map<string, Caller>();
     const busy = new Map<string, Promise<void>>();
-    const holders = new Set<string>();
     const ask = async (reader: Caller): Promise<void> => {
       const operation = await this.#perform(reader, { op: "read" });
       this.#record(operation);
       busy.delete(reader.name);
       const holds = operation.result === true;
-      if (holds === holders.has(reader.name) || signal.aborted) return;
-      holders[holds ? "add" : "delete"](reader.name);
-      this.#log(`${instanceName(reader)} ${holds ? "claims" : "no longer claims"} the role`);
+      this.#report(reader, !holds, `${instanceName(reader)} ${holds ? "claims" : "no longer claims"} the role`);
     };
     for (
       let dueMs = 0;
@@ -205,15 +204,13 @@ export class WorkloadRunner {
     }
   }
 
-  /** Logs when a client's writes begin to fail or to succeed, but not each turn of one that alternates. */
-  #reporter({ name }: PlacedClient): (write: Recorded) => void {
-    let logged = { isOk: true, atMs: -Infinity };
-    return ({ outcome, error, start }) => {
-      const isOk = outcome === "ok";
-      if (isOk === logged.isOk || start - logged.atMs < LOG_EVERY_MS) return;
-      logged = { isOk, atMs: start };
-      this.#log(`writes of ${name} ${isOk ? "succeed" : `fail: ${error}`}`);
-    };
+  /** Logs when the results of a client change, but not each turn of one that alternates. It begins as `isUsual`. */
+  #report({ name }: PlacedClient, isUsual: boolean, text: string): void {
+    const { now, signal } = this.#context;
+    const logged = this.#logged.get(name) ?? { isUsual: true, atMs: -Infinity };
+    if (isUsual === logged.isUsual || now() - logged.atMs < LOG_EVERY_MS || signal.aborted) return;
+    this.#logged.set(name, { isUsual, atMs: now() });
+    this.#log(text);
   }
 
   #log(text: string): void {

@@ -45,11 +45,14 @@ export const SHARED_FLAGS = {
     ),
     json: flag.switch("Print the result as JSON. Progress goes to standard error."),
   }),
-  cluster: {
-    dir: flag.text("DIR", "The cluster's data directory. Default: ~/.cache/steppe/cluster."),
+  cluster: section("Cluster options", {
+    dir: flag.text(
+      "DIR",
+      "The cluster's data directory. Default: that of the running cluster, ~/.cache/steppe/cluster, or a temporary one.",
+    ),
     ...UP_FLAGS,
     "http-port": httpPortFlag(0),
-  },
+  }),
 };
 
 export const FLAGS = {
@@ -74,7 +77,7 @@ export const FLAGS = {
   }),
   ...SHARED_FLAGS.expectations,
   ...SHARED_FLAGS.output,
-  ...section("Cluster (uses the running cluster, or starts a temporary one with these options)", SHARED_FLAGS.cluster),
+  ...SHARED_FLAGS.cluster,
 };
 
 export type ChaosFlags = Flags<typeof SHARED_FLAGS.subject & typeof SHARED_FLAGS.cluster>;

@@ -19,7 +19,7 @@ export const run = command({
   usage: "chaos run [options] [SCENARIO]",
   description: `Test that a service survives faults: run its jobs, wait until the probes pass, then inject faults while probing.
   SCENARIO is a scenario file. Flags override its options, and add to its jobs, probes and faults. Its workload
-  blocks check the data of the service.
+  blocks check the data of the service. It uses the running cluster, or else starts a temporary one with the cluster options.
 
     steppe chaos run -job shop.nomad.hcl -probe service:shop/health -fault 'crash eu' -max-outage 5s
     steppe chaos run -job shop.nomad.hcl -probe service:shop/ -seed 7 -duration 5m

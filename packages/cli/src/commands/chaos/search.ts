@@ -41,7 +41,7 @@ export const search = command({
     ...SHARED_FLAGS.subject,
     ...SHARED_FLAGS.expectations,
     ...SHARED_FLAGS.output,
-    ...section("Cluster (each trial starts a new one with these options)", SHARED_FLAGS.cluster),
+    ...SHARED_FLAGS.cluster,
   },
   async run({ flags, names: [file, extra], args }) {
     if (args.length === 0) throw new UsageError("expected a scenario file, or -job and -probe");
