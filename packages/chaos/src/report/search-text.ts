@@ -7,7 +7,12 @@ import { describeResult } from "./text.ts";
 export function describeSearch(search: SearchResult): string {
   const { finding, result, trials, seed } = search;
   const summary = finding === undefined ? describeCoverage(search) : describeFinding(finding, trials.length, seed);
-  return [...(result === undefined ? [] : [describeResult(result)]), printable(summary.join("\n"))].join("\n\n");
+  const text = printable(summary.join("\n"));
+  if (result === undefined) return text;
+  // In a search that passed, an inconclusive trial is a footnote.
+  return search.verdict === "passed"
+    ? `${text}\nThe report of the first: ${result.report}`
+    : `${describeResult(result)}\n\n${text}`;
 }
 
 function describeFinding(

@@ -1,6 +1,7 @@
 // `steppe chaos search`: trials until one is violated, then shrinking, then trials that only count how often it recurs.
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
+import { printable } from "../report/markup.ts";
 import { emptyResult } from "../run/experiment.ts";
 import type { RunOptions } from "../run/run-chaos.ts";
 import type { Plan } from "../scenario/plan.ts";
@@ -18,7 +19,7 @@ export interface SearchOptions {
   readonly forMs: number;
   readonly shrinkForMs: number;
   readonly replays: number;
-  /** It gets the report of the smallest violation so far, or else of the first trial that was inconclusive. */
+  /** It gets the report of the smallest violation so far, or else of a trial that was inconclusive. */
   readonly report: string;
   readonly signal: AbortSignal;
   readonly log: (line: string) => void;
@@ -50,11 +51,7 @@ export class Search {
     };
     for (let n = 0; n === 0 || (this.#elapsedMs < forMs && !signal.aborted); n++) {
       const plan = planOf(n);
-      const result = await this.#trial(
-        `trial ${n + 1}`,
-        plan,
-        ({ verdict }) => verdict === "violated" || (verdict === "error" && !this.#kept),
-      );
+      const result = await this.#trial(`trial ${n + 1}`, plan, (it) => gravityOf(it) > gravityOf(this.#kept));
       if (result.verdict === "interrupted") break;
       trials.push(summarize(result));
       if (result.verdict === "violated") return end("violated", await this.#investigate(plan, result));
@@ -115,8 +112,15 @@ export class Search {
   }
 
   #log(text: string): void {
-    this.#options.log(`${formatDuration(Math.floor(this.#elapsedMs / 1000) * 1000).padStart(7)}  ${text}`);
+    this.#options.log(`${formatDuration(Math.floor(this.#elapsedMs / 1000) * 1000).padStart(7)}  ${printable(text)}`);
   }
+}
+
+/** Which report is most worth keeping. */
+function gravityOf(result: ChaosResult | undefined): number {
+  if (result?.verdict === "violated") return 3;
+  if (result?.verdict !== "error") return 0;
+  return summarize(result).isUnchecked ? 2 : 1;
 }
 
 function outcomeOf({ verdict, error, expectations }: ChaosResult): string {

@@ -24,6 +24,7 @@ export class Programs {
   readonly #containers = new Map<string, ClientContainer>();
   /** By container. */
   readonly #idleShells = new Map<string, ContainerShell[]>();
+  readonly #launchers = new Map<string | undefined, readonly string[]>();
   readonly #relays = new Map<string, Promise<Relay>>();
   #proxy: Promise<string> | undefined;
 
@@ -95,9 +96,14 @@ export class Programs {
     return new Relay(program);
   }
 
+  /** Remembered, since asking the cluster takes longer than many an operation. */
   async #launcher({ from, region }: Place): Promise<readonly string[]> {
     const { network, containers } = this.#target;
-    return (network && !containers && (await this.#target.commandIn?.(from ?? region))) || [];
+    if (network === undefined || containers !== undefined) return [];
+    const name = from ?? region;
+    const launcher = this.#launchers.get(name) ?? (await this.#target.commandIn?.(name)) ?? [];
+    this.#launchers.set(name, launcher);
+    return launcher;
   }
 
   #containerAt({ from: name, dir, image = this.#target.containers?.image }: Place): Promise<string> {

@@ -11,6 +11,8 @@ export interface AttemptResult {
 export type Attempt = (signal: AbortSignal) => Promise<string | undefined>;
 
 export const DETAIL_MAX = 400;
+/** Shared, because the default reason of an abort captures a stack, which takes longer than a fast operation does. */
+const ENDED = new DOMException("This operation was aborted", "AbortError");
 
 /** Never rejects, and returns in time even if the attempt ignores its signal. */
 export async function attemptWithin(timeoutMs: number, stop: AbortSignal, attempt: Attempt): Promise<AttemptResult> {
@@ -34,7 +36,7 @@ export async function within<T>(
     return await unlessAborted(stop, () => unlessAborted(ended.signal, () => action(ended.signal)));
   } finally {
     clearTimeout(timer);
-    ended.abort();
+    ended.abort(ENDED);
   }
 }
 

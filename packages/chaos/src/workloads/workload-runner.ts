@@ -200,7 +200,12 @@ export class WorkloadRunner {
         : { ...done, result: null };
     } catch (error) {
       const outcome = error instanceof NotDone ? "failed" : "unknown";
-      return { ...head, end: exactNow(), outcome, error: messageOf(error).slice(0, DETAIL_MAX) };
+      return {
+        ...head,
+        end: exactNow(),
+        outcome,
+        error: messageOf(error).slice(0, DETAIL_MAX).replace(/\s+/g, " ").trim(),
+      };
     }
   }
 
