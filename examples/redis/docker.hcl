@@ -1,9 +1,8 @@
 # steppe chaos run -report out/ docker.hcl
 #
 # partition.hcl with Redis and its client in containers. It requires only Docker.
-# Each operation is a `docker exec`, which is slow, so the workloads have a lower rate and a longer timeout.
 name     = "Redis with Sentinel keeps every order when its primary is cut off"
-duration = "22s"
+duration = "14s"
 
 cluster {
   nats_nodes  = 0
@@ -20,8 +19,6 @@ workload "orders" {
   model   = "set"
   service = "redis"
   image   = "redis:7"
-  rate    = 1
-  timeout = "10s"
   write   = "redis-cli -e -u redis://$STEPPE_ADDR sadd orders $STEPPE_VALUE"
   read    = "redis-cli -e -u redis://$STEPPE_ADDR smembers orders"
 
@@ -32,13 +29,11 @@ workload "primary" {
   model   = "exclusive"
   service = "redis"
   image   = "redis:7"
-  rate    = 1
-  timeout = "10s"
   read    = "redis-cli -e -u redis://$STEPPE_ADDR role | grep -qx master"
 }
 
 step {
   at  = "1s"
   do  = "partition eu"
-  for = "20s"
+  for = "12s"
 }
