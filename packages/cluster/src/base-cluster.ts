@@ -14,7 +14,7 @@ import type { LinkQuality, Links, PacketQuality, Rule } from "./links/rules.ts";
 import { keepTaskLogs, saveLogs } from "./logs/save-logs.ts";
 import type { ClusterProcess } from "./process.ts";
 import { ClusterRegion } from "./region.ts";
-import type { ClusterOptions } from "./topology/options.ts";
+import { type ClusterOptions, wantsNetwork } from "./topology/options.ts";
 import type { RegionPlan } from "./topology/topology.ts";
 
 /** One region of a cluster, with access to its HTTP API. Get it from `cluster.region(name)`. */
@@ -64,8 +64,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   protected constructor(options: ClusterOptions, createLinks: (folder: string) => L, containers?: ContainerSettings) {
     super(options, createLinks);
     this.containers = containers;
-    const { network, latency } = options;
-    this.network = network || latency !== undefined || containers !== undefined ? { latency } : undefined;
+    this.network = wantsNetwork(options) || containers !== undefined ? { latency: options.latency } : undefined;
     this.#faults = new ActiveFaults({
       links: this.links,
       apiProxy: this.apiProxy,

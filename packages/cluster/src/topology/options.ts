@@ -109,7 +109,12 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
   return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...warnings];
 }
 
-/** The same for `network` and `latency`. */
+/** A standing latency implies a network. */
+export function wantsNetwork({ network, latency }: Pick<ClusterOptions, "network" | "latency">): boolean {
+  return Boolean(network) || latency !== undefined;
+}
+
+/** As `checkNetworkInterface`, for `network` and `latency`. */
 export function checkNetwork({ network, latency, networkInterface, regions = DEFAULT_REGIONS }: ClusterOptions): void {
   if (typeof (network ?? false) !== "boolean") throw new Error("network must be true or false");
   if (latency !== undefined)
@@ -117,7 +122,7 @@ export function checkNetwork({ network, latency, networkInterface, regions = DEF
       latency,
       regions.map((it) => (typeof it === "string" ? it : it.name)),
     );
-  if (networkInterface !== undefined && (network || latency !== undefined)) {
+  if (networkInterface !== undefined && wantsNetwork({ network, latency })) {
     throw new Error(
       "a network interface cannot be chosen with network or latency, where each node has its own address",
     );

@@ -4,6 +4,7 @@ import { docker, inspect } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";
 import { createSerial } from "../../serial.ts";
+import { wantsNetwork } from "../../topology/options.ts";
 import { EMULATOR, type Engine, emulatorArguments, ROUTER, routerArguments } from "./create-arguments.ts";
 import type { Commands as EmulatorCommands } from "./emulator/protocol.ts";
 import type { Project } from "./project.ts";
@@ -30,9 +31,8 @@ export class ContainerLinks implements Links {
 
   async start(engine: Engine): Promise<void> {
     this.#engine = engine;
-    const { network, latency } = engine.plan;
     const startEmulator = async (): Promise<void> => {
-      const isWanted = network || latency !== undefined;
+      const isWanted = wantsNetwork(engine.plan);
       // One that is left from an earlier run may still have entries in the other containers.
       if (isWanted || (await inspect(this.#emulator.container)).status !== "removed") await this.#startEmulator();
     };

@@ -17,6 +17,7 @@ import {
   checkRegions,
   type RegionOptions,
   type RestoreOptions,
+  wantsNetwork,
 } from "../../topology/options.ts";
 import {
   type ProcessPlan,
@@ -65,10 +66,9 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   #nats = "";
 
   private constructor(options: ClusterOptions, saved: readonly SavedProcess[] = [], hub?: SavedHub) {
-    const { network, latency } = options;
     super(options, (folder) =>
-      network || latency !== undefined
-        ? new Hub({ folder, latency, saved: hub })
+      wantsNetwork(options)
+        ? new Hub({ folder, latency: options.latency, saved: hub })
         : new ProcessLinks(reserveEntry(folder, ".doors")),
     );
     if (this.links instanceof Hub) this.links.onFailure = () => void this.#loseNetwork();
