@@ -128,14 +128,14 @@ async function lastKnownRegions(cluster: Cluster, region: string): Promise<unkno
   return (await ask(cluster, region, "service/etcd-peer?all")).headers["steppe-copied-regions"];
 }
 
-/** What changes when a member is restarted or replaced. */
-function startsOf(cluster: Cluster, regions: readonly string[]): Promise<unknown[]> {
-  const starts = async (region: string) =>
-    (await ask(cluster, region, "job/etcd/allocations")).body.map(({ ID, TaskStates }: Json) => {
-      const { State, Restarts, StartedAt } = TaskStates.etcd;
-      return { ID, State, Restarts, StartedAt };
-    });
-  return Promise.all(regions.map(starts));
+/** Compares times, because the servers may hear of the restarts that formed the cluster only after it accepts writes. */
+async function expectNoStartSince(cluster: Cluster, regions: readonly string[], sinceMs: number): Promise<void> {
+  for (const region of regions) {
+    const tasks = (await ask(cluster, region, "job/etcd/allocations")).body.map((it: Json) => it.TaskStates.etcd);
+    expect(tasks, region).toMatchObject([{ State: "running" }]);
+    const starts = tasks[0].Events.filter(({ Type }: Json) => Type === "Started");
+    expect(starts.at(-1).Time / 1e6, region).toBeLessThanOrEqual(sinceMs);
+  }
 }
 
 /** Writes through us and ap for longer than a template's default `wait` and `splay`, after which it would restart them. */
@@ -153,7 +153,7 @@ async function expectKeysInEu(cluster: Cluster, ...keys: string[]): Promise<void
 test("the etcd example: crash eu and its return restart no other member", SLOW, async () => {
   await using cluster = await Cluster.start({ regions: REGIONS, servers: 1, natsNodes: 0 });
   await startEtcd(cluster);
-  const starts = await startsOf(cluster, ["us", "ap"]);
+  const formedMs = Date.now();
 
   await cluster.crash("eu");
   await expect.poll(() => lastKnownRegions(cluster, "us")).toBe("eu");
@@ -164,13 +164,13 @@ test("the etcd example: crash eu and its return restart no other member", SLOW, 
   await untilWritable(cluster, REGIONS, "after");
   await keepWriting(cluster);
   await expectKeysInEu(cluster, "before/eu", "during/us", "during/ap");
-  expect(await startsOf(cluster, ["us", "ap"])).toEqual(starts);
+  await expectNoStartSince(cluster, ["us", "ap"], formedMs);
 });
 
 test("the etcd example: under partition eu, only eu's member rejects writes, and none restarts", SLOW, async () => {
   await using cluster = await Cluster.start({ regions: REGIONS, servers: 1, natsNodes: 0, network: true });
   await startEtcd(cluster);
-  const starts = await startsOf(cluster, REGIONS);
+  const formedMs = Date.now();
 
   await cluster.partition("eu");
   expect(await etcd(cluster, "eu", "put", { key: btoa("minority") })).toMatchObject({
@@ -186,5 +186,5 @@ test("the etcd example: under partition eu, only eu's member rejects writes, and
   await expect.poll(() => lastKnownRegions(cluster, "eu")).toBeUndefined();
   await keepWriting(cluster);
   await expectKeysInEu(cluster, "before/eu", "during/us", "during/ap");
-  expect(await startsOf(cluster, REGIONS)).toEqual(starts);
+  await expectNoStartSince(cluster, REGIONS, formedMs);
 });
