@@ -1,7 +1,8 @@
-import type { ChildProcess } from "node:child_process";
+import { type ChildProcess, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { steppeCommand } from "@steppe/cluster/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { type ChaosResult, Cluster, describeResult, runChaos } from "steppe/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -44,6 +45,21 @@ test("a service only in eu fails `crash eu`, on a cluster that is started and re
 });
 
 test.each([
+  [1, 0, "Passed"],
+  [2, 3, "read returned 2"],
+])("`chaos check` of a write of 1 and a read of %d exits with %d", async (result, code, output) => {
+  const file = join(newFolder(), "history.jsonl");
+  const calls = [{ call: { op: "write", value: 1 } }, { call: { op: "read" }, result }];
+  const lines = calls.map((it, n) => JSON.stringify({ client: "c", key: "x", start: n, end: n, outcome: "ok", ...it }));
+  writeFileSync(file, lines.join("\n"));
+  const [program = "", ...args] = [...(await steppeCommand()), "chaos", "check", "-model", "register", file];
+  expect(spawnSync(program, args, { encoding: "utf8" })).toMatchObject({
+    status: code,
+    stdout: expect.stringContaining(output),
+  });
+});
+
+test.each([
   [["-fault", "crash", "eu"], "must be quoted"],
   [["-fault", "crash mars"], "unknown region mars"],
   [["-seed", "1", "-duration", "5"], "-duration must be a duration"],
@@ -52,6 +68,18 @@ test.each([
   const cwd = newFolder();
   expectExit(await chaos(cwd, ...args), 1, message);
   expect(existsSync(join(cwd, "out"))).toBe(false);
+});
+
+test("a job that cannot start is reported with its task's standard error", SLOW, async () => {
+  const cwd = newFolder();
+  const task = { Name: "db", Driver: "raw_exec", Config: { command: "sh", args: ["-c", "echo bad flag >&2; exit 2"] } };
+  const policies = { RestartPolicy: { Attempts: 1, Delay: 1e8 }, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
+  writeFileSync(
+    join(cwd, "db.json"),
+    JSON.stringify({ ID: "db", TaskGroups: [{ Name: "db", ...policies, Tasks: [task] }] }),
+  );
+  const ended = await chaos(cwd, ...SMALL, "-job", "db.json", ...CRASH_EU);
+  expectExit(ended, 1, "task db: standard error ends with: bad flag\n");
 });
 
 describe("on a running cluster with access control", () => {

@@ -170,7 +170,10 @@ async function errorOutput(target: ChaosTarget, region: string, allocation: Allo
           await apiAt(directHttp, target.token, OUTPUT_TIMEOUT_MS).stream("GET /v1/client/fs/logs/{id}", options),
         );
       const text = await onAnyServer(target, region, read).catch(() => "");
-      return text.trim() === "" ? [] : `task ${task}: standard error ends with: ${text.replace(/\s+/g, " ").trim()}`;
+      // A task that restarts says the same each time, and the first line may be cut off.
+      const lines = text.split("\n").flatMap((line) => line.trim() || []);
+      const distinct = lines.filter((line, n) => !lines.slice(n + 1).some((later) => later.endsWith(line)));
+      return distinct.length === 0 ? [] : `task ${task}: standard error ends with: ${distinct.join(" ")}`;
     });
   return (await Promise.all(tails)).flat();
 }
