@@ -29,7 +29,8 @@ export function planTrials(scenario: Plan, seed: number, given: readonly string[
   const steps = scenario.steps.filter((it) => applies(it) && !isFaultStep(it));
   const common = { ...base, steps, checks: scenario.checks.filter(applies) };
   const generate = (n: number): PlannedStep[] => {
-    const options = { jobs: scenario.jobs, aim: true, seed: seed + n, durationMs: RANDOM_TRIAL_MS };
+    // Far apart, so that searches with the seeds 1, 2 and 3 share no trial.
+    const options = { jobs: scenario.jobs, aim: true, seed: seed + n * 2 ** 32, durationMs: RANDOM_TRIAL_MS };
     const kind = kinds[n];
     if (kind !== undefined) return sweepSteps(kind, options, layout);
     return randomSteps({ ...options, kinds, overlap: (n - kinds.length + 1) % OVERLAP_EVERY === 0 }, layout);
