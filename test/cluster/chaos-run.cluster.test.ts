@@ -78,7 +78,8 @@ test("a job that cannot start is reported with its task's standard error", SLOW,
     join(cwd, "db.json"),
     JSON.stringify({ ID: "db", TaskGroups: [{ Name: "db", ...policies, Tasks: [task] }] }),
   );
-  const ended = await chaos(cwd, ...SMALL, "-job", "db.json", ...CRASH_EU);
+  // Without a probe, the test could begin in the moment that the task runs.
+  const ended = await chaos(cwd, ...SMALL, "-job", "db.json", "-probe", "false");
   expectExit(ended, 1, "task db: standard error ends with: bad flag\n");
 });
 
