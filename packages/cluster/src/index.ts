@@ -1,5 +1,6 @@
 // Local clusters of several regions, and the faults that tests, `steppe cluster` and the web UI inject into them.
 
+export { joinAddress } from "./address.ts";
 export { type ClientContainer, startClientContainer } from "./backends/docker/client-container.ts";
 export type { ContainerSettings } from "./base-cluster.ts";
 export { findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
@@ -18,6 +19,7 @@ export { steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
 export { openTunnel, serveTunnel } from "./http/tunnel.ts";
+export { counted } from "./ledger/summary.ts";
 export { processLogs } from "./logs/kept-logs.ts";
 export { parseLatency } from "./network/latency.ts";
 export { STOP_ORDER } from "./process.ts";

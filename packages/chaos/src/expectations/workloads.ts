@@ -11,7 +11,14 @@ import {
   type Span,
   seconds,
 } from "@steppe/checkers";
-import type { ClientActivity, ExpectationResult, FaultRecord, Violation, WorkloadResult } from "../schema/result.ts";
+import {
+  type ClientActivity,
+  type ExpectationResult,
+  type FaultRecord,
+  unchecked,
+  type Violation,
+  type WorkloadResult,
+} from "../schema/result.ts";
 
 export interface WorkloadHistory {
   readonly name: string;
@@ -41,12 +48,7 @@ export function judgeWorkload(
   if (status === "held" && incomplete === undefined) return { name, status, observed, violations: [] };
   const reason = incomplete ?? observed;
   const cause = operations.findLast(({ error }) => error !== undefined)?.error;
-  return {
-    name,
-    status: "unchecked",
-    observed: cause === undefined ? reason : `${reason}; last error: ${cause}`,
-    violations: [],
-  };
+  return unchecked(name, cause === undefined ? reason : `${reason}; last error: ${cause}`);
 }
 
 function explain({ text, witness }: Anomaly, { name }: WorkloadHistory, faults: readonly FaultTimes[]): Violation {

@@ -1,4 +1,4 @@
-import { formatDuration } from "@steppe/cluster";
+import { counted, formatDuration } from "@steppe/cluster";
 import type { Finding, SearchResult, Trial } from "../schema/search-result.ts";
 import { printable } from "./markup.ts";
 import { describeResult } from "./text.ts";
@@ -23,8 +23,10 @@ function describeFinding(
   const steps = shrunk.length === 0 ? "none: it needs no fault" : `${shrunk.length}: ${shrunk.join("; ")}`;
   return [
     `Found a violation in trial ${trial}, after ${inSeconds(foundAfterMs)} (seed ${seed}).`,
-    `${isShrunk ? "Shrunk" : "Shrinking was cut short. It went"} from ${count(found.length, "step")} to ${steps}`,
-    replays.of === 0 ? "It was not replayed." : `It reproduced in ${replays.failed} of ${count(replays.of, "replay")}.`,
+    `${isShrunk ? "Shrunk" : "Shrinking was cut short. It went"} from ${counted(found.length, "step")} to ${steps}`,
+    replays.of === 0
+      ? "It was not replayed."
+      : `It reproduced in ${replays.failed} of ${counted(replays.of, "replay")}.`,
   ];
 }
 
@@ -37,7 +39,7 @@ function describeCoverage({ verdict, trials, seed, durationMs }: SearchResult): 
     interrupted: "Interrupted, with no violation found",
   }[verdict];
   return [
-    `${heading}: ${passed.length} of ${count(trials.length, "trial")} passed in ${inSeconds(durationMs)} (seed ${seed}).`,
+    `${heading}: ${passed.length} of ${counted(trials.length, "trial")} passed in ${inSeconds(durationMs)} (seed ${seed}).`,
     ...(passed.length === 0 ? [] : describePassed(passed)),
     ...trials.flatMap(({ error }, n) => (error === undefined ? [] : `Trial ${n + 1} was inconclusive: ${error}`)),
   ];
@@ -47,19 +49,15 @@ function describePassed(passed: readonly Trial[]): string[] {
   const faults = passed.flatMap((it) => it.faults);
   const hits = faults.filter(({ hasHit }) => hasHit).map(({ text }) => text);
   const operations = passed.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
-  const checked = operations === 0 ? "" : ` checked ${count(operations, "acknowledged operation")}, and`;
+  const checked = operations === 0 ? "" : ` checked ${counted(operations, "acknowledged operation")}, and`;
   const misses = faults.length - hits.length;
   return [
     `Those trials${checked} covered:`,
     ...[...new Set(hits)]
       .sort()
       .map((text) => `${String(hits.filter((it) => it === text).length).padStart(5)} × ${text}`),
-    ...(misses === 0 ? [] : [`${count(misses, "more step")} hit no task.`]),
+    ...(misses === 0 ? [] : [`${counted(misses, "more step")} hit no task.`]),
   ];
-}
-
-function count(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? "" : "s"}`;
 }
 
 function inSeconds(ms: number): string {

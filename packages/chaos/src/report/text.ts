@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { seconds } from "@steppe/checkers";
 import type { ChaosResult, ExpectationResult, FaultRecord } from "../schema/result.ts";
+import { shellQuote } from "../shell-quote.ts";
 import { FILES } from "./folder.ts";
 import { formatStep, witnessLines } from "./format.ts";
 import type { HistoryCheck } from "./history-file.ts";
@@ -71,6 +72,6 @@ function describeVerdict(result: Pick<ChaosResult, "verdict" | "error" | "expect
 
 function describeReport(folder: string): string[] {
   const path = join(folder, FILES.scenario);
-  const quoted = /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const quoted = /^[\w./-]+$/.test(path) ? path : shellQuote(path);
   return [`Report: ${join(folder, FILES.page)}`, `Replay: steppe chaos run ${quoted}`];
 }

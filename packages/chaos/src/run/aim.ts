@@ -1,10 +1,12 @@
 // From jobs and services to the nodes that they run on, and from an operation to the tasks that it hits.
+
 import { OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
 import { CONTAINER_DRIVERS, isOfJob, mayDeclare } from "../schema/job.ts";
 import type { AllocationRecord } from "../schema/result.ts";
 import { endsOf, type Selector, selectorsOf, withEnds } from "../schema/selector.ts";
 import { readRegion } from "../target/api.ts";
 import type { Allocation } from "../target/inventory.ts";
+import { regionOf } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
 
 export class Aim {
@@ -83,8 +85,4 @@ export class Aim {
     const registered = (await Promise.all(lists)).flat().map(({ AllocID }) => AllocID);
     return candidates.filter(({ id }) => registered.includes(id));
   }
-}
-
-export function regionOf(name: string): string {
-  return name.split("/", 1)[0] ?? name;
 }

@@ -12,9 +12,10 @@ import { inContext, messageOf } from "../errors.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord } from "../schema/result.ts";
 import { endsOf, selectorsOf } from "../schema/selector.ts";
+import { regionOf } from "../target/target.ts";
 import { within } from "../workloads/attempt.ts";
 import { COMMAND_TIMEOUT_MS, runCommand } from "../workloads/command.ts";
-import { Aim, regionOf } from "./aim.ts";
+import { Aim } from "./aim.ts";
 import type { RunContext } from "./context.ts";
 
 interface Injection {

@@ -2,6 +2,7 @@
 // than most commands do.
 import { randomUUID } from "node:crypto";
 import { messageOf } from "../errors.ts";
+import { shellQuote } from "../shell-quote.ts";
 import { ExitError, exitOf, OUTPUT_MAX, type Program, TOO_MUCH_OUTPUT } from "./program.ts";
 
 export class ContainerShell {
@@ -29,11 +30,11 @@ export class ContainerShell {
     const close = (): void => this.#close();
     signal.addEventListener("abort", close);
     const variables = Object.entries(env).flatMap(([name, value]) =>
-      value === undefined ? [] : `${name}=${quote(value)}`,
+      value === undefined ? [] : `${name}=${shellQuote(value)}`,
     );
     // `$(…)` waits for all that the command has started, so none of its output can end up in that of the next. It runs in
     // the background, so that the shell notices the end of its input.
-    const output = `out=$(${variables.join(" ")} /bin/sh -c ${quote(command)} </dev/null 3>&-); printf '%s${mark}%s' "$out" $? >&3`;
+    const output = `out=$(${variables.join(" ")} /bin/sh -c ${shellQuote(command)} </dev/null 3>&-); printf '%s${mark}%s' "$out" $? >&3`;
     this.#program.stdin.write(`{ err=$({ ${output}; } 2>&1); printf '${mark}%s${mark}.' "$err"; } 3>&1 &\n`);
     const reply = await this.#readUntil(`${mark}.`).finally(() => signal.removeEventListener("abort", close));
     const [stdout = "", code, stderr] = reply.split(mark);
@@ -66,8 +67,4 @@ export class ContainerShell {
     this.#isOpen = false;
     this.#program.kill("SIGKILL");
   }
-}
-
-function quote(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
 }

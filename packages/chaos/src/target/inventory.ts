@@ -4,7 +4,7 @@ import type { AllocListStub, Job } from "@steppe/api-client";
 import { isOfJob } from "../schema/job.ts";
 import type { AllocationRecord } from "../schema/result.ts";
 import { callServer, readRegion, runningServers } from "./api.ts";
-import { type ChaosTarget, regionNames } from "./target.ts";
+import { agentOf, type ChaosTarget, regionNames } from "./target.ts";
 
 export interface Allocation extends AllocationRecord {
   readonly region: string;
@@ -82,7 +82,7 @@ export class Inventory {
 
   async #describe(region: string, stub: AllocListStub): Promise<Allocation> {
     const { ID: id, Name: name, JobID: job, Namespace: namespace, NodeName, ClientStatus } = stub;
-    const agent = this.#target.parts.find((it) => it.role === "client" && it.id.replace("/", "-") === NodeName);
+    const agent = agentOf(this.#target, NodeName);
     const spec = agent && (await this.#specOf(region, stub));
     const tasks = (spec?.TaskGroups?.find(({ Name }) => Name === stub.TaskGroup)?.Tasks ?? []).filter(
       ({ Lifecycle }) => !Lifecycle || Lifecycle.Sidecar,

@@ -7,7 +7,7 @@ import { ContainerShell } from "./container-shell.ts";
 import { exitOf, outputOf, type Program, spawnGroup } from "./program.ts";
 import { openProxy } from "./proxy.ts";
 import { RELAY_SCRIPT, Relay } from "./relay.ts";
-import { type ChaosTarget, regionNames } from "./target.ts";
+import { type ChaosTarget, regionNames, regionOf } from "./target.ts";
 
 export interface Place {
   /** The region or process whose network faults apply. A region stands for its first node. Default: none do. */
@@ -129,7 +129,7 @@ export class Programs {
     };
     const needsProxy = target.containers !== undefined && !isInContainer;
     if (needsProxy) this.#proxy ??= openProxy(target, this.#closed.signal);
-    const region = place.region ?? place.from?.split("/")[0] ?? regions[0] ?? "";
+    const region = place.region ?? regionOf(place.from ?? regions[0] ?? "");
     return {
       ...Object.fromEntries(
         regions.map((it) => [`NOMAD_ADDR_${it.toUpperCase().replaceAll("-", "_")}`, addressOf(it)]),

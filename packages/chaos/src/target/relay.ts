@@ -1,8 +1,10 @@
 // TCP connections from inside a region. A Node process there is an HTTP/2 CONNECT proxy on its standard input and
 // output, which are all that a network namespace and a container have in common.
+
 import { once } from "node:events";
 import type { ClientHttp2Session } from "node:http2";
 import { Duplex } from "node:stream";
+import { joinAddress } from "@steppe/cluster";
 import type { Program } from "./program.ts";
 
 export const RELAY_SCRIPT = `
@@ -35,8 +37,7 @@ export class Relay {
   }
 
   async connect(host: string, port: number): Promise<Duplex> {
-    const authority = `${host.includes(":") ? `[${host}]` : host}:${port}`;
-    const stream = this.#session.request({ ":method": "CONNECT", ":authority": authority });
+    const stream = this.#session.request({ ":method": "CONNECT", ":authority": joinAddress(host, port) });
     const closed = once(stream, "close").then(() => [{ reason: "the relay has ended" }]);
     const [headers] = await Promise.race([once(stream, "response"), closed]);
     if (headers[":status"] === 200) return stream;

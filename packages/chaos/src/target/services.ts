@@ -1,14 +1,16 @@
 // The instances of the services that commands and workloads name. The lists are kept up to date in the background, so
 // that no operation waits for a server. While no server of a region responds, its last list stays: tasks outlive their
 // control plane, and so do the addresses that their clients have.
+
 import { once } from "node:events";
 import { get } from "node:http";
 import { addAbortSignal } from "node:stream";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { joinAddress } from "@steppe/cluster";
 import { type JobSpec, namespacesOf } from "../schema/job.ts";
 import { callServer, onAnyServer, readRegion } from "./api.ts";
-import { type ChaosTarget, regionNames, type TargetProcess } from "./target.ts";
+import { agentOf, type ChaosTarget, regionNames, type TargetProcess } from "./target.ts";
 
 export interface Instance {
   /** `host:port`. */
@@ -88,7 +90,7 @@ export class Services {
     if (listed.some(({ NodeID }) => !this.#nodes.has(NodeID))) await this.#readNodes(region);
     return listed
       .map(({ Address: host, Port: port, NodeID }) => {
-        const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+        const address = joinAddress(host, port);
         return { address, host, port, region, node: this.#nodes.get(NodeID) };
       })
       .sort((a, b) => a.address.localeCompare(b.address));
@@ -96,7 +98,7 @@ export class Services {
 
   async #readNodes(region: string): Promise<void> {
     for (const { ID, Name } of await readRegion(this.#target, region, "GET /v1/nodes", { query: { stale: true } }))
-      this.#nodes.set(ID, this.#target.parts.find(({ id }) => id.replace("/", "-") === Name)?.id);
+      this.#nodes.set(ID, agentOf(this.#target, Name)?.id);
   }
 
   /** Through the cluster's tunnel, whose far end is a container. */

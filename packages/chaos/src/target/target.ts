@@ -52,6 +52,16 @@ export function regionNames(processes: Layout["processes"]): string[] {
   return [...new Set(processes.map(({ region }) => region))];
 }
 
+/** Of a process such as `eu/client-1`, or of a region. */
+export function regionOf(name: string): string {
+  return name.split("/", 1)[0] ?? name;
+}
+
+/** The node agent that the servers list under this name. */
+export function agentOf({ parts }: ChaosTarget, nodeName: string): TargetProcess | undefined {
+  return parts.find(({ id, role }) => role === "client" && id.replace("/", "-") === nodeName);
+}
+
 export function layoutOf({ parts: processes, token, containers, network }: ChaosTarget): Layout {
   const regions = regionNames(processes);
   // Where regions differ, the largest counts, so that a replay has every process that a step may name.

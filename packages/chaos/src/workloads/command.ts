@@ -1,10 +1,12 @@
 // The user's shell commands, as probes, checks, steps and the operations of workloads run them.
+
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Fields, TEXT } from "../schema/field-types.ts";
 import type { CommandOptions } from "../schema/scenario.ts";
 import type { Place } from "../target/programs.ts";
 import { instanceVariables, nearest } from "../target/services.ts";
+import { regionOf } from "../target/target.ts";
 import type { ClientContext } from "./context.ts";
 import type { ProbeKind } from "./probe-kind.ts";
 
@@ -54,7 +56,7 @@ export async function runCommand(
   options: CommandOptions & Place,
   signal: AbortSignal,
 ): Promise<undefined> {
-  const { service, namespace, from, region = from?.split("/")[0] } = options;
+  const { service, namespace, from, region = from && regionOf(from) } = options;
   const isForContainers = programs.isInContainer(options);
   const instances = service === undefined ? [] : await services.instances({ service, namespace, isForContainers });
   const instance = instances.find(({ node }) => from !== undefined && node === from) ?? nearest(instances, region)[0];

@@ -1,3 +1,4 @@
+import { joinAddress } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import { COUNT, oneOf, TEXT } from "../schema/field-types.ts";
 import { type JobSpec, namespacesOf } from "../schema/job.ts";
@@ -123,7 +124,7 @@ interface Instance {
 }
 
 function addressOf({ host, port }: Instance): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  return joinAddress(host, port);
 }
 
 /** `shop/health?full` is the service `shop` and the path `/health?full`. */

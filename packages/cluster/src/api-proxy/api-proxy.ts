@@ -1,6 +1,8 @@
 // A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of
 // its own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
+
 import { Worker } from "node:worker_threads";
+import { joinAddress } from "../address.ts";
 import { codedError } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
 import type { RequestRule } from "./api-faults.ts";
@@ -41,7 +43,7 @@ export class ApiProxy {
       else if (target !== undefined) this.#servingTls.delete(agent);
       await this.#call({ kind: "forward", agent, target });
     };
-    return { url: `http://${host.includes(":") ? `[${host}]` : host}:${port}`, port, forwardTo };
+    return { url: `http://${joinAddress(host, port)}`, port, forwardTo };
   }
 
   /** Why faults cannot be injected at these agents; undefined if they can. */

@@ -1,9 +1,11 @@
 // The addresses of proxy listeners. Their ports stay reserved while nothing listens, so that they outlast a restart.
+
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { networkInterfaces } from "node:os";
+import { joinAddress } from "../address.ts";
 
 /**
  * Above 10080, the last port that browsers and `fetch` block. Below the dynamic ports of tasks (from 20000) and the
@@ -67,7 +69,7 @@ export function codedError(message: string, code: string | undefined): NodeJS.Er
 /** For a listener on all addresses, this has the one that an agent would advertise. */
 export function urlOf(host: string, port: number): string {
   const reachable = host === "0.0.0.0" || host === "::" ? privateAddress() : host;
-  return `http://${reachable.includes(":") ? `[${reachable}]` : reachable}:${port}`;
+  return `http://${joinAddress(reachable, port)}`;
 }
 
 function privateAddress(): string {

@@ -1,8 +1,10 @@
 // HTTP CONNECT, by which the host reaches tasks in containers: through the router, and from a command through the daemon.
+
 import { once } from "node:events";
 import { type OutgoingHttpHeaders, request } from "node:http";
 import type { Duplex } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { joinAddress } from "../address.ts";
 
 const TIMEOUT_MS = 30_000;
 
@@ -13,7 +15,7 @@ export async function openTunnel(
   port: number,
   headers?: OutgoingHttpHeaders,
 ): Promise<Duplex> {
-  const path = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  const path = joinAddress(host, port);
   const sent = request(url, { method: "CONNECT", path, headers, agent: false, timeout: TIMEOUT_MS });
   sent.on("timeout", () => sent.destroy(new Error("ETIMEDOUT")));
   const [{ statusCode, statusMessage }, socket, head] = await once(sent.end(), "connect");
