@@ -63,7 +63,7 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("8: b3f5a1efeef6");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("9: b3f5a1efeef6");
 });
 
 test("snapshot records", () => {

@@ -3,7 +3,8 @@ import { DeregisterJob, MultiregionRegion, OwedCopies, RegisterJob } from "@step
 import { decodeSnapshot, encodeSnapshot, type JobView, LOG_VERSION, type StateView, tableDigests } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
-import { lackedBy, localDifferences, rolloutsOf } from "./converge.ts";
+import { lackedBy, rolloutsOf } from "./converge.ts";
+import { localDifferences } from "./regional-jobs/differences.ts";
 
 const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
 const NOW = 1.8e18;

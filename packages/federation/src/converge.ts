@@ -2,10 +2,11 @@
 // owed it dies. So each leader compares registrations with the other regions, and owes them again what they lack.
 
 import { hash } from "node:crypto";
-import { pause, regionsOf, specChanged } from "@steppe/model";
-import type { Job, OwedCopies, RolloutsResponse } from "@steppe/proto";
-import { type JobView, jobKey, type StateView, stopCovers } from "@steppe/state";
+import { pause, regionsOf } from "@steppe/model";
+import type { OwedCopies, RolloutsResponse } from "@steppe/proto";
+import { jobKey, type StateView, stopCovers } from "@steppe/state";
 import type { FailoverNeeds } from "./failover/loop.ts";
+import { isReverted } from "./regional-jobs/differences.ts";
 
 const COMPARE_EVERY_MS = 5_000;
 
@@ -56,30 +57,10 @@ export function lackedBy(region: string, { Rollouts }: RolloutsResponse, view: S
     if (Write === undefined || (there.get(key) ?? 0) >= Rollout) return [];
     // What was stopped or rolled back here must not start elsewhere on this region's word.
     const entry = view.jobs.byKey.get(key);
-    const change = Write.Job && entry && localChange(entry);
-    if (change === "stopped" || change === "reverted or changed") return [];
+    if (Write.Job && entry && (entry.job.Stop || isReverted(entry))) return [];
     // A stop goes only where the multiregion job is. Elsewhere, a job of that ID is somebody else's.
     const isConcerned =
       Write.Job === undefined ? there.has(key) && stopCovers(Write, region) : regionsOf(Write.Job).includes(region);
     return isConcerned && !view.owed.byJob.get(key)?.Regions.includes(region) ? Write : [];
   });
-}
-
-/** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
-export function localDifferences(view: StateView, entry: JobView): string[] {
-  const change = localChange(entry);
-  const isGlobalStop = change === "stopped" && view.registrations.get(entry.key)?.Write?.Job === undefined;
-  return change === undefined || isGlobalStop ? [] : [`was ${change} in this region alone`];
-}
-
-function localChange(entry: JobView): "stopped" | "scaled" | "changed" | "reverted or changed" | undefined {
-  const { job, rolloutVersion } = entry;
-  if (entry.rollout === 0 || job.Version === rolloutVersion) return undefined;
-  if (job.Stop) return "stopped";
-  const registered = entry.version(rolloutVersion);
-  // Many changes, such as an autoscaler's, have pushed it out of the history.
-  if (registered === undefined) return "changed";
-  if (!specChanged(registered, job)) return undefined;
-  const uncounted = (it: Job) => ({ ...it, TaskGroups: it.TaskGroups.map((group) => ({ ...group, Count: 0 })) });
-  return specChanged(uncounted(registered), uncounted(job)) ? "reverted or changed" : "scaled";
 }

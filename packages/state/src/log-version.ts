@@ -6,7 +6,7 @@ import { done, type Step } from "./step.ts";
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/upgrades.md lists the versions.
  */
-export const LOG_VERSION = 8;
+export const LOG_VERSION = 9;
 
 /** Added failover, and the registrations of multiregion jobs. */
 export const FAILOVER_LOG_VERSION = 6;
@@ -22,6 +22,8 @@ export const AUTHORS_LOG_VERSION = 7;
 export const STOP_REGIONS_LOG_VERSION = 8;
 /** An allocation that its node stopped gets an evaluation, and a usable node makes none for sysbatch jobs. */
 export const NODE_EVALUATIONS_LOG_VERSION = 8;
+/** A registration that moves counts between regions keeps the old allocations until the new ones are healthy. */
+export const COUNT_MOVE_LOG_VERSION = 9;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

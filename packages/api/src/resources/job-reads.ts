@@ -215,7 +215,7 @@ export const jobReads = {
     handle({ JobID, Others: keys }, call) {
       const id = jobKey(call.namespace, JobID);
       return call.read({ kind: "job", id }, (view) => {
-        const Others = keys.map((Key) => ({ Key, ...rolloutStatus(view, Key) }));
+        const Others = keys.map((Key) => ({ Key, Placed: false, Reverted: false, ...rolloutStatus(view, Key) }));
         return foundAt(view, "jobs", view.index, { ...rolloutStatus(view, id), Others });
       });
     },

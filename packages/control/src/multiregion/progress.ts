@@ -6,7 +6,7 @@ import type { RolloutNeeds } from "./needs.ts";
 
 const ASK_TIMEOUT_MS = 2_000;
 
-export type Progress = Omit<RolloutProgress, "Key">;
+export type Progress = Pick<RolloutProgress, "Rollout" | "Status" | "Idle">;
 
 /** One call covers all the jobs. Undefined if the region does not answer. */
 export async function askProgress(

@@ -12,8 +12,8 @@
 import { type FailoverPolicy, own, regionsOf, SECOND } from "@steppe/model";
 import type { CoveredRegion, GroupReport, Job, JobFailover, JobReport } from "@steppe/proto";
 import { jobKey } from "@steppe/state";
+import { type Counts, weightOf } from "../regional-jobs/counts.ts";
 import { apportion } from "./apportion.ts";
-import { type Counts, weightOf } from "./counts.ts";
 import { isDraining, type PeerJob } from "./peers.ts";
 import { isFailed, mayDecide, type Outlook, unreachableForMs } from "./votes.ts";
 

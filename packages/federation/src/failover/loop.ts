@@ -14,10 +14,11 @@ import {
 import { type Command, JobFailover, type ScaledRegion, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
 import { DRAIN_ID_LOG_VERSION, FAILOVER_LOG_VERSION, type JobView, type StateView } from "@steppe/state";
-import { declaredCounts, ownCounts } from "./counts.ts";
+import { declaredCounts, ownCounts } from "../regional-jobs/counts.ts";
+import { jobReportOf } from "../view/job-report.ts";
+import { failoverJobs } from "../view/report.ts";
 import type { decideFailover } from "./decide.ts";
 import { PolledPeer } from "./peers.ts";
-import { failoverJobs, jobReportOf } from "./report.ts";
 import { majorityOf, type Outlook } from "./votes.ts";
 
 const ROUND_MS = 500;

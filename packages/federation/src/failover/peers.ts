@@ -1,6 +1,6 @@
 // What this region's leader has heard from each other region during its term.
 import { type Clock, type RegionServices, SteppeError } from "@steppe/model";
-import { type JobReport, QueryOptions, type RegionRecord, type RegionReport } from "@steppe/proto";
+import { type JobReport, type RegionRecord, type RegionReport, RegionReportRequest } from "@steppe/proto";
 import { FAILOVER_LOG_VERSION, type JobKey, jobKey } from "@steppe/state";
 import { isUnreachable } from "../remote-call.ts";
 
@@ -65,7 +65,10 @@ export class PolledPeer implements Peer {
     this.#isAsking = true;
     const Since = this.#clock.wallNs();
     try {
-      const request = { Query: QueryOptions.create({ AllowStale: true }), JobsDigest: this.report?.JobsDigest ?? "" };
+      const request = RegionReportRequest.create({
+        Query: { AllowStale: true },
+        JobsDigest: this.report?.JobsDigest ?? "",
+      });
       const report = await this.#ask(request, { signal, timeoutMs: ASK_TIMEOUT_MS });
       this.#take(report);
       const Problem = report.LogVersion < FAILOVER_LOG_VERSION ? PROBLEMS.logVersion : "";

@@ -1,8 +1,8 @@
 // `job plan` for a job with failover: the loss of each region is tried on the schedulers of the others.
 import { countIn, quote, regionsOf, SteppeError } from "@steppe/model";
 import { type GroupCount, type Job, JobRoomResponse } from "@steppe/proto";
+import { countsOf, weightOf } from "../regional-jobs/counts.ts";
 import { apportion } from "./apportion.ts";
-import { countsOf, weightOf } from "./counts.ts";
 
 /** A dry run in one region, with so many instances beyond its own. */
 export type AskRoom = (region: string, extra: GroupCount[]) => Promise<JobRoomResponse>;

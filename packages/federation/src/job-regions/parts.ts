@@ -4,9 +4,9 @@ import { refusalOf } from "@steppe/control";
 import { failoverPolicyOf, own, regionsOf } from "@steppe/model";
 import { type GroupReport, JobPart, type RegionalJob, UndeliveredWrite } from "@steppe/proto";
 import { type JobKey, type JobView, jobKey, type StateView } from "@steppe/state";
-import { localDifferences } from "../converge.ts";
-import { ownCounts } from "../failover/counts.ts";
-import { jobReportOf } from "../failover/report.ts";
+import { ownCounts } from "../regional-jobs/counts.ts";
+import { localDifferences } from "../regional-jobs/differences.ts";
+import { jobReportOf } from "../view/job-report.ts";
 
 interface JobName {
   readonly Namespace: string;

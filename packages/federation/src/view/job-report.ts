@@ -1,40 +1,12 @@
-// What this region tells the others: whom it cannot reach, and how its jobs stand. Any server can answer from its state.
+// How many instances of a job this region wants, has placed and runs healthy.
 
-import { hash } from "node:crypto";
-import { failoverPolicyOf, own } from "@steppe/model";
-import type { AllocMetric, GroupReport, Job, JobReport, RegionReport } from "@steppe/proto";
-import {
-  type AllocationView,
-  FAILOVER_LOG_VERSION,
-  isOpen,
-  type JobView,
-  type StateView,
-  wantedCount,
-} from "@steppe/state";
+import { own } from "@steppe/model";
+import type { AllocMetric, GroupReport, Job, JobReport } from "@steppe/proto";
+import { type AllocationView, isOpen, type JobView, type StateView, wantedCount } from "@steppe/state";
+import { isReverted } from "../regional-jobs/differences.ts";
 
 /** Whether a node has sent a heartbeat lately. */
 export type IsHeard = (nodeId: string) => boolean;
-
-/** `knownDigest`: of the jobs that the caller has from an earlier report. */
-export function regionReportOf(view: StateView, Now: number, isHeard: IsHeard, knownDigest: string): RegionReport {
-  const Jobs = failoverJobs(view).map((entry) => jobReportOf(view, entry, isHeard));
-  const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
-  return {
-    Now,
-    // A replica that lags misses the lease's renewals, so this also says that the report is fresh.
-    Deciding: view.logVersion >= FAILOVER_LOG_VERSION && (view.lease?.Expires ?? 0) > Now,
-    LogVersion: view.logVersion,
-    Regions: [...view.regions.values()],
-    Jobs: JobsDigest === knownDigest ? [] : Jobs,
-    JobsDigest,
-  };
-}
-
-/** Those that ask for failover, stopped ones too. Oldest first, so that all replicas' reports have the same digest. */
-export function failoverJobs({ jobs }: StateView): JobView[] {
-  const found = [...jobs.multiregion].filter(({ job }) => failoverPolicyOf(job) !== undefined);
-  return found.sort((a, b) => a.job.CreateIndex - b.job.CreateIndex);
-}
 
 export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = () => true): JobReport {
   const { job } = entry;
@@ -52,6 +24,7 @@ export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = 
       Running: running.length,
       Healthy: healthy.length,
       Current: healthy.filter((it) => it.Job.Version === job.Version && isHeard(it.NodeID)).length,
+      Starting: 0,
       Blocked: placed.length < Wanted && placementFailure(view, job, group.Name) !== undefined,
     };
   });
@@ -66,6 +39,7 @@ export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = 
     JobID: job.ID,
     Rollout: entry.rollout,
     Stopped: job.Stop,
+    Reverted: isReverted(entry),
     NoNodes: Groups.some(hasNoNode),
     Covers: covers.map(({ Region }) => Region),
     Groups,
