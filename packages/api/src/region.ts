@@ -1,9 +1,9 @@
 import {
   type Copies,
-  createJobRollouts,
+  createGlobalWrites,
   type Feed,
+  type GlobalWrites,
   type IsHeard,
-  type JobRollouts,
   type QueueParts,
   type RegionsAsked,
   recordingRevisions,
@@ -66,7 +66,7 @@ export interface ApiParts {
 export interface Region extends ApiParts, GuardParts, QueueParts {
   readonly reader: Reader;
   readonly events: RegionServices["events"];
-  readonly rollouts: JobRollouts;
+  readonly globalWrites: GlobalWrites;
   readonly jobLimits: JobLimits;
   readonly allRegions: RegionsAsked;
   /** Whether another region is known not to answer, so that nobody need wait for it. */
@@ -91,7 +91,7 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
     reader: createReader(replica, clock, () => random.fraction()),
     callers: new Callers(view, clock, parts.keys?.identities),
     events: createEvents(replica, clock, parts.store),
-    rollouts: createJobRollouts(view, writer, config.region, asServer, (name) => regions.knows(name)),
+    globalWrites: createGlobalWrites(view, writer, config.region, asServer, (name) => regions.knows(name)),
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },
     queuesFor: (name) => parts.keepsWrites() && regions.knows(name),

@@ -2,7 +2,7 @@ import { type Job, MultiregionRegion, TaskGroup } from "@steppe/proto";
 import { expect, test } from "vitest";
 import { failoverPolicyOf, failoverProblems } from "./failover.ts";
 import { mockJob } from "./internal.ts";
-import { copyFor } from "./multiregion.ts";
+import { regionalJob } from "./multiregion.ts";
 
 const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name, Count: 2 }));
 const after = { steppe_failover_after: "10s" };
@@ -13,7 +13,7 @@ test("a policy, with its default; a standby's copy has count 0", () => {
   const job = jobWith({ ...after, steppe_failover_standby: "eu" });
   expect(failoverProblems(job)).toEqual([]);
   expect(failoverPolicyOf(job)).toEqual({ afterMs: 10_000, failbackMs: 30_000, standbys: ["eu"] });
-  expect(["us", "eu"].map((it) => copyFor(job, it)?.TaskGroups[0]?.Count)).toEqual([job.TaskGroups[0]?.Count, 0]);
+  expect(["us", "eu"].map((it) => regionalJob(job, it)?.TaskGroups[0]?.Count)).toEqual([job.TaskGroups[0]?.Count, 0]);
 });
 
 test("other meta, is the user's own", () => {

@@ -47,7 +47,7 @@ export { JsonNumber, parseJson } from "./json-numbers.ts";
 export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions } from "./known-regions.ts";
 export { formatMovedPorts, type MovedPorts, parseMovedPorts } from "./moved-ports.ts";
 export { multiError } from "./multi-error.ts";
-export { copyFor, countIn, isRegionalCopy, namesRegions, regionsOf } from "./multiregion.ts";
+export { countIn, isRegionalJob, namesRegions, regionalJob, regionsOf } from "./multiregion.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
 export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./order.ts";
 export {

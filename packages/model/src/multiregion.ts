@@ -6,8 +6,8 @@ export function namesRegions({ Multiregion }: Pick<Job, "Multiregion">): boolean
   return (Multiregion?.Regions.length ?? 0) > 0;
 }
 
-/** Whether the job is a region's copy of a multiregion job. A launch inherits the block, but belongs to one region. */
-export function isRegionalCopy(job: Job): boolean {
+/** Whether the job is a regional job of a multiregion job. A launch inherits the block, but belongs to one region. */
+export function isRegionalJob(job: Job): boolean {
   return namesRegions(job) && job.ParentID === "";
 }
 
@@ -17,26 +17,26 @@ export function regionsOf({ Multiregion }: Pick<Job, "Multiregion">): string[] {
 }
 
 /**
- * The job as one of its regions runs it: with that region's datacenters, node pool and metadata, and
+ * The submitted job as one of its regions runs it: with that region's datacenters, node pool and metadata, and
  * its count where a group leaves it at 0. Undefined where the job does not name the region.
  */
-export function copyFor(job: Job, region: string): Job | undefined {
+export function regionalJob(job: Job, region: string): Job | undefined {
   const own = job.Multiregion?.Regions.find(({ Name }) => Name === region);
   return own && inRegion(job, own);
 }
 
 function inRegion(job: Job, { Name, Datacenters, NodePool, Meta }: MultiregionRegion): Job {
-  const copy = structuredClone(job);
-  copy.Region = Name;
-  if (Datacenters.length > 0) copy.Datacenters = [...Datacenters];
-  else if (copy.Datacenters.length === 0) copy.Datacenters = ["*"];
-  copy.NodePool = NodePool || job.NodePool;
-  copy.Meta = { ...job.Meta, ...Meta };
-  for (const group of copy.TaskGroups) {
+  const regional = structuredClone(job);
+  regional.Region = Name;
+  if (Datacenters.length > 0) regional.Datacenters = [...Datacenters];
+  else if (regional.Datacenters.length === 0) regional.Datacenters = ["*"];
+  regional.NodePool = NodePool || job.NodePool;
+  regional.Meta = { ...job.Meta, ...Meta };
+  for (const group of regional.TaskGroups) {
     // A count that is left out stays so: the minimum of a scaling block may fill it in.
     if (group.Count !== undefined || isStandby(job, Name)) group.Count = countIn(job, Name, group);
   }
-  return copy;
+  return regional;
 }
 
 /** The count that a group of the submitted job has in one region. */

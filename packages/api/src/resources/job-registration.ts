@@ -50,10 +50,10 @@ export const jobRegistration = {
         registerJson(withWarnings(response, [...regionWarnings, ...response.Warnings])),
     },
     async handle(request, call, region) {
-      const { view, clock, rollouts, jobLimits } = region;
+      const { view, clock, globalWrites, jobLimits } = region;
       const { Write, Job: given } = request;
       refuseIfRejecting(view, call);
-      const job = rollouts.here(specified(given));
+      const job = globalWrites.here(specified(given));
       const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
       const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
       job.SubmittedBy = call.author;
@@ -70,7 +70,7 @@ export const jobRegistration = {
       };
       if (!namesRegions(job)) return withWarnings(await call.write("RegisterJob", Register), warnings);
       const named = { ...specified(given), Namespace: job.Namespace, SubmittedBy: "" };
-      const { outcome, warnings: late } = await rollouts.register(Write, call, Register, named);
+      const { outcome, warnings: late } = await globalWrites.register(Write, call, Register, named);
       return withWarnings(outcome, [...warnings, ...late, ...(await participationWarnings(job, call, region))]);
     },
   },
@@ -82,12 +82,12 @@ export const jobRegistration = {
     queueable: false,
     authoritative: false,
     http: false,
-    async handle({ Write, Owed }, call, { view, clock, rollouts, jobLimits }) {
-      if (Owed?.Job === undefined) return await rollouts.takeStop(Write, call, Owed);
+    async handle({ Write, Owed }, call, { view, clock, globalWrites, jobLimits }) {
+      if (Owed?.Job === undefined) return await globalWrites.takeStop(Write, call, Owed);
       // The management token is the other server's, not the submitter's: it earns no exemption.
       refuseIfRejecting(view, {});
       // Checked as any registration: this region may have no such node pool.
-      const job = rollouts.here(Owed.Job);
+      const job = globalWrites.here(Owed.Job);
       const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
       const Register = { ...RegisterJob.create(), Job: job, EvalPriority: Owed.EvalPriority, CheckPlace: true };
       const copy = { Register, Rollout: Owed.Rollout, First: false, Owed: asReceived(view, Owed) };
@@ -109,8 +109,8 @@ export const jobRegistration = {
       reply: planBody,
     },
     async handle({ Write, Job: given, Diff }, call, region) {
-      const { view, clock, random, reader, rollouts, jobLimits } = region;
-      const job = rollouts.here(specified(given));
+      const { view, clock, random, reader, globalWrites, jobLimits } = region;
+      const job = globalWrites.here(specified(given));
       const Warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
       // As fresh as any read: of the state that a registration would meet.
       const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
@@ -174,11 +174,11 @@ export const jobRegistration = {
       check: checkEvalPriority,
       reply: deregisterJson,
     },
-    async handle({ Write, JobID, Purge, EvalPriority, NoShutdownDelay, Global, Regions }, call, { rollouts }) {
+    async handle({ Write, JobID, Purge, EvalPriority, NoShutdownDelay, Global, Regions }, call, { globalWrites }) {
       if (JobID === "") throw new SteppeError("refused", "missing job ID for deregistering");
       const value = { Namespace: call.namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
       if (!Global || Regions.length === 0) return await call.write("DeregisterJob", value);
-      const { outcome, warnings } = await rollouts.stop(Write, call, value, Regions);
+      const { outcome, warnings } = await globalWrites.stop(Write, call, value, Regions);
       return withWarnings(outcome, [...warnings]);
     },
   },

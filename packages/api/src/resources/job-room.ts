@@ -21,9 +21,9 @@ export const jobRoom = {
     merged: false,
     fromCopy: false,
     http: false,
-    async handle({ Job: given, Extra }, call, { config, view, clock, random, reader, rollouts, jobLimits }) {
+    async handle({ Job: given, Extra }, call, { config, view, clock, random, reader, globalWrites, jobLimits }) {
       if (given === undefined) throw new SteppeError("invalid", "Job must be specified");
-      const job = rollouts.here({ ...given, Namespace: call.namespace });
+      const job = globalWrites.here({ ...given, Namespace: call.namespace });
       await call.catchUp();
       if (view.regions.get(config.region)?.Draining) throw new SteppeError("refused", "it is draining");
       await inSlices(admitJob(job, undefined, view, jobLimits), clock);

@@ -1,4 +1,4 @@
-import { copyFor, type RegionServices, regionsOf, SteppeError } from "@steppe/model";
+import { type RegionServices, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import { mockBatchJob, mockJob, mockSystemJob } from "@steppe/model/internal";
 import {
   AllocationUpdate,
@@ -39,7 +39,7 @@ async function world(health: (region: string, version: string | undefined) => bo
     }
     const takeCopy = async ({ Owed }: { Owed: OwedCopies }) => {
       if (refusing.has(name)) throw new SteppeError("refused", "no such namespace");
-      const Register = { ...RegisterJob.create(), Job: copyFor(Owed.Job as Job, name) };
+      const Register = { ...RegisterJob.create(), Job: regionalJob(Owed.Job as Job, name) };
       const value = { Register, Rollout: Owed.Rollout, First: false, Owed: undefined };
       await of(name).write({ $case: "RegisterCopy", value });
       return JobRegisterResponse.create();
@@ -108,7 +108,7 @@ async function world(health: (region: string, version: string | undefined) => bo
   const register = async (name: string, given: Job) => {
     const Regions = regionsOf(given).filter((it) => it !== name);
     const Owed = OwedCopies.create({ Namespace: "default", JobID: "web", Regions, Job: given });
-    const Register = { ...RegisterJob.create(), Job: copyFor(given, name) };
+    const Register = { ...RegisterJob.create(), Job: regionalJob(given, name) };
     const value = { Register, Rollout: of(name).client.clock.wallNs(), First: true, Owed };
     await of(name).write({ $case: "RegisterCopy", value });
   };

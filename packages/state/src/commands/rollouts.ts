@@ -1,6 +1,6 @@
 // Rollouts of jobs that name their regions. Each region writes to its own log only: what others are to
 // get is owed here until they have it.
-import { DAY, isRegionalCopy, regionsOf } from "@steppe/model";
+import { DAY, isRegionalJob, regionsOf } from "@steppe/model";
 import type { DeregisterJob, Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
 import { jobKey } from "../changes.ts";
 import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION } from "../log-version.ts";
@@ -55,7 +55,7 @@ export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
   if (state.logVersion < STOP_REGIONS_LOG_VERSION) return recorded(stopHere(), []);
 
   const job = state.jobs.get(Namespace, JobID)?.job;
-  const regionsHere = job !== undefined && isRegionalCopy(job) ? regionsOf(job) : [];
+  const regionsHere = job !== undefined && isRegionalJob(job) ? regionsOf(job) : [];
   if (First) {
     if (regionsHere.length > 0) return recorded(stopHere(), regionsHere);
     if (job !== undefined) return deregisterJob(state, step, Deregister);

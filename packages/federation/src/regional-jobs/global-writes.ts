@@ -1,5 +1,5 @@
 import { handOut, isBehindQueuedWrite, isRefusal, type RouteTo } from "@steppe/control";
-import { type Call, copyFor, isRegionalCopy, namesRegions, regionsOf, SteppeError } from "@steppe/model";
+import { type Call, isRegionalJob, namesRegions, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import {
   type DeregisterJob,
   type Job,
@@ -12,8 +12,8 @@ import {
 import type { Writer } from "@steppe/server";
 import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION, type StateView } from "@steppe/state";
 
-/** How far another region may let the answer to a registration wait. */
-const HAND_OUT_MS = 2_500;
+/** How long the response to a global write may wait for another region. */
+const DELIVERY_MS = 2_500;
 
 /** A write here, and warnings about the regions that it has not reached. */
 interface Written {
@@ -21,38 +21,38 @@ interface Written {
   readonly warnings: readonly string[];
 }
 
-/** Jobs that name their regions, seen from one of them. */
-export interface JobRollouts {
-  /** The job as it is here. Throws `refused` where it names regions and this one is none of them. */
+/** The writes to a multiregion job that reach all of its regions, seen from one of them. */
+export interface GlobalWrites {
+  /** This region's job of a submitted one. Throws `refused` if that names regions, but not this one. */
   here(job: Job): Job;
   /**
-   * Writes this region's copy, and that the others are owed theirs, in one step; then gives it to them, all
-   * at once and for a short time. With those that do not take it the leader goes on. `named`: as it was given.
+   * Writes the regional job and an outbox entry for the other regions in one step, then tries briefly to deliver it to
+   * all of them at once. The leader retries what is left in the outbox.
    */
-  register(write: WriteOptions | undefined, call: Call, own: RegisterJob, named: Job): Promise<Written>;
-  /** Stops the job here and, in the same way, its copies in other regions. */
+  register(write: WriteOptions | undefined, call: Call, own: RegisterJob, submitted: Job): Promise<Written>;
+  /** Stops the job here and, in the same way, in the other regions. */
   stop(write: WriteOptions | undefined, call: Call, own: DeregisterJob, regions: readonly string[]): Promise<Written>;
   /** Stops it here because another region says so. */
-  takeStop(write: WriteOptions | undefined, call: Call, owed: OwedCopies | undefined): Promise<JobRegisterResponse>;
+  takeStop(write: WriteOptions | undefined, call: Call, entry: OwedCopies | undefined): Promise<JobRegisterResponse>;
 }
 
-export function createJobRollouts(
+export function createGlobalWrites(
   view: StateView,
   writer: Writer,
   region: string,
   route: RouteTo,
   isKnown: (region: string) => boolean,
-): JobRollouts {
+): GlobalWrites {
   /** Resolves with a warning for each region that did not take it. */
-  async function handOutAll(given: OwedCopies, Rollout: number, call: Call): Promise<string[]> {
-    const owed = { ...given, Rollout };
-    const timeoutMs = Math.min(call.timeoutMs, HAND_OUT_MS);
-    const [verb, later] = owed.Job === undefined ? ["stop", "the stop"] : ["accept", "the job"];
-    const give = async (name: string): Promise<string | undefined> => {
+  async function deliverAll(given: OwedCopies, Rollout: number, call: Call): Promise<string[]> {
+    const entry = { ...given, Rollout };
+    const timeoutMs = Math.min(call.timeoutMs, DELIVERY_MS);
+    const [verb, later] = entry.Job === undefined ? ["stop", "the stop"] : ["accept", "the job"];
+    const deliver = async (name: string): Promise<string | undefined> => {
       const notYet = `region "${name}" did not ${verb} the job yet; ${later} will be delivered`;
-      if (isBehindQueuedWrite(view, owed, name)) return `${notYet} after the writes that are queued for it`;
+      if (isBehindQueuedWrite(view, entry, name)) return `${notYet} after the writes that are queued for it`;
       try {
-        return void (await handOut(owed, name, route, timeoutMs));
+        return void (await handOut(entry, name, route, timeoutMs));
       } catch (error) {
         const when = isKnown(name)
           ? "when the region is reachable"
@@ -61,9 +61,9 @@ export function createJobRollouts(
         return `region "${name}" refused to ${verb} the job (delivery will be retried): ${error.message}`;
       }
     };
-    const warnings = await Promise.all(owed.Regions.map(give));
-    const Regions = owed.Regions.filter((_, at) => warnings[at] === undefined);
-    const { Namespace, JobID } = owed;
+    const warnings = await Promise.all(entry.Regions.map(deliver));
+    const Regions = entry.Regions.filter((_, at) => warnings[at] === undefined);
+    const { Namespace, JobID } = entry;
     if (Regions.length > 0) {
       const value = { Term: 0, Namespace, JobID, Rollout, Regions };
       await writer.write(undefined, call, { $case: "SettleCopies", value });
@@ -71,29 +71,29 @@ export function createJobRollouts(
     return warnings.flatMap((it) => it ?? []);
   }
 
-  /** Until the log version is raised, `apply` takes an ordinary job for a copy, so no global stop may reach it. */
+  /** Until the log version is raised, `apply` takes an ordinary job for a regional one, so no global stop may reach it. */
   function mustSpare({ Namespace, JobID }: DeregisterJob): boolean {
     const job = view.jobs.get(Namespace, JobID)?.job;
-    return view.logVersion < STOP_REGIONS_LOG_VERSION && job !== undefined && !isRegionalCopy(job);
+    return view.logVersion < STOP_REGIONS_LOG_VERSION && job !== undefined && !isRegionalJob(job);
   }
 
   return {
     here(job) {
       if (!namesRegions(job)) return job;
-      const copy = copyFor(job, region);
-      if (copy !== undefined) return copy;
+      const regional = regionalJob(job, region);
+      if (regional !== undefined) return regional;
       const names = regionsOf(job).join(", ");
       throw new SteppeError("refused", `region ${region} is not in the job's multiregion block (${names})`);
     },
 
-    async register(write, call, Register, named) {
-      const { Namespace, ID: JobID } = named;
-      const Regions = regionsOf(named).filter((name) => name !== region);
+    async register(write, call, Register, submitted) {
+      const { Namespace, ID: JobID } = submitted;
+      const Regions = regionsOf(submitted).filter((name) => name !== region);
       const { EvalPriority } = Register;
-      const Owed = OwedCopies.create({ Namespace, JobID, Regions, Job: named, EvalPriority });
+      const Owed = OwedCopies.create({ Namespace, JobID, Regions, Job: submitted, EvalPriority });
       const value = { Register, Rollout: writer.wallNs(), First: true, Owed };
       const outcome = await writer.write(write, call, { $case: "RegisterCopy", value });
-      return { outcome, warnings: await handOutAll(Owed, outcome.Rollout, call) };
+      return { outcome, warnings: await deliverAll(Owed, outcome.Rollout, call) };
     },
 
     async stop(write, call, Deregister, regions) {
@@ -113,22 +113,25 @@ export function createJobRollouts(
         };
       }
       // The state has added the job's regions. It has no such record once the stop was delivered or superseded.
-      const owed = view.owed.get(Namespace, JobID);
-      return { outcome, warnings: owed?.Rollout === outcome.Rollout ? await handOutAll(owed, owed.Rollout, call) : [] };
+      const entry = view.owed.get(Namespace, JobID);
+      return {
+        outcome,
+        warnings: entry?.Rollout === outcome.Rollout ? await deliverAll(entry, entry.Rollout, call) : [],
+      };
     },
 
-    async takeStop(write, call, owed) {
-      if (owed === undefined || owed.JobID === "") throw new SteppeError("invalid", "missing job ID");
-      const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay, Rollout } = owed;
+    async takeStop(write, call, entry) {
+      if (entry === undefined || entry.JobID === "") throw new SteppeError("invalid", "missing job ID");
+      const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay, Rollout } = entry;
       const Deregister = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
       if (mustSpare(Deregister)) return JobRegisterResponse.create();
-      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, owed), Region: region };
+      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, entry), Region: region };
       return await writer.write(write, call, { $case: "StopCopy", value });
     },
   };
 }
 
-/** What a region stores of a copy or stop that it is given: the write, owed to nobody. */
-export function asReceived(view: StateView, owed: OwedCopies): OwedCopies | undefined {
-  return view.logVersion >= FAILOVER_LOG_VERSION ? { ...owed, Regions: [] } : undefined;
+/** What a region stores of a delivered registration or stop: the write, with no region to deliver it to. */
+export function asReceived(view: StateView, entry: OwedCopies): OwedCopies | undefined {
+  return view.logVersion >= FAILOVER_LOG_VERSION ? { ...entry, Regions: [] } : undefined;
 }
