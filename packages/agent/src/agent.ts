@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type AgentAnswerer, type Api, accessOf, apiOver, servicesOf } from "@steppe/api";
 import type { NodeAgent } from "@steppe/client";
-import { type Copies, keepCopies } from "@steppe/federation";
+import { keepReadReplicas, type ReadReplicas } from "@steppe/federation";
 import {
   type AgentControls,
   buildApp,
@@ -104,7 +104,7 @@ interface Running {
   readonly moreListeners: NetServer[];
   rpcListener?: GrpcListener;
   keeper?: ServerKeeper;
-  copies?: Copies;
+  readReplicas?: ReadReplicas;
   client?: NodeAgent;
   /** Until it has registered: it may have to be told of other servers first. */
   startingClient?: NodeAgent;
@@ -138,7 +138,7 @@ export async function startAgent(
     // All of it is read before any of it counts.
     const fresh = await read?.();
     if (identity !== undefined) await reloadTls(config, identity, logger);
-    running.copies?.reload();
+    running.readReplicas?.reload();
     // Its failure, as over a bad certificate, must not keep the rest from counting.
     await replication?.nats?.reload(fresh?.managedNats?.join).catch((err: unknown) => {
       logger.error({ err }, "cannot reload nats-server; it keeps its previous configuration");
@@ -207,7 +207,7 @@ export async function startAgent(
     for (const listener of running.moreListeners) listener.close();
     await app.close();
     await handedOver;
-    running.copies?.close();
+    running.readReplicas?.close();
     await running.keeper?.close();
     running.rpcListener?.close();
     await regions.close();
@@ -251,7 +251,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
   if (config.server.enabled) {
     // Sources run as TypeScript, builds as JavaScript; the file has the extension of this one.
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-    running.copies = keepCopies({
+    running.readReplicas = keepReadReplicas({
       ...running,
       entry: new URL(`./copies-process.${extension}`, import.meta.url),
       members: () => running.keeper?.server?.directory.members(running.clock.monotonicMs()) ?? [],

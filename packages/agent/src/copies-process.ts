@@ -5,7 +5,7 @@ import { lowerPriority } from "@steppe/runtime/lower-priority";
 
 lowerPriority();
 holdHeap();
-await import("./copies-main.ts");
+await import("./read-replicas-main.ts");
 // Node writes the cache at exit, and this process is killed.
 flushCompileCache();
 letHeapGrow();

@@ -1,5 +1,4 @@
 export { accessOf } from "./access/callers.ts";
-export { answerFromCopy } from "./answer-from-copy.ts";
 export { type Api, apiOver, servicesOf } from "./api.ts";
 export type { Binding, Bindings, Param } from "./http/binding.ts";
 export { boolField, type Fields, mapField, objectField, parseObject, stringField } from "./http/body.ts";
@@ -17,4 +16,5 @@ export { createNodeAgents } from "./node-agents/node-agents.ts";
 export { NodeCalls, noPathToNode } from "./node-agents/node-calls.ts";
 export { NodeStreams } from "./node-agents/node-streams.ts";
 export { createPipeline } from "./pipeline.ts";
+export { serveFromReplica } from "./serve-from-replica.ts";
 export { type AgentAnswerer, createServerCalls } from "./server-calls.ts";

@@ -35,12 +35,12 @@ interface Declaration<Request, Response> {
 }
 
 /**
- * `fromCopy`: another region may answer a stale read from its copy of this one. A copy has nothing but the state, so
+ * `fromReplica`: another region may answer a stale read from its copy of this one. A copy has nothing but the state, so
  * such a handler is not given the `Region`.
  */
 type ReadHandler<Request, Response, Given> =
-  | { readonly fromCopy: true; handle(request: Request, call: Given): Promise<Response> }
-  | { readonly fromCopy: false; handle(request: Request, call: Given, region: Region): Promise<Response> };
+  | { readonly fromReplica: true; handle(request: Request, call: Given): Promise<Response> }
+  | { readonly fromReplica: false; handle(request: Request, call: Given, region: Region): Promise<Response> };
 
 export type ReadMethod<Request, Response> = Declaration<Request, Response> &
   ReadHandler<Request, Response, ReadCall> & {

@@ -3,7 +3,7 @@
 //
 //   1. queue          a write for another region waits for its turn, or is queued here      `queueable`
 //   2. fan out        `region=*` becomes one call for each region                           `merged`
-//   3. copy           a stale read of another region may be answered from its copy          `fromCopy`
+//   3. read replica   a stale read of another region may be served by its read replica      `fromReplica`
 //   4. forward        a call for another region leaves by gRPC, and begins again there
 //   5. authorize      the token is checked; with ACLs off, the `acl` service is refused     `access`
 //   6. authoritative  a write of what all regions share goes to the authoritative region    `authoritative`
@@ -12,7 +12,7 @@
 // Streams have steps 2, 4, 5 and 7.
 
 import type { Access } from "@steppe/access";
-import { type Queued, readRegionOrCopy, sendOrQueue } from "@steppe/federation";
+import { type Queued, readFromRegionOrReplica, sendOrQueue } from "@steppe/federation";
 import { type Call, type RegionServices, SECOND, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { routeRequest } from "@steppe/regions";
@@ -66,19 +66,23 @@ const queue: Step<Queued> = async (here, method, request, call) => {
 };
 
 const fanOut: Step = (here, method, request, call) => {
-  if (!isForAllRegions(request)) return copy(here, method, request, call);
+  if (!isForAllRegions(request)) return readReplica(here, method, request, call);
   return readAllRegions(here.allRegions, method, request, call, async (region, query, held) =>
-    copy(here, method, { ...request, Query: { ...query, Region: region } }, held),
+    readReplica(here, method, { ...request, Query: { ...query, Region: region } }, held),
   );
 };
 
-const copy: Step = (here, method, request, call) => {
+const readReplica: Step = (here, method, request, call) => {
   const send = (sent: typeof request) => forward(here, method, sent, call);
   const region = otherRegion(here, request);
-  const copies = "fromCopy" in method && method.fromCopy ? here.copies : undefined;
-  if (region === undefined || copies === undefined || !request.Query?.AllowStale) return send(request);
+  const readReplicas = "fromReplica" in method && method.fromReplica ? here.readReplicas : undefined;
+  if (region === undefined || readReplicas === undefined || !request.Query?.AllowStale) return send(request);
   const callerAccess = async () => (await callerOf(here, request))?.access;
-  return readRegionOrCopy({ copies, callerAccess }, { region, method, request, call, send }, request.Query);
+  return readFromRegionOrReplica(
+    { readReplicas, callerAccess },
+    { region, method, request, call, send },
+    request.Query,
+  );
 };
 
 const forward: Step = (here, method, request, call) => {

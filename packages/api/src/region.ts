@@ -1,10 +1,10 @@
 import {
-  type Copies,
   createGlobalWrites,
   type Feed,
   type GlobalWrites,
   type IsHeard,
   type QueueParts,
+  type ReadReplicas,
   type RegionsAsked,
   recordingRevisions,
 } from "@steppe/federation";
@@ -45,7 +45,7 @@ export interface ApiParts {
   readonly serverCalls: RegionServices["serverCalls"];
   readonly feed: Feed;
   /** Of other regions; absent, none are kept. */
-  readonly copies?: Copies | undefined;
+  readonly readReplicas?: ReadReplicas | undefined;
   readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
   readonly forward: Forward;
   readonly isHeard: IsHeard;

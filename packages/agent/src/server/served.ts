@@ -15,7 +15,7 @@ import {
 } from "@steppe/api";
 import { HeartbeatCollector, ttlFor, watchHeartbeats } from "@steppe/control";
 
-import { type Copies, createFeed, type Packing } from "@steppe/federation";
+import { type Compression, createFeed, type ReadReplicas } from "@steppe/federation";
 import { NOTHING_HELD, reportMessage } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import type { Channels, Implementations } from "@steppe/regions";
@@ -42,8 +42,8 @@ export interface ServedParts {
   /** What is asked of this process by others; absent, all of it is refused. */
   readonly answer?: AgentAnswerer;
   /** Of other regions; absent, none are kept. */
-  readonly copies?: Copies | undefined;
-  readonly packing?: Packing;
+  readonly readReplicas?: ReadReplicas | undefined;
+  readonly compression?: Compression;
   readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;

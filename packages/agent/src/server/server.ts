@@ -2,7 +2,7 @@
 
 import type { AgentAnswerer, Api } from "@steppe/api";
 import type { Leadership } from "@steppe/control";
-import { type Copies, type decideFailover, federationDuties, type Packing } from "@steppe/federation";
+import { type Compression, type decideFailover, federationDuties, type ReadReplicas } from "@steppe/federation";
 import type { LogGapError } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
@@ -53,8 +53,8 @@ export interface ServerParts {
   /** What is asked of this process by others; absent, all of it is refused. */
   readonly answer?: AgentAnswerer;
   /** Of other regions; absent, none are kept. */
-  readonly copies?: Copies | undefined;
-  readonly packing?: Packing;
+  readonly readReplicas?: ReadReplicas | undefined;
+  readonly compression?: Compression;
   /** The region's NATS nodes, where the servers run them. */
   readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
-import { type Copies, createFeed } from "@steppe/federation";
+import { createFeed, type ReadReplicas } from "@steppe/federation";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
@@ -44,7 +44,7 @@ export interface RegionOptions {
   /** The other regions by name, nearest first; undefined for one that cannot be reached. */
   readonly others?: ReadonlyMap<string, RegionServices | undefined>;
   /** Default: no read replicas. */
-  readonly copies?: Copies;
+  readonly readReplicas?: ReadReplicas;
 }
 
 /** The services of a region on a log in memory, without anybody who leads, schedules or runs: nothing moves by itself. */
@@ -82,7 +82,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     clock,
     random,
     logger,
-    copies: options.copies,
+    readReplicas: options.readReplicas,
     clientCalls: NO_NODES,
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),

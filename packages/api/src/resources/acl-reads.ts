@@ -49,7 +49,7 @@ export const aclReads = {
     rows: "Policies",
     paging: { filter: "AclPolicy", order: orderBy("Name") },
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/policies", reply: rows("Policies", "AclPolicyListStub") },
     handle(_, call, { callers }) {
       const { access, policies } = callers.of(call.query.AuthToken);
@@ -64,7 +64,7 @@ export const aclReads = {
     summary: "Read an ACL policy",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/acl/policy/{id}",
       id: "ID",
@@ -86,7 +86,7 @@ export const aclReads = {
     summary: "List the caller's ACL policies",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/policy/self", reply: rows("Policies", "AclPolicyListStub") },
     handle(_, call, { callers }) {
       const { policies } = callers.of(call.query.AuthToken);
@@ -103,7 +103,7 @@ export const aclReads = {
     rows: "Tokens",
     paging: { filter: "AclTokenListStub", order: orderBy("AccessorID") },
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/acl/tokens",
       params: { GlobalOnly: ["global", isTrueParam, "List only global tokens."] },
@@ -121,7 +121,7 @@ export const aclReads = {
     summary: "Read an ACL token",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/token/{id}", id: "ID", missingId: MISSING.Tokens, reply: TOKEN_REPLY },
     handle({ ID }, call, { callers }) {
       const { access, token } = callers.of(call.query.AuthToken);
@@ -138,7 +138,7 @@ export const aclReads = {
     summary: "Read the caller's ACL token",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/token/self", reply: TOKEN_REPLY },
     handle(_, call, { callers }) {
       const { token = ANONYMOUS } = callers.of(call.query.AuthToken);
@@ -153,7 +153,7 @@ export const aclReads = {
     rows: "Roles",
     paging: { filter: "AclRole", order: orderBy("ID") },
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/roles", reply: rows("Roles", "AclRole") },
     handle(_, call, { callers }) {
       const { access, token } = callers.of(call.query.AuthToken);
@@ -168,7 +168,7 @@ export const aclReads = {
     summary: "Read an ACL role",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: [
       { route: "GET /v1/acl/role/{id}", id: "ID", missingId: MISSING.Roles, reply: ROLE_REPLY },
       {
@@ -195,7 +195,7 @@ export const aclReads = {
     rows: "AuthMethods",
     paging: { filter: "AclAuthMethod", order: orderBy("Name") },
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/auth-methods", reply: rows("AuthMethods", "AclAuthMethodListStub") },
     handle: (_, call) => listKind(call, (acl) => acl.authMethods),
   },
@@ -205,7 +205,7 @@ export const aclReads = {
     summary: "Read an auth method",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/acl/auth-method/{id}",
       id: "ID",
@@ -226,7 +226,7 @@ export const aclReads = {
     rows: "BindingRules",
     paging: { filter: "AclBindingRule", order: orderBy("ID") },
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/binding-rules", reply: rows("BindingRules", "AclBindingRuleListStub") },
     handle: (_, call) => listKind(call, (acl) => acl.bindingRules),
   },
@@ -236,7 +236,7 @@ export const aclReads = {
     summary: "Read a binding rule",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/acl/binding-rule/{id}",
       id: "ID",

@@ -18,7 +18,7 @@ export const aclReplication = {
     summary: "Send replicated ACL objects, namespaces and node pools to another region",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: false,
     handle: (_, call) => call.readTables(["acl", "namespaces", "node-pools"], sharedOf),
   },
@@ -28,7 +28,7 @@ export const aclReplication = {
     summary: "Compare this region's ACL objects with those of the authoritative region",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/acl/replication", reply },
     async handle(_, call, region) {
       await call.catchUp();

@@ -101,7 +101,7 @@ export const serverCalls: Methods<"serverCalls"> = {
     summary: "List the servers of all regions, for a node agent",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: false,
     handle: (request, call, region) => region.serverCalls.members(request, call),
   },

@@ -32,7 +32,7 @@ export const allocations: Methods<"allocations"> = {
     summary: "Read an allocation",
     access: ofAllocation("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/allocation/{id}",
       id: "AllocID",
@@ -54,7 +54,7 @@ export const allocations: Methods<"allocations"> = {
     rows: "Allocations",
     paging: { filter: filterSubject, order: chronological },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/allocations",
       params: {

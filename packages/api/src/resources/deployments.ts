@@ -32,7 +32,7 @@ export const deployments: Methods<"deployments"> = {
     summary: "Read a deployment",
     access: ofDeployment("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/deployment/{id}", id: "DeploymentID", reply: one("Deployment", "deployment not found") },
     handle: ({ DeploymentID }, call) =>
       call.read({ kind: "deployment", id: required(DeploymentID) }, (view) => {
@@ -48,7 +48,7 @@ export const deployments: Methods<"deployments"> = {
     rows: "Deployments",
     paging: { filter: "Deployment", order: chronological },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/deployments", reply: rows("Deployments", "Deployment") },
     handle: (_, call) =>
       call.listTable("deployments", (view, page) => {
@@ -64,7 +64,7 @@ export const deployments: Methods<"deployments"> = {
     rows: "Allocations",
     paging: false,
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/deployment/allocations/{id}", id: "DeploymentID", reply: ALLOCATION_ROWS },
     handle: ({ DeploymentID }, call) =>
       call.list({ kind: "deployment-allocations", id: required(DeploymentID) }, (view) => {

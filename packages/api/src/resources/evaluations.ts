@@ -24,7 +24,7 @@ export const evaluations: Methods<"evaluations"> = {
     summary: "Read an evaluation",
     access: ofEvaluation("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/evaluation/{id}",
       id: "EvalID",
@@ -46,7 +46,7 @@ export const evaluations: Methods<"evaluations"> = {
     rows: "Evaluations",
     paging: { filter: "Evaluation", order: chronological },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/evaluations",
       params: {
@@ -73,7 +73,7 @@ export const evaluations: Methods<"evaluations"> = {
     summary: "Count evaluations",
     access: may("read-job"),
     merged: (answers) => ({ Count: answers.reduce((sum, { answer }) => sum + answer.Count, 0) }),
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/evaluations/count", reply: ({ Count, Meta }) => `{"Count":${Count},${metaFields(Meta)}}` },
     handle: (_, call) => call.readTables(["evaluations"], () => ({ Count: matching(call, call.query.Filter).length })),
   },
@@ -85,7 +85,7 @@ export const evaluations: Methods<"evaluations"> = {
     rows: "Allocations",
     paging: false,
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/evaluation/{id}/allocations", id: "EvalID", reply: ALLOCATION_ROWS },
     handle: ({ EvalID }, call) =>
       call.list({ kind: "evaluation-allocations", id: EvalID }, (view) => {

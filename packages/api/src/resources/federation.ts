@@ -28,7 +28,7 @@ export const federation: Methods<"federation"> = {
     summary: "Send new log entries to a read replica of this region",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: false,
     handle: (request, call, { feed }) => feed.entries(request, call),
   },
@@ -38,7 +38,7 @@ export const federation: Methods<"federation"> = {
     summary: "Report the regions that are unreachable from this one, and the status of its failover jobs",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: false,
     async handle({ JobsDigest }, _, { replica, view, clock, isHeard }) {
       refuseIfCutOff(replica.log);
@@ -51,7 +51,7 @@ export const federation: Methods<"federation"> = {
     summary: "List this region's current registration of each multiregion job",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: false,
     async handle({ Digest }, call) {
       // Before that it forgets a job that it purges, which would then be delivered again and again.
@@ -69,7 +69,7 @@ export const federation: Methods<"federation"> = {
     rows: "Writes",
     paging: { filter: "QueuedWrite", order: orderBy("CreateIndex", "ID") },
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: [
       { route: "GET /v1/queued-writes", reply: rows("Writes", "QueuedWrite") },
       {

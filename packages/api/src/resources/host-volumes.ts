@@ -30,7 +30,7 @@ export const hostVolumes: Methods<"hostVolumes"> = {
     rows: "Volumes",
     paging: { filter: "HostVolume", order: orderBy("Namespace", "ID") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/volumes",
       params: {
@@ -55,7 +55,7 @@ export const hostVolumes: Methods<"hostVolumes"> = {
     summary: "Read a dynamic host volume, with the allocations that use it",
     access: may("host-volume-read"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/volume/host/{id}", id: "ID", reply: one("Volume", "volume not found", "HostVolume") },
     handle: ({ ID }, call) =>
       call.readTables(["nodes", "allocations"], (view) => {

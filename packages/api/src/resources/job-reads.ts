@@ -43,7 +43,7 @@ export const jobReads = {
     summary: "Read a job",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/job/{id}", id: "JobID", reply: one("Job", "job not found", "Job", jobPayload) },
     handle: ({ JobID }, call) =>
       call.read({ kind: "job", id: jobKey(call.namespace, JobID) }, (view) => {
@@ -59,7 +59,7 @@ export const jobReads = {
     rows: "Jobs",
     paging: JOB_PAGING,
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/jobs",
       params: { Meta: ["meta", boolParam, "Include each job's metadata."] },
@@ -75,7 +75,7 @@ export const jobReads = {
     rows: "Jobs",
     paging: { filter: "Job", order: orderBy("ModifyIndex", "Namespace", "ID"), newestFirst: true },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: [statusesBinding("GET", async () => ({})), statusesBinding("POST", requiredBody)],
     handle({ Jobs, IncludeChildren }, call) {
       const wanted = inNamespace(call.query, call, "read-job");
@@ -99,7 +99,7 @@ export const jobReads = {
     summary: "Count a job's allocations by status",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/job/{id}/summary", id: "JobID", reply: one("Summary", "job not found", "JobSummary") },
     handle: ({ JobID }, call) =>
       call.read({ kind: "job-summary", id: jobKey(call.namespace, JobID) }, (view) => {
@@ -115,7 +115,7 @@ export const jobReads = {
     rows: "Allocations",
     paging: false,
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/job/{id}/allocations", id: "JobID", params: { All }, reply: ALLOCATION_ROWS },
     handle({ JobID }, call) {
       if (JobID === "") throw new SteppeError("refused", "missing job ID");
@@ -134,7 +134,7 @@ export const jobReads = {
     rows: "Evaluations",
     paging: false,
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/job/{id}/evaluations", id: "JobID", reply: rows("Evaluations", "Evaluation") },
     handle: ({ JobID }, call) =>
       call.list({ kind: "job-evaluations", id: jobKey(call.namespace, JobID) }, (view, page) => {
@@ -151,7 +151,7 @@ export const jobReads = {
     rows: "Deployments",
     paging: false,
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/job/{id}/deployments",
       id: "JobID",
@@ -171,7 +171,7 @@ export const jobReads = {
     summary: "Read a job's latest deployment; null if it has none",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/job/{id}/deployment",
       id: "JobID",
@@ -189,7 +189,7 @@ export const jobReads = {
     summary: "List a job's actions",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/job/{id}/actions",
       id: "JobID",
@@ -210,7 +210,7 @@ export const jobReads = {
     summary: "Report this region's rollout progress for a multiregion job to another region",
     access: management,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: false,
     handle({ JobID, Others: keys }, call) {
       const id = jobKey(call.namespace, JobID);

@@ -1,6 +1,6 @@
 // One view of a multiregion job: the server that is asked joins a part from each region.
 
-import { gatherParts, jobParts, jobsWithParts, joinParts, type PartSources, readCopy } from "@steppe/federation";
+import { gatherParts, jobParts, jobsWithParts, joinParts, type PartSources, readFromReplica } from "@steppe/federation";
 import { JobGetRequest, JobPartsResponse, type JobRegionsListResponse, type QueryOptions } from "@steppe/proto";
 import { foundIn } from "@steppe/server";
 import { jobKey, type StateView } from "@steppe/state";
@@ -20,7 +20,7 @@ export const jobRegions = {
     summary: "Read a multiregion job's status in each of its regions",
     access: may("read-job"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/job/{id}/regions",
       id: "JobID",
@@ -37,7 +37,7 @@ export const jobRegions = {
     summary: "List the multiregion jobs of all regions, with their status in each",
     access: may("read-job"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/jobs/regions", reply: rows("Jobs", "JobRegions") },
     handle: (_, call, region) => readAll("", call, region),
   },
@@ -47,7 +47,7 @@ export const jobRegions = {
     summary: "Report this region's status of one or all multiregion jobs to another region",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: false,
     handle: ({ JobID }, call) => (JobID === "" ? partsOfAll(call) : partOf(JobID, call)),
   },
@@ -55,7 +55,7 @@ export const jobRegions = {
 
 /** Each region is asked with the caller's token. An empty `JobID` means all jobs. */
 async function readAll(JobID: string, call: ReadCall, here: Region): Promise<JobRegionsListResponse> {
-  const { config, copies, callers, allRegions, isDark } = here;
+  const { config, readReplicas, callers, allRegions, isDark } = here;
   const requestFor = (Region: string, query: QueryOptions) => ({ JobID, Query: { ...query, Region } });
   const callerAccess = async () =>
     config.acl.enabled ? (await callers.identify(call.query.AuthToken)).access : undefined;
@@ -70,7 +70,8 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
       const request = requestFor(region, { ...query, AllowStale: true });
       const read = { region, method: PARTS, request, call: held };
       // The view is still of use without the copy, as it is for a local token.
-      return await (copies && readCopy({ copies, callerAccess }, read, query).catch(() => undefined));
+      return await (readReplicas &&
+        readFromReplica({ readReplicas, callerAccess }, read, query).catch(() => undefined));
     },
   };
   const { parts, Meta } = await gatherParts(sources, call.query, call);

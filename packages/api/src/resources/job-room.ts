@@ -19,7 +19,7 @@ export const jobRoom = {
     summary: "Check, for another region's plan, whether this region has capacity for extra allocations of a job",
     access: may("submit-job", "plan-job"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: false,
     async handle({ Job: given, Extra }, call, { config, view, clock, random, reader, globalWrites, jobLimits }) {
       if (given === undefined) throw new SteppeError("invalid", "Job must be specified");

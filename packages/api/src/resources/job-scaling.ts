@@ -16,7 +16,7 @@ export const jobScaling = {
     summary: "Read the counts and scaling events of a job's groups",
     access: may("read-job", "read-job-scaling"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/job/{id}/scale", id: "JobID", reply: one("JobScaleStatus", "job not found") },
     handle: ({ JobID }, call) =>
       call.read({ kind: "job-scale", id: jobKey(call.namespace, JobID) }, (view) => {

@@ -23,7 +23,7 @@ export const jobVersions = {
     summary: "List a job's versions",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/job/{id}/versions",
       id: "JobID",
@@ -63,7 +63,7 @@ export const jobVersions = {
     summary: "Read the source submitted with a job version",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/job/{id}/submission",
       id: "JobID",

@@ -31,7 +31,7 @@ export const keyring: Methods<"keyring"> = {
     summary: "List root keys",
     access: on("operator", "keyring-read"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: [
       { route: "GET /v1/operator/keyring/keys", reply: rows("Keys", "RootKeyMeta") },
       { route: "GET /v1/operator/keyring/status", summary: "Check whether all keys can be used", reply: statusJson },
@@ -151,7 +151,7 @@ export const keyring: Methods<"keyring"> = {
     summary: "List the public keys that verify workload identities",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: [
       { route: "GET /.well-known/jwks.json", reply: keySet },
       { route: "GET /.well-known/openid-configuration", summary: "Read the OIDC discovery document", reply: discovery },

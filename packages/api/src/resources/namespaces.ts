@@ -21,7 +21,7 @@ export const namespaces: Methods<"namespaces"> = {
       if (!access.knows("namespace", Name)) throw denied(`no rights in namespace "${Name}"`);
     },
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/namespace/{id}", id: "Name", missingId, reply: one("Namespace", "Namespace not found") },
     handle: ({ Name }, call) => readNamespace(call, Name),
   },
@@ -33,7 +33,7 @@ export const namespaces: Methods<"namespaces"> = {
     rows: "Namespaces",
     paging: { filter: "Namespace", order: orderBy("Name") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/namespaces", reply: rows("Namespaces", "Namespace") },
     handle(_, call) {
       const where = ({ Name }: Namespace) =>

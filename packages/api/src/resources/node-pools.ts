@@ -26,7 +26,7 @@ export const nodePools: Methods<"nodePools"> = {
     summary: "Read a node pool",
     access: mayRead,
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/node/pool/{id}", id: "Name", reply: one("NodePool", "node pool not found") },
     handle: ({ Name }, call) => readPool(call, Name),
   },
@@ -38,7 +38,7 @@ export const nodePools: Methods<"nodePools"> = {
     rows: "NodePools",
     paging: { filter: "NodePool", order: orderBy("Name") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/node/pools", reply: rows("NodePools", "NodePool") },
     handle(_, call) {
       const where = ({ Name }: NodePool) =>
@@ -56,7 +56,7 @@ export const nodePools: Methods<"nodePools"> = {
     rows: "Nodes",
     paging: { filter: "Node", order: orderBy("ID") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/node/pool/{id}/nodes", id: "Name", check: noPrefix, reply: rows("Nodes", "NodeListStub") },
     handle: ({ Name }, call) =>
       call.listTable("nodes", (view, page) => {
@@ -72,7 +72,7 @@ export const nodePools: Methods<"nodePools"> = {
     rows: "Jobs",
     paging: JOB_PAGING,
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/node/pool/{id}/jobs", id: "Name", check: noPrefix, reply: rows("Jobs", "JobListStub") },
     handle: ({ Name }, call) => listJobs(call, (job) => job.NodePool === Name, false),
   },

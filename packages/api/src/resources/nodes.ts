@@ -20,7 +20,7 @@ export const nodes: Methods<"nodes"> = {
     summary: "Read a node",
     access: on("node", "read"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/node/{id}", id: "NodeID", reply: one("Node", "node not found") },
     handle: ({ NodeID }, call) =>
       call.read({ kind: "node", id: NodeID }, (view) => {
@@ -36,7 +36,7 @@ export const nodes: Methods<"nodes"> = {
     rows: "Nodes",
     paging: { filter: "Node", order: orderBy("ID") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/nodes",
       params: {
@@ -60,7 +60,7 @@ export const nodes: Methods<"nodes"> = {
     rows: "Allocations",
     paging: false,
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/node/{id}/allocations",
       id: "NodeID",

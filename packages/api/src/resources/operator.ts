@@ -31,7 +31,7 @@ export const operator = {
     summary: "Read the scheduler configuration",
     access: on("operator", "read"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/operator/scheduler/configuration",
       reply({ SchedulerConfig = {}, Meta }) {
@@ -75,7 +75,7 @@ export const operator = {
     summary: "Read the autopilot configuration",
     access: on("operator", "read"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/operator/autopilot/configuration",
       reply({ Config = AutopilotConfiguration.create() }) {
@@ -113,7 +113,7 @@ export const operator = {
     summary: "List the region's log replicas and spare NATS nodes as Raft peers",
     access: on("operator", "read"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/operator/raft/configuration",
       reply: (log) => JSON.stringify({ Index: log.Index, Servers: raftServers(log) }),

@@ -29,7 +29,7 @@ export const regionOperations = {
     summary: "List the known regions with their failover status",
     access: on("operator", "read"),
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: [
       { route: "GET /v1/operator/regions/status", reply: rows("Regions", "RegionStatus") },
       {

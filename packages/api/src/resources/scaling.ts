@@ -15,7 +15,7 @@ export const scaling: Methods<"scaling"> = {
     rows: "Policies",
     paging: { filter: "ScalingPolicy", order: orderBy("ID") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/scaling/policies",
       params: {
@@ -41,7 +41,7 @@ export const scaling: Methods<"scaling"> = {
     summary: "Read a scaling policy",
     access: ofPolicies("read-scaling-policy"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: { route: "GET /v1/scaling/policy/{id}", id: "ID", reply: one("Policy", "policy not found", "ScalingPolicy") },
     handle: ({ ID }, call) =>
       call.read({ kind: "table", id: "jobs" }, (view) => {

@@ -62,7 +62,7 @@ export const search: Methods<"search"> = {
     summary: "Search for IDs by prefix",
     access: maySearch,
     merged: (answers) => bestOf(answers, compareText),
-    fromCopy: true,
+    fromReplica: true,
     http: binding("PUT|POST /v1/search", "Prefix", "SearchResponse"),
     handle({ Query, Text, Context }, call) {
       const contexts = contextsOf(Context, CONTEXTS);
@@ -75,7 +75,7 @@ export const search: Methods<"search"> = {
     summary: "Search for names that contain a string (fuzzy search)",
     access: maySearch,
     merged: (answers, { Text }) => bestOf(answers, byCloseness(Text)),
-    fromCopy: true,
+    fromReplica: true,
     http: binding("PUT|POST /v1/search/fuzzy", "Text", "FuzzySearchResponse"),
     handle({ Query, Text, Context }, call) {
       if (Text.length < FUZZY_LENGTH_MIN) {

@@ -1,6 +1,6 @@
 // Lookups of passing instances, of the nearest region that has any, and of all regions, over three regions in this process.
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
-import type { Copies } from "@steppe/federation";
+import type { ReadReplicas } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, Service, ServiceCheck } from "@steppe/proto";
@@ -10,8 +10,8 @@ import { createReader } from "@steppe/server";
 import { decodeSnapshot, encodeSnapshot, failingServicesOf, LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { answerFromCopy } from "../answer-from-copy.ts";
 import { NodeStream, NodeStreams } from "../node-agents/node-streams.ts";
+import { serveFromReplica } from "../serve-from-replica.ts";
 
 let us: HttpRegion;
 let eu: HttpRegion;
@@ -19,10 +19,10 @@ let ap: HttpRegion;
 let others: Map<string, RegionServices | undefined>;
 
 /** Only eu has a read replica, which never lags. */
-const copies: Copies = {
+const readReplicas: ReadReplicas = {
   read: async (read, { signal, timeoutMs }) =>
     read.region === "eu"
-      ? await answerFromCopy(
+      ? await serveFromReplica(
           createReader(eu.replica, createClock(), () => 0),
           { ...read, timeoutMs },
           signal,
@@ -91,7 +91,7 @@ beforeEach(async () => {
     ["eu", eu.services],
     ["ap", ap.services],
   ]);
-  us = await openRegion("us", LOG_VERSION, { others, copies });
+  us = await openRegion("us", LOG_VERSION, { others, readReplicas });
 });
 
 afterEach(() => Promise.all([us, eu, ap].map((region) => region.close())));
@@ -318,7 +318,7 @@ describe("all", () => {
   });
 
   test("a read replica is open to a global token, and to a task in its own namespace", async () => {
-    const guarded = await openRegion("guarded", LOG_VERSION, { others, copies, acl: true });
+    const guarded = await openRegion("guarded", LOG_VERSION, { others, readReplicas, acl: true });
     others.set("eu", undefined).delete("ap");
     const send = (method: "GET" | "PUT", path: string, token: string, body?: object) =>
       guarded.call(method, `/v1/${path}`, body, { "X-Nomad-Token": token });
@@ -336,7 +336,7 @@ describe("all", () => {
   });
 
   test("asks regions and read replicas for the addresses that tasks use, if a template asks", async () => {
-    const [asked, read] = [vi.spyOn(ap.services.services, "get"), vi.spyOn(copies, "read")];
+    const [asked, read] = [vi.spyOn(ap.services.services, "get"), vi.spyOn(readReplicas, "read")];
     others.set("eu", undefined);
     for (const token of ["alloc:any", ""])
       await us.call("GET", "/v1/service/shop?all", undefined, { "X-Nomad-Token": token });

@@ -1,6 +1,6 @@
 // Services of the provider `nomad`.
 
-import { askLastKnown, askNearest, readCopy, undefinedIfDenied } from "@steppe/federation";
+import { askLastKnown, askNearest, readFromReplica, undefinedIfDenied } from "@steppe/federation";
 import { type Call, orderBy, type RegionServices, SteppeError } from "@steppe/model";
 import {
   type QueryOptions,
@@ -42,7 +42,7 @@ export const services: Methods<"services"> = {
     rows: "Services",
     paging: { filter: "ServiceStub", order: orderBy("Namespace", "ServiceName") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/services",
       reply: ({ Services, Meta }) => JSON.stringify(byNamespace(Services, Meta?.Regions?.OfRows)),
@@ -62,7 +62,7 @@ export const services: Methods<"services"> = {
     rows: "Registrations",
     paging: { filter: "ServiceRegistration", order: orderBy("ID") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/service/{id}",
       id: "ServiceName",
@@ -79,7 +79,7 @@ export const services: Methods<"services"> = {
         { kind: Passing ? "passing-service" : "service", id },
         (view, page) => {
           const { byService, changedAt, checkedAt } = view.services;
-          const stored = [...(byService.get(id)?.values() ?? [])].filter((it) => !Passing || isPassing(view, it));
+          const stored = [...(byService.get(id)?.values() ?? [])].filter((it) => !Passing || isTransient(view, it));
           const value = page(
             isForTemplate(request) ? stored : stored.map((it) => withPublishedAddress(view, it, call.query)),
           );
@@ -96,7 +96,7 @@ export const services: Methods<"services"> = {
     summary: "With `nearest`, list the passing instances of the nearest region that has any",
     access: readServices,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/service/{id}",
       overrides: (params) => switchParam(params, "nearest") && !switchParam(params, "all"),
@@ -135,7 +135,7 @@ export const services: Methods<"services"> = {
     summary: "With `all`, list the instances of all regions, and the last known ones of those that are unreachable",
     access: readServices,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/service/{id}",
       overrides: (params) => switchParam(params, "all"),
@@ -159,7 +159,7 @@ export const services: Methods<"services"> = {
           region: here.config.region,
           isDark: here.isDark,
           ask: (region, query, held) => servicesFor(region, call, here).get(requestFor(region, request, query), held),
-          askCopy: (region, query, held) => getFromCopy(requestFor(region, request, query), held, call, here),
+          askCopy: (region, query, held) => getFromReplica(requestFor(region, request, query), held, call, here),
           contentOf: ({ Registrations }) => Registrations.map((it) => [it.ID, it.ModifyIndex, it.Address, it.Port]),
         },
         call.query,
@@ -179,7 +179,7 @@ export const services: Methods<"services"> = {
     summary: "List a job's services",
     access: may("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/job/{id}/services",
       id: "JobID",
@@ -199,7 +199,7 @@ export const services: Methods<"services"> = {
     summary: "List an allocation's services",
     access: ofAllocation("read-job"),
     merged: false,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/allocation/{id}/services",
       id: "AllocID",
@@ -236,7 +236,7 @@ export const services: Methods<"services"> = {
   },
 };
 
-function isPassing(view: StateView, { ID, AllocID }: ServiceRegistration): boolean {
+function isTransient(view: StateView, { ID, AllocID }: ServiceRegistration): boolean {
   return !failingServicesOf(view, view.allocations.get(AllocID)).has(ID);
 }
 
@@ -264,14 +264,14 @@ function servicesFor(region: string, call: ReadCall, here: Region): RegionServic
 }
 
 /** Undefined without a read replica of the request's region, or for a token that is not valid there. */
-async function getFromCopy(request: RegionRequest, held: Call, call: ReadCall, here: Region) {
-  const { config, callers, copies } = here;
-  if (copies === undefined) return undefined;
+async function getFromReplica(request: RegionRequest, held: Call, call: ReadCall, here: Region) {
+  const { config, callers, readReplicas } = here;
+  if (readReplicas === undefined) return undefined;
   const callerAccess = async () =>
     config.acl.enabled && !vouchesFor(call, here) ? callers.of(call.query.AuthToken).access : undefined;
   const Query = { ...request.Query, AllowStale: true };
   const read = { region: Query.Region, method: GET, request: { ...request, Query }, call: held };
-  return await readCopy({ copies, callerAccess }, read, Query).catch(undefinedIfDenied);
+  return await readFromReplica({ readReplicas, callerAccess }, read, Query).catch(undefinedIfDenied);
 }
 
 function registrationsOf(view: StateView, allocationId: string, query: QueryOptions): ServiceRegistration[] {

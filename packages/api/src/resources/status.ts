@@ -17,7 +17,7 @@ export const status: Methods<"status"> = {
     summary: "Read the gRPC address of the leader",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/status/leader", reply: ({ Address }) => JSON.stringify(Address) },
     handle: async (_, call) => ({ Address: leaseOf(call)?.Address ?? "" }),
   },
@@ -27,7 +27,7 @@ export const status: Methods<"status"> = {
     summary: "List the gRPC addresses of the region's servers",
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/status/peers", reply: ({ Addresses }) => JSON.stringify(Addresses) },
     handle: async (_request, _call, { peers }) => ({ Addresses: peers().sort() }),
   },
@@ -38,7 +38,7 @@ export const status: Methods<"status"> = {
     // The numbers are those that /v1/metrics shows to anybody.
     access: anybody,
     merged: false,
-    fromCopy: false,
+    fromReplica: false,
     http: { route: "GET /v1/status/summary", reply: returning("StatusSummaryResponse", (it) => JSON.stringify(it)) },
     async handle(_, call, { view, clock, regions }) {
       const [last, nowMs] = [lastCount(view), clock.monotonicMs()];

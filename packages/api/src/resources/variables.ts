@@ -39,7 +39,7 @@ export const variables: Methods<"variables"> = {
     access: (access, { Query, Path }) => access.require("variables", variableName(namespaceOf(Query), Path), "read"),
     merged: false,
     // Its items are sealed by keys that only the region itself has.
-    fromCopy: false,
+    fromReplica: false,
     http: {
       route: "GET /v1/var/{id}",
       id: "Path",
@@ -64,7 +64,7 @@ export const variables: Methods<"variables"> = {
     // A filter does not see the items: the right to list is no right to read.
     paging: { filter: () => ({ message: "VariableMetadata", isEmbedded: true }), order: orderBy("Namespace", "Path") },
     merged: true,
-    fromCopy: true,
+    fromReplica: true,
     http: {
       route: "GET /v1/vars",
       reply: withoutSchema(rows("Variables", "VariableMetadata", (it) => variableJson("VariableMetadata", it))),

@@ -1,6 +1,6 @@
 // The copy that one region keeps of another, and its judge.
 
-import { RegionCopy } from "@steppe/federation";
+import { ReadReplica } from "@steppe/federation";
 import { createServerClient } from "@steppe/regions";
 import { Life } from "../kernel/life.ts";
 import { serverConfig, UNPACKED } from "./machine.ts";
@@ -14,7 +14,7 @@ export class Follower {
   behindAtMs = 0;
   readonly #world: World;
   readonly #followed: Region;
-  readonly #copy: RegionCopy;
+  readonly #copy: ReadReplica;
   /** What the region had served at the last looks, the oldest first. */
   readonly #served: number[] = [0, 0, 0, 0, 0];
   #index = 0;
@@ -35,11 +35,11 @@ export class Follower {
     const addresses = followed.servers.map(({ address }) => address);
     const { federation } = createServerClient(() => addresses, followed.name, world.grpc.channels(this.life));
     const config = serverConfig({ name, region: home, world });
-    this.#copy = new RegionCopy({
+    this.#copy = new ReadReplica({
       config,
       region: followed.name,
       federation,
-      packing: UNPACKED,
+      compression: UNPACKED,
       clock,
       random,
       logger,

@@ -10,7 +10,7 @@ import {
   startServer,
 } from "@steppe/agent";
 import { simulateNodes } from "@steppe/client";
-import type { Packing } from "@steppe/federation";
+import type { Compression } from "@steppe/federation";
 import { LogGapError, type ReplicatedLog, SnapshotFolder } from "@steppe/log";
 import { FileError, SteppeError } from "@steppe/model";
 import {
@@ -236,7 +236,7 @@ export class ServerMachine extends Machine {
         random,
         logger,
         httpPort: 4646,
-        packing: UNPACKED,
+        compression: UNPACKED,
         signal,
         lost,
         apply,
@@ -367,7 +367,10 @@ async function journaled(machine: ServerMachine, life: Life, needs: RegionNeeds)
 /** Secret of the first management token. Servers show it to other regions, and clients unless they try another one. */
 export const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
-export const UNPACKED: Packing = { pack: async (bytes) => Uint8Array.from(bytes), unpack: async (bytes) => bytes };
+export const UNPACKED: Compression = {
+  compress: async (bytes) => Uint8Array.from(bytes),
+  decompress: async (bytes) => bytes,
+};
 
 export function serverConfig({ name, region, world }: Pick<Machine, "name" | "region" | "world">): AgentConfig {
   const { config } = devConfig({ region: region.name, name, ports: { http: 4646, rpc: 4647 } }, MACHINE);

@@ -6,9 +6,9 @@ import { createLocalBus, orAborted } from "@steppe/log";
 import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
-import { CopiedLog, isPassing } from "./copied-log.ts";
+import { type Compression, DEFLATE } from "./compression.ts";
 import type { Feed } from "./feed.ts";
-import { DEFLATE, type Packing } from "./packing.ts";
+import { isTransient, RemoteLog } from "./remote-log.ts";
 
 /** A snapshot that is larger is copied only where the configuration names the region: some 300,000 allocations. */
 const SMALL_BYTES = 64 * 2 ** 20;
@@ -17,12 +17,12 @@ const SOON_MS = 250;
 /** After any other: the region has servers of an older version, does not know the token yet, or is too large. */
 const LATE_MS = 5_000;
 
-export interface RegionCopyParts {
+export interface ReadReplicaDeps {
   readonly config: ServerSettings;
   readonly region: string;
   /** Of whichever server of the region answers. */
   readonly federation: Feed;
-  readonly packing?: Packing;
+  readonly compression?: Compression;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -30,16 +30,16 @@ export interface RegionCopyParts {
 
 interface Serving {
   readonly replica: Replica;
-  readonly log: CopiedLog;
+  readonly log: RemoteLog;
   /** Why it no longer moves on. */
   readonly ended: Promise<Error>;
 }
 
-export class RegionCopy {
-  readonly #parts: RegionCopyParts;
+export class ReadReplica {
+  readonly #parts: ReadReplicaDeps;
   #serving: Serving | undefined;
 
-  constructor(parts: RegionCopyParts) {
+  constructor(parts: ReadReplicaDeps) {
     this.#parts = parts;
   }
 
@@ -71,21 +71,21 @@ export class RegionCopy {
         const text = err instanceof Error ? err.message : String(err);
         if (text !== told) logger.info({ region, err }, "cannot build the read replica yet");
         told = text;
-        await pause(clock, isPassing(err) ? SOON_MS : LATE_MS, signal);
+        await pause(clock, isTransient(err) ? SOON_MS : LATE_MS, signal);
       }
     }
     await this.#serving?.replica.close();
   }
 
   async #open(): Promise<Serving> {
-    const { config, region, federation, clock, random, logger, packing = DEFLATE } = this.#parts;
+    const { config, region, federation, clock, random, logger, compression = DEFLATE } = this.#parts;
     const token = config.acl.replicationToken;
     const atLeast = this.#serving?.replica.view.index ?? 0;
-    const log = new CopiedLog({
+    const log = new RemoteLog({
       region,
       federation,
       token,
-      packing,
+      compression,
       clock,
       logger,
       atLeast,

@@ -5,17 +5,17 @@ import { type Call, type Clock, isErrorCode, type Logger, pause, SteppeError } f
 import type { Member } from "@steppe/proto";
 import { joinAddress, LEFT } from "@steppe/regions";
 import type { ServerSettings } from "@steppe/server";
-import type { CopyRead, FromCopies, ToCopies } from "./messages.ts";
+import type { FromReplicaProcess, ReplicaRead, ToReplicaProcess } from "./messages.ts";
 
-export interface Copies {
+export interface ReadReplicas {
   /** The encoded answer; undefined where there is no copy, or none as young as asked for. Rejects as the read does. */
-  read(read: Omit<CopyRead, "timeoutMs">, call: Call): Promise<Uint8Array | undefined>;
+  read(read: Omit<ReplicaRead, "timeoutMs">, call: Call): Promise<Uint8Array | undefined>;
   /** Reads certificates again. */
   reload(): void;
   close(): void;
 }
 
-export interface CopiesParts {
+export interface ReadReplicasDeps {
   /** The file that the process runs. */
   readonly entry: URL;
   readonly config: ServerSettings;
@@ -33,8 +33,8 @@ const RESTART_MAX_MS = 600_000;
 const STEADY_MS = 600_000;
 
 /** No process runs before another region that is to be followed is known. */
-export function keepCopies(parts: CopiesParts): Copies {
-  return new CopiesKeeper(parts);
+export function keepReadReplicas(parts: ReadReplicasDeps): ReadReplicas {
+  return new ReadReplicaProcess(parts);
 }
 
 interface OpenRead {
@@ -42,19 +42,19 @@ interface OpenRead {
   reject(error: Error): void;
 }
 
-class CopiesKeeper implements Copies {
-  readonly #parts: CopiesParts;
+class ReadReplicaProcess implements ReadReplicas {
+  readonly #parts: ReadReplicasDeps;
   readonly #closing = new AbortController();
   readonly #reads = new Map<number, OpenRead>();
   #child: ChildProcess | undefined;
   #lastId = 0;
 
-  constructor(parts: CopiesParts) {
+  constructor(parts: ReadReplicasDeps) {
     this.#parts = parts;
     void this.#run();
   }
 
-  read(read: Omit<CopyRead, "timeoutMs">, { signal, timeoutMs }: Call): Promise<Uint8Array | undefined> {
+  read(read: Omit<ReplicaRead, "timeoutMs">, { signal, timeoutMs }: Call): Promise<Uint8Array | undefined> {
     if (this.#child === undefined) return Promise.resolve(undefined);
     this.#lastId += 1;
     const id = this.#lastId;
@@ -118,7 +118,7 @@ class CopiesKeeper implements Copies {
       child.once("error", (error) => resolve(error.message));
       child.once("exit", (code, signal) => resolve(String(signal ?? code)));
     });
-    child.on("message", (message: FromCopies) => this.#take(message));
+    child.on("message", (message: FromReplicaProcess) => this.#take(message));
     const over = new AbortController();
     void ended.then(() => over.abort());
     this.#send({ kind: "begin", config });
@@ -149,12 +149,12 @@ class CopiesKeeper implements Copies {
     return regions;
   }
 
-  #send(message: ToCopies): void {
+  #send(message: ToReplicaProcess): void {
     // Should it have ended, its end is heard of.
     this.#child?.send(message, () => undefined);
   }
 
-  #take(message: FromCopies): void {
+  #take(message: FromReplicaProcess): void {
     if (message.kind === "log") {
       this.#parts.logger[message.level](message.fields, message.message);
       return;

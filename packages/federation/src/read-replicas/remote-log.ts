@@ -2,8 +2,8 @@
 import { AppendError, LogGapError, type LogRecord, type ReplicatedLog, readSnapshotFile, recordsIn } from "@steppe/log";
 import { type Clock, type Logger, pause, SteppeError, within } from "@steppe/model";
 import { type CopyRequest, QueryOptions } from "@steppe/proto";
+import type { Compression } from "./compression.ts";
 import type { Feed } from "./feed.ts";
-import type { Packing } from "./packing.ts";
 
 /** How long a server holds a question for new entries. Half of it is how old an idle region's copy is on average. */
 const WAIT_MS = 500;
@@ -16,17 +16,17 @@ const RETRY_LATE_MS = 5_000;
 const PASSING: ReadonlySet<string> = new Set(["no-leader", "no-quorum", "no-path-to-region", "timeout"]);
 
 /** Whether it may be over in a moment. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return error instanceof SteppeError && PASSING.has(error.code);
 }
 
-export interface CopiedLogParts {
+export interface RemoteLogDeps {
   readonly region: string;
   /** Of whichever server of the region answers. */
   readonly federation: Feed;
   /** Of the servers' own; empty without access control. */
   readonly token: string;
-  readonly packing: Packing;
+  readonly compression: Compression;
   readonly clock: Clock;
   readonly logger: Logger;
   /** What was read of an older copy: this one is complete no earlier. */
@@ -35,9 +35,9 @@ export interface CopiedLogParts {
   admit(bytes: number): void;
 }
 
-export class CopiedLog implements ReplicatedLog {
+export class RemoteLog implements ReplicatedLog {
   readonly payloadMax = 0;
-  readonly #parts: CopiedLogParts;
+  readonly #parts: RemoteLogDeps;
   readonly #query: QueryOptions;
   #log: Pick<CopyRequest, "Epoch" | "LogID"> = { Epoch: 0, LogID: "" };
   #last = 0;
@@ -45,7 +45,7 @@ export class CopiedLog implements ReplicatedLog {
   /** The copy has all that the region showed then; monotonic. */
   #completeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: CopiedLogParts) {
+  constructor(parts: RemoteLogDeps) {
     this.#parts = parts;
     this.#query = QueryOptions.create({ Region: parts.region, Forwarded: true, AuthToken: parts.token });
   }
@@ -61,7 +61,7 @@ export class CopiedLog implements ReplicatedLog {
   }
 
   async #fetchSnapshot(signal: AbortSignal): ReturnType<ReplicatedLog["loadSnapshot"]> {
-    const { federation, packing, admit } = this.#parts;
+    const { federation, compression, admit } = this.#parts;
     const pieces = federation
       .snapshot(this.#request(0), { signal, timeoutMs: SNAPSHOT_MAX_MS })
       [Symbol.asyncIterator]();
@@ -71,7 +71,7 @@ export class CopiedLog implements ReplicatedLog {
       admit(head.Size);
       this.#log = { Epoch: head.Epoch, LogID: head.LogID };
       if (head.Index === 0) return undefined;
-      const { about, records } = await readSnapshotFile(unpacked(pieces, packing));
+      const { about, records } = await readSnapshotFile(unpacked(pieces, compression));
       const data: Uint8Array[] = [];
       for await (const piece of records) data.push(piece);
       return { index: about.index, data: Buffer.concat(data) };
@@ -85,7 +85,7 @@ export class CopiedLog implements ReplicatedLog {
     deliver: (records: readonly LogRecord[]) => void | Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { federation, packing, clock, logger, region, atLeast } = this.#parts;
+    const { federation, compression, clock, logger, region, atLeast } = this.#parts;
     let isTold = false;
     for (let index = after; !signal.aborted; ) {
       const askedMs = clock.monotonicMs();
@@ -93,7 +93,7 @@ export class CopiedLog implements ReplicatedLog {
         const answer = await federation.entries(this.#request(index), { signal, timeoutMs: WAIT_MS + ANSWER_MS });
         if (answer.Gone) throw new LogGapError(`region ${region} no longer has the log entries after index ${index}`);
         if (answer.Packed.length > 0) {
-          for await (const records of recordsIn(once(await packing.unpack(answer.Packed)), index + 1)) {
+          for await (const records of recordsIn(once(await compression.decompress(answer.Packed)), index + 1)) {
             await deliver(records);
             index += records.length;
           }
@@ -107,7 +107,7 @@ export class CopiedLog implements ReplicatedLog {
         if (!(err instanceof SteppeError)) throw err;
         if (!isTold) logger.info({ err, region, index }, "read replica paused until its region responds");
         isTold = true;
-        await pause(clock, isPassing(err) ? RETRY_MS : RETRY_LATE_MS, signal);
+        await pause(clock, isTransient(err) ? RETRY_MS : RETRY_LATE_MS, signal);
       }
     }
   }
@@ -154,8 +154,8 @@ async function* once<T>(value: T): AsyncGenerator<T> {
 
 async function* unpacked(
   pieces: AsyncIterator<{ readonly Packed: Uint8Array }>,
-  packing: Packing,
+  compression: Compression,
 ): AsyncGenerator<Uint8Array> {
   for (let next = await pieces.next(); next.done !== true; next = await pieces.next())
-    yield await packing.unpack(next.value.Packed);
+    yield await compression.decompress(next.value.Packed);
 }

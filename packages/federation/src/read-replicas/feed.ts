@@ -6,7 +6,7 @@ import { encodeRecord, type LogRecord, readInPieces, recordsIn } from "@steppe/l
 import { type Clock, type Service, SteppeError, within } from "@steppe/model";
 import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
 import type { LocalDisk, Replica } from "@steppe/server";
-import { DEFLATE, type Packing } from "./packing.ts";
+import { type Compression, DEFLATE } from "./compression.ts";
 
 /** Of entries in one answer, before they are packed; the last one may go beyond. */
 const ANSWER_BYTES = 2 * 1024 * 1024;
@@ -14,16 +14,16 @@ const WAIT_MAX_MS = 10_000;
 
 export type Feed = Pick<Service<FederationDefinition>, "snapshot" | "entries">;
 
-export interface FeedParts {
+export interface FeedDeps {
   readonly replica: Pick<Replica, "applier" | "log">;
   readonly local: LocalDisk | undefined;
   readonly clock: Clock;
-  readonly packing?: Packing;
+  readonly compression?: Compression;
   /** Makes a snapshot of now; resolves with its index. */
   takeSnapshot(): Promise<number>;
 }
 
-export function createFeed({ replica, local, clock, takeSnapshot, packing = DEFLATE }: FeedParts): Feed {
+export function createFeed({ replica, local, clock, takeSnapshot, compression = DEFLATE }: FeedDeps): Feed {
   const { applier, log } = replica;
   const disk = (): LocalDisk => {
     if (local === undefined)
@@ -44,7 +44,8 @@ export function createFeed({ replica, local, clock, takeSnapshot, packing = DEFL
         const Size = index === 0 ? 0 : ((await files.size(path)) ?? 0);
         yield { Epoch: identity.epoch, LogID: identity.id, Index: index, Size, Packed: NOTHING };
         if (index === 0) return;
-        for await (const piece of readInPieces(files, path)) yield { ...PIECE, Packed: await packing.pack(piece) };
+        for await (const piece of readInPieces(files, path))
+          yield { ...PIECE, Packed: await compression.compress(piece) };
       } finally {
         release();
       }
@@ -62,7 +63,7 @@ export function createFeed({ replica, local, clock, takeSnapshot, packing = DEFL
       const records = await entriesOf({ identity, ...rest }, After + 1, Last);
       return {
         Gone: false,
-        Packed: await packing.pack(Buffer.concat(records.map(encodeRecord))),
+        Packed: await compression.compress(Buffer.concat(records.map(encodeRecord))),
         Last,
         HeldMs,
         SilentMs,

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { devConfig } from "@steppe/agent";
-import { answerFromCopy } from "@steppe/api";
+import { serveFromReplica } from "@steppe/api";
 import { type Call, SteppeError, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { JobListRequest, JobListResponse, RegisterJob } from "@steppe/proto";
@@ -13,7 +13,7 @@ import { createReader, createWriter, keepSnapshots, openRegion, openReplica } fr
 import { apply } from "@steppe/state";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
-import { RegionCopy } from "./region-copy.ts";
+import { ReadReplica } from "./read-replica.ts";
 
 const parts = { clock: createClock(), random: createRandom(), logger: silentLogger };
 const call: Call = { signal: new AbortController().signal, timeoutMs: 10_000 };
@@ -49,7 +49,7 @@ async function openWorld() {
       return answer;
     },
   };
-  const copy = new RegionCopy({ ...parts, config, region: config.region, federation });
+  const copy = new ReadReplica({ ...parts, config, region: config.region, federation });
   const stopping = new AbortController();
   const running = copy.run(stopping.signal);
   onTestFinished(async () => {
@@ -97,7 +97,7 @@ test("its age: grows while the link is cut, and reads tell it; a young one is as
   const request = JobListRequest.create({ Query: { AllowStale: true } });
   const reader = copy.serving && createReader(copy.serving.replica, createClock(), () => 0);
   const asked = { region: "eu", method: "jobs.list", request, rights: undefined, ageMaxMs: 0, timeoutMs: 5_000 };
-  const bytes = reader && (await answerFromCopy(reader, asked, call.signal));
+  const bytes = reader && (await serveFromReplica(reader, asked, call.signal));
   const answer = bytes && JobListResponse.decode(bytes);
   expect(answer?.Jobs.map(({ ID }) => ID)).toEqual(["web"]);
   expect(answer?.Meta?.LastContact).toBeGreaterThan(100e6);

@@ -2,17 +2,17 @@
 import type { Rule } from "@steppe/access";
 import type { ServerSettings } from "@steppe/server";
 
-export type ToCopies<Config = ServerSettings> =
+export type ToReplicaProcess<Config = ServerSettings> =
   | { readonly kind: "begin"; readonly config: Config }
   /** gRPC addresses of the servers of all other regions, whenever they are others. */
   | { readonly kind: "regions"; readonly regions: ReadonlyMap<string, readonly string[]> }
   /** Certificates are to be read again. */
   | { readonly kind: "reload" }
-  | { readonly kind: "read"; readonly id: number; readonly read: CopyRead }
+  | { readonly kind: "read"; readonly id: number; readonly read: ReplicaRead }
   | { readonly kind: "cancel"; readonly id: number };
 
 /** A request for the copy of a region. */
-export interface CopyRead {
+export interface ReplicaRead {
   readonly region: string;
   /** Such as `jobs.list`. */
   readonly method: string;
@@ -24,7 +24,7 @@ export interface CopyRead {
   readonly timeoutMs: number;
 }
 
-export type FromCopies =
+export type FromReplicaProcess =
   | { readonly kind: "answer"; readonly id: number; readonly bytes: Uint8Array }
   /** There is no copy, or none that is young enough. */
   | { readonly kind: "none"; readonly id: number }

@@ -1,16 +1,16 @@
 import { Access } from "@steppe/access";
-import type { CopyRead } from "@steppe/federation";
+import type { ReplicaRead } from "@steppe/federation";
 import type { Reader } from "@steppe/server";
 import { ListCall, ReadCall } from "./calls.ts";
 import { METHODS } from "./methods.ts";
 /** Runs a read on the copy of another region, and encodes the response. Undefined: the method takes no copy. */
-export async function answerFromCopy(
+export async function serveFromReplica(
   reader: Reader,
-  { region, method: name, request, rights, timeoutMs }: CopyRead,
+  { region, method: name, request, rights, timeoutMs }: ReplicaRead,
   signal: AbortSignal,
 ): Promise<Uint8Array | undefined> {
   const method = METHODS.get(name);
-  if (method === undefined || !("fromCopy" in method && method.fromCopy)) return undefined;
+  if (method === undefined || !("fromReplica" in method && method.fromReplica)) return undefined;
   const access = rights && new Access(rights.isManagement, rights.rules);
   if (access !== undefined) method.access(access, request, reader.view);
   const given = [reader, request, { signal, timeoutMs }, access] as const;

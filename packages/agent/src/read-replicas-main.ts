@@ -1,5 +1,11 @@
-import { answerFromCopy } from "@steppe/api";
-import { type CopyRead, type FromCopies, type LogLevel, RegionCopy, type ToCopies } from "@steppe/federation";
+import { serveFromReplica } from "@steppe/api";
+import {
+  type FromReplicaProcess,
+  type LogLevel,
+  ReadReplica,
+  type ReplicaRead,
+  type ToReplicaProcess,
+} from "@steppe/federation";
 import { type Logger, SteppeError } from "@steppe/model";
 import { type Channels, createChannels, createServerClient } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
@@ -10,7 +16,7 @@ import { openTls, reloadTls } from "./tls.ts";
 const clock = createClock();
 const random = createRandom();
 const logger: Logger = { ...at("debug"), ...at("info"), ...at("warn"), ...at("error"), child: () => logger };
-const copies = new Map<string, RegionCopy>();
+const readReplicas = new Map<string, ReadReplica>();
 let regions: ReadonlyMap<string, readonly string[]> = new Map();
 const reads = new Map<number, AbortController>();
 let reload = async (): Promise<void> => undefined;
@@ -19,7 +25,7 @@ let reload = async (): Promise<void> => undefined;
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
 // Its server is no more.
 process.on("disconnect", () => process.exit(0));
-process.on("message", (message: ToCopies<AgentConfig>) => {
+process.on("message", (message: ToReplicaProcess<AgentConfig>) => {
   if (message.kind === "begin") void begin(message.config);
   else if (message.kind === "read") void read(message.id, message.read);
   else if (message.kind === "cancel") reads.get(message.id)?.abort(new Error("the read was cancelled"));
@@ -32,7 +38,7 @@ async function begin(config: AgentConfig): Promise<void> {
   reload = async () => tls && (await reloadTls(config, tls, logger));
   const channels = createChannels({ clock, logger, ...(tls && { tls }) });
   for (;;) {
-    for (const region of regions.keys()) if (!copies.has(region)) follow(region, config, channels);
+    for (const region of regions.keys()) if (!readReplicas.has(region)) follow(region, config, channels);
     await clock.after(LOOK_MS);
   }
 }
@@ -46,8 +52,8 @@ function follow(region: string, config: AgentConfig, channels: Channels): void {
     region,
     channels,
   );
-  const copy = new RegionCopy({ config, region, federation, clock, random, logger });
-  copies.set(region, copy);
+  const copy = new ReadReplica({ config, region, federation, clock, random, logger });
+  readReplicas.set(region, copy);
   void copy.run(UNTIL_KILLED);
 }
 
@@ -61,7 +67,7 @@ function connectedFirst(addresses: readonly string[], region: string, channels: 
   return [...ready, ...addresses.filter((address) => !ready.includes(address))];
 }
 
-async function read(id: number, asked: CopyRead): Promise<void> {
+async function read(id: number, asked: ReplicaRead): Promise<void> {
   const controller = new AbortController();
   reads.set(id, controller);
   try {
@@ -81,14 +87,14 @@ async function read(id: number, asked: CopyRead): Promise<void> {
 }
 
 /** Undefined: there is no copy, or an older one than the caller takes. */
-async function answer(asked: CopyRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
-  const copy = copies.get(asked.region);
+async function answer(asked: ReplicaRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
+  const copy = readReplicas.get(asked.region);
   if (copy?.serving === undefined || copy.ageMs > asked.ageMaxMs) return undefined;
   const reader = createReader(copy.serving.replica, clock, () => random.fraction());
-  return await answerFromCopy(reader, asked, signal);
+  return await serveFromReplica(reader, asked, signal);
 }
 
-function send(message: FromCopies): void {
+function send(message: FromReplicaProcess): void {
   process.send?.(message);
 }
 
