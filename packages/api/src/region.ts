@@ -1,8 +1,8 @@
+import type { NodeLiveness } from "@steppe/control";
 import {
   createGlobalWrites,
   type Feed,
   type GlobalWrites,
-  type IsHeard,
   type QueueParts,
   type ReadReplicas,
   type RegionsAsked,
@@ -48,7 +48,7 @@ export interface ApiParts {
   readonly readReplicas?: ReadReplicas | undefined;
   readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
   readonly forward: Forward;
-  readonly isHeard: IsHeard;
+  readonly nodes: NodeLiveness;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

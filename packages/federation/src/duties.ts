@@ -1,3 +1,4 @@
+import type { NodeLiveness } from "@steppe/control";
 import { type Clock, isKnownVersion, type Logger, parseRegionVersions, type Random } from "@steppe/model";
 import { type FederationDuties, type Membership, proposeTo, type Replica, type ServerSettings } from "@steppe/server";
 import { runAclDuties } from "./authoritative/duties.ts";
@@ -9,6 +10,7 @@ export interface DutyParts {
   readonly config: ServerSettings;
   /** Replaced by the simulator's mutants. */
   readonly decideFailover?: typeof decideFailover | undefined;
+  readonly nodes: NodeLiveness;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

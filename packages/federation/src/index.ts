@@ -28,5 +28,5 @@ export { localDifferences } from "./regional-jobs/differences.ts";
 export { asReceived, createGlobalWrites, type GlobalWrites } from "./regional-jobs/global-writes.ts";
 export type { MethodContract } from "./remote-call.ts";
 export { isUnreachable } from "./remote-call.ts";
-export type { IsHeard } from "./view/job-report.ts";
+export type { Observation } from "./view/health.ts";
 export { regionReportOf } from "./view/report.ts";

@@ -4,6 +4,7 @@ import {
   type AppliedEntry,
   type Bus,
   type HeartbeatTiming,
+  heartbeatTimingOf,
   LeaderDuties,
   Leadership,
   type Propose,
@@ -128,12 +129,7 @@ export interface ServerDuties {
 function leaderDuties(parts: DutyParts): ServerDuties {
   const { config, replica, bus, clock, random, logger, federation, regions, keepsWrites, keys } = parts;
   const { server } = config;
-  const timing = {
-    ttlMinMs: server.minHeartbeatTtlMs,
-    perSecondMax: server.maxHeartbeatsPerSecond,
-    graceMs: server.heartbeatGraceMs,
-    failoverMs: server.failoverHeartbeatTtlMs,
-  };
+  const timing = heartbeatTimingOf(server);
   const duties = new LeaderDuties(
     {
       clock,

@@ -13,7 +13,7 @@ import {
   NodeStreams,
   servicesOf,
 } from "@steppe/api";
-import { HeartbeatCollector, ttlFor, watchHeartbeats } from "@steppe/control";
+import { HeartbeatCollector, type NodeLiveness, ttlFor } from "@steppe/control";
 
 import { type Compression, createFeed, type ReadReplicas } from "@steppe/federation";
 import { NOTHING_HELD, reportMessage } from "@steppe/log";
@@ -37,6 +37,7 @@ import type { AgentConfig } from "../config/index.ts";
 export interface ServedParts {
   readonly config: AgentConfig;
   readonly keys: RegionKeys | undefined;
+  readonly nodes: NodeLiveness;
   readonly channels: Channels;
   readonly meter?: Meter;
   /** What is asked of this process by others; absent, all of it is refused. */
@@ -93,7 +94,6 @@ export function createServed(
     store: opened.local?.store,
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
-    isHeard: watchHeartbeats({ bus, clock, view: replica.view }, leader.duties.timing, stopping),
     feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
     forward,
     peers,

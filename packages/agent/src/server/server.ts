@@ -1,7 +1,7 @@
 // One server process of a region. Owns the order of things: what is started when, and stopped in which order. Decides nothing.
 
 import type { AgentAnswerer, Api } from "@steppe/api";
-import type { Leadership } from "@steppe/control";
+import { heartbeatTimingOf, type Leadership, watchHeartbeats } from "@steppe/control";
 import { type Compression, type decideFailover, federationDuties, type ReadReplicas } from "@steppe/federation";
 import type { LogGapError } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
@@ -111,13 +111,14 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   }
 
   // 3. What the region's leader does, should it be this server.
-  const federation = federationDuties(parts, replica, membership);
+  const nodes = watchHeartbeats({ bus, clock, view: replica.view }, heartbeatTimingOf(config.server), stopping.signal);
+  const federation = federationDuties({ ...parts, nodes }, replica, membership);
   const leader = createLeader({ ...parts, federation }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;
 
   // 4. What is answered to clients, other servers and node agents.
   const { api, inspector, implementations } = createServed(
-    { ...parts, keys },
+    { ...parts, keys, nodes },
     membership,
     opened,
     leader,

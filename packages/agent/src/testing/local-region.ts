@@ -87,7 +87,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
-    isHeard: () => true,
+    nodes: { isHeard: () => true, isSilent: () => false },
     keepsWrites: () => true,
     forward: (name, token) => withToken(others.get(name) ?? services, token),
     peers: () => ["127.0.0.1:4647"],

@@ -40,9 +40,9 @@ export const federation: Methods<"federation"> = {
     merged: false,
     fromReplica: false,
     http: false,
-    async handle({ JobsDigest }, _, { replica, view, clock, isHeard }) {
+    async handle({ JobsDigest }, _, { replica, view, clock, nodes }) {
       refuseIfCutOff(replica.log);
-      return regionReportOf(view, clock.wallNs(), isHeard, JobsDigest);
+      return regionReportOf(view, { now: clock.wallNs(), nodes }, JobsDigest);
     },
   },
 

@@ -133,7 +133,7 @@ function notFound(name: string): SteppeError {
 /** Undefined for a region that gives none. Its record here says why. */
 async function reportOf(name: string, { signal }: Call, here: Region): Promise<RegionReport | undefined> {
   const { config, view, clock } = here;
-  if (name === config.region) return regionReportOf(view, clock.wallNs(), here.isHeard, "");
+  if (name === config.region) return regionReportOf(view, { now: clock.wallNs(), nodes: here.nodes }, "");
   if (view.regions.get(name)?.Unreachable) return undefined;
   const { federation } = here.forward(name, config.acl.replicationToken);
   return await federation

@@ -19,6 +19,20 @@ export const HEARTBEAT_TIMING: HeartbeatTiming = {
   failoverMs: 300_000,
 };
 
+export function heartbeatTimingOf(server: {
+  readonly minHeartbeatTtlMs: number;
+  readonly maxHeartbeatsPerSecond: number;
+  readonly heartbeatGraceMs: number;
+  readonly failoverHeartbeatTtlMs: number;
+}): HeartbeatTiming {
+  return {
+    ttlMinMs: server.minHeartbeatTtlMs,
+    perSecondMax: server.maxHeartbeatsPerSecond,
+    graceMs: server.heartbeatGraceMs,
+    failoverMs: server.failoverHeartbeatTtlMs,
+  };
+}
+
 /** What a node is told: to be heard of within this many milliseconds. `fraction` in [0, 1) spreads the nodes. */
 export function ttlFor(nodeCount: number, fraction: number, timing: HeartbeatTiming = HEARTBEAT_TIMING): number {
   return baseTtlMs(nodeCount, timing) * (1 + fraction);

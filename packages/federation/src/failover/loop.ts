@@ -1,7 +1,7 @@
 // The leader's failover duty. Each round it asks the other regions for their reports, records whom it cannot reach,
 // and records what `decideFailover` makes of each job. It writes to this region's log only, and only what has changed.
 
-import type { Propose } from "@steppe/control";
+import type { NodeLiveness, Propose } from "@steppe/control";
 import {
   type Clock,
   failoverPolicyOf,
@@ -30,6 +30,7 @@ const JOBS_PER_COMMAND = 256;
 export interface FailoverNeeds {
   readonly region: string;
   readonly view: StateView;
+  readonly nodes: NodeLiveness;
   readonly propose: Propose;
   readonly decide: typeof decideFailover;
   readonly clock: Clock;
@@ -88,6 +89,7 @@ function changedDecisions(needs: FailoverNeeds, peers: Outlook["peers"], jobs: r
   const { region, view, clock } = needs;
   const majority = majorityOf(peers.size + 1);
   const outlook: Outlook = { region, now: clock.wallNs(), records: view.regions, peers, majority };
+  const observed = { now: outlook.now, nodes: needs.nodes };
   // With those that have a decision and no longer ask for failover.
   const decided = [...view.failovers.keys()].flatMap((key) => view.jobs.byKey.get(key) ?? []);
   return [...new Set([...jobs, ...decided])].flatMap((entry) => {
@@ -97,7 +99,7 @@ function changedDecisions(needs: FailoverNeeds, peers: Outlook["peers"], jobs: r
     const policy = job.Stop ? undefined : failoverPolicyOf(job);
     if (policy === undefined) return before === none ? [] : none;
     const counts = new Map(regionsOf(job).map((name) => [name, ownCounts(view, entry, name)]));
-    const decision = needs.decide(outlook, { job, policy, here: jobReportOf(view, entry), counts, before });
+    const decision = needs.decide(outlook, { job, policy, here: jobReportOf(view, entry, observed), counts, before });
     const after = { ...none, ...decision, Scaled: scaledRegions(view, entry, peers, before) };
     if (view.logVersion < DRAIN_ID_LOG_VERSION) after.Covers = after.Covers.map((it) => ({ ...it, Drain: 0 }));
     return sameMessage("JobFailover", before, after) ? [] : after;

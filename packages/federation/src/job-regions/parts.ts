@@ -47,7 +47,7 @@ export function jobParts(view: StateView, names: readonly JobName[]): JobPart[] 
 function describeJob(view: StateView, entry: JobView): Partial<JobPart> {
   const { job } = entry;
   const policy = failoverPolicyOf(job);
-  const { Groups } = jobReportOf(view, entry);
+  const { Groups } = jobReportOf(view, entry, { now: Infinity, nodes: { isHeard: () => true, isSilent: () => false } });
   // A launched job inherits its parent's block, but exists in one region only.
   const regions = job.ParentID === "" ? regionsOf(job) : [];
   return {

@@ -1,38 +1,35 @@
 // How many instances of a job this region wants, has placed and runs healthy.
 
-import { own } from "@steppe/model";
+import { own, specChanged } from "@steppe/model";
 import type { AllocMetric, GroupReport, Job, JobReport } from "@steppe/proto";
 import { type AllocationView, isOpen, type JobView, type StateView, wantedCount } from "@steppe/state";
 import { isReverted } from "../regional-jobs/differences.ts";
+import { healthOf, type Observation } from "./health.ts";
 
-/** Whether a node has sent a heartbeat lately. */
-export type IsHeard = (nodeId: string) => boolean;
-
-export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = () => true): JobReport {
+export function jobReportOf(view: StateView, entry: JobView, observed: Observation): JobReport {
   const { job } = entry;
   const live = Map.groupBy([...entry.allocations].filter(isPlaced), ({ TaskGroup }) => TaskGroup);
+  let NoNodes = false;
   const Groups = job.TaskGroups.map((group): GroupReport => {
     const placed = live.get(group.Name) ?? [];
-    const running = placed.filter(({ ClientStatus }) => ClientStatus === "running");
-    const healthy = running.filter((it) => isHealthy(view, it));
+    const present = placed.filter(({ NodeID }) => !observed.nodes.isSilent(NodeID));
+    const running = present.filter(({ ClientStatus }) => ClientStatus === "running");
+    const { healthy = [], starting = [] } = Object.groupBy(running, (it) => healthOf(view, it, observed));
+    const Own = job.Stop ? 0 : (group.Count ?? 1);
     const Wanted = job.Stop ? 0 : wantedCount(view, job, group);
+    NoNodes ||= Own > 0 && present.length === 0 && hasNoNode(view, job, group.Name, observed);
     return {
       Name: group.Name,
-      Own: job.Stop ? 0 : (group.Count ?? 1),
+      Own,
       Wanted,
       Placed: placed.length,
       Running: running.length,
       Healthy: healthy.length,
-      Current: healthy.filter((it) => it.Job.Version === job.Version && isHeard(it.NodeID)).length,
-      Starting: 0,
+      Current: healthy.filter((it) => hasSpecification(it.Job, job)).length,
+      Starting: starting.length,
       Blocked: placed.length < Wanted && placementFailure(view, job, group.Name) !== undefined,
     };
   });
-  // A node that is merely full counts as exhausted: there is one, and the region is not lost.
-  const hasNoNode = ({ Name, Own, Placed }: GroupReport) =>
-    Own > 0 &&
-    Placed === 0 &&
-    (!view.nodes.usable.includes(1) || placementFailure(view, job, Name)?.NodesExhausted === 0);
   const covers = view.failovers.get(entry.key)?.Covers ?? [];
   return {
     Namespace: job.Namespace,
@@ -40,7 +37,7 @@ export function jobReportOf(view: StateView, entry: JobView, isHeard: IsHeard = 
     Rollout: entry.rollout,
     Stopped: job.Stop,
     Reverted: isReverted(entry),
-    NoNodes: Groups.some(hasNoNode),
+    NoNodes,
     Covers: covers.map(({ Region }) => Region),
     Groups,
     Drains: Object.fromEntries(covers.flatMap(({ Region, Drain }) => (Drain === 0 ? [] : [[Region, Drain]]))),
@@ -51,10 +48,23 @@ function isPlaced({ terminal, isCanary, ClientStatus }: AllocationView): boolean
   return !terminal && !isCanary && ClientStatus !== "unknown";
 }
 
-/** While a deployment judges an allocation, its verdict is awaited. */
-function isHealthy(view: StateView, allocation: AllocationView): boolean {
-  if (allocation.FailingChecks?.Unhealthy) return false;
-  return allocation.isHealthy ?? view.deployments.get(allocation.DeploymentID)?.active !== true;
+/** By an older version: the newest that it was compared with. Versions never change, and comparing is slow. */
+const compared = new WeakMap<Job, { readonly current: Job; readonly isSame: boolean }>();
+
+function hasSpecification(version: Job, current: Job): boolean {
+  if (version.Version === current.Version) return true;
+  const known = compared.get(version);
+  if (known?.current === current) return known.isSame;
+  const isSame = !specChanged(version, current);
+  compared.set(version, { current, isSame });
+  return isSame;
+}
+
+/** A node that is merely full counts as exhausted: there is one, and the region is not lost. */
+function hasNoNode(view: StateView, job: Job, group: string, { nodes }: Observation): boolean {
+  const { ids, usable } = view.nodes;
+  if (!ids.some((id, slot) => usable[slot] === 1 && !nodes.isSilent(id))) return true;
+  return placementFailure(view, job, group)?.NodesExhausted === 0;
 }
 
 /** Why the scheduler last left some of the group unplaced, while an evaluation waits to try again. */

@@ -4,11 +4,13 @@ import { hash } from "node:crypto";
 import { failoverPolicyOf } from "@steppe/model";
 import type { RegionReport } from "@steppe/proto";
 import { FAILOVER_LOG_VERSION, type JobView, type StateView } from "@steppe/state";
-import { type IsHeard, jobReportOf } from "./job-report.ts";
+import type { Observation } from "./health.ts";
+import { jobReportOf } from "./job-report.ts";
 
 /** `knownDigest`: of the jobs that the caller has from an earlier report. */
-export function regionReportOf(view: StateView, Now: number, isHeard: IsHeard, knownDigest: string): RegionReport {
-  const Jobs = failoverJobs(view).map((entry) => jobReportOf(view, entry, isHeard));
+export function regionReportOf(view: StateView, observed: Observation, knownDigest: string): RegionReport {
+  const { now: Now } = observed;
+  const Jobs = failoverJobs(view).map((entry) => jobReportOf(view, entry, observed));
   const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
   return {
     Now,

@@ -1,0 +1,72 @@
+// The one definition of a healthy instance. Failover reports, job status and lookups all decide from it. Pure.
+
+import type { NodeLiveness } from "@steppe/control";
+import { own } from "@steppe/model";
+import type { Task, TaskGroup } from "@steppe/proto";
+import { type AllocationView, groupOf, type StateView } from "@steppe/state";
+
+/** What health depends on that is not in the state. Make one for all the jobs that are judged at one moment. */
+export interface Observation {
+  /** This server's clock, in Unix nanoseconds. */
+  readonly now: number;
+  readonly nodes: NodeLiveness;
+}
+
+/** `starting`: on its first start, and healthy but for `min_healthy_time` or its deployment's verdict. */
+export type Health = "healthy" | "starting" | "unhealthy";
+
+export function healthOf(view: StateView, allocation: AllocationView, { now, nodes }: Observation): Health {
+  if (!nodes.isHeard(allocation.NodeID)) return "unhealthy";
+  const from = healthyFrom(view, allocation);
+  if (from === undefined) return "unhealthy";
+  if (from <= now) return "healthy";
+  return isFirstStart(allocation) ? "starting" : "unhealthy";
+}
+
+/**
+ * From when the allocation is healthy if its node is heard and the state stays as it is. Infinite while a verdict is
+ * awaited, and undefined if it does not run well.
+ */
+export function healthyFrom(view: StateView, allocation: AllocationView): number | undefined {
+  const { Job, ClientStatus, FailingChecks, DeploymentID } = allocation;
+  const group = groupOf(Job, allocation.TaskGroup);
+  if (group === undefined || ClientStatus !== "running" || FailingChecks?.Unhealthy) return undefined;
+  const isService = Job.Type === "service";
+  if ((isService || Job.Type === "system") && !runsAllTasks(allocation, group)) return undefined;
+
+  // Outside a deployment, the node's verdict follows the `migrate` block, which is for drains.
+  const verdict = DeploymentID === "" ? undefined : allocation.isHealthy;
+  const isJudged = view.deployments.get(DeploymentID)?.active === true;
+  // An instance that missed its deadline may recover, but an operator's verdict stands.
+  if (verdict === false && (isJudged || group.Update?.HealthCheck === "manual")) return undefined;
+  if (verdict === undefined && isJudged) return Infinity;
+  if (!isService || (verdict && !hasRestarted(allocation))) return 0;
+
+  const startedAt = lastStartOf(allocation, group);
+  if (verdict && startedAt <= (allocation.DeploymentStatus?.Timestamp ?? 0)) return 0;
+  // The node's clock may be wrong. The log's times say between which moments the start must have been.
+  const bounded = Math.min(Math.max(startedAt, allocation.CreateTime), allocation.ModifyTime);
+  return bounded + (group.Update?.MinHealthyTime ?? 0);
+}
+
+/** An allocation is `running` as long as any of its tasks is. */
+function runsAllTasks({ TaskForms }: AllocationView, { Tasks }: TaskGroup): boolean {
+  return Tasks.every((task) => !isLongRunning(task) || own(TaskForms, task.Name)?.State === "running");
+}
+
+function lastStartOf({ TaskStates }: AllocationView, { Tasks }: TaskGroup): number {
+  return Math.max(...Tasks.filter(isLongRunning).map(({ Name }) => own(TaskStates, Name)?.StartedAt ?? 0));
+}
+
+/** Main tasks and sidecars. */
+function isLongRunning({ Lifecycle }: Task): boolean {
+  return !Lifecycle?.Hook || (Lifecycle.Sidecar && Lifecycle.Hook !== "poststop");
+}
+
+function hasRestarted({ TaskForms }: AllocationView): boolean {
+  return Object.values(TaskForms).some(({ Restarts }) => Restarts > 0);
+}
+
+function isFirstStart(allocation: AllocationView): boolean {
+  return !hasRestarted(allocation) && !allocation.RescheduleTracker?.Events.length;
+}
