@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("9: b3f5a1efeef6");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("9: 64a2e7cb3f45");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("5: c28647899b89");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("6: 5d1f813f8549");
 });
 
 test("snapshot files", async () => {

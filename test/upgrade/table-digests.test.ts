@@ -35,7 +35,7 @@ const ofVersion5 = Buffer.concat([...encodeSnapshot(whole)]);
 run(whole, { $case: "RaiseLogVersion", value: { Version: 6 } });
 run(whole, { $case: "UpdateRegion", value: UpdateRegion.create({ Region: "eu", Unreachable: true }) });
 whole.failovers.set("default/web", JobFailover.create({ Namespace: "default", JobID: "web" }));
-whole.registrations.set("default/web", { Key: "default/web", Rollout: 1, Write: undefined });
+whole.registrations.set("default/web", { Key: "default/web", Rollout: 1, Write: undefined, Earlier: [] });
 const snapshot = Buffer.concat([...encodeSnapshot(whole)]);
 
 test("each table's digest depends on what it holds", () => {

@@ -24,6 +24,8 @@ export const STOP_REGIONS_LOG_VERSION = 8;
 export const NODE_EVALUATIONS_LOG_VERSION = 8;
 /** A registration that moves counts between regions keeps the old allocations until the new ones are healthy. */
 export const COUNT_MOVE_LOG_VERSION = 9;
+/** Added the registration of each job version, preserved counts and global promotion; failover settings change in place. */
+export const REGIONAL_JOBS_LOG_VERSION = 9;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

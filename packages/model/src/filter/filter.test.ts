@@ -230,7 +230,7 @@ describe("filter, any job, against a reading of its JSON", () => {
   const job = jsonOf("Job", 2).map((json) => ({ json, job: fromJson<Job>("Job", json) }));
   const isPlain = ({ path, value }: Leaf) =>
     !/[`\r]/.test(path.join("")) &&
-    !path.some((part) => ["ConsulToken", "VaultToken", "Payload", "SubmittedBy"].includes(part)) &&
+    !path.some((part) => ["ConsulToken", "VaultToken", "Payload", "SubmittedBy", "Rollout"].includes(part)) &&
     (typeof value !== "string" || !/[`\r]/.test(value)) &&
     (typeof value !== "number" || Number.isSafeInteger(value));
 

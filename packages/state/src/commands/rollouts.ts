@@ -111,7 +111,7 @@ function owe(state: State, owed: OwedCopies | undefined, Rollout: number): void 
   if (state.logVersion < FAILOVER_LOG_VERSION) return;
   if (owed.Job === undefined) forgetOldStops(state);
   const Key = jobKey(owed.Namespace, owed.JobID);
-  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] } });
+  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] }, Earlier: [] });
 }
 
 function forgetOldStops({ registrations, time }: State): void {
