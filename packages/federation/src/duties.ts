@@ -1,12 +1,21 @@
 import type { NodeLiveness } from "@steppe/control";
 import { type Clock, isKnownVersion, type Logger, parseRegionVersions, type Random } from "@steppe/model";
-import { type FederationDuties, type Membership, proposeTo, type Replica, type ServerSettings } from "@steppe/server";
+import {
+  admittingProposer,
+  type FederationDuties,
+  type Membership,
+  onAppliedOf,
+  proposeTo,
+  type Replica,
+  type ServerSettings,
+} from "@steppe/server";
+import { QUEUED_WRITES_LOG_VERSION } from "@steppe/state";
 import { runAclDuties } from "./authoritative/duties.ts";
-import { runConvergence } from "./converge.ts";
 import { decideFailover } from "./failover/decide.ts";
-import { runFailover } from "./failover/loop.ts";
-import { sendWrite } from "./queue/send.ts";
-export interface DutyParts {
+import { type LoopContext, runFederation } from "./loop.ts";
+import { runOutbox } from "./outbox/delivery.ts";
+
+export interface DutyOptions {
   readonly config: ServerSettings;
   /** Replaced by the simulator's mutants. */
   readonly decideFailover?: typeof decideFailover | undefined;
@@ -16,27 +25,37 @@ export interface DutyParts {
   readonly logger: Logger;
 }
 
-/** What a region's leader does with other regions: queued writes, replication of access rules, failover, convergence. */
-export function federationDuties(parts: DutyParts, replica: Replica, membership: Membership): FederationDuties {
-  const { acl, region } = parts.config;
+/** What a region's leader does with other regions: the loop over their reports, the outbox, and ACL replication. */
+export function federationDuties(options: DutyOptions, replica: Replica, membership: Membership): FederationDuties {
+  const { config, nodes, clock, logger } = options;
+  const { acl, region } = config;
   const { view } = replica;
   const route = (name: string) => membership.forward(name, acl.replicationToken);
-  return {
+  const context: LoopContext = {
+    region,
+    state: view,
+    // A deployment that fails because of another region may roll back.
+    propose: admittingProposer(proposeTo(replica), { config, view }, logger),
+    onApplied: onAppliedOf(replica),
     route,
-    standingOf(name) {
+    nodes,
+    clock,
+    logger,
+    decideFailover: options.decideFailover ?? decideFailover,
+    knownRegions: () => membership.regions(),
+    liveRegions: () => membership.directory.regions(clock.monotonicMs()),
+    membershipOf(name) {
       const version = parseRegionVersions(membership.self.Tags.regions).get(name);
       if (version === undefined) return "unknown";
       return isKnownVersion(version) ? "known" : "removed";
     },
-    sendWrite: (owed, call) => sendWrite(owed, route, view, call),
-    async run(term, signal) {
-      const needs = { ...parts, region, view, route, propose: proposeTo(replica) };
-      const failover = { ...needs, known: () => membership.regions(), decide: parts.decideFailover ?? decideFailover };
-      await Promise.all([
-        runAclDuties({ ...needs, config: acl }, signal),
-        runFailover(term, failover, signal),
-        runConvergence(term, failover, signal),
-      ]);
-    },
+    supportsQueuedWrites: () => membership.logVersion() >= QUEUED_WRITES_LOG_VERSION,
+  };
+  return async (term, signal) => {
+    await Promise.all([
+      runAclDuties({ ...options, region, view, route, propose: proposeTo(replica), config: acl }, signal),
+      runFederation(term, context, signal),
+      runOutbox(term, context, signal),
+    ]);
   };
 }

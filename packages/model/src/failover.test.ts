@@ -12,7 +12,12 @@ const jobWith = (Meta: Job["Meta"], fields: Partial<Job> = {}) =>
 test("a policy, with its default; a standby's copy has count 0", () => {
   const job = jobWith({ ...after, steppe_failover_standby: "eu" });
   expect(failoverProblems(job)).toEqual([]);
-  expect(failoverPolicyOf(job)).toEqual({ afterMs: 10_000, failbackMs: 30_000, standbys: ["eu"] });
+  expect(failoverPolicyOf(job)).toEqual({
+    afterMs: 10_000,
+    failbackMs: 30_000,
+    standbys: ["eu"],
+    movesUnhealthy: false,
+  });
   expect(["us", "eu"].map((it) => regionalJob(job, it)?.TaskGroups[0]?.Count)).toEqual([job.TaskGroups[0]?.Count, 0]);
 });
 
@@ -30,6 +35,7 @@ test.each<[Job["Meta"], Partial<Job>, string]>([
   [{ steppe_failback_after: "10s" }, {}, "requires steppe_failover_after"],
   [{ ...after, steppe_failover_standby: "ap" }, {}, 'names "ap"'],
   [{ ...after, steppe_failover_standby: "us, eu" }, {}, "leaves no region"],
+  [{ ...after, steppe_failover_unhealthy: "yes" }, {}, 'must be "true" or "false", not "yes"'],
   [after, { Type: "batch" }, "is for service jobs"],
   [after, { Multiregion: undefined }, "requires a multiregion block"],
   [

@@ -7,7 +7,8 @@ import { MILLISECOND, parseDuration, SECOND } from "./time.ts";
 const FAILOVER_AFTER = "steppe_failover_after";
 const FAILBACK_AFTER = "steppe_failback_after";
 const STANDBY = "steppe_failover_standby";
-const KEYS: readonly string[] = [FAILOVER_AFTER, FAILBACK_AFTER, STANDBY];
+const UNHEALTHY = "steppe_failover_unhealthy";
+const KEYS: readonly string[] = [FAILOVER_AFTER, FAILBACK_AFTER, STANDBY, UNHEALTHY];
 /** Wide enough to catch a misspelt key, which would otherwise turn failover off without a word. */
 const RESERVED = /^steppe[-_.]?fail[-_.]?(over|back)/i;
 const FAILBACK_DEFAULT = "30s";
@@ -17,6 +18,8 @@ export interface FailoverPolicy {
   readonly failbackMs: number;
   /** Regions that run nothing until another one is lost. */
   readonly standbys: readonly string[];
+  /** Whether the instances that a reachable region fails to keep healthy move too. */
+  readonly movesUnhealthy: boolean;
 }
 
 /** Undefined for a job that does not ask for failover, or was stored with values that are refused today. */
@@ -25,7 +28,7 @@ export function failoverPolicyOf({ Type, Meta, Multiregion }: Job): FailoverPoli
   const afterMs = durationMs(own(Meta, FAILOVER_AFTER) ?? "");
   const failbackMs = durationMs(own(Meta, FAILBACK_AFTER) ?? FAILBACK_DEFAULT);
   if (afterMs === undefined || failbackMs === undefined) return undefined;
-  return { afterMs, failbackMs, standbys: standbysOf(Meta) };
+  return { afterMs, failbackMs, standbys: standbysOf(Meta), movesUnhealthy: own(Meta, UNHEALTHY) === "true" };
 }
 
 export function failoverProblems(job: Job): string[] {
@@ -44,6 +47,8 @@ export function failoverProblems(job: Job): string[] {
 function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]): string | undefined {
   if (!KEYS.includes(key)) return `Unknown meta key ${quote(key)}: the failover keys are ${KEYS.join(", ")}`;
   const value = own(meta, key) ?? "";
+  if (key === UNHEALTHY)
+    return ["true", "false"].includes(value) ? undefined : `Meta ${key} must be "true" or "false", not ${quote(value)}`;
   if (key !== STANDBY) {
     if (durationMs(value) !== undefined) return undefined;
     return `Meta ${key} must be a duration of at least 1s, such as "10s", not ${quote(value)}`;

@@ -1,4 +1,4 @@
-export { admittingWriter } from "./admission/job-admission.ts";
+export { admittingProposer, admittingWriter } from "./admission/job-admission.ts";
 export { defaultPool, placeProblem } from "./admission/job-place.ts";
 export { requireJobRights } from "./admission/job-rights.ts";
 export { isHealthyReplica, majorityOf, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
@@ -10,7 +10,14 @@ export { Identities, type IdentityClaims } from "./keyring/identities.ts";
 export { type KeyFolder, keyFolder } from "./keyring/key-folder.ts";
 export { IN_CLEAR, newRootKey, type RegionKeys, type VariableCipher } from "./keyring/keyring.ts";
 export { keyringPeers, NO_PEERS, openKeyring } from "./keyring/open-keyring.ts";
-export { createLeader, type FederationDuties, type Leader, proposeTo, type ServerDuties } from "./leader.ts";
+export {
+  createLeader,
+  type FederationDuties,
+  type Leader,
+  onAppliedOf,
+  proposeTo,
+  type ServerDuties,
+} from "./leader.ts";
 export { Membership, ownMember } from "./membership/membership.ts";
 export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.ts";
 export { requestTimes } from "./metrics/metered.ts";

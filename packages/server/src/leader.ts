@@ -8,10 +8,8 @@ import {
   LeaderDuties,
   Leadership,
   type Propose,
-  type RegionStanding,
 } from "@steppe/control";
-import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model";
-import type { OwedWrite } from "@steppe/proto";
+import type { Clock, Logger, Random } from "@steppe/model";
 import { joinAddress } from "@steppe/regions";
 import { admittingProposer } from "./admission/job-admission.ts";
 import { runAutopilot } from "./autopilot/autopilot.ts";
@@ -26,15 +24,8 @@ import type { ServerSettings } from "./settings.ts";
 import { createSnapshotService, type SnapshotService } from "./snapshots/snapshot-service.ts";
 import { keepSnapshots, type SnapshotKeeper } from "./snapshots/snapshots.ts";
 
-/** What the leader does with other regions. */
-export interface FederationDuties {
-  /** The services of another region, called with this server's own token. */
-  route(region: string): RegionServices;
-  standingOf(region: string): RegionStanding;
-  sendWrite(owed: OwedWrite, call: Call): Promise<void>;
-  /** Runs for as long as this server leads. */
-  run(term: number, signal: AbortSignal): Promise<void>;
-}
+/** What the leader does with other regions, for as long as this server leads. */
+export type FederationDuties = (term: number, signal: AbortSignal) => Promise<void>;
 
 export interface LeaderParts {
   readonly federation: FederationDuties;
@@ -65,10 +56,7 @@ export function createLeader(
   const { config, clock, random, logger } = parts;
   const { replica, local, replace } = opened;
   const shared = { config, replica, clock, random, logger };
-  const regions = () => membership.directory.regions(clock.monotonicMs());
-  const keepsWrites = () => membership.logVersion() >= 4;
-  const links = { bus: opened.oldWorkers.brokerBus, federation: parts.federation, regions, keepsWrites };
-  const duties = leaderDuties({ ...shared, ...links, keys });
+  const duties = leaderDuties({ ...shared, bus: opened.oldWorkers.brokerBus, federation: parts.federation, keys });
   const { Name, Address, GrpcPort, HttpPort } = membership.self;
   const leadership: Leadership = new Leadership(
     {
@@ -112,10 +100,6 @@ interface DutyParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly federation: FederationDuties;
-  /** With a live server. */
-  regions(): readonly string[];
-  /** Whether all servers of the region know queued writes. */
-  keepsWrites(): boolean;
   readonly keys: RegionKeys | undefined;
 }
 
@@ -127,7 +111,7 @@ export interface ServerDuties {
 }
 
 function leaderDuties(parts: DutyParts): ServerDuties {
-  const { config, replica, bus, clock, random, logger, federation, regions, keepsWrites, keys } = parts;
+  const { config, replica, bus, clock, random, logger, federation, keys } = parts;
   const { server } = config;
   const timing = heartbeatTimingOf(server);
   const duties = new LeaderDuties(
@@ -139,10 +123,6 @@ function leaderDuties(parts: DutyParts): ServerDuties {
       view: replica.view,
       propose: admittingProposer(proposeTo(replica), { config, view: replica.view }, logger),
       onApplied: onAppliedOf(replica),
-      route: federation.route,
-      standingOf: federation.standingOf,
-      region: config.region,
-      writes: { regions, isEnabled: keepsWrites, send: federation.sendWrite },
     },
     {
       broker: { nackTimeoutMs: server.evalNackTimeoutMs, deliveries: server.evalDeliveryLimit },
@@ -157,7 +137,7 @@ function leaderDuties(parts: DutyParts): ServerDuties {
       const shared = { view: replica.view, clock, random, logger, propose: proposeTo(replica) };
       await Promise.all([
         duties.run(term, signal),
-        federation.run(term, signal),
+        federation(term, signal),
         keys && keepKeys({ ...shared, ...keys, config: config.keyring }, signal),
       ]);
     },

@@ -8,6 +8,8 @@ import { done, type Step } from "./step.ts";
  */
 export const LOG_VERSION = 9;
 
+/** Added queued writes. */
+export const QUEUED_WRITES_LOG_VERSION = 4;
 /** Added failover, and the registrations of multiregion jobs. */
 export const FAILOVER_LOG_VERSION = 6;
 /** Added the results of checks, and services as their nodes resolve them. */

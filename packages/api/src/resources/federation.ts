@@ -1,9 +1,8 @@
 // What other regions ask of this one with their replication token, and the writes that it has queued for them.
 
-import { isRefusal } from "@steppe/control";
-import { regionReportOf, rolloutsOf } from "@steppe/federation";
+import { isRejection, regionReportOf, registrationsOf } from "@steppe/federation";
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
-import { type OwedWrite, type QueuedWrite, WriteOptions } from "@steppe/proto";
+import { type OwedWrite, type QueuedWrite, RegionReportRequest, WriteOptions } from "@steppe/proto";
 import { refuseIfCutOff, settled } from "@steppe/server";
 import { FAILOVER_LOG_VERSION } from "@steppe/state";
 import { anybody, management } from "../access/rules.ts";
@@ -35,20 +34,28 @@ export const federation: Methods<"federation"> = {
 
   report: {
     kind: "read",
-    summary: "Report the regions that are unreachable from this one, and the status of its failover jobs",
+    summary: "Report the regions that are unreachable from this one, and the status of its multiregion jobs",
     access: management,
     merged: false,
     fromReplica: false,
     http: false,
-    async handle({ JobsDigest }, _, { replica, view, clock, nodes }) {
+    async handle(request, call, { config, replica, view, clock, nodes, forward }) {
+      if (request.RelayTo !== "") {
+        const relayed = RegionReportRequest.create({ ...request, Query: { AllowStale: true }, RelayTo: "" });
+        const { signal, timeoutMs } = call;
+        return await forward(request.RelayTo, config.acl.replicationToken).federation.report(relayed, {
+          signal,
+          timeoutMs,
+        });
+      }
       refuseIfCutOff(replica.log);
-      return regionReportOf(view, { now: clock.wallNs(), nodes }, JobsDigest);
+      return regionReportOf(config.region, view, { now: clock.wallNs(), nodes }, request);
     },
   },
 
   rollouts: {
     kind: "read",
-    summary: "List this region's current registration of each multiregion job",
+    summary: "List this region's current registration of each multiregion job for a region on an older release",
     access: management,
     merged: false,
     fromReplica: false,
@@ -58,7 +65,7 @@ export const federation: Methods<"federation"> = {
       if (call.view.logVersion < FAILOVER_LOG_VERSION)
         throw new SteppeError("unserved", "the region is being upgraded");
       await call.catchUp();
-      return rolloutsOf(call.view, Digest);
+      return registrationsOf(call.view, Digest);
     },
   },
 
@@ -129,7 +136,7 @@ export const federation: Methods<"federation"> = {
         await region.runQueued(Method, Request, { ...Write, AuthToken: CallerToken }, call);
         return { Index: region.replica.state.outcomeOf(RequestID)?.Index ?? 0 };
       } catch (error) {
-        if (!isRefusal(error)) throw error;
+        if (!isRejection(error)) throw error;
         return await call.write("RefuseQueuedWrite", { Refusal: { Code: error.code, Message: error.message } });
       }
     },

@@ -1,4 +1,4 @@
-import { rolloutStatus } from "@steppe/control";
+import { progressOf } from "@steppe/federation";
 import { fromJson, orderBy, SteppeError, toJson } from "@steppe/model";
 import type {
   Job,
@@ -207,7 +207,7 @@ export const jobReads = {
 
   rollout: {
     kind: "read",
-    summary: "Report this region's rollout progress for a multiregion job to another region",
+    summary: "Report this region's rollout progress for a multiregion job to a region on an older release",
     access: management,
     merged: false,
     fromReplica: false,
@@ -215,8 +215,8 @@ export const jobReads = {
     handle({ JobID, Others: keys }, call) {
       const id = jobKey(call.namespace, JobID);
       return call.read({ kind: "job", id }, (view) => {
-        const Others = keys.map((Key) => ({ Key, Placed: false, Reverted: false, ...rolloutStatus(view, Key) }));
-        return foundAt(view, "jobs", view.index, { ...rolloutStatus(view, id), Others });
+        const Others = keys.map((key) => progressOf(view, key));
+        return foundAt(view, "jobs", view.index, { ...progressOf(view, id), Others });
       });
     },
   },

@@ -1,6 +1,6 @@
 // What operators see of regions, and their commands about failover.
 
-import { isUnreachable, regionReportOf, regionStatusOf } from "@steppe/federation";
+import { isUnreachable, isVote, regionReportOf, regionStatusOf } from "@steppe/federation";
 import { type Call, quote, SteppeError, toJson } from "@steppe/model";
 import {
   type DrainRegionRequest,
@@ -89,7 +89,7 @@ export const regionOperations = {
       const probe = StatusRequest.create({ Region: knownRegion(Name, here) });
       const brief = { signal: call.signal, timeoutMs: REPORT_TIMEOUT_MS };
       const isGone =
-        here.view.regions.get(Name)?.Unreachable ||
+        isVote(here.view.regions.get(Name)) ||
         (await here.allRegions.services.status.leader(probe, brief).then(() => false, isUnreachable));
       if (!isGone) throw new SteppeError("invalid", `region ${quote(Name)} still answers; drain it to move its jobs`);
       return await record(call, { Region: Name, Unreachable: true, Failed: true });
@@ -133,10 +133,9 @@ function notFound(name: string): SteppeError {
 /** Undefined for a region that gives none. Its record here says why. */
 async function reportOf(name: string, { signal }: Call, here: Region): Promise<RegionReport | undefined> {
   const { config, view, clock } = here;
-  if (name === config.region) return regionReportOf(view, { now: clock.wallNs(), nodes: here.nodes }, "");
+  const request = RegionReportRequest.create();
+  if (name === config.region) return regionReportOf(name, view, { now: clock.wallNs(), nodes: here.nodes }, request);
   if (view.regions.get(name)?.Unreachable) return undefined;
   const { federation } = here.forward(name, config.acl.replicationToken);
-  return await federation
-    .report(RegionReportRequest.create(), { signal, timeoutMs: REPORT_TIMEOUT_MS })
-    .catch(() => undefined);
+  return await federation.report(request, { signal, timeoutMs: REPORT_TIMEOUT_MS }).catch(() => undefined);
 }

@@ -1,7 +1,7 @@
 import { mockJob, mockNode } from "@steppe/model/internal";
 import type { Command, Evaluation, Job, Outcome, Plan } from "@steppe/proto";
-import { LeaderDuties, type LeaderNeeds, type LeaderOptions } from "../leader.ts";
-import { Leadership } from "../lease.ts";
+import { LeaderDuties, type LeaderOptions } from "../leader.ts";
+import { Leadership, type OnGain } from "../lease.ts";
 import { Worker } from "../worker/worker.ts";
 import { firstFit } from "./first-fit.ts";
 import { type Member, TestRegion } from "./region.ts";
@@ -28,12 +28,14 @@ export class TestCluster {
   server(
     name: string,
     options: LeaderOptions = { heartbeat: { ttlMinMs: 1e9, failoverMs: 1e9 } },
-    links: Pick<LeaderNeeds, "route" | "region" | "writes"> = {},
+    otherDuties?: (member: Member, ...term: Parameters<OnGain>) => Promise<unknown>,
   ): TestServer {
     const member = this.region.member(name);
-    const duties = new LeaderDuties({ ...member, view: member.view, ...links }, options);
+    const duties = new LeaderDuties({ ...member, view: member.view }, options);
     const lease = { holder: name, address: `${name}:4647`, httpAddress: `${name}:4646` };
-    const leadership = new Leadership(lease, member, duties.run);
+    const leadership = new Leadership(lease, member, async (term, signal) => {
+      await Promise.all([duties.run(term, signal), otherDuties?.(member, term, signal)]);
+    });
     leadership.start();
     return { member, leadership, duties };
   }

@@ -3,9 +3,10 @@ import { mockJob } from "@steppe/model/internal";
 import { type GroupReport, JobReport, MultiregionRegion, RegionRecord, RegionReport } from "@steppe/proto";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import type { ObservedJob } from "../view/observed-jobs.ts";
+import { type Peer, PROBLEMS } from "../view/view.ts";
 import { apportion } from "./apportion.ts";
 import { decideFailover } from "./decide.ts";
-import type { Peer, PeerJob } from "./peers.ts";
 
 const NOW = 1_000 * SECOND;
 const COVERED_SINCE = 1;
@@ -19,41 +20,74 @@ interface Seen {
   covers?: string[];
   runs?: number;
   group?: Partial<GroupReport>;
-  job?: Partial<PeerJob>;
+  job?: Partial<ObservedJob>;
   rollout?: number;
   /** The drain of us that it has heard of. */
   drain?: number;
+  /** How many instances it has lacked for longer than the failover time. */
+  short?: number;
+  reverted?: true;
+  /** It has wanted less than its share for 5 s. */
+  lagging?: true;
+  /** The region that rejects its token. */
+  rejectedBy?: string;
 }
 
 interface World {
   counts?: Record<string, number>;
   standby?: string;
+  movesUnhealthy?: boolean;
+  /** Of the covers of us. */
+  reason?: string;
   us?: Seen & { failed?: string; backSince?: Record<string, number> };
   others?: Record<string, Seen>;
 }
 
 /** How many instances us wants. Failover is after 10 s, failback after 30 s. */
-function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, others = {} }: World): number {
+function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, others = {}, ...world }: World): number {
+  const { movesUnhealthy = false, reason: Reason = "unreachable" } = world;
   const Multiregion = {
     Strategy: undefined,
     Regions: Object.entries(counts).map(([Name, Count]) => MultiregionRegion.create({ Name, Count })),
   };
-  const job = mockJob({ Multiregion, Meta: { steppe_failover_after: "10s", steppe_failover_standby: standby } });
+  const job = mockJob({
+    Multiregion,
+    Stable: true,
+    Meta: { steppe_failover_after: "10s", steppe_failover_standby: standby },
+  });
   const ownOf = (name: string) => countIn(job, name, { Count: 0 });
-  const records = (name: string, { votes = {}, draining = false }: Omit<Seen, "draining"> & { draining?: boolean }) => [
-    RegionRecord.create({ Region: name, Draining: draining }),
+  const records = (name: string, { votes = {}, draining, rejectedBy }: Seen) => [
+    ...(rejectedBy ? [RegionRecord.create({ Region: rejectedBy, Problem: PROBLEMS.token })] : []),
+    RegionRecord.create({ Region: name, Draining: !!draining }),
     ...Object.entries(votes).map(([Region, seconds]) =>
       RegionRecord.create({ Region, Unreachable: true, Since: NOW - seconds * SECOND, Failed: Region === us.failed }),
     ),
   ];
   const report = (name: string, seen: Seen) => {
     const { runs = ownOf(name), covers = us.covers ?? [], group, rollout = 2, drain = COVERED_SINCE } = seen;
-    const Groups = [{ Name: "web", Own: ownOf(name), Wanted: runs, Placed: runs, Healthy: runs, ...group }];
-    return JobReport.create({ Rollout: rollout, Covers: covers, Groups, Drains: { us: drain } });
+    const Healthy = runs - (seen.short ?? 0);
+    const Groups = [{ Name: "web", Own: ownOf(name), Wanted: runs, Placed: runs, Healthy, Current: Healthy, ...group }];
+    return JobReport.create({
+      Rollout: rollout,
+      Reverted: !!seen.reverted,
+      Covers: covers,
+      Groups,
+      Drains: { us: drain },
+    });
   };
   const peer = (name: string, seen: Seen = {}): Peer => ({
     report: seen.silent ? undefined : RegionReport.create({ Now: NOW, Regions: records(name, seen) }),
-    job: () => ({ report: report(name, seen), noNodesForMs: undefined, healthyForMs: undefined, ...seen.job }),
+    silentForMs: seen.silent && 10_000,
+    isRelayed: false,
+    registrations: undefined,
+    progress: () => undefined,
+    job: () => ({
+      report: report(name, seen),
+      noNodesForMs: undefined,
+      healthyForMs: undefined,
+      shortfall: () => seen.short ?? 0,
+      ...seen.job,
+    }),
   });
   const names = Object.keys(counts);
   const back = Object.entries(us.backSince ?? {}).map(([Region, seconds]) =>
@@ -69,11 +103,13 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
     },
     {
       job,
-      policy: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby] },
+      policy: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
       here: report("us", us),
+      shortfallHere: () => us.short ?? 0,
       counts: new Map(names.map((name) => [name, new Map([["web", ownOf(name)]])])),
       before: {
-        Covers: (us.covers ?? []).map((Region) => ({ Region, Reason: "unreachable", Since: COVERED_SINCE, Drain: 0 })),
+        lagging: new Map(names.flatMap((name) => (others[name]?.lagging ? [[`web/${name}`, NOW - 5 * SECOND]] : []))),
+        Covers: (us.covers ?? []).map((Region) => ({ Region, Reason, Since: COVERED_SINCE, Drain: 0 })),
         Extra: [{ Name: "web", Count: (us.runs ?? ownOf("us")) - ownOf("us") }],
       },
     },
@@ -93,6 +129,7 @@ const draining = (runs: number, eu: Seen, ap = eu): World => ({
   us: { draining: true, covers: ["us"], runs },
   others: { eu, ap },
 });
+const optedIn = (others: Record<string, Seen>, us: Seen = {}): World => ({ movesUnhealthy: true, us, others });
 const full = { group: { Wanted: 3, Blocked: true } };
 
 test.each<[string, World, number]>([
@@ -111,7 +148,8 @@ test.each<[string, World, number]>([
   ["of two, after the operator's command", { ...euLost({}, { failed: "eu" }), counts: { us: 2, eu: 2 } }, 4],
   ["eu says that it has no node", { others: { eu: { job: { noNodesForMs: 10_000 } } } }, 3],
   ["ap has no room", euLost(full), 4],
-  ["ap does not follow", euLost({ covers: [] }, covering), 4],
+  ["ap does not follow", euLost({ covers: [], lagging: true }, covering), 4],
+  ["ap has yet to follow", euLost({ covers: [] }, covering), 3],
   ["ap has found room, and is starting", euLost({ runs: 3, group: { Healthy: 2 } }, { ...covering, runs: 4 }), 4],
   ["ap runs its share at last", euLost({ runs: 3 }, { ...covering, runs: 4 }), 3],
   ["eu is back, but not healthy", euBack({}), 3],
@@ -137,6 +175,65 @@ test.each<[string, World, number]>([
   ["drained, and one link is bad", draining(0, { runs: 3 }, { runs: 3, ...silent }), 0],
   ["drained, and the others lose their room", draining(0, full), 2],
   ["undrained while alone", { us: { covers: ["us"], runs: 0 }, others: { eu: silent, ap: silent } }, 2],
+  ["drained, and the extras elsewhere stay unhealthy", draining(0, { runs: 3, short: 1 }), 2],
+  [
+    "drained, and the only other region is failed",
+    {
+      counts: { us: 2, eu: 2 },
+      us: { draining: true, covers: ["us"], runs: 0, votes, failed: "eu" },
+      others: { eu: silent },
+    },
+    4,
+  ],
+  [
+    "eu rejects the token of a majority",
+    { us: { rejectedBy: "eu" }, others: { eu: silent, ap: { rejectedBy: "eu" } } },
+    3,
+  ],
+  ["eu rejects only this region's token", { us: { rejectedBy: "eu" }, others: { eu: silent } }, 2],
+  ["ap cannot keep its share healthy", euLost({ runs: 3, short: 1 }, covering), 4],
+  ["neither ap nor this region can", euLost({ runs: 3, short: 1 }, { ...covering, short: 1 }), 3],
+  [
+    "ap knows a lower count of eu",
+    { ...euLost({ runs: 3, lagging: true }, covering), counts: { us: 2, eu: 6, ap: 2 } },
+    7,
+  ],
+  ["no failback while ap is short", euBack({ job: { healthyForMs: 30_000 } }, { covers: [], short: 1 }), 3],
+  [
+    "reverted here: failback to the version before",
+    { us: { ...covering, reverted: true }, others: { eu: { rollout: 1, job: { healthyForMs: 30_000 } } } },
+    2,
+  ],
+  [
+    "reverted here: no failback to the reverted version",
+    { us: { ...covering, reverted: true }, others: { eu: { job: { healthyForMs: 30_000 } }, ap: covering } },
+    3,
+  ],
+  [
+    "counts have moved to eu, which is still starting",
+    { counts: { us: 1, eu: 6 }, us: { runs: 6 }, others: { eu: { group: { Healthy: 3 } } } },
+    4,
+  ],
+  ["ap is short, and the job does not opt in", { others: { ap: { short: 2 } } }, 2],
+  ["ap is short", optedIn({ ap: { short: 2 } }), 3],
+  ["ap is short of one", optedIn({ ap: { short: 1 } }), 3],
+  ["ap and eu are short", optedIn({ ap: { short: 2 }, eu: { short: 1 } }), 5],
+  ["ap and this region are short", optedIn({ ap: { short: 2 } }, { short: 1 }), 2],
+  [
+    "a standby, and the version is healthy nowhere",
+    { ...optedIn({ ap: { short: 2 }, eu: { short: 2 } }), standby: "us" },
+    0,
+  ],
+  [
+    "a standby, and nobody has capacity for a stable version",
+    { ...optedIn({ eu: { short: 2, group: { Blocked: true } } }), standby: "us", counts: { us: 1, eu: 2 } },
+    2,
+  ],
+  [
+    "ap is no longer short, not for long enough",
+    { ...optedIn({ ap: { job: { healthyForMs: 0 } } }, { covers: ["ap"], runs: 3 }), reason: "unhealthy" },
+    3,
+  ],
 ])("%s", (_, world, expected) => {
   expect(wanted(world)).toBe(expected);
 });

@@ -1,4 +1,4 @@
-// What operators are told of regions, from the reports of all that answer.
+// What operators are told of regions, from the reports of all that respond.
 
 import { knownRegions, quote, regionsOf } from "@steppe/model";
 import {
@@ -10,8 +10,7 @@ import {
   type RegionStatus,
 } from "@steppe/proto";
 import { FAILOVER_LOG_VERSION, jobKey, type StateView } from "@steppe/state";
-import { isDraining, PROBLEMS } from "./peers.ts";
-import { majorityOf } from "./votes.ts";
+import { isDraining, isVote, majorityOf, PROBLEMS } from "../view/view.ts";
 
 export function regionStatusOf(
   Name: string,
@@ -19,7 +18,11 @@ export function regionStatusOf(
   here: { readonly known: readonly string[]; readonly record: RegionRecord | undefined; readonly isReachable: boolean },
 ): RegionStatus {
   const against = [...reports].flatMap(([Region, { Regions, Now }]) =>
-    Regions.filter((it) => it.Region === Name && it.Unreachable).map((it) => ({ ...it, Region, For: Now - it.Since })),
+    Regions.filter((it) => it.Region === Name && isVote(it)).map((it) => ({
+      ...it,
+      Region,
+      For: it.Unreachable ? Now - it.Since : 0,
+    })),
   );
   const Majority = majorityOf(here.known.length);
   const Reachable = here.isReachable && !here.record?.Unreachable;

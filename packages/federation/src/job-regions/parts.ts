@@ -1,9 +1,9 @@
 // What one region knows of its multiregion jobs. It needs only the state, so a copy of the region can answer too.
 
-import { refusalOf } from "@steppe/control";
 import { failoverPolicyOf, own, regionsOf } from "@steppe/model";
 import { type GroupReport, JobPart, type RegionalJob, UndeliveredWrite } from "@steppe/proto";
 import { type JobKey, type JobView, jobKey, type StateView } from "@steppe/state";
+import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
 import { localDifferences } from "../regional-jobs/differences.ts";
 import { jobReportOf } from "../view/job-report.ts";
@@ -96,7 +96,7 @@ function owedCopies(view: StateView, key: JobKey): UndeliveredWrite[] {
   if (owed === undefined) return [];
   const Kind = owed.Job ? "registration" : owed.Purge ? "purge" : "stop";
   return owed.Regions.map((To) => {
-    const { Status = "waiting", StatusDescription: Reason = "" } = refusalOf(view, owed, To) ?? {};
+    const { Status = "waiting", StatusDescription: Reason = "" } = rejectionOf(view, owed, To) ?? {};
     return UndeliveredWrite.create({ To, Kind, Status, Reason, Since: owed.Rollout });
   });
 }

@@ -1,4 +1,3 @@
-import { handOut, isBehindQueuedWrite, isRefusal, type RouteTo } from "@steppe/control";
 import { type Call, isRegionalJob, namesRegions, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import {
   type DeregisterJob,
@@ -11,6 +10,10 @@ import {
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
 import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION, type StateView } from "@steppe/state";
+import type { RouteTo } from "../context.ts";
+import { isBehindQueuedWrite } from "../outbox/order.ts";
+import { isRejection } from "../outbox/rejections.ts";
+import { sendJob } from "../outbox/send-job.ts";
 
 /** How long the response to a global write may wait for another region. */
 const DELIVERY_MS = 2_500;
@@ -52,12 +55,12 @@ export function createGlobalWrites(
       const notYet = `region "${name}" did not ${verb} the job yet; ${later} will be delivered`;
       if (isBehindQueuedWrite(view, entry, name)) return `${notYet} after the writes that are queued for it`;
       try {
-        return void (await handOut(entry, name, route, timeoutMs));
+        return void (await sendJob(entry, name, route, timeoutMs));
       } catch (error) {
         const when = isKnown(name)
           ? "when the region is reachable"
           : "if the region joins: no region of this name is known";
-        if (!isRefusal(error)) return `${notYet} ${when}`;
+        if (!isRejection(error)) return `${notYet} ${when}`;
         return `region "${name}" refused to ${verb} the job (delivery will be retried): ${error.message}`;
       }
     };

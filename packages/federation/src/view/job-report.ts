@@ -5,6 +5,7 @@ import type { AllocMetric, GroupReport, Job, JobReport } from "@steppe/proto";
 import { type AllocationView, isOpen, type JobView, type StateView, wantedCount } from "@steppe/state";
 import { isReverted } from "../regional-jobs/differences.ts";
 import { healthOf, type Observation } from "./health.ts";
+import { heldIn } from "./progress.ts";
 
 export function jobReportOf(view: StateView, entry: JobView, observed: Observation): JobReport {
   const { job } = entry;
@@ -18,6 +19,7 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     const Own = job.Stop ? 0 : (group.Count ?? 1);
     const Wanted = job.Stop ? 0 : wantedCount(view, job, group);
     NoNodes ||= Own > 0 && present.length === 0 && hasNoNode(view, job, group.Name, observed);
+    const Blocked = placed.length < Wanted && placementFailure(view, job, group.Name) !== undefined;
     return {
       Name: group.Name,
       Own,
@@ -27,7 +29,8 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
       Healthy: healthy.length,
       Current: healthy.filter((it) => hasSpecification(it.Job, job)).length,
       Starting: starting.length,
-      Blocked: placed.length < Wanted && placementFailure(view, job, group.Name) !== undefined,
+      Held: Blocked ? 0 : heldIn(view, entry, group.Name, Wanted - placed.length),
+      Blocked,
     };
   });
   const covers = view.failovers.get(entry.key)?.Covers ?? [];

@@ -1,28 +1,35 @@
-// What this region tells the others: whom it cannot reach, and how its jobs stand. Any server can answer from its state.
+// What this region tells the others: whom it cannot reach, and how its jobs stand. Any server can make it from its state.
 
 import { hash } from "node:crypto";
 import { failoverPolicyOf } from "@steppe/model";
-import type { RegionReport } from "@steppe/proto";
+import type { RegionReport, RegionReportRequest } from "@steppe/proto";
 import { FAILOVER_LOG_VERSION, type JobView, type StateView } from "@steppe/state";
 import type { Observation } from "./health.ts";
 import { jobReportOf } from "./job-report.ts";
+import { progressOf, registrationsOf } from "./progress.ts";
 
-/** `knownDigest`: of the jobs that the caller has from an earlier report. */
-export function regionReportOf(view: StateView, observed: Observation, knownDigest: string): RegionReport {
-  const { now: Now } = observed;
-  const Jobs = failoverJobs(view).map((entry) => jobReportOf(view, entry, observed));
+export function regionReportOf(
+  Region: string,
+  state: StateView,
+  observation: Observation,
+  { JobsDigest: knownDigest, Rollouts, RegistrationsDigest }: RegionReportRequest,
+): RegionReport {
+  const Jobs = failoverJobs(state).map((entry) => jobReportOf(state, entry, observation));
   const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
+  const isUpgraded = state.logVersion >= FAILOVER_LOG_VERSION;
   return {
-    Now,
+    Region,
+    Now: observation.now,
     // A replica that lags misses the lease's renewals, so this also says that the report is fresh.
-    Deciding: view.logVersion >= FAILOVER_LOG_VERSION && (view.lease?.Expires ?? 0) > Now,
-    LogVersion: view.logVersion,
-    Regions: [...view.regions.values()],
+    Deciding: isUpgraded && (state.lease?.Expires ?? 0) > observation.now,
+    LogVersion: state.logVersion,
+    Regions: [...state.regions.values()],
     Jobs: JobsDigest === knownDigest ? [] : Jobs,
     JobsDigest,
-    Region: "",
-    Progress: [],
-    Registrations: undefined,
+    Progress: Rollouts.map((key) => progressOf(state, key)),
+    // Before that it forgets a job that it purges, which would then be delivered again and again.
+    Registrations:
+      isUpgraded && RegistrationsDigest !== undefined ? registrationsOf(state, RegistrationsDigest) : undefined,
   };
 }
 

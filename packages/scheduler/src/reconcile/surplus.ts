@@ -18,9 +18,15 @@ export function takeSurplus(sorted: Sorted, { count, updates, failover }: GroupO
   const names = new Set(sorted.keep.filter((it) => updates.isCurrent(it)).map(({ NameIndex }) => NameIndex));
   const older = sorted.keep.filter((it) => !updates.isCurrent(it) && names.has(it.NameIndex));
   const doubled = take(sorted, "keep", older.slice(0, Math.max(0, excess())));
-  const ailing = failover ? sorted.keep.filter((it) => !isHealthy(it)) : [];
+  const ailing = failover ? sorted.keep.filter((it) => ailment(it) > 0).sort((a, b) => ailment(a) - ailment(b)) : [];
   const unhealthy = take(sorted, "keep", cutEnd(ailing, excess()));
   return [...failed, ...leaving, ...unknown, ...doubled, ...unhealthy, ...cutEnd(sorted.keep, excess())];
+}
+
+/** A task that has restarted may be in a crash loop, and running only for the moment. */
+function ailment(allocation: AllocationView): number {
+  if (!isHealthy(allocation) || allocation.FailingChecks?.Unhealthy) return 2;
+  return Object.values(allocation.TaskForms).some(({ Restarts }) => Restarts > 0) ? 1 : 0;
 }
 
 const FAILED = ["replace", "wait", "spent"] as const;

@@ -1,8 +1,12 @@
 // What a region's leader and its operators record about other regions, and the counts that follow from it.
-import { type Outcome, RegionRecord, type SetFailovers, type UpdateRegion } from "@steppe/proto";
+import { countIn, regionsOf } from "@steppe/model";
+import { type Job, JobFailover, type Outcome, RegionRecord, type SetFailovers, type UpdateRegion } from "@steppe/proto";
+import { COUNT_MOVE_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
-import { wantedCount } from "../wanted-count.ts";
+import { groupOf } from "../tables/allocations.ts";
+import type { JobState } from "../tables/jobs.ts";
+import { failsOver, wantedCount } from "../wanted-count.ts";
 import { followCounts } from "./deployment-totals.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
@@ -41,4 +45,35 @@ export function setFailovers(state: State, step: Step, { Term, Jobs }: SetFailov
     state.refreshStatus(step, job);
   }
   return done(step);
+}
+
+/**
+ * A registration may move counts from this region to others. The instances here are then kept as extras, which the leader
+ * stops once the others are healthy. Call it before the new registration is recorded.
+ */
+export function keepMovedCounts(state: State, step: Step, job: JobState, before: Job, submitted: Job): void {
+  const previous = state.registrations.get(job.key)?.Write?.Job;
+  if (state.logVersion < COUNT_MOVE_LOG_VERSION || !previous || before.Stop || !failsOver(state, job.job)) return;
+  const decision =
+    state.failovers.get(job.key) ?? JobFailover.create({ Namespace: before.Namespace, JobID: before.ID });
+  const countBefore = (region: string, name: string) => {
+    const scaled = decision.Scaled.find((it) => it.Region === region)?.Counts.find(({ Name }) => Name === name);
+    const group = regionsOf(previous).includes(region) ? groupOf(previous, name) : undefined;
+    return scaled?.Count ?? (group ? countIn(previous, region, group) : 0);
+  };
+  const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
+  let hasMoved = false;
+  for (const group of submitted.TaskGroups) {
+    const { Name } = group;
+    const lowered = (groupOf(before, Name)?.Count ?? 0) - (groupOf(job.job, Name)?.Count ?? 1);
+    const raised = regionsOf(submitted).map((it) => Math.max(0, countIn(submitted, it, group) - countBefore(it, Name)));
+    const moved = Math.min(
+      lowered,
+      raised.reduce((sum, it) => sum + it, 0),
+    );
+    if (moved > 0) extras.set(Name, (extras.get(Name) ?? 0) + moved);
+    hasMoved ||= moved > 0;
+  }
+  if (hasMoved)
+    state.putFailover(step, job.key, { ...decision, Extra: [...extras].map(([Name, Count]) => ({ Name, Count })) });
 }

@@ -7,6 +7,7 @@ import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION } from "../log-version.t
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { deregisterJob } from "./deregister-job.ts";
+import { keepMovedCounts } from "./failover.ts";
 import { termPassed } from "./lease.ts";
 import { registerJob } from "./register-job.ts";
 
@@ -25,9 +26,11 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   if (!command.First && newestSeen(state, Namespace, ID) >= Rollout) {
     return done(step, { JobModifyIndex: before?.job.JobModifyIndex ?? 0 });
   }
+  const replaced = before?.job;
   const outcome = registerJob(state, step, Register);
   const job = state.jobs.get(Namespace, ID);
   if (outcome.Refusal !== undefined || job === undefined) return outcome;
+  if (replaced && command.Owed?.Job) keepMovedCounts(state, step, job, replaced, command.Owed.Job);
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
   state.jobs.classify(job);

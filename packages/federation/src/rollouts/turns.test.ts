@@ -1,16 +1,16 @@
 import { describe, expect, test } from "vitest";
-import { decideRollout, type Part, partOf } from "./decide.ts";
+import { decideTurn, type Phase, phaseOf } from "./turns.ts";
 
 interface Given {
   readonly status: string;
-  readonly before?: Part[];
-  readonly after?: Part[];
+  readonly before?: Phase[];
+  readonly after?: Phase[];
   readonly maxParallel?: number;
   readonly onFailure?: string;
 }
 
 const decide = ({ status, before = [], after = [], maxParallel = 1, onFailure = "" }: Given) => {
-  const step = decideRollout({ status, before, after, maxParallel, onFailure });
+  const step = decideTurn({ status, before, after, maxParallel, onFailure });
   return step.kind === "move" ? step.status : step.kind;
 };
 
@@ -49,9 +49,9 @@ describe("a rollout over regions decides", () => {
     const statuses = ["pending", "pending", "pending"];
     for (let round = 0; round < 30; round++) {
       const at = (round * 7) % 3;
-      const parts = statuses.map(partOf);
+      const phases = statuses.map(phaseOf);
       const status = statuses[at] ?? "";
-      const step = decide({ status, before: parts.slice(0, at), after: parts.slice(at + 1), maxParallel });
+      const step = decide({ status, before: phases.slice(0, at), after: phases.slice(at + 1), maxParallel });
       if (step !== "wait") statuses[at] = step;
       const running = statuses.filter((it) => it === "running");
       expect(running.length).toBeLessThanOrEqual(maxParallel || 3);

@@ -1,28 +1,27 @@
 import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
-import { Deployment, RegionRecord } from "@steppe/proto";
+import { Deployment, RolloutProgress } from "@steppe/proto";
 import { expect, test } from "vitest";
-import { partOf } from "./decide.ts";
-import { lostInTurn, nextStep, type Peer, type Situation } from "./next-step.ts";
+import { nextStep, type OtherRegion, type Situation, turnHolders } from "./next-step.ts";
+import { phaseOf } from "./turns.ts";
 
 const SUBMITTED = 100e9;
 
-const heard = (name: string, Status: string, Idle = false): Peer => ({
+const heard = (name: string, Status: string, Idle = false): OtherRegion => ({
   name,
-  standing: "known",
-  part: partOf(Status),
+  membership: "known",
+  phase: phaseOf(Status),
   isSilent: false,
-  last: { Rollout: 1, Status, Idle },
-  record: undefined,
-  refusal: undefined,
+  last: RolloutProgress.create({ Rollout: 1, Status, Idle, Placed: Status === "running" }),
+  rejection: undefined,
 });
-const gone = (peer: Peer, Since = 0): Peer => ({
+const gone = (peer: OtherRegion, Since = 0): OtherRegion => ({
   ...peer,
-  part: "away",
+  phase: "away",
   isSilent: true,
-  record: RegionRecord.create({ Unreachable: true, Since }),
+  unreachableSince: Since,
 });
 const inTurn = gone(heard("us", "running"));
-const unseen = (lostAt: number): Peer => ({ ...gone(inTurn, lostAt), last: undefined });
+const unseen = (lostAt: number): OtherRegion => ({ ...gone(inTurn, lostAt), last: undefined });
 const situation = (given: Partial<Situation>): Situation => ({
   deployment: Deployment.create({ Status: "pending" }),
   strategy: { MaxParallel: 1, OnFailure: "" },
@@ -46,9 +45,9 @@ test.each<[string, Partial<Situation>, string[]]>([
   ["before the registration", { before: [unseen(SUBMITTED - 5e9)] }, []],
   ["after it, as a new leader finds", { before: [unseen(SUBMITTED + 5e9)] }, ["us"]],
   ["right after it took the registration", { before: [unseen(SUBMITTED)], origin: "us" }, ["us"]],
-  ["and removed", { before: [{ ...inTurn, standing: "removed" }] }, []],
+  ["and removed", { before: [{ ...inTurn, membership: "removed" }] }, []],
 ])("a region that is lost %s", (_, given, holders) => {
-  expect(lostInTurn(situation(given)).map(({ name }) => name)).toEqual(holders);
+  expect([...turnHolders(situation(given)).keys()].map(({ name }) => name)).toEqual(holders);
 });
 
 test("a hold outlasts the leader, and ends when the region answers", () => {
@@ -75,4 +74,26 @@ test.each([
 ])("a standby whose peer %s", (_, peer, status) => {
   const deployment = Deployment.create({ Status: "blocked", TaskGroups: { web: {} } });
   expect(nextStep(situation({ deployment, after: [peer] }))).toMatchObject({ status });
+});
+
+const covered = (cover: OtherRegion["cover"], Status: string) => ({ ...heard("us", Status), cover });
+
+test.each<[string, OtherRegion[], string | undefined]>([
+  ["without nodes is skipped", [covered("no-nodes", "pending")], "running"],
+  ["that lost its nodes in its turn holds the rollout", [covered("no-nodes", "running")], "pending"],
+  ["that is short in its turn is waited for", [covered("unhealthy", "running")], "pending"],
+  [
+    "is not waited for once the version is proved",
+    [heard("ap", "blocked"), covered("unhealthy", "running")],
+    "running",
+  ],
+])("a covered region %s", (_, before, status) => {
+  expect(nextStep(situation({ before }))).toMatchObject({ status });
+});
+
+test("a deployment says why it skipped a covered region", () => {
+  const deployment = Deployment.create({ Status: "unblocking" });
+  expect(nextStep(situation({ deployment, after: [covered("no-nodes", "pending")] }))).toMatchObject({
+    description: expect.stringContaining('region "us" has no nodes, and was skipped'),
+  });
 });

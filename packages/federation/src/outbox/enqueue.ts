@@ -1,12 +1,13 @@
-// Writes for a region that cannot be reached, where the caller lets them wait: taken in here, handed over by the leader.
+// Puts a write for an unreachable region into the outbox, if the caller lets it wait. The leader delivers it.
 
-import { deliverEarlierCopies, pendingWrites, pendingWritesOn, type RouteTo, type WriteTarget } from "@steppe/control";
 import { type Call, type Clock, DAY, type Random, SteppeError } from "@steppe/model";
 import { type OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
 import { noPathToRegion } from "@steppe/regions";
 import type { Writer } from "@steppe/server";
 import type { StateView } from "@steppe/state";
+import type { RouteTo } from "../context.ts";
 import { isUnreachable, type RemoteCall } from "../remote-call.ts";
+import { deliverEarlierJobs, pendingWrites, pendingWritesOn, type WriteTarget } from "./order.ts";
 
 /** The result of a write that waits for its region. It has not taken effect. */
 export class Queued {
@@ -54,7 +55,7 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
   const { region, method, request, call } = write;
   const target = { Region: region, Method: method.name, Subject: write.subject };
   const send = async (sent: Request) => {
-    await deliverEarlierCopies(parts.view, target, parts.asServer);
+    await deliverEarlierJobs(parts.view, target, parts.asServer);
     return await write.send(sent);
   };
   if (request.Write?.WaitUntil === undefined) {

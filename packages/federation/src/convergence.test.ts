@@ -3,8 +3,9 @@ import { DeregisterJob, MultiregionRegion, OwedCopies, RegisterJob } from "@step
 import { decodeSnapshot, encodeSnapshot, type JobView, LOG_VERSION, type StateView, tableDigests } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
-import { lackedBy, rolloutsOf } from "./converge.ts";
+import { missingIn, withdrawals } from "./convergence.ts";
 import { localDifferences } from "./regional-jobs/differences.ts";
+import { registrationsOf } from "./view/progress.ts";
 
 const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
 const NOW = 1.8e18;
@@ -14,9 +15,9 @@ function region(Version = 6) {
   const ledger = new Ledger();
   ledger.run({ $case: "RaiseLogVersion", value: { Version } });
   const { state } = ledger;
-  const register = (Rollout: number, Priority = 50, First = false) => {
+  const register = (Rollout: number, Priority = 50, First = false, undelivered: string[] = []) => {
     const job = () => mockJob({ ID: "web", Priority, Multiregion: { Strategy: undefined, Regions } });
-    const Owed = OwedCopies.create({ ...names, Job: job() });
+    const Owed = OwedCopies.create({ ...names, Job: job(), Regions: undelivered });
     return ledger.run({
       $case: "RegisterCopy",
       value: { Register: RegisterJob.create({ Job: job() }), Rollout, First, Owed },
@@ -29,8 +30,13 @@ function region(Version = 6) {
       value: { Deregister, Rollout, First: false, Owed: OwedCopies.create({ ...Deregister, JobRegions }), Region },
     });
   const purgeHere = () => ledger.run({ $case: "DeregisterJob", value: Deregister });
-  const lacked = (name: string, other: { state: StateView }) =>
-    lackedBy(name, rolloutsOf(other.state, ""), state).map((it) => it.Rollout);
+  const lacked = (name: string, other: { state: StateView }) => [
+    ...missingIn(
+      name,
+      new Map(registrationsOf(other.state, "").Rollouts.map((it) => [it.Key, it.Rollout])),
+      state,
+    ).values(),
+  ];
   return { ledger, state, register, purgeEverywhere, purgeHere, lacked };
 }
 
@@ -122,4 +128,13 @@ test("a region does not spread a registration that it has reverted or stopped", 
   us.ledger.run({ $case: "RevertJob", value: { ...names, JobVersion: 0 } });
   eu.ledger.run({ $case: "DeregisterJob", value: DeregisterJob.create(names) });
   expect([us.lacked("eu", region()), eu.lacked("us", region())]).toEqual([[], []]);
+});
+
+test("an undelivered registration is withdrawn once it is reverted here", () => {
+  const { ledger, state, register } = region();
+  register(NOW - 1e9);
+  register(NOW, 60, true, ["eu"]);
+  expect([state.owed.byJob.size, withdrawals(state)]).toEqual([1, []]);
+  ledger.run({ $case: "RevertJob", value: { ...names, JobVersion: 0 } });
+  expect(withdrawals(state)).toMatchObject([{ Rollout: NOW, Regions: ["eu"] }]);
 });

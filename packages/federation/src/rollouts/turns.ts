@@ -1,14 +1,15 @@
+// Whose turn it is in a rollout over several regions. Pure.
 import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
 
 /**
  * How far another region is with the same rollout:
- * - `away`: it cannot be reached, or has not got its copy, for so long that nobody waits for it
+ * - `away`: it is skipped, because it is lost, lacks the job, or has its work covered
  * - `waiting`, `running`: before and in its own deployment
  * - `done`: that is complete, or it needed none, or something newer took over there
  * - `over`: the same, and all regions of the rollout may end
  * - `failed`
  */
-export type Part = "away" | "waiting" | "running" | "done" | "over" | "failed";
+export type Phase = "away" | "waiting" | "running" | "done" | "over" | "failed";
 
 export type RolloutStep =
   | {
@@ -19,16 +20,16 @@ export type RolloutStep =
   | { readonly kind: "fail"; readonly description: string }
   | { readonly kind: "wait" };
 
-export interface RolloutView {
+export interface Turns {
   /** Of this region's deployment. */
   readonly status: string;
   /** Regions at a time; 0 = all. */
   readonly maxParallel: number;
   /** Which regions fail with one that does: "" those after it, "fail_all" all, "fail_local" none. */
   readonly onFailure: string;
-  /** Regions that the job names before this one, and after it. */
-  readonly before: readonly Part[];
-  readonly after: readonly Part[];
+  /** The regions whose turn is before this one's, and after it. */
+  readonly before: readonly Phase[];
+  readonly after: readonly Phase[];
 }
 
 const WAIT: RolloutStep = { kind: "wait" };
@@ -40,13 +41,13 @@ export const AFTER_BATCH: Readonly<Record<"complete" | "failed", RolloutStep>> =
   failed: { kind: "fail", description: DEPLOYMENT_DESCRIPTIONS.failedAllocations },
 };
 
-/** What this region's deployment does next. Each region decides for itself, from what all others tell. */
-export function decideRollout({ status, maxParallel, onFailure, before, after }: RolloutView): RolloutStep {
+/** What this region's deployment does next. Each region decides for itself, from what the others report. */
+export function decideTurn({ status, maxParallel, onFailure, before, after }: Turns): RolloutStep {
   const others = [...before, ...after];
   if (others.includes("failed")) {
     if (onFailure === "fail_all") return FAIL;
     if (onFailure === "" && before.includes("failed")) return FAIL;
-    // What is complete stays so until a user lets it go: the regions no longer agree.
+    // What is complete stays so until a user unblocks it: the regions no longer agree.
     if (status === "blocked") return WAIT;
   }
   switch (status) {
@@ -68,8 +69,8 @@ export function decideRollout({ status, maxParallel, onFailure, before, after }:
   }
 }
 
-/** What the status that a region tells of a rollout makes of it for the others. */
-export function partOf(status: string): Part {
+/** The phase of a region that reports this status. */
+export function phaseOf(status: string): Phase {
   switch (status) {
     case "initializing":
     case "pending":

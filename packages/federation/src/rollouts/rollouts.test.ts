@@ -1,18 +1,24 @@
-import { type RegionServices, regionalJob, regionsOf, SteppeError } from "@steppe/model";
+import { TestCluster } from "@steppe/control/internal";
+import { type Call, type RegionServices, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import { mockBatchJob, mockJob, mockSystemJob } from "@steppe/model/internal";
 import {
   AllocationUpdate,
   type Job,
   JobRegisterResponse,
-  type JobRolloutResponse,
   MultiregionRegion,
   OwedCopies,
+  type RegionReport,
+  type RegionReportRequest,
   RegisterJob,
+  RevertJob,
 } from "@steppe/proto";
 import { schedule } from "@steppe/scheduler";
+import { LOG_VERSION } from "@steppe/state";
 import { describe, expect, test } from "vitest";
-import { TestCluster } from "../testing/cluster.ts";
-import { rolloutStatus } from "./own-part.ts";
+import { runFederation } from "../loop.ts";
+import { runOutbox } from "../outbox/delivery.ts";
+import { ALL_HEARD, contextOf } from "../testing/context.ts";
+import { regionReportOf } from "../view/report.ts";
 
 const NAMES = ["us", "eu", "asia"];
 
@@ -32,28 +38,39 @@ async function world(health: (region: string, version: string | undefined) => bo
   const cut = new Set<string>();
   const refusing = new Set<string>();
   const of = (name: string) => clusters.get(name) as TestCluster;
-  const route = (name: string) => {
-    if (cut.has(name)) {
+  /** `cut` has regions, and links such as "eu us". */
+  const isOpen = (from: string, to: string) => ![from, to, [from, to].sort().join(" ")].some((it) => cut.has(it));
+  const route = (from: string, name: string): RegionServices => {
+    if (!isOpen(from, name)) {
       const gone = async () => Promise.reject(new SteppeError("no-path-to-region", "No path to region"));
-      return { jobs: { takeCopy: gone, rollout: gone } } as unknown as RegionServices;
+      return { jobs: { takeCopy: gone }, federation: { report: gone } } as unknown as RegionServices;
     }
     const takeCopy = async ({ Owed }: { Owed: OwedCopies }) => {
       if (refusing.has(name)) throw new SteppeError("refused", "no such namespace");
       const Register = { ...RegisterJob.create(), Job: regionalJob(Owed.Job as Job, name) };
-      const value = { Register, Rollout: Owed.Rollout, First: false, Owed: undefined };
+      const value = { Register, Rollout: Owed.Rollout, First: false, Owed: { ...Owed, Regions: [] } };
       await of(name).write({ $case: "RegisterCopy", value });
       return JobRegisterResponse.create();
     };
-    const rollout = async (): Promise<JobRolloutResponse> => ({
-      ...rolloutStatus(of(name).client.view, "default/web"),
-      Meta: undefined,
-      Others: [],
-    });
-    return { jobs: { takeCopy, rollout } } as unknown as RegionServices;
+    const report = async (request: RegionReportRequest, call: Call): Promise<RegionReport> => {
+      if (request.RelayTo)
+        return await route(name, request.RelayTo).federation.report({ ...request, RelayTo: "" }, call);
+      const { view, clock } = of(name).client;
+      return regionReportOf(name, view, { now: clock.wallNs(), nodes: ALL_HEARD }, request);
+    };
+    return { jobs: { takeCopy }, federation: { report } } as unknown as RegionServices;
   };
   let started = 0;
-  const serve = (name: string) =>
-    of(name).server(`${name}-${++started}`, { heartbeat: { ttlMinMs: 1e9, failoverMs: 1e9 } }, { route, region: name });
+  const serve = (region: string) =>
+    of(region).server(`${region}-${++started}`, undefined, (member, term, signal) => {
+      const context = contextOf(member, {
+        region,
+        route: (to) => route(region, to),
+        knownRegions: () => NAMES,
+        liveRegions: () => NAMES.filter((to) => isOpen(region, to)),
+      });
+      return Promise.all([runFederation(term, context, signal), runOutbox(term, context, signal)]);
+    });
   const leaders = new Map(NAMES.map((name) => [name, serve(name)]));
   /** Its leader is cut off from the log for good, and another server comes. */
   const loseLeader = (name: string) => {
@@ -67,6 +84,7 @@ async function world(health: (region: string, version: string | undefined) => bo
         schedule(member.view, evaluation, { now: member.clock.wallNs(), random: member.random }),
     });
     await cluster.region.clock.advance(1_000);
+    await cluster.write({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
     await cluster.nodes(4);
   }
   const report = async (name: string) => {
@@ -107,7 +125,7 @@ async function world(health: (region: string, version: string | undefined) => bo
   };
   const register = async (name: string, given: Job) => {
     const Regions = regionsOf(given).filter((it) => it !== name);
-    const Owed = OwedCopies.create({ Namespace: "default", JobID: "web", Regions, Job: given });
+    const Owed = OwedCopies.create({ Namespace: "default", JobID: "web", Regions, Job: { ...given, Region: name } });
     const Register = { ...RegisterJob.create(), Job: regionalJob(given, name) };
     const value = { Register, Rollout: of(name).client.clock.wallNs(), First: true, Owed };
     await of(name).write({ $case: "RegisterCopy", value });
@@ -217,6 +235,76 @@ describe("a rollout over three regions", () => {
       ["a", false],
       ["a", false],
     ]);
+  });
+});
+
+describe("an unproved version", () => {
+  async function running(health: (region: string, version: string | undefined) => boolean = () => true) {
+    const it = await world(health);
+    await it.register("us", job("a"));
+    await it.pass(60);
+    const describe = (name: string) =>
+      it.of(name).client.view.deployments.latest("default", "web")?.deployment.StatusDescription;
+    return { ...it, describe };
+  }
+  const withCanary = (version: string) => {
+    const given = job(version);
+    for (const group of given.TaskGroups) Object.assign(group.Update ?? {}, { Canary: 1 });
+    return given;
+  };
+
+  test("does not pass a canary behind a bad link", async () => {
+    const it = await running();
+    it.cut.add("eu us");
+    await it.register("asia", withCanary("b"));
+    await it.pass(90);
+    expect(it.versions()).toEqual(["aab", "aa", "aa"]);
+  });
+
+  test("is rolled out round a bad link", async () => {
+    const it = await running();
+    it.cut.add("eu us");
+    await it.register("us", job("b"));
+    await it.pass(90);
+    expect([it.versions(), it.statuses()]).toEqual([Array(3).fill("bb"), Array(3).fill("successful")]);
+    for (const now of it.seen) expect(now.filter((status) => status === "running").length).toBeLessThan(2);
+  });
+
+  test("is held in a region that has lost its majority, unless it was submitted there", async () => {
+    const it = await running();
+    it.cut.add("eu us");
+    await it.register("asia", withCanary("b"));
+    await it.pass(10);
+    it.cut.add("eu");
+    it.loseLeader("eu");
+    await it.pass(90);
+    expect([it.versions()[1], it.describe("eu")]).toEqual(["aa", expect.stringContaining("is held")]);
+    await it.register("eu", job("c"));
+    await it.pass(90);
+    expect(it.versions()[1]).toBe("cc");
+  });
+
+  test("is held once a region has reverted it", async () => {
+    const it = await running();
+    await it.register("us", withCanary("b"));
+    await it.pass(20);
+    await it.of("us").write({ $case: "RevertJob", value: RevertJob.create({ Namespace: "default", JobID: "web" }) });
+    await it.pass(60);
+    expect(it.versions()).toEqual(["aa", "aa", "aa"]);
+    expect(it.describe("eu")).toContain('region "us" has reverted it');
+  });
+
+  test("is held in a region that was skipped, once it has failed in a later one", async () => {
+    const it = await running((_, version) => version === "a");
+    it.cut.add("us");
+    await it.pass(5);
+    const bad = job("b");
+    for (const group of bad.TaskGroups) Object.assign(group.Update ?? {}, { AutoRevert: false });
+    await it.register("asia", bad);
+    await it.pass(60);
+    it.cut.clear();
+    await it.pass(60);
+    expect([it.versions()[0], it.describe("us")]).toEqual(["aa", expect.stringContaining('failed in region "eu"')]);
   });
 });
 

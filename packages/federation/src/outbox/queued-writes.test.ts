@@ -1,14 +1,16 @@
+import { TestCluster } from "@steppe/control/internal";
 import { DAY, MINUTE, type RegionServices, SteppeError } from "@steppe/model";
-import { OwedWrite, QueuedWrite } from "@steppe/proto";
+import { OwedWrite, QueuedWrite, type WriteOptions } from "@steppe/proto";
 import { expect, test } from "vitest";
-import { TestCluster } from "../testing/cluster.ts";
-import { lateness } from "./queued-writes.ts";
+import { contextOf } from "../testing/context.ts";
+import { runOutbox } from "./delivery.ts";
+import { expiryOf } from "./queued-writes.ts";
 
 /** Region `us` with two servers, which keep writes for `eu`: that one does each once, and answers as `eu.answer` says. */
 async function world() {
   const us = new TestCluster();
   const eu = { isReachable: false, done: [] as string[], sent: 0, answer: async () => {} };
-  const send = async ({ RequestID }: OwedWrite) => {
+  const takeQueuedWrite = async ({ Write: { RequestID } }: { Write: WriteOptions }) => {
     if (!eu.isReachable) throw new SteppeError("no-path-to-region", "No path to region");
     eu.sent += 1;
     if (!eu.done.includes(RequestID)) eu.done.push(RequestID);
@@ -16,11 +18,14 @@ async function world() {
   };
   const links = {
     region: "us",
-    route: () => ({}) as RegionServices,
-    writes: { regions: () => (eu.isReachable ? ["us", "eu"] : ["us"]), send },
+    route: () => ({ federation: { takeQueuedWrite } }) as unknown as RegionServices,
+    knownRegions: () => ["us", "eu"],
+    liveRegions: () => (eu.isReachable ? ["us", "eu"] : ["us"]),
   };
   const timing = { heartbeat: { ttlMinMs: 1e9, failoverMs: 1e9 } };
-  const servers = ["us-1", "us-2"].map((name) => us.server(name, timing, links));
+  const servers = ["us-1", "us-2"].map((name) =>
+    us.server(name, timing, (member, term, signal) => runOutbox(term, contextOf(member, links), signal)),
+  );
   await us.region.clock.advance(1_000);
   const queue = async (RequestID: string) => {
     const Expires = us.client.clock.wallNs() + 10 * MINUTE;
@@ -110,5 +115,5 @@ test.each([
   ["sent", DAY, "unknown"],
 ])("%s, %i ns after it expired: %s", (Status, late, becomes) => {
   const Queued = { ...QueuedWrite.create(), Status, Expires: 1 };
-  expect(lateness({ ...OwedWrite.create(), Queued }, 1 + late)?.[0]).toBe(becomes);
+  expect(expiryOf({ ...OwedWrite.create(), Queued }, 1 + late)?.[0]).toBe(becomes);
 });

@@ -1,0 +1,115 @@
+// The leader's one loop over the other regions. Each round it
+//
+// 1. requests a report from every known region, without waiting for any;
+// 2. records whom it cannot reach, which is this region's vote;
+// 3. makes one view of what has arrived, from which failover, rollouts and convergence decide;
+// 4. writes the decisions that changed to this region's log.
+
+import { Alarm, type NodeLiveness } from "@steppe/control";
+import { pause } from "@steppe/model";
+import { type Command, UpdateRegion } from "@steppe/proto";
+import { settled } from "@steppe/server";
+import { FAILOVER_LOG_VERSION } from "@steppe/state";
+import type { LeaderContext } from "./context.ts";
+import { Convergence, withdrawals } from "./convergence.ts";
+import type { decideFailover } from "./failover/decide.ts";
+import { FailoverDecisions } from "./failover/decisions.ts";
+import { Rollouts } from "./rollouts/rollouts.ts";
+import { PolledPeer } from "./view/polled-peer.ts";
+import { type FederationView, isOlderRelease, majorityOf, PROBLEMS, witnessesOf } from "./view/view.ts";
+
+const ROUND_MS = 500;
+/** A region without multiregion jobs only votes. */
+const IDLE_ROUND_MS = 1_000;
+/** Each may create an evaluation; other writes get their turn between two commands. */
+const JOBS_PER_COMMAND = 256;
+
+type Kind = NonNullable<Command["Kind"]>;
+
+export interface LoopContext extends LeaderContext {
+  readonly nodes: NodeLiveness;
+  readonly decideFailover: typeof decideFailover;
+}
+
+/** Runs for one term. */
+export async function runFederation(Term: number, context: LoopContext, signal: AbortSignal): Promise<void> {
+  const { region, state, clock, logger } = context;
+  const alarm = new Alarm();
+  const peers = new Map<string, PolledPeer>();
+  const failover = new FailoverDecisions(state, context.nodes, context.decideFailover);
+  const convergence = new Convergence();
+  const rollouts = new Rollouts(Term, context);
+  const unsubscribe = context.onApplied(({ changes }) => {
+    if (rollouts.follow(changes.deployments.values())) alarm.ring();
+  });
+  const write = async (kind: Kind) => settled(await context.propose(kind, { signal }), "");
+  const viewNow = (): FederationView => {
+    return { region, now: clock.wallNs(), records: state.regions, peers, majority: majorityOf(peers.size + 1) };
+  };
+
+  const poll = () => {
+    const others = context.knownRegions().filter((name) => name !== region);
+    for (const name of peers.keys()) if (!others.includes(name)) peers.delete(name);
+    for (const name of others) {
+      const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });
+      peers.set(name, peer);
+      const relays = witnessesOf(viewNow(), name).filter((it) => !isOlderRelease(peers.get(it)?.report));
+      peer.poll({ rollouts: rollouts.jobsIn(name), hasRegistrations: state.registrations.size > 0, relays, signal });
+    }
+  };
+  const failOver = async () => {
+    if (state.logVersion < FAILOVER_LOG_VERSION) return;
+    for (const update of voteChanges(context, peers))
+      await write({ $case: "UpdateRegion", value: UpdateRegion.create({ ...update, Term }) });
+    // A new leader would take a region that it has not polled yet for one that runs nothing.
+    if (peers.size + state.failovers.size === 0 || [...peers.values()].some(({ contact }) => !contact)) return;
+    const changed = failover.changes(viewNow(), clock.monotonicMs());
+    if (changed.length > 0) logger.info({ jobs: changed.length }, "failover decisions changed");
+    while (changed.length > 0)
+      await write({ $case: "SetFailovers", value: { Term, Jobs: changed.splice(0, JOBS_PER_COMMAND) } });
+  };
+  const converge = async () => {
+    const withdraw = withdrawals(state).map(({ Namespace, JobID, Rollout, Regions }) =>
+      write({ $case: "SettleCopies", value: { Term, Namespace, JobID, Rollout, Regions } }),
+    );
+    await Promise.all(withdraw);
+    for (const { Region, Jobs } of convergence.redeliveries(viewNow(), state)) {
+      const message = "a region is missing multiregion job registrations or stops; replicating them";
+      logger.info({ region: Region, jobs: Jobs.length }, message);
+      await write({ $case: "OweAgain", value: { Term, Region, Jobs } });
+    }
+  };
+
+  while (!signal.aborted) {
+    poll();
+    try {
+      await failOver();
+      await converge();
+      await rollouts.advance(viewNow(), signal);
+    } catch (err) {
+      if (!signal.aborted) logger.warn({ err }, "cannot record a decision about other regions; trying again");
+    }
+    // A round costs in proportion to the jobs, so with many, changes must not start one round each.
+    const restMs = Math.min(state.jobs.multiregion.size, ROUND_MS);
+    if (restMs > 1) await pause(clock, restMs, signal);
+    await alarm.wait(clock, restMs === 0 ? IDLE_ROUND_MS : ROUND_MS - restMs, signal);
+  }
+  unsubscribe();
+}
+
+function* voteChanges(
+  { region, state, logger }: LeaderContext,
+  peers: ReadonlyMap<string, PolledPeer>,
+): Generator<Partial<UpdateRegion>> {
+  for (const Region of [...state.regions.keys()])
+    if (Region !== region && !peers.has(Region)) yield { Region, Remove: true };
+  for (const [Region, { contact }] of peers) {
+    const { Unreachable = false, Problem = "", Since = 0, Failed = false } = state.regions.get(Region) ?? {};
+    if (contact === undefined || (contact.Unreachable === Unreachable && contact.Problem === Problem)) continue;
+    // An operator's `region fail` is undone neither by an earlier response, nor by a rejection of the token.
+    if (Failed && (contact.Since < Since || contact.Problem === PROBLEMS.token)) continue;
+    const change = contact.Unreachable ? "a region is unreachable" : "a region is reachable";
+    logger.info({ region: Region, problem: contact.Problem || undefined }, change);
+    yield { Region, ...contact };
+  }
+}

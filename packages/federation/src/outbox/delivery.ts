@@ -1,0 +1,131 @@
+// The outbox holds what this region has yet to deliver to others: registrations and global stops of multiregion jobs,
+// and queued writes. It is part of the state, so a new leader continues where the last one stopped.
+//
+// Each region has one lane for either kind. Queued writes keep their order, so one without a response holds up those
+// behind it. A job that fails is retried by itself, and holds up nothing.
+import { Alarm } from "@steppe/control";
+import { MILLISECOND } from "@steppe/model";
+import type { OwedCopies } from "@steppe/proto";
+import { isOver } from "@steppe/state";
+import type { LeaderContext } from "../context.ts";
+import { isBehindQueuedWrite } from "./order.ts";
+import { deliverWrite, expiryOf } from "./queued-writes.ts";
+import { isNotApplied, isRejection, recordResponse } from "./rejections.ts";
+import { requestIdOf, sendJob } from "./send-job.ts";
+
+/** The server that received a registration sends it itself for so long. */
+const FIRST_ATTEMPT_MS = 5_000;
+/** Between two attempts; doubles up to the maximum. */
+const RETRY_MS = 1_000;
+const RETRY_MAX_MS = 15_000;
+const SEND_TIMEOUT_MS = 5_000;
+/** Different jobs need no order, and those that arrive together share log entries. */
+const JOBS_AT_ONCE = 32;
+
+interface Backoff {
+  readonly untilMs: number;
+  readonly delayMs: number;
+}
+
+/** Rejects if the lane has to be retried. */
+type Delivery = () => Promise<void>;
+
+/** Runs for one term. */
+export async function runOutbox(term: number, context: LeaderContext, signal: AbortSignal): Promise<void> {
+  const { state, clock, logger } = context;
+  const alarm = new Alarm();
+  /** By lane, or by job and region. */
+  const backoffs = new Map<string, Backoff>();
+  const busy = new Set<string>();
+  let live: readonly string[] = [];
+  let isIdle = true;
+  const retryNow = (region: string) => {
+    for (const key of backoffs.keys()) if (key.endsWith(` of ${region}`)) backoffs.delete(key);
+  };
+  const unsubscribe = context.onApplied(({ changes }) => {
+    // A short partition ends before the member list shows it.
+    for (const [region, { after }] of changes.regions) if (!after?.Unreachable) retryNow(region);
+    // Otherwise the next pass is at most `RETRY_MS` away, and one for each change would be quadratic.
+    if (isIdle && state.owed.byJob.size > 0) alarm.ring();
+    if (changes.tables.has("queued-writes") || changes.regions.size > 0) alarm.ring();
+  });
+
+  const backOff = (key: string, err: unknown) => {
+    const delayMs = Math.min((backoffs.get(key)?.delayMs ?? RETRY_MS / 2) * 2, RETRY_MAX_MS);
+    backoffs.set(key, { untilMs: clock.monotonicMs() + delayMs, delayMs });
+    if (signal.aborted) return;
+    logger.warn(
+      { err, owed: key, againMs: delayMs },
+      "delivering a multiregion job or queued write failed; trying again",
+    );
+  };
+  const runLane = async (lane: string, deliveries: readonly Delivery[]) => {
+    busy.add(lane);
+    try {
+      const width = lane.startsWith("jobs") ? JOBS_AT_ONCE : 1;
+      for (let at = 0; at < deliveries.length; at += width) {
+        await Promise.all(deliveries.slice(at, at + width).map((deliver) => deliver()));
+        backoffs.delete(lane);
+      }
+    } catch (error) {
+      backOff(lane, error);
+    }
+    busy.delete(lane);
+    alarm.ring();
+  };
+  const deliverJob = async (job: OwedCopies, region: string) => {
+    const { Namespace, JobID, Rollout } = job;
+    try {
+      await sendJob(job, region, context.route, SEND_TIMEOUT_MS);
+    } catch (error) {
+      if (isNotApplied(error) || signal.aborted) throw error;
+      // A rejection is retried too: its cause, such as a missing namespace, may be fixed.
+      backOff(backoffKey(job, region), error);
+      if (isRejection(error)) await recordResponse(term, context, { job, region, reason: error.message }, signal);
+      return;
+    }
+    await recordResponse(term, context, { job, region }, signal);
+    const value = { Term: term, Namespace, JobID, Rollout, Regions: [region] };
+    await context.propose({ $case: "SettleCopies", value }, { signal });
+  };
+
+  while (!signal.aborted) {
+    const liveBefore = live;
+    live = context.liveRegions();
+    // Callers may be waiting behind the writes of a region that is back.
+    for (const region of live) if (!liveBefore.includes(region)) retryNow(region);
+    // One reading for the whole pass: a lane that fell due halfway would start without its first writes.
+    const nowMs = clock.monotonicMs();
+    const isDue = (key: string) => (backoffs.get(key)?.untilMs ?? 0) <= nowMs;
+    const lanes = new Map<string, Delivery[]>();
+    const add = (lane: string, delivery: Delivery) => {
+      if (busy.has(lane) || !isDue(lane)) return;
+      const deliveries = lanes.get(lane) ?? [];
+      deliveries.push(delivery);
+      lanes.set(lane, deliveries);
+    };
+    for (const job of state.owed.byJob.values()) {
+      if (job.Rollout + FIRST_ATTEMPT_MS * MILLISECOND > clock.wallNs()) continue;
+      for (const region of job.Regions) {
+        if (!live.includes(region) || !isDue(backoffKey(job, region))) continue;
+        if (!isBehindQueuedWrite(state, job, region)) add(`jobs of ${region}`, () => deliverJob(job, region));
+      }
+    }
+    const writes = [...state.queuedWrites.values()].filter(({ Queued }) => !isOver(Queued));
+    for (const write of writes) {
+      const { Region = "" } = write.Queued ?? {};
+      // Each attempt is a log entry, so none is made in vain.
+      if (live.includes(Region) || expiryOf(write, clock.wallNs()) !== undefined)
+        add(`writes of ${Region}`, () => deliverWrite(term, context, write, signal));
+    }
+    for (const [lane, deliveries] of lanes) void runLane(lane, deliveries);
+    for (const [key, { untilMs }] of backoffs) if (untilMs + RETRY_MAX_MS < nowMs) backoffs.delete(key);
+    isIdle = state.owed.byJob.size + writes.length === 0;
+    await alarm.wait(clock, isIdle ? Number.POSITIVE_INFINITY : RETRY_MS, signal);
+  }
+  unsubscribe();
+}
+
+function backoffKey(job: OwedCopies, region: string): string {
+  return `${requestIdOf(job)} of ${region}`;
+}

@@ -1,0 +1,64 @@
+import { type Call, DAY, type RegionServices } from "@steppe/model";
+import { type OwedWrite, QueuedWrite, WriteOptions } from "@steppe/proto";
+import type { StateView } from "@steppe/state";
+import type { LeaderContext } from "../context.ts";
+import { deliverEarlierJobs } from "./order.ts";
+import { isNotApplied, isRejection } from "./rejections.ts";
+
+const SEND_TIMEOUT_MS = 5_000;
+
+/**
+ * Takes a queued write one step further, and rejects if it has to be retried. The write is marked as sent first: from
+ * then on it cannot be cancelled, and a new leader finds out what became of it.
+ */
+export async function deliverWrite(
+  term: number,
+  { state, route, propose, clock }: LeaderContext,
+  write: OwedWrite,
+  signal: AbortSignal,
+): Promise<void> {
+  const queued = write.Queued as QueuedWrite;
+  const mark = async (Status: string, StatusDescription = "") => {
+    const value = { Term: term, ID: queued.ID, Status, StatusDescription };
+    const { Refusal } = await propose({ $case: "MoveQueuedWrite", value }, { signal });
+    if (Refusal !== undefined && Refusal.Code !== "not-found") throw new Error(Refusal.Message);
+    return Refusal === undefined;
+  };
+  const expiry = expiryOf(write, clock.wallNs());
+  if (expiry !== undefined) return void (await mark(...expiry));
+  await deliverEarlierJobs(state, queued, route);
+  const isFirstAttempt = queued.Status === "waiting";
+  // It may have been cancelled meanwhile.
+  if (isFirstAttempt && !(await mark("sent"))) return;
+  try {
+    await sendWrite(write, route, state, { signal, timeoutMs: SEND_TIMEOUT_MS });
+  } catch (error) {
+    if (isRejection(error)) return void (await mark("refused", error.message));
+    if (isNotApplied(error) && isFirstAttempt) await mark("waiting");
+    throw error;
+  }
+  await mark("done");
+}
+
+/** Has the write's region apply it. It is idempotent, and rejects with that region's error. */
+export async function sendWrite(
+  { Queued, RequestID, Fingerprint, AccessorID, Request }: OwedWrite,
+  route: (region: string) => Pick<RegionServices, "federation">,
+  state: StateView,
+  call: Call,
+): Promise<void> {
+  const { Region, Namespace, Method, Expires: WaitUntil } = Queued ?? QueuedWrite.create();
+  const Write = { ...WriteOptions.create(), Region, Namespace, RequestID, Fingerprint, WaitUntil };
+  // For a deleted token, its accessor ID is sent. That is no valid secret, so the write is rejected, not run anonymously.
+  const CallerToken = state.acl.tokens.get(AccessorID)?.SecretID ?? AccessorID;
+  await route(Region).federation.takeQueuedWrite({ Write, Method, Request, CallerToken }, call);
+}
+
+/** The final status of a write that has waited for too long. */
+export function expiryOf({ Queued }: OwedWrite, now: number): readonly [status: string, why: string] | undefined {
+  const { Expires, Status, Region } = Queued as QueuedWrite;
+  if (Status === "waiting" && Expires <= now)
+    return ["expired", `region "${Region}" was unreachable until the write expired`];
+  if (Expires + DAY > now) return undefined;
+  return ["unknown", `region "${Region}" did not respond and may have applied the write`];
+}

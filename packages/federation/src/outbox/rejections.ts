@@ -1,0 +1,54 @@
+// Tells a region's rejection from its silence. A rejected job is recorded among the queued writes, where operators and
+// the next leader find it.
+import { type ErrorCode, SteppeError } from "@steppe/model";
+import { OwedWrite, QueuedWrite } from "@steppe/proto";
+import type { StateView } from "@steppe/state";
+import type { LeaderContext } from "../context.ts";
+import { type RegistrationKey, requestIdOf } from "./send-job.ts";
+
+/** The request did not reach the other region's log. */
+const NOT_APPLIED: ReadonlySet<ErrorCode> = new Set(["no-path-to-region", "no-leader", "no-quorum"]);
+/** It may have been applied, or may still be. */
+const INDETERMINATE: ReadonlySet<ErrorCode> = new Set(["outcome-unknown", "timeout", "internal"]);
+
+/** No token has this accessor, so only management tokens see the record. */
+const LEADER_ACCESSOR = "leader";
+
+export function isNotApplied(error: unknown): boolean {
+  return error instanceof SteppeError && NOT_APPLIED.has(error.code);
+}
+
+/** Whether an error is the region's own response to a write. */
+export function isRejection(error: unknown): error is SteppeError {
+  return error instanceof SteppeError && !NOT_APPLIED.has(error.code) && !INDETERMINATE.has(error.code);
+}
+
+/** The record of a registration that the region rejected and has not accepted since. */
+export function rejectionOf(state: StateView, job: RegistrationKey, region: string): QueuedWrite | undefined {
+  const id = requestIdOf(job);
+  for (const { RequestID, AccessorID, Queued } of state.queuedWrites.values()) {
+    const isOfJob = RequestID === id && AccessorID === LEADER_ACCESSOR;
+    if (isOfJob && Queued?.Region === region && Queued.Status === "refused") return Queued;
+  }
+  return undefined;
+}
+
+/** Records why the region rejected a job or, without a reason, that it has accepted one that it had rejected. */
+export async function recordResponse(
+  term: number,
+  { state, propose, supportsQueuedWrites }: LeaderContext,
+  { job, region, reason }: { readonly job: RegistrationKey; readonly region: string; readonly reason?: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const known = rejectionOf(state, job, region);
+  if (known?.StatusDescription === reason || !supportsQueuedWrites()) return;
+  const status = { Status: reason === undefined ? "done" : "refused", StatusDescription: reason ?? "" };
+  if (known !== undefined) {
+    await propose({ $case: "MoveQueuedWrite", value: { ...status, Term: term, ID: known.ID } }, { signal });
+    return;
+  }
+  const { Namespace, JobID: Subject } = job;
+  const Queued = QueuedWrite.create({ ...status, Region: region, Method: "jobs.takeCopy", Namespace, Subject });
+  const Owed = OwedWrite.create({ Queued, RequestID: requestIdOf(job), AccessorID: LEADER_ACCESSOR });
+  await propose({ $case: "QueueWrite", value: { Owed } }, { signal });
+}

@@ -1,0 +1,105 @@
+// What the view says about the other regions of one rollout, and the order of their turns.
+import { MILLISECOND, regionsOf } from "@steppe/model";
+import type { RolloutProgress } from "@steppe/proto";
+import type { JobView, StateView } from "@steppe/state";
+import type { LeaderContext } from "../context.ts";
+import { rejectionOf } from "../outbox/rejections.ts";
+import { type FederationView, isDraining, isFailed, isOlderRelease, lostForMs, witnessesOf } from "../view/view.ts";
+import type { OtherRegion, Situation } from "./next-step.ts";
+import { phaseOf } from "./turns.ts";
+
+/** A region that has been silent, or has lacked the registration, for so long is no longer waited for. */
+const AWAY_AFTER_MS = 15_000;
+
+/** What this leader remembers of a deployment's other regions. */
+export interface RolloutMemory {
+  readonly lastSeen: Map<string, RolloutProgress>;
+  /** Unix nanoseconds. */
+  readonly lackingSince: Map<string, number>;
+}
+
+interface Rollout {
+  readonly entry: JobView;
+  /** See `Situation.origin`. */
+  readonly origin: string | undefined;
+}
+
+type Context = Pick<LeaderContext, "state" | "membershipOf">;
+
+/** Updates the memory. */
+export function otherRegionsOf(
+  view: FederationView,
+  context: Context,
+  rollout: Rollout,
+  memory: RolloutMemory,
+): Pick<Situation, "before" | "after"> {
+  const names = regionsOf(rollout.entry.job);
+  const covered = coveredRegions(view, context.state, rollout.entry);
+  const others = names
+    .filter((name) => name !== view.region)
+    .map((name) => otherRegionOf(name, covered.has(name), view, context, rollout, memory));
+  // The others skip a covered region, so it goes last.
+  const turn = covered.has(view.region) ? others.length : names.indexOf(view.region);
+  return { before: others.slice(0, turn), after: others.slice(turn) };
+}
+
+/** Those whose work runs elsewhere. None beside an older release, which would wait for them while they wait for it. */
+function coveredRegions({ peers }: FederationView, { failovers }: StateView, { job, key }: JobView): Set<string> {
+  const heard = regionsOf(job).flatMap((name) => (peers.get(name)?.report ? (peers.get(name) ?? []) : []));
+  if (heard.some(({ report }) => isOlderRelease(report))) return new Set();
+  const here = failovers.get(key)?.Covers.map(({ Region }) => Region) ?? [];
+  return new Set([...here, ...heard.flatMap((peer) => peer.job(key)?.report.Covers ?? [])]);
+}
+
+function otherRegionOf(
+  name: string,
+  isCovered: boolean,
+  view: FederationView,
+  { state, membershipOf }: Context,
+  { entry, origin }: Rollout,
+  { lastSeen, lackingSince }: RolloutMemory,
+): OtherRegion {
+  const { job, key, rollout: Rollout } = entry;
+  const isOrigin = (origin ?? view.region) === view.region;
+  const membership = membershipOf(name);
+  const peer = view.peers.get(name);
+  const there = peer?.progress(key);
+  const isSilent = there === undefined || there.Rollout < Rollout;
+  if (there?.Rollout === Rollout) lastSeen.set(name, there);
+  const isLacking = isSilent && (there !== undefined || peer === undefined);
+  if (!isLacking) lackingSince.delete(name);
+  else if (!lackingSince.has(name)) lackingSince.set(name, view.now);
+  const registration = { Namespace: job.Namespace, JobID: job.ID, Rollout };
+  const known = {
+    name,
+    membership,
+    isSilent,
+    last: lastSeen.get(name),
+    rejection:
+      isOrigin && isSilent && membership !== "removed"
+        ? rejectionOf(state, registration, name)?.StatusDescription
+        : undefined,
+  };
+
+  if (peer?.silentForMs !== undefined) {
+    const isLost = isFailed(view, name) || lostForMs(view, name) !== undefined;
+    const isReached = !isLost && witnessesOf(view, name).length > 0;
+    const record = view.records.get(name);
+    return {
+      ...known,
+      phase: isFailed(view, name) || peer.silentForMs >= AWAY_AFTER_MS ? "away" : "waiting",
+      unreachableSince: record?.Unreachable && !isReached ? record.Since : undefined,
+      // A region works on its own: what was submitted to it does not wait for a majority.
+      mayBeRunning: !isLost && (isReached || !isOrigin),
+    };
+  }
+  const cover = isCovered && peer ? coverOf(peer.job(key)?.report.NoNodes, isDraining(peer.report)) : undefined;
+  if (!isSilent) return { ...known, cover, phase: there.Rollout > Rollout ? "over" : phaseOf(there.Status) };
+  const lackingForMs = (view.now - (lackingSince.get(name) ?? view.now)) / MILLISECOND;
+  return { ...known, cover, phase: membership === "removed" || lackingForMs >= AWAY_AFTER_MS ? "away" : "waiting" };
+}
+
+function coverOf(hasNoNodes: boolean | undefined, isDrained: boolean): OtherRegion["cover"] {
+  if (isDrained) return "draining";
+  return hasNoNodes ? "no-nodes" : "unhealthy";
+}

@@ -1,0 +1,39 @@
+// The report of a region on 3dc1b24a lacks progress and registrations, and earlier releases have no report at all. This
+// fetches the same facts with the calls that those releases have.
+import type { Call } from "@steppe/model";
+import { QueryOptions, type RegionReport, type RegionReportRequest, RolloutProgress } from "@steppe/proto";
+import type { JobKey } from "@steppe/state";
+import type { RouteTo } from "../context.ts";
+
+type Services = ReturnType<RouteTo>;
+
+export async function completeOlderReport(
+  services: Services,
+  { Rollouts, RegistrationsDigest: Digest }: RegionReportRequest,
+  call: Call,
+): Promise<Pick<RegionReport, "Progress" | "Registrations">> {
+  const [Progress, Registrations] = await Promise.all([
+    fetchProgress(services, Rollouts, call),
+    // A region rejects this until it has raised its log version.
+    Digest === undefined
+      ? undefined
+      : services.federation.rollouts({ Query: undefined, Digest }, call).catch(() => undefined),
+  ]);
+  return { Progress, Registrations };
+}
+
+async function fetchProgress({ jobs }: Services, keys: readonly JobKey[], call: Call): Promise<RolloutProgress[]> {
+  const [first, ...rest] = keys;
+  if (first === undefined) return [];
+  const fetch = async (Key: JobKey, Others: JobKey[]) => {
+    const [Namespace = "", ...id] = Key.split("/");
+    const response = await jobs.rollout(
+      { Query: QueryOptions.create({ Namespace }), JobID: id.join("/"), Others },
+      call,
+    );
+    return [RolloutProgress.create({ ...response, Key }), ...response.Others];
+  };
+  const all = await fetch(first, rest);
+  // Before 3dc1b24a, a region responds for one job at a time.
+  return all.length === keys.length ? all : [...all, ...(await Promise.all(rest.map((key) => fetch(key, [])))).flat()];
+}

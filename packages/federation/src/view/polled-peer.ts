@@ -1,0 +1,179 @@
+// What this region's leader has heard from one other region during its term.
+import { type Call, type Clock, SteppeError } from "@steppe/model";
+import {
+  type JobReport,
+  type RegionRecord,
+  RegionReport,
+  RegionReportRequest,
+  type RolloutProgress,
+  type RolloutsResponse,
+} from "@steppe/proto";
+import { FAILOVER_LOG_VERSION, type JobKey } from "@steppe/state";
+import type { RouteTo } from "../context.ts";
+import { isUnreachable } from "../remote-call.ts";
+import { type ObservedJob, ObservedJobs } from "./observed-jobs.ts";
+import { completeOlderReport } from "./older-releases.ts";
+import { isDraining, isOlderRelease, type Peer, PROBLEMS } from "./view.ts";
+
+/** A response that takes longer counts as none. The vote then dates from when the request was sent. */
+const REPORT_TIMEOUT_MS = 3_000;
+/** Registrations are compared this often. */
+const REGISTRATIONS_EVERY_MS = 5_000;
+
+export interface Poll {
+  /** The jobs that this region is rolling out. */
+  readonly rollouts: readonly JobKey[];
+  readonly hasRegistrations: boolean;
+  /** Regions that can relay the report. */
+  readonly relays: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+export interface PeerOptions {
+  readonly route: RouteTo;
+  readonly clock: Clock;
+  /** Called when a rollout has moved on in the region. */
+  onProgress(): void;
+}
+
+export class PolledPeer implements Peer {
+  /** What came of the last direct request; undefined until the first one has ended. */
+  contact: Pick<RegionRecord, "Unreachable" | "Since" | "Problem"> | undefined;
+  registrations: ReadonlyMap<JobKey, number> | undefined;
+  readonly #name: string;
+  readonly #options: PeerOptions;
+  readonly #jobs: ObservedJobs = new ObservedJobs();
+  /** The last report, while the region is heard. Its jobs are filled in. */
+  #heard: { readonly report: RegionReport; readonly isRelayed: boolean } | undefined;
+  #progress: ReadonlyMap<JobKey, RolloutProgress> = new Map();
+  #lastHeardMs: number;
+  #registrations: RolloutsResponse | undefined;
+  #registrationsDueMs = 0;
+  #isPolling = false;
+  #isRelaying = false;
+  #failedRelays = 0;
+
+  constructor(name: string, options: PeerOptions) {
+    this.#name = name;
+    this.#options = options;
+    this.#lastHeardMs = options.clock.monotonicMs();
+  }
+
+  get silentForMs(): number | undefined {
+    return this.#heard === undefined ? this.#options.clock.monotonicMs() - this.#lastHeardMs : undefined;
+  }
+
+  get isRelayed(): boolean {
+    return this.#heard?.isRelayed ?? false;
+  }
+
+  get report(): RegionReport | undefined {
+    return this.#heard?.report.Deciding ? this.#heard.report : undefined;
+  }
+
+  job(key: JobKey): ObservedJob | undefined {
+    return this.#jobs.get(key);
+  }
+
+  progress(key: JobKey): RolloutProgress | undefined {
+    return this.#progress.get(key);
+  }
+
+  /** Requests a report, unless a request is open. Over a broken link it requests a relayed one too. */
+  poll(poll: Poll): void {
+    if (!this.#isPolling) void this.#pollDirectly(poll);
+    if (!this.contact?.Unreachable || this.#isRelaying) return;
+    const relay = poll.relays[this.#failedRelays % poll.relays.length];
+    if (relay !== undefined) void this.#pollThrough(relay, poll);
+    else this.#lose();
+  }
+
+  async #pollDirectly(poll: Poll): Promise<void> {
+    const { route, clock } = this.#options;
+    this.#isPolling = true;
+    const Since = clock.wallNs();
+    const request = this.#request(poll);
+    if (poll.hasRegistrations && clock.monotonicMs() >= this.#registrationsDueMs)
+      request.RegistrationsDigest = this.#registrations?.Digest ?? "";
+    const call = { signal: poll.signal, timeoutMs: REPORT_TIMEOUT_MS };
+    try {
+      const report = await this.#fetch(this.#name, request, call).catch(undefinedIfUnsupported);
+      const missing = isOlderRelease(report) && (await completeOlderReport(route(this.#name), request, call));
+      this.#hear({ ...(report ?? RegionReport.create()), ...missing }, false);
+      if (request.RegistrationsDigest !== undefined)
+        this.#registrationsDueMs = clock.monotonicMs() + REGISTRATIONS_EVERY_MS;
+      this.contact = { Unreachable: false, Since, Problem: problemOf(report) };
+    } catch (error) {
+      const Unreachable = isUnreachable(error);
+      if (!Unreachable || !this.isRelayed) this.#lose();
+      const problem = isDenied(error) ? PROBLEMS.token : PROBLEMS.noReport;
+      this.contact = { Unreachable, Since, Problem: Unreachable ? "" : problem };
+    }
+    this.#isPolling = false;
+  }
+
+  async #pollThrough(relay: string, poll: Poll): Promise<void> {
+    this.#isRelaying = true;
+    const request = { ...this.#request(poll), RelayTo: this.#name };
+    const call = { signal: poll.signal, timeoutMs: REPORT_TIMEOUT_MS };
+    const report = await this.#fetch(relay, request, call).catch(() => undefined);
+    this.#isRelaying = false;
+    // The link has come back meanwhile, and direct reports are newer.
+    if (!this.contact?.Unreachable) return;
+    // An older server of the relay's region returns its own report.
+    if (report?.Region === this.#name) return this.#hear(report, true);
+    this.#failedRelays += 1;
+    this.#lose();
+  }
+
+  #request({ rollouts }: Poll): RegionReportRequest {
+    const JobsDigest = this.#heard?.report.JobsDigest ?? "";
+    return RegionReportRequest.create({ Query: { AllowStale: true }, JobsDigest, Rollouts: [...rollouts] });
+  }
+
+  async #fetch(region: string, request: RegionReportRequest, call: Call): Promise<RegionReport> {
+    const knownJobs: JobReport[] = this.#heard?.report.Jobs ?? [];
+    const report = await this.#options.route(region).federation.report(request, call);
+    return report.JobsDigest === request.JobsDigest ? { ...report, Jobs: knownJobs } : report;
+  }
+
+  #hear(report: RegionReport, isRelayed: boolean): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#heard = { report, isRelayed };
+    this.#lastHeardMs = nowMs;
+    this.#jobs.observe(report.Jobs, isDraining(report), nowMs);
+    if (!report.Deciding) this.#jobs.interrupt();
+    // No failback over a broken link: a flapping one would move the allocations back and forth.
+    if (isRelayed) this.#jobs.restartHealth();
+    const { Registrations, Progress } = report;
+    if (Registrations !== undefined) {
+      if (Registrations.Digest !== this.#registrations?.Digest) this.#registrations = Registrations;
+      this.registrations = new Map(this.#registrations?.Rollouts.map(({ Key, Rollout }) => [Key, Rollout]));
+    }
+    const before = this.#progress;
+    this.#progress = new Map(Progress.map((it) => [it.Key, it]));
+    const hasMoved = ({ Key, Rollout, Status }: RolloutProgress) =>
+      before.get(Key)?.Status !== Status || before.get(Key)?.Rollout !== Rollout;
+    if (Progress.some(hasMoved)) this.#options.onProgress();
+  }
+
+  #lose(): void {
+    this.#heard = undefined;
+    this.#progress = new Map();
+    this.#jobs.interrupt();
+  }
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof SteppeError && error.code === "permission-denied";
+}
+
+function undefinedIfUnsupported(error: unknown): undefined {
+  if (isUnreachable(error) || isDenied(error)) throw error;
+  return undefined;
+}
+
+function problemOf(report: RegionReport | undefined): string {
+  if (report === undefined) return PROBLEMS.noReport;
+  return report.LogVersion < FAILOVER_LOG_VERSION ? PROBLEMS.logVersion : "";
+}

@@ -1,0 +1,58 @@
+// What a region reports of its multiregion registrations, and of their rollouts.
+import { hash } from "node:crypto";
+import { own } from "@steppe/model";
+import type { Deployment, RolloutProgress, RolloutsResponse } from "@steppe/proto";
+import type { JobKey, JobView, StateView } from "@steppe/state";
+import { isReverted } from "../regional-jobs/differences.ts";
+
+/** The newest registration or global stop that this region has seen of each multiregion job. */
+export function registrationsOf(state: StateView, knownDigest: string): RolloutsResponse {
+  const newest = new Map([...state.registrations].map(([key, { Rollout }]) => [key, Rollout]));
+  // Those from before registrations were stored.
+  for (const { key, rollout } of state.jobs.multiregion) if (!newest.has(key)) newest.set(key, rollout);
+  const Rollouts = [...newest].map(([Key, Rollout]) => ({ Key, Rollout }));
+  const Digest = hash("sha256", JSON.stringify(Rollouts), "base64");
+  return { Digest, Rollouts: Digest === knownDigest ? [] : Rollouts };
+}
+
+/** How far this region is with the job's newest multiregion registration. */
+export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
+  const entry = state.jobs.byKey.get(Key);
+  if (entry === undefined) return { Key, Rollout: 0, Status: "none", Idle: true, Placed: false, Reverted: false };
+  const { job, rollout: Rollout, rolloutVersion } = entry;
+  const registration = { Key, Rollout, Reverted: isReverted(entry), Placed: false };
+  const deployments = [...(state.deployments.ofJob(job.Namespace, job.ID)?.entries ?? [])];
+  const own = deployments.findLast(
+    ({ deployment: it }) => it.JobVersion === rolloutVersion && it.JobCreateIndex === job.CreateIndex,
+  );
+  if (own !== undefined) {
+    const { deployment, allocations } = own;
+    return { ...registration, Status: deployment.Status, Idle: isIdle(deployment), Placed: allocations.size > 0 };
+  }
+  const isCurrent = job.Version === rolloutVersion;
+  if (isCurrent && hasPendingEvaluation(state, entry)) return { ...registration, Status: "initializing", Idle: false };
+  return { ...registration, Status: "none", Idle: !isCurrent || entry.liveAllocations === 0 };
+}
+
+function hasPendingEvaluation({ evaluations }: StateView, { job }: JobView): boolean {
+  const ids = evaluations.ofJob(job.Namespace, job.ID)?.ids ?? [];
+  return [...ids].some((id) => evaluations.get(id)?.Status === "pending");
+}
+
+/** Whether it runs nothing, as in a standby or a drained region. That of a batch job has no groups to tell by. */
+export function isIdle({ TaskGroups }: Deployment): boolean {
+  const groups = Object.values(TaskGroups);
+  return groups.length > 0 && groups.every(({ DesiredTotal }) => DesiredTotal === 0);
+}
+
+/** How many of the group's instances are not placed because a rollout holds them back. */
+export function heldIn(state: StateView, { job, allocations }: JobView, group: string, unplaced: number): number {
+  const deployment = unplaced > 0 ? state.deployments.latest(job.Namespace, job.ID)?.deployment : undefined;
+  if (deployment?.JobVersion !== job.Version) return 0;
+  const { DesiredCanaries = 0, Promoted = false } = own(deployment.TaskGroups, group) ?? {};
+  if (!["pending", "paused", "failed"].includes(deployment.Status) && (DesiredCanaries === 0 || Promoted)) return 0;
+  const failed = [...allocations].filter(
+    (it) => it.TaskGroup === group && it.ClientStatus === "failed" && it.DesiredStatus === "run" && !it.NextAllocation,
+  );
+  return Math.max(0, unplaced - failed.length);
+}

@@ -1,0 +1,112 @@
+// What the leader knows of all regions at one moment, and what follows from it. Pure. Failover, rollouts and convergence
+// decide from this view alone, so they agree on which regions are lost.
+//
+// 1. A region is heard while its reports arrive, directly or relayed by a third region.
+// 2. A region that does not respond, or rejects the replication token, gets this region's vote against it.
+// 3. A region is lost once a majority of the known regions vote against it, or an operator has failed it.
+// 4. Only direct contact counts towards a majority.
+
+import { MILLISECOND } from "@steppe/model";
+import type { RegionRecord, RegionReport, RolloutProgress } from "@steppe/proto";
+import type { JobKey } from "@steppe/state";
+import type { ObservedJob } from "./observed-jobs.ts";
+
+/**
+ * When a partition heals, its links come back one by one, and each region still has old votes against the others. So a
+ * region that was unreachable itself is believed only for as long as it has been back, up to this time.
+ */
+const SETTLE_MS = 5_000;
+
+/** Why a region that responds cannot take part in failover. Records store these texts. */
+export const PROBLEMS = {
+  logVersion: "its log version is not raised yet",
+  token: "it refuses this region's replication token",
+  noReport: "it does not report its status and may run an older version",
+} as const;
+
+export interface FederationView {
+  readonly region: string;
+  /** Unix nanoseconds. */
+  readonly now: number;
+  /** From this region's log. */
+  readonly records: ReadonlyMap<string, RegionRecord>;
+  /** All other known regions. */
+  readonly peers: ReadonlyMap<string, Peer>;
+  /** How many regions are a majority of the known ones. */
+  readonly majority: number;
+}
+
+export interface Peer {
+  /** For how long it has not been heard, counted from the start of the term at most. Undefined while it is heard. */
+  readonly silentForMs: number | undefined;
+  readonly isRelayed: boolean;
+  /** Undefined unless it is heard, and has a leader that takes part in failover. */
+  readonly report: RegionReport | undefined;
+  /** The newest list of its registrations. Each response makes a new map. */
+  readonly registrations: ReadonlyMap<JobKey, number> | undefined;
+  /** Only for jobs with failover. */
+  job(key: JobKey): ObservedJob | undefined;
+  /** Only while it is heard, and for jobs that this region is rolling out. */
+  progress(key: JobKey): RolloutProgress | undefined;
+}
+
+export function majorityOf(regions: number): number {
+  return Math.floor(regions / 2) + 1;
+}
+
+/** A region that hears too few others may be the one that is partitioned. Only an operator can tell it otherwise. */
+export function hasMajority(view: FederationView): boolean {
+  return votersOf(view).length + 1 >= view.majority || [...view.peers.keys()].some((name) => isFailed(view, name));
+}
+
+/** Whether an operator declared the region lost, here or in a region that is heard. */
+export function isFailed(view: FederationView, region: string): boolean {
+  return !!view.records.get(region)?.Failed || votersOf(view).some(([, report]) => recordOf(report, region)?.Failed);
+}
+
+/** For how long a majority has voted against the region; undefined if there is no such majority. */
+export function lostForMs(view: FederationView, region: string): number | undefined {
+  const { now, records, peers, majority } = view;
+  const ageOf = (vote: RegionRecord | undefined, voterNow: number): number[] => {
+    if (vote?.Unreachable) return [(voterNow - vote.Since) / MILLISECOND];
+    // A record does not say since when the token is rejected, so this region's own observation stands in.
+    const silentForMs = isVote(vote) ? peers.get(region)?.silentForMs : undefined;
+    return silentForMs === undefined ? [] : [silentForMs];
+  };
+  const votes = ageOf(records.get(region), now);
+  for (const [voter, report] of votersOf(view)) {
+    const contact = records.get(voter);
+    if (contact?.Unreachable) continue;
+    const backForMs = (now - (contact?.Since ?? 0)) / MILLISECOND;
+    const believedMs = backForMs < SETTLE_MS ? backForMs : Infinity;
+    votes.push(...ageOf(recordOf(report, region), report.Now).map((ms) => Math.min(ms, believedMs)));
+  }
+  return votes.sort((a, b) => b - a)[majority - 1];
+}
+
+/** The regions that this one reaches, and that say that they reach `region`. */
+export function witnessesOf(view: FederationView, region: string): string[] {
+  return votersOf(view).flatMap(([name, report]) => (name === region || isVote(recordOf(report, region)) ? [] : name));
+}
+
+/** Whether the record is a vote against its region. */
+export function isVote(record: RegionRecord | undefined): boolean {
+  return record !== undefined && (record.Unreachable || record.Problem === PROBLEMS.token);
+}
+
+export function isDraining(report: RegionReport | undefined): boolean {
+  return report?.Regions.some(({ Draining }) => Draining) ?? false;
+}
+
+/** Releases up to 3dc1b24a neither relay reports, nor move a covered region to the end of a rollout. */
+export function isOlderRelease(report: RegionReport | undefined): boolean {
+  return !report?.Region;
+}
+
+function votersOf({ peers }: FederationView): [string, RegionReport][] {
+  return [...peers].flatMap(([name, { report, isRelayed }]) => (report && !isRelayed ? [[name, report]] : []));
+}
+
+function recordOf(report: RegionReport, region: string): RegionRecord | undefined {
+  return report.Regions.find(({ Region }) => Region === region);
+}
