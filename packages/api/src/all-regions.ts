@@ -30,7 +30,7 @@ export async function readAllRegions<Request extends ApiRequest, Response extend
   }
   if (method.kind !== "read" || !method.merged) return refuseAllRegions();
   const found = await askRegions(regions, query, call, ask);
-  return { ...method.responseType.create(), ...method.merged(found.answers, request), Meta: metaOf(found) };
+  return { ...method.responseType.create(), ...method.merged(found.responses, request), Meta: metaOf(found) };
 }
 
 export function refuseAllRegions(): never {

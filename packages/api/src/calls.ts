@@ -1,10 +1,11 @@
 // What a handler is given beside its request: the call, with reads and writes that follow the request's options.
 
+import type { WatchedNodes } from "@steppe/control";
 import type { Call, CallerAccess, Clock } from "@steppe/model";
 import { type Command, type Outcome, type QueryMeta, QueryOptions, type WriteOptions } from "@steppe/proto";
 import { foundIn, inNamespace, namespaceOf, type Reader, type Writer } from "@steppe/server";
 import { AUTHORS_LOG_VERSION, type StateView, type TableName } from "@steppe/state";
-import type { Found, WatchKey } from "@steppe/watch";
+import { type Found, LIVENESS, type WatchKey } from "@steppe/watch";
 import { FoundOnce } from "./lists/found-once.ts";
 import { createPager, type Page, type Pager, type Paging } from "./lists/paging.ts";
 import { perView } from "./lists/per-view.ts";
@@ -103,19 +104,20 @@ export class ListCall<Response> extends ReadCall {
   /**
    * As `read`, where `page` filters, orders and pages as declared. Callers that ask the same of the same state share one
    * result, so `find` may look at nothing but the state, the request and the caller's rights. `tables`: all that it
-   * reads, where that is known.
+   * reads, where that is known. `nodes`: given if it also looks at their liveness.
    */
   async list(
     key: WatchKey,
     find: (view: StateView, page: Pager) => Found<Page<RowOf<Response>>>,
     tables?: readonly TableName[],
+    nodes?: WatchedNodes,
   ): Promise<ListResponse<Response>> {
     const { name, rows, paging } = this.#method;
     const page = createPager(this.query, paging, this.view);
     const results = resultsByMethod(this.view).get(name) ?? new FoundOnce();
     resultsByMethod(this.view).set(name, results);
-    const shared = results.of({ ...this.#request, Query: this.query }, this, (view) => find(view, page), tables);
-    const { value, meta } = await this.reader.read(this.query, this, key, shared);
+    const shared = results.of({ ...this.#request, Query: this.query }, this, (view) => find(view, page), tables, nodes);
+    const { value, meta } = await this.reader.read(this.query, this, nodes ? [key, LIVENESS] : key, shared);
     const listed = { [rows]: value.items } as Pick<Response, RowsField<Response>>;
     return { ...listed, Meta: { ...meta, NextToken: value.next } };
   }

@@ -1,7 +1,7 @@
 // What is declared for each method of the contract. Routes, the OpenAPI document, access checks, paging and all that
 // happens between regions follow from these declarations. No field is optional: a policy that was not decided does not
 // compile.
-import type { MethodContract, RegionAnswer, RegionsAsked } from "@steppe/federation";
+import type { MethodContract, RegionResponse, RegionsAsked } from "@steppe/federation";
 import type { Call, RegionServices } from "@steppe/model";
 import type { AccessRule } from "./access/rules.ts";
 import type { ListCall, ReadCall, WriteCall } from "./calls.ts";
@@ -35,18 +35,20 @@ interface Declaration<Request, Response> {
 }
 
 /**
- * `fromReplica`: another region may answer a stale read from its copy of this one. A copy has nothing but the state, so
- * such a handler is not given the `Region`.
+ * `fromReplica`: another region may serve a stale read from its read replica of this one. That has nothing but the state,
+ * so there the handler is not given the `Region`.
  */
 type ReadHandler<Request, Response, Given> =
-  | { readonly fromReplica: true; handle(request: Request, call: Given): Promise<Response> }
+  | { readonly fromReplica: true; handle(request: Request, call: Given, region?: Region): Promise<Response> }
   | { readonly fromReplica: false; handle(request: Request, call: Given, region: Region): Promise<Response> };
 
 export type ReadMethod<Request, Response> = Declaration<Request, Response> &
   ReadHandler<Request, Response, ReadCall> & {
     readonly kind: "read";
     /** How `region=*` combines the regions' answers. `false`: it is refused. */
-    readonly merged: false | ((answers: readonly RegionAnswer<Response>[], request: Request) => Omit<Response, "Meta">);
+    readonly merged:
+      | false
+      | ((answers: readonly RegionResponse<Response>[], request: Request) => Omit<Response, "Meta">);
   };
 
 /** A read whose response is its rows. One that says more, such as whether their owner exists, is a plain read. */

@@ -1,4 +1,4 @@
-import type { NodeLiveness } from "@steppe/control";
+import type { WatchedNodes } from "@steppe/control";
 import {
   createGlobalWrites,
   type Feed,
@@ -48,7 +48,7 @@ export interface ApiParts {
   readonly readReplicas?: ReadReplicas | undefined;
   readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
   readonly forward: Forward;
-  readonly nodes: NodeLiveness;
+  readonly nodes: WatchedNodes;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

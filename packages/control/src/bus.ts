@@ -14,4 +14,6 @@ export const SUBJECTS = {
   leave: "broker.leave",
   /** HeartbeatBatch, from whichever server the nodes talk to. */
   heartbeat: "heartbeat",
+  /** HeartbeatHistoryRequest, HeartbeatHistory. Served by every server. */
+  heartbeatHistory: "heartbeat.history",
 } as const;

@@ -8,7 +8,7 @@ export { collectEverything } from "./gc/loop.ts";
 export { GC_SETTINGS, type GcSettings } from "./gc/needs.ts";
 export { HeartbeatCollector } from "./heartbeat/collector.ts";
 export { HEARTBEAT_TIMING, type HeartbeatTiming, heartbeatTimingOf, ttlFor } from "./heartbeat/decide.ts";
-export { type NodeLiveness, watchHeartbeats } from "./heartbeat/heard-nodes.ts";
+export { type NodeLiveness, type WatchedNodes, watchHeartbeats } from "./heartbeat/liveness.ts";
 export { LeaderDuties, type LeaderNeeds, type LeaderOptions } from "./leader.ts";
 export type { LeaseNeeds, LeaseOptions } from "./lease/needs.ts";
 export { Leadership, type OnGain } from "./lease.ts";

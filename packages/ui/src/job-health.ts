@@ -26,9 +26,12 @@ export function healthOf({
 }
 
 /** Combines the health of one region's part with the job's status over all regions. */
-export function healthOverRegions(own: string, { Contact, Wanted, TakenOver }: JobRegion, overall: string): string {
+export function healthOverRegions(own: string, region: JobRegion, overall: string): string {
+  const { Contact, Wanted, Healthy, TakenOver } = region;
   if (Contact !== "reachable" || TakenOver > 0) return overall;
   if (["stopped", "failed", "waiting"].includes(own)) return own;
+  // The region's own list counts what runs, even if it crashes again and again or its node is gone.
+  if (own === "healthy" && Healthy < Wanted) return "degraded";
   return Wanted === 0 || ["degraded", "unknown"].includes(overall) ? overall : own;
 }
 

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import { type Call, type Clock, MINUTE, timer } from "@steppe/model";
 import type { Watches, WatchKey } from "./watches.ts";
 
@@ -10,6 +11,26 @@ export interface Found<T> {
   /** Index that the client is told and comes back with; never 0, never smaller than before. */
   readonly index: number;
   readonly value: T;
+  /**
+   * For a query that also depends on heartbeats or on time, which no log index stands for: a `hashedIndex`, which the
+   * client is told instead of `index`. Any other index is then answered at once. 0 while the state alone decides.
+   */
+  readonly hashed?: number;
+  /** After how long the value may change by time alone. */
+  readonly validForMs?: number;
+}
+
+/** Above any log index. Hashed indexes stay below twice this, so that a thousand times one is exact as a JSON number. */
+const HASHED_MIN = 2 ** 42;
+
+/** The same on every server that finds the same. */
+export function hashedIndex(content: unknown): number {
+  return HASHED_MIN + (hash("sha256", JSON.stringify(content), "buffer").readUIntBE(0, 6) % HASHED_MIN);
+}
+
+function hasChanged({ changedAt, hashed }: Found<unknown>, minIndex: number): boolean {
+  if (hashed) return hashed !== minIndex;
+  return changedAt > minIndex || (hashed === 0 && minIndex >= HASHED_MIN);
 }
 
 export interface BlockingOptions {
@@ -43,22 +64,26 @@ export async function blockingQuery<T>(
   fraction: () => number,
 ): Promise<Found<T>> {
   const first = find();
-  if (options.minIndex === 0 || first.changedAt > options.minIndex) return first;
+  if (options.minIndex === 0 || hasChanged(first, options.minIndex)) return first;
   const asked = options.maxTime > 0 ? Math.min(options.maxTime, WAIT_MAX_NS) : WAIT_DEFAULT_NS;
   const waitMs = (asked * (1 + fraction() * JITTER)) / MILLISECOND_NS;
   options.call.signal.throwIfAborted();
-  return await untilOver(find, options, watches, (end) => timer(clock, waitMs, end));
+  return await untilOver(find, first, options, watches, clock, waitMs);
 }
 
 /** Thousands wait, and one change may wake them all: for each there is one promise, one listener and one timer. */
 function untilOver<T>(
   find: () => Found<T>,
+  first: Found<T>,
   { minIndex, key, call: { signal } }: BlockingOptions,
   watches: Watches,
-  setTimer: (end: () => void) => () => void,
+  clock: Clock,
+  waitMs: number,
 ): Promise<Found<T>> {
   return new Promise((resolve, reject) => {
+    let stopExpiry: (() => void) | undefined;
     const leave = () => {
+      stopExpiry?.();
       for (const stop of stops) stop();
       signal.removeEventListener("abort", gone);
       stopTimer();
@@ -70,7 +95,7 @@ function untilOver<T>(
     const answerIf = (isDue: (found: Found<T>) => boolean) => {
       try {
         const found = find();
-        if (!isDue(found)) return;
+        if (!isDue(found)) return expire(found);
         leave();
         resolve(found);
       } catch (error) {
@@ -78,8 +103,14 @@ function untilOver<T>(
         reject(error);
       }
     };
-    const stops = keysOf(key).map((one) => watches.subscribe(one, () => answerIf((it) => it.changedAt > minIndex)));
-    const stopTimer = setTimer(() => answerIf(() => true));
+    const look = () => answerIf((it) => hasChanged(it, minIndex));
+    const expire = ({ validForMs = Infinity }: Found<T>) => {
+      stopExpiry?.();
+      stopExpiry = validForMs < waitMs ? timer(clock, validForMs, look) : undefined;
+    };
+    const stops = keysOf(key).map((one) => watches.subscribe(one, look));
+    const stopTimer = timer(clock, waitMs, () => answerIf(() => true));
+    expire(first);
     signal.addEventListener("abort", gone);
   });
 }

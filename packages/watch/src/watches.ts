@@ -22,6 +22,7 @@ export type WatchKind =
   | "allocation"
   | "node"
   | "node-allocations"
+  | "liveness"
   | "namespace"
   | "node-pool"
   | "variable"
@@ -32,6 +33,9 @@ export interface WatchKey {
   /** A job key, an id or a table's name; empty for all jobs' statuses. */
   readonly id: string;
 }
+
+/** Some node fell silent or was heard, which changes no state. */
+export const LIVENESS: WatchKey = { kind: "liveness", id: "" };
 
 type Wake = () => void;
 
@@ -115,6 +119,10 @@ export class Watches {
         this.#wake("node-allocations", allocation.NodeID);
       }
     }
+  }
+
+  publishLiveness(): void {
+    this.#wake(LIVENESS.kind, LIVENESS.id);
   }
 
   #wakeAll(kind: WatchKind, ids: Iterable<string>): void {

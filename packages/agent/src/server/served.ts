@@ -13,7 +13,7 @@ import {
   NodeStreams,
   servicesOf,
 } from "@steppe/api";
-import { HeartbeatCollector, type NodeLiveness, ttlFor } from "@steppe/control";
+import { HeartbeatCollector, ttlFor, type WatchedNodes } from "@steppe/control";
 
 import { type Compression, createFeed, type ReadReplicas } from "@steppe/federation";
 import { NOTHING_HELD, reportMessage } from "@steppe/log";
@@ -37,7 +37,7 @@ import type { AgentConfig } from "../config/index.ts";
 export interface ServedParts {
   readonly config: AgentConfig;
   readonly keys: RegionKeys | undefined;
-  readonly nodes: NodeLiveness;
+  readonly nodes: WatchedNodes;
   readonly channels: Channels;
   readonly meter?: Meter;
   /** What is asked of this process by others; absent, all of it is refused. */

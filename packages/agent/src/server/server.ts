@@ -3,7 +3,7 @@
 import type { AgentAnswerer, Api } from "@steppe/api";
 import { heartbeatTimingOf, type Leadership, watchHeartbeats } from "@steppe/control";
 import { type Compression, type decideFailover, federationDuties, type ReadReplicas } from "@steppe/federation";
-import type { LogGapError } from "@steppe/log";
+import { type LogGapError, SILENCE_MAX_MS } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
@@ -111,7 +111,17 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   }
 
   // 3. What the region's leader does, should it be this server.
-  const nodes = watchHeartbeats({ bus, clock, view: replica.view }, heartbeatTimingOf(config.server), stopping.signal);
+  const nodes = await watchHeartbeats(
+    {
+      bus,
+      clock,
+      view: replica.view,
+      isCutOff: () => replica.log.silenceMs() > SILENCE_MAX_MS,
+      onChange: () => replica.watches.publishLiveness(),
+    },
+    heartbeatTimingOf(config.server),
+    stopping.signal,
+  );
   const federation = federationDuties({ ...parts, nodes }, replica, membership);
   const leader = createLeader({ ...parts, federation }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;

@@ -1,4 +1,5 @@
 import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
+import type { WatchedNodes } from "@steppe/control";
 import { createFeed, type ReadReplicas } from "@steppe/federation";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
@@ -45,6 +46,8 @@ export interface RegionOptions {
   readonly others?: ReadonlyMap<string, RegionServices | undefined>;
   /** Default: no read replicas. */
   readonly readReplicas?: ReadReplicas;
+  /** Default: every node is heard. */
+  readonly nodes?: WatchedNodes;
 }
 
 /** The services of a region on a log in memory, without anybody who leads, schedules or runs: nothing moves by itself. */
@@ -87,7 +90,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
-    nodes: { isHeard: () => true, isSilent: () => false },
+    nodes: options.nodes ?? { isHeard: () => true, isSilent: () => false, revision: 0 },
     keepsWrites: () => true,
     forward: (name, token) => withToken(others.get(name) ?? services, token),
     peers: () => ["127.0.0.1:4647"],

@@ -1,3 +1,4 @@
+import type { WatchedNodes } from "@steppe/control";
 import type { Call } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { StateView, TableName } from "@steppe/state";
@@ -19,18 +20,21 @@ export class FoundOnce {
   /**
    * `find`, run once for each state. It may look at nothing but the state, the request and what the caller may do. If it
    * reads only the `tables` given, its answer also outlasts entries that change none of them, such as lease renewals.
+   * If it also looks at the liveness of `nodes`, its answer lasts only as long as that does.
    */
   of<T>(
     request: { readonly Query: QueryOptions | undefined },
     { access }: Pick<Call, "access">,
     find: Find<T>,
     tables?: readonly TableName[],
+    nodes?: Pick<WatchedNodes, "revision">,
   ): Find<T> {
-    const asked = JSON.stringify({ ...request, Query: { ...request.Query, ...WAITING } });
+    const question = JSON.stringify({ ...request, Query: { ...request.Query, ...WAITING } });
     return (view) => {
       const at = tables === undefined ? view.index : Math.max(...tables.map((it) => view.indexes.changedAt(it)));
       if (this.#at !== at) this.#found.clear();
       this.#at = at;
+      const asked = nodes === undefined ? question : `${nodes.revision} ${question}`;
       const known = this.#found.get(asked);
       // The rights of a token may have changed since a call that waits was let in.
       if (known !== undefined && known.access === access) return known.found as Found<T>;

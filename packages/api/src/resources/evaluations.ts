@@ -72,7 +72,7 @@ export const evaluations: Methods<"evaluations"> = {
     kind: "read",
     summary: "Count evaluations",
     access: may("read-job"),
-    merged: (answers) => ({ Count: answers.reduce((sum, { answer }) => sum + answer.Count, 0) }),
+    merged: (responses) => ({ Count: responses.reduce((sum, { response }) => sum + response.Count, 0) }),
     fromReplica: true,
     http: { route: "GET /v1/evaluations/count", reply: ({ Count, Meta }) => `{"Count":${Count},${metaFields(Meta)}}` },
     handle: (_, call) => call.readTables(["evaluations"], () => ({ Count: matching(call, call.query.Filter).length })),

@@ -1,9 +1,20 @@
-// One view of a multiregion job: the server that is asked joins a part from each region.
+// One view of a multiregion job: the server that is asked joins each region's status of it.
 
-import { gatherParts, jobParts, jobsWithParts, joinParts, type PartSources, readFromReplica } from "@steppe/federation";
+import type { NodeLiveness } from "@steppe/control";
+import {
+  gatherStatuses,
+  joinStatuses,
+  localStatuses,
+  multiregionJobNames,
+  nextHealthChange,
+  readFromReplica,
+  type StatusSources,
+} from "@steppe/federation";
+import { MILLISECOND } from "@steppe/model";
 import { JobGetRequest, JobPartsResponse, type JobRegionsListResponse, type QueryOptions } from "@steppe/proto";
 import { foundIn } from "@steppe/server";
 import { jobKey, type StateView } from "@steppe/state";
+import { hashedIndex, LIVENESS } from "@steppe/watch";
 import { may } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import { one, rows } from "../http/replies.ts";
@@ -11,8 +22,12 @@ import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 
 const PARTS = { name: "jobs.parts", requestType: JobGetRequest, responseType: JobPartsResponse };
-/** What a part depends on, beside what has a watch key for each job. */
+const JOB_KEYS = ["job", "job-allocations", "job-evaluations", "job-deployments"] as const;
+const JOB_TABLES = ["jobs", "allocations", "evaluations", "deployments"] as const;
+/** What a job's status depends on, beside what has a watch key for each job. */
 const SHARED_TABLES = ["failover", "queued-writes"] as const;
+/** A read replica hears no node, so nothing in it is healthy. */
+const UNOBSERVED: NodeLiveness = { isHeard: () => false, isSilent: () => false };
 
 export const jobRegions = {
   regions: {
@@ -49,7 +64,7 @@ export const jobRegions = {
     merged: false,
     fromReplica: true,
     http: false,
-    handle: ({ JobID }, call) => (JobID === "" ? partsOfAll(call) : partOf(JobID, call)),
+    handle: ({ JobID }, call, region) => readLocal(JobID, call, region?.nodes),
   },
 } satisfies Partial<Methods<"jobs">>;
 
@@ -59,50 +74,43 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
   const requestFor = (Region: string, query: QueryOptions) => ({ JobID, Query: { ...query, Region } });
   const callerAccess = async () =>
     config.acl.enabled ? (await callers.identify(call.query.AuthToken)).access : undefined;
-  const sources: PartSources = {
-    regions: allRegions,
-    isDark,
+  const sources: StatusSources = {
+    ...allRegions,
+    isUnreachable: isDark,
     ask(name, query, held) {
       const { jobs } = name === config.region ? allRegions.services : here.forward(name);
       return jobs.parts(requestFor(name, query), held);
     },
-    async askCopy(region, query, held) {
+    async askReplica(region, query, held) {
       const request = requestFor(region, { ...query, AllowStale: true });
       const read = { region, method: PARTS, request, call: held };
-      // The view is still of use without the copy, as it is for a local token.
+      // The view is still of use without the read replica, as it is for a local token.
       return await (readReplicas &&
         readFromReplica({ readReplicas, callerAccess }, read, query).catch(() => undefined));
     },
   };
-  const { parts, Meta } = await gatherParts(sources, call.query, call);
-  return { Jobs: joinParts(parts), Meta };
+  const { regions, Meta } = await gatherStatuses(sources, call.query, call);
+  return { Jobs: joinStatuses(regions), Meta };
 }
 
-function partsOfAll(call: ReadCall): Promise<JobPartsResponse> {
-  return call.readTables(["jobs", "allocations", "evaluations", "deployments", ...SHARED_TABLES], (view) => ({
-    Parts: jobParts(view, jobsWithParts(view).filter(call.isAsked("read-job"))),
-    Draining: isDraining(view),
-  }));
-}
-
-function partOf(ID: string, call: ReadCall): Promise<JobPartsResponse> {
+/** Health changes without a write, so the index is a hash of the response. An empty `ID` means all jobs. */
+function readLocal(ID: string, call: ReadCall, nodes: NodeLiveness = UNOBSERVED): Promise<JobPartsResponse> {
   const { namespace: Namespace } = call;
-  const kinds = ["job", "job-allocations", "job-evaluations", "job-deployments"] as const;
+  const tables = ID === "" ? [...JOB_TABLES, ...SHARED_TABLES] : SHARED_TABLES;
   const keys = [
-    ...kinds.map((kind) => ({ kind, id: jobKey(Namespace, ID) })),
-    ...SHARED_TABLES.map((id) => ({ kind: "table", id }) as const),
+    ...(ID === "" ? [] : JOB_KEYS.map((kind) => ({ kind, id: jobKey(Namespace, ID) }))),
+    ...tables.map((id) => ({ kind: "table", id }) as const),
+    LIVENESS,
   ];
   return call.read(keys, (view) => {
-    const entry = view.jobs.get(Namespace, ID);
-    const value = { Parts: jobParts(view, [{ Namespace, ID }]), Draining: isDraining(view) };
-    const index = Math.max(
-      foundIn(view, SHARED_TABLES, value).index,
-      entry?.job.ModifyIndex ?? view.indexes.deletedAt("jobs"),
-      entry?.allocationsIndex ?? 0,
-      view.evaluations.ofJob(Namespace, ID)?.index ?? 0,
-      view.deployments.ofJob(Namespace, ID)?.index ?? 0,
-    );
-    return { changedAt: index, index, value };
+    const now = call.clock.wallNs();
+    const names = ID === "" ? multiregionJobNames(view).filter(call.isAsked("read-job")) : [{ Namespace, ID }];
+    const value = { Parts: localStatuses(view, names, { now, nodes }), Draining: isDraining(view) };
+    const allocations = names.flatMap((it) => [...(view.jobs.get(it.Namespace, it.ID)?.allocations ?? [])]);
+    const validForMs = Math.ceil((nextHealthChange(view, allocations, now) - now) / MILLISECOND);
+    const found = foundIn(view, [...JOB_TABLES, ...SHARED_TABLES], value);
+    // Like any list, that of all jobs follows its tables: it is too costly to make again after every write, in vain.
+    return { ...found, hashed: hashedIndex([value, ID === "" && found.index]), validForMs };
   });
 }
 

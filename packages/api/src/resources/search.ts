@@ -1,5 +1,5 @@
 import { denied, type Scope } from "@steppe/access";
-import type { RegionAnswer } from "@steppe/federation";
+import type { RegionResponse } from "@steppe/federation";
 import { compareText, fromJson, own, quote, SteppeError, setOwn, toJson } from "@steppe/model";
 import type { SearchRequest } from "@steppe/proto";
 import { namespaceOf } from "@steppe/server";
@@ -61,7 +61,7 @@ export const search: Methods<"search"> = {
     kind: "read",
     summary: "Search for IDs by prefix",
     access: maySearch,
-    merged: (answers) => bestOf(answers, compareText),
+    merged: (responses) => bestOf(responses, compareText),
     fromReplica: true,
     http: binding("PUT|POST /v1/search", "Prefix", "SearchResponse"),
     handle({ Query, Text, Context }, call) {
@@ -74,7 +74,7 @@ export const search: Methods<"search"> = {
     kind: "read",
     summary: "Search for names that contain a string (fuzzy search)",
     access: maySearch,
-    merged: (answers, { Text }) => bestOf(answers, byCloseness(Text)),
+    merged: (responses, { Text }) => bestOf(responses, byCloseness(Text)),
     fromReplica: true,
     http: binding("PUT|POST /v1/search/fuzzy", "Text", "FuzzySearchResponse"),
     handle({ Query, Text, Context }, call) {
@@ -130,17 +130,17 @@ interface Found<T> {
 }
 
 /** As many matches of each context as a search of one region gives, the best of all regions. */
-function bestOf<T>(answers: readonly RegionAnswer<Found<T>>[], compare: (a: T, b: T) => number) {
+function bestOf<T>(responses: readonly RegionResponse<Found<T>>[], compare: (a: T, b: T) => number) {
   const Matches: Listed<T> = {};
   const Regions: Listed<string> = {};
   const Truncations: Record<string, boolean> = {};
-  const contexts = new Set(answers.flatMap(({ answer }) => Object.keys(answer.Truncations)));
+  const contexts = new Set(responses.flatMap(({ response }) => Object.keys(response.Truncations)));
   for (const context of contexts) {
-    const found = answers.flatMap(({ region, answer }) =>
-      (own(answer.Matches, context)?.Values ?? []).map((match) => ({ region, match })),
+    const found = responses.flatMap(({ region, response }) =>
+      (own(response.Matches, context)?.Values ?? []).map((match) => ({ region, match })),
     );
     found.sort((a, b) => compare(a.match, b.match));
-    const isCut = answers.some(({ answer }) => own(answer.Truncations, context) === true);
+    const isCut = responses.some(({ response }) => own(response.Truncations, context) === true);
     setOwn(Truncations, context, isCut || found.length > MATCHES_MAX);
     if (found.length === 0) continue;
     const shown = found.slice(0, MATCHES_MAX);

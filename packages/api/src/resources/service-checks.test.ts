@@ -40,6 +40,7 @@ async function openRegion(name: string, Version = LOG_VERSION, options = {}): Pr
   const Job = mockJob({ ID: "web" });
   for (const group of Job.TaskGroups) {
     group.Count = 2;
+    if (group.Update) group.Update.MinHealthyTime = 0;
     const fields = { Provider: "nomad", Tags: [name], Checks: [ServiceCheck.create({ Type: "tcp" })] };
     group.Services = ["shop", "admin"].map((Name) => Service.create({ ...fields, Name }));
   }
@@ -59,10 +60,11 @@ async function openRegion(name: string, Version = LOG_VERSION, options = {}): Pr
 
 /** Reports, for each instance, the services that fail. */
 function failing(region: HttpRegion, ...names: string[][]) {
+  const TaskStates = { web: { State: "running" } };
   const Updates = [...region.replica.view.allocations.byId.keys()].map((ID, n) => {
     const Services = names[n]?.map((name) => `/${name}/`) ?? [];
     const FailingChecks = Services.length === 0 ? undefined : { Services, Unhealthy: true };
-    return AllocationUpdate.create({ ID, ClientStatus: "running", FailingChecks });
+    return AllocationUpdate.create({ ID, ClientStatus: "running", TaskStates, FailingChecks });
   });
   return region.run({ $case: "UpdateAllocations", value: { Updates } });
 }

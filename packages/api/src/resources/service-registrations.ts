@@ -1,6 +1,13 @@
 // Services of the provider `nomad`.
 
-import { askLastKnown, askNearest, readFromReplica, undefinedIfDenied } from "@steppe/federation";
+import {
+  askLastKnown,
+  askNearest,
+  isPassing,
+  mayGetTraffic,
+  readFromReplica,
+  undefinedIfDenied,
+} from "@steppe/federation";
 import { type Call, orderBy, type RegionServices, SteppeError } from "@steppe/model";
 import {
   type QueryOptions,
@@ -10,7 +17,8 @@ import {
   type ServiceStub,
 } from "@steppe/proto";
 import { foundAt, inNamespace } from "@steppe/server";
-import { failingServicesOf, jobKey, type StateView, serviceKey } from "@steppe/state";
+import { jobKey, type StateView, serviceKey } from "@steppe/state";
+import { hashedIndex } from "@steppe/watch";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import type { Param } from "../http/binding.ts";
@@ -31,7 +39,11 @@ const CHOOSE: Param<string> = [
   textParam,
   "`<number>|<key>`: return this many instances. The same key selects the same instances.",
 ];
-const PASSING: Param<boolean> = ["passing", switchParam, "List only instances whose checks all pass."];
+const PASSING: Param<boolean> = [
+  "passing",
+  switchParam,
+  "List only instances whose checks all pass, and whose nodes send heartbeats.",
+];
 const GET = { name: "services.get", requestType: ServiceGetRequest, responseType: ServiceRegistrationsResponse };
 
 export const services: Methods<"services"> = {
@@ -70,22 +82,31 @@ export const services: Methods<"services"> = {
       request: queryWithOrigin,
       reply: REGISTRATIONS,
     },
-    async handle(request, call) {
-      const { ServiceName, Choose, Passing } = request;
+    async handle(request, call, here) {
+      const { ServiceName, Choose, Passing, OnlyHeard = false } = request;
       if (ServiceName === "") throw new SteppeError("invalid", "missing service name");
       const choice = Choose === "" ? undefined : choiceOf(Choose);
       const id = serviceKey(call.namespace, ServiceName);
+      // A read replica hears no node, and lists what passed when last known.
+      const nodes = Passing ? here?.nodes : undefined;
+      const isLive = ({ NodeID }: ServiceRegistration) => !nodes || mayGetTraffic(nodes, NodeID, OnlyHeard);
       const { Registrations, Meta } = await call.list(
         { kind: Passing ? "passing-service" : "service", id },
         (view, page) => {
           const { byService, changedAt, checkedAt } = view.services;
-          const stored = [...(byService.get(id)?.values() ?? [])].filter((it) => !Passing || isTransient(view, it));
+          const stored = [...(byService.get(id)?.values() ?? [])].filter((it) => !Passing || isPassing(view, it));
+          const live = stored.filter(isLive);
           const value = page(
-            isForTemplate(request) ? stored : stored.map((it) => withPublishedAddress(view, it, call.query)),
+            isForTemplate(request) ? live : live.map((it) => withPublishedAddress(view, it, call.query)),
           );
           const index = Math.max(changedAt.get(id) ?? 0, (Passing && checkedAt.get(id)) || 0);
-          return foundAt(view, "services", index || undefined, value);
+          const found = foundAt(view, "services", index || undefined, value);
+          if (!Passing) return found;
+          const hashed = live.length === stored.length ? 0 : hashedIndex([index, live.map(({ ID }) => ID).sort()]);
+          return { ...found, hashed };
         },
+        undefined,
+        nodes,
       );
       return { Registrations: choice === undefined ? Registrations : chosen(Registrations, choice), Meta, Found: true };
     },
@@ -112,21 +133,24 @@ export const services: Methods<"services"> = {
       if (call.query.PerPage > 0 || call.query.NextToken !== "") {
         throw new SteppeError("invalid", "nearest cannot be paged; use choose to get fewer instances");
       }
-      const { region, answer, Meta } = await askNearest(
+      const { region, response, Meta } = await askNearest(
         {
           ...here.allRegions,
           region: here.config.region,
           nearestFirst: here.nearestFirst,
-          isDark: here.isDark,
+          isUnreachable: here.isDark,
           ask: (Region, query, held) =>
-            servicesFor(Region, call, here).get({ ...requestFor(Region, request, query), Passing: true }, held),
+            servicesFor(Region, call, here).get(
+              { ...requestFor(Region, request, query), Passing: true, OnlyHeard: Region !== here.config.region },
+              held,
+            ),
           hasAny: ({ Registrations }: ServiceRegistrationsResponse) => Registrations.length > 0,
         },
         call.query,
         call,
       );
-      const OfRows = answer.Registrations.map(() => region);
-      return { ...answer, Meta: { ...Meta, Regions: { Missing: [], Copied: [], ...Meta.Regions, OfRows } } };
+      const OfRows = response.Registrations.map(() => region);
+      return { ...response, Meta: { ...Meta, Regions: { Missing: [], Copied: [], ...Meta.Regions, OfRows } } };
     },
   },
 
@@ -153,21 +177,21 @@ export const services: Methods<"services"> = {
       if (PerPage > 0 || NextToken !== "" || Reverse || request.Choose !== "") {
         throw new SteppeError("invalid", "all cannot be combined with per_page, next_token, reverse or choose");
       }
-      const { answers, Meta } = await askLastKnown(
+      const { responses, Meta } = await askLastKnown(
         {
           ...here.allRegions,
           region: here.config.region,
-          isDark: here.isDark,
+          isUnreachable: here.isDark,
           ask: (region, query, held) => servicesFor(region, call, here).get(requestFor(region, request, query), held),
-          askCopy: (region, query, held) => getFromReplica(requestFor(region, request, query), held, call, here),
+          askReplica: (region, query, held) => getFromReplica(requestFor(region, request, query), held, call, here),
           contentOf: ({ Registrations }) => Registrations.map((it) => [it.ID, it.ModifyIndex, it.Address, it.Port]),
         },
         call.query,
         call,
       );
-      const OfRows = answers.flatMap(({ region, answer }) => answer.Registrations.map(() => region));
+      const OfRows = responses.flatMap(({ region, response }) => response.Registrations.map(() => region));
       return {
-        Registrations: answers.flatMap(({ answer }) => answer.Registrations),
+        Registrations: responses.flatMap(({ response }) => response.Registrations),
         Meta: { ...Meta, Regions: { Missing: [], Copied: [], ...Meta.Regions, OfRows } },
         Found: true,
       };
@@ -235,10 +259,6 @@ export const services: Methods<"services"> = {
     },
   },
 };
-
-function isTransient(view: StateView, { ID, AllocID }: ServiceRegistration): boolean {
-  return !failingServicesOf(view, view.allocations.get(AllocID)).has(ID);
-}
 
 /** Tasks are on the nodes' network, where the host's loopback address would be their own. */
 function isForTemplate({ ForTemplate, Query }: ServiceGetRequest): boolean {

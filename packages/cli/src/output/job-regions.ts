@@ -7,7 +7,7 @@ export function overallHealth({ Status, Total, Running, Healthy, Regions }: JobR
   const failing = Healthy < Running ? `, ${Running - Healthy} unready` : "";
   const counts = Total + Running === 0 ? "" : `: ${Running}/${Total} running${failing}`;
   const troubles = (Regions ?? []).flatMap((it) => {
-    const trouble = troubleOf(it);
+    const trouble = troubleOf(it) ?? coverReason(it, Regions ?? []);
     return trouble === undefined ? [] : `${it.Region} ${trouble}`;
   });
   return `${Status}${counts}${troubles.length === 0 ? "" : ` (${troubles.join(", ")})`}`;
@@ -18,6 +18,12 @@ function troubleOf({ Contact, Draining, Undelivered, Differences }: JobRegion): 
   if (Undelivered?.some(({ Status }) => Status === "refused")) return "refused";
   if (Differences?.length) return "differs";
   return Draining ? "draining" : undefined;
+}
+
+/** Why others run instances for a region, such as `unhealthy` or `no-nodes`, while it is still short of its own. */
+function coverReason({ Region, Own, Healthy }: JobRegion, regions: readonly JobRegion[]): string | undefined {
+  const covers = regions.flatMap(({ Contact, Covers }) => (Contact === "reachable" ? (Covers ?? []) : []));
+  return Healthy < Own ? covers.find((it) => it.Region === Region)?.Reason : undefined;
 }
 
 /** A row for each region, and below them what needs a sentence. */
@@ -52,10 +58,11 @@ function regionStatus({ Contact, Job, Draining, Standby }: JobRegion): string {
 
 function* notesOn(region: JobRegion): Generator<string> {
   const { Contact, CopyAge, Job, TakenOver, Covers } = region;
+  if (Contact === "unreadable" || (Contact !== "reachable" && CopyAge == null)) yield region.ContactDescription;
   if (CopyAge != null) {
     const then = Contact === "reachable" ? "" : `, with ${region.LastRunning} running at that time`;
     yield `shown from a read replica, ${formatSpan(CopyAge / 1e9)} old${then}`;
-  } else if (Contact !== "reachable") yield region.ContactDescription;
+  }
   if (TakenOver > 0) {
     const covered = (Covers ?? []).map((it) => ` for ${it.Region} (${it.Reason}, ${formatWhen(it.Since)})`);
     yield `took over ${TakenOver}${covered.join(",")}`;

@@ -1,8 +1,9 @@
-// A read that is asked of all regions (Region "*"). Each region answers for itself, with its own access control.
+// A read that is asked of all regions (Region "*"). Each region responds for itself, with its own access control.
 //
-// 1. No region is left out silently: one that does not answer, or refuses the caller, is named with its reason.
-// 2. The index told is the sum of the regions' own. None of these goes back, so while the same regions answer, it grows
+// 1. No region is left out silently: one that does not respond, or rejects the caller, is named with its reason.
+// 2. The index is the sum of the regions' own. None of these goes back, so while the same regions respond, it grows
 //    exactly when something changed. Any other index than today's is answered at once: also when a region came or went.
+import { hash } from "node:crypto";
 import { type Call, type Clock, MILLISECOND, MINUTE, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import { noPathToRegion, type RegionServices } from "@steppe/regions";
@@ -17,42 +18,42 @@ export interface RegionsAsked {
   readonly clock: Clock;
 }
 
-export interface RegionAnswer<Answer> {
+export interface RegionResponse<Response> {
   readonly region: string;
-  readonly answer: Answer;
+  readonly response: Response;
 }
 
-export interface Answers<Answer> {
+export interface Responses<Response> {
   /** In the order of the regions' names; at least one. */
-  readonly answers: readonly RegionAnswer<Answer>[];
+  readonly responses: readonly RegionResponse<Response>[];
   readonly missing: readonly MissingRegion[];
 }
 
-export interface Answered {
+export interface WithMeta {
   readonly Meta?: QueryMeta | undefined;
 }
 
 /** `query` is for that region alone. */
-export type Ask<Answer> = (region: string, query: QueryOptions, call: Call) => Promise<Answer>;
+export type Ask<Response> = (region: string, query: QueryOptions, call: Call) => Promise<Response>;
 
 /** As of a blocking query of one region. */
 const WAIT_DEFAULT_MS = (5 * MINUTE) / MILLISECOND;
 /** How soon the return of a region ends the wait, and how soon one that failed meanwhile is asked again. */
 const LOOK_MS = 1_000;
-/** The longest that a region which has just gone dark delays an answer that can do without it. */
+/** The longest that a region which has just become unreachable delays a response that can do without it. */
 const BRIEF_MS = 2_000;
 
 /** What a region says that another one may still answer: anything else is wrong with the request itself. */
 const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "permission-denied"]);
 
-/** Answers at once, or with MinQueryIndex as soon as the state of all regions is another one than that stands for. */
-export function askRegions<Answer extends Answered>(
+/** Responses at once, or with MinQueryIndex as soon as the state of all regions is another one than that stands for. */
+export function askRegions<Response extends WithMeta>(
   regions: RegionsAsked,
   query: QueryOptions,
   call: Call,
-  ask: Ask<Answer>,
-): Promise<Answers<Answer>> {
-  return blockOn<Answers<Answer>>(regions.clock, query, {
+  ask: Ask<Response>,
+): Promise<Responses<Response>> {
+  return blockOn<Responses<Response>>(regions.clock, query, {
     look: (asked) => askOnce(regions, asked, call, ask),
     indexOf,
     changed: (found, asked) => changed(regions, found, asked, call, ask),
@@ -78,17 +79,23 @@ export async function blockOn<Found>(clock: Clock, query: QueryOptions, read: Re
   }
 }
 
-/** Waits only a short time for a region, and not at all for one that is dark. */
-export function briefly<Answer>(isDark: (region: string) => boolean, ask: Ask<Answer>): Ask<Answer> {
+/** An index for `blockOn` that stands for these JSON values. */
+export function hashIndex(content: unknown): number {
+  // 48 bits are exact as a JSON number, and an index of 0 would not block.
+  return hash("sha256", JSON.stringify(content), "buffer").readUIntBE(0, 6) + 1;
+}
+
+/** Waits only a short time for a region, and not at all for one that is known to be unreachable. */
+export function briefly<Response>(isUnreachable: (region: string) => boolean, ask: Ask<Response>): Ask<Response> {
   return async (region, query, { signal, timeoutMs }) => {
-    if (isDark(region)) throw noPathToRegion();
+    if (isUnreachable(region)) throw noPathToRegion();
     return await ask(region, query, { signal, timeoutMs: Math.min(timeoutMs, BRIEF_MS) });
   };
 }
 
-/** What is told beside an answer of all regions. */
-export function metaOf(found: Answers<Answered>, ofRows: readonly string[] = [], next = ""): QueryMeta {
-  const metas = found.answers.flatMap(({ answer }) => answer.Meta ?? []);
+/** The metadata of a response of all regions. */
+export function metaOf(found: Responses<WithMeta>, ofRows: readonly string[] = [], next = ""): QueryMeta {
+  const metas = found.responses.flatMap(({ response }) => response.Meta ?? []);
   return {
     Index: indexOf(found),
     LastContact: Math.max(0, ...metas.map((it) => it.LastContact)),
@@ -102,46 +109,46 @@ export function metaOf(found: Answers<Answered>, ofRows: readonly string[] = [],
   };
 }
 
-function indexOf({ answers }: Answers<Answered>): number {
-  return answers.reduce((sum, { answer }) => sum + (answer.Meta?.Index ?? 0), 0);
+function indexOf({ responses }: Responses<WithMeta>): number {
+  return responses.reduce((sum, { response }) => sum + (response.Meta?.Index ?? 0), 0);
 }
 
-async function askOnce<Answer>(
+async function askOnce<Response>(
   { known }: RegionsAsked,
   query: QueryOptions,
   call: Call,
-  ask: Ask<Answer>,
-): Promise<Answers<Answer>> {
+  ask: Ask<Response>,
+): Promise<Responses<Response>> {
   const names = known();
   const asked = await Promise.allSettled(names.map(async (region) => await ask(region, query, call)));
-  const answers: RegionAnswer<Answer>[] = [];
+  const responses: RegionResponse<Response>[] = [];
   const missing: MissingRegion[] = [];
-  let refusal: unknown;
+  let rejection: unknown;
   for (const [i, result] of asked.entries()) {
     const region = names[i] as string;
-    if (result.status === "fulfilled") answers.push({ region, answer: result.value });
+    if (result.status === "fulfilled") responses.push({ region, response: result.value });
     else {
       const { reason } = result;
       if (!(reason instanceof SteppeError) || !ABSENT.has(reason.code)) throw reason;
       missing.push({ Region: region, Reason: reason.message });
-      refusal ??= reason;
+      rejection ??= reason;
     }
   }
-  if (answers.length === 0) throw refusal;
-  return { answers, missing };
+  if (responses.length === 0) throw rejection;
+  return { responses, missing };
 }
 
-/** Resolves when a region's part of the answer has changed, can no longer be had, can be had again, or is new. */
-function changed<Answer extends Answered>(
+/** Resolves when a region's response has changed, can no longer be had, can be had again, or is new. */
+function changed<Response extends WithMeta>(
   regions: RegionsAsked,
-  { answers, missing }: Answers<Answer>,
+  { responses, missing }: Responses<Response>,
   query: QueryOptions,
   call: Call,
-  ask: Ask<Answer>,
+  ask: Ask<Response>,
 ): Promise<void> {
-  return firstChange(regions.clock, answers, query, call, ask, (pause, held) => {
-    // Only an answer tells: a region's servers may be reachable while they have no log.
-    const answersAgain = async (region: string) =>
+  return firstChange(regions.clock, responses, query, call, ask, (pause, held) => {
+    // Only a response tells: a region's servers may be reachable while they have no log.
+    const respondsAgain = async (region: string) =>
       regions.reachable().includes(region) &&
       (await ask(region, { ...query, MinQueryIndex: 0 }, held).then(
         () => true,
@@ -149,10 +156,10 @@ function changed<Answer extends Answered>(
       ));
     const back = async ({ Region }: MissingRegion) => {
       do await pause();
-      while (!(await answersAgain(Region)));
+      while (!(await respondsAgain(Region)));
     };
     const joined = async () => {
-      const asked = [...answers.map(({ region }) => region), ...missing.map(({ Region }) => Region)];
+      const asked = [...responses.map(({ region }) => region), ...missing.map(({ Region }) => Region)];
       do await pause();
       while (regions.known().every((region) => asked.includes(region)));
     };
@@ -160,20 +167,20 @@ function changed<Answer extends Answered>(
   });
 }
 
-/** Resolves when one of the answers has changed or can no longer be had, or when one of `otherWaits` resolves. */
-export async function firstChange<Answer extends Answered>(
+/** Resolves when one of the responses has changed or can no longer be had, or when one of `otherWaits` resolves. */
+export async function firstChange<Response extends WithMeta>(
   clock: Clock,
-  answers: readonly RegionAnswer<Answer>[],
+  responses: readonly RegionResponse<Response>[],
   query: QueryOptions,
   call: Call,
-  ask: Ask<Answer>,
+  ask: Ask<Response>,
   otherWaits: (pause: () => Promise<void>, held: Call) => Promise<void>[],
 ): Promise<void> {
   const done = new AbortController();
   const held: Call = { signal: AbortSignal.any([call.signal, done.signal]), timeoutMs: call.timeoutMs };
   const pause = () => clock.after(LOOK_MS, held.signal);
-  const waits = answers.map(({ region, answer }) =>
-    ask(region, { ...query, MinQueryIndex: answer.Meta?.Index ?? 0 }, held).then(() => undefined, pause),
+  const waits = responses.map(({ region, response }) =>
+    ask(region, { ...query, MinQueryIndex: response.Meta?.Index ?? 0 }, held).then(() => undefined, pause),
   );
   waits.push(...otherWaits(pause, held));
   // Those that lose the race end by the signal.

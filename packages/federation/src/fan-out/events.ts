@@ -7,7 +7,7 @@ const RETRY_MS = 1_000;
 
 /**
  * The streams of all regions as one. Each region's batches come in the order of its log; between regions there is none.
- * One that cannot be reached is told once, and goes on where it stopped when it is back.
+ * One that cannot be reached is reported once, and goes on where it stopped when it is back.
  */
 export async function* eventsOfAllRegions(
   regions: RegionsAsked,
@@ -87,7 +87,7 @@ async function* ofRegion(
     } catch (error) {
       call.signal.throwIfAborted();
       if (!(error instanceof SteppeError)) throw error;
-      // The reason may change: a region that is back may no longer have the index, or refuse the caller.
+      // The reason may change: a region that is back may no longer have the index, or reject the caller.
       if (error.message !== reported) yield missing(error.message);
       reported = error.message;
     }

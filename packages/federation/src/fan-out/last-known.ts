@@ -1,107 +1,114 @@
 // A read of all regions, in which this server's read replica answers for a region that does not.
 //
-// 1. No region is left out silently: it answers, or is named as copied, or is named as missing.
-// 2. The index is a hash of the answer, as the regions' own indexes may differ between a region and its read replica.
+// 1. No region is left out silently: it responds, or is named as served by its replica, or is named as missing.
+// 2. The index is a hash of the response, as the regions' own indexes may differ between a region and its read replica.
 //    Any other index than today's is answered at once.
-import { hash } from "node:crypto";
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import {
-  type Answered,
-  type Answers,
   type Ask,
   blockOn,
   briefly,
   firstChange,
+  hashIndex,
   metaOf,
-  type RegionAnswer,
+  type RegionResponse,
+  type Responses,
+  type WithMeta,
 } from "./ask-regions.ts";
 
-export interface LastKnownRead<Answer> {
+export interface LastKnownRead<Response> {
   readonly region: string;
   /** All known regions, this one included, in the order of their names. */
   known(): readonly string[];
   /** Such a region is not waited for. */
-  isDark(region: string): boolean;
+  isUnreachable(region: string): boolean;
   readonly clock: Clock;
-  readonly ask: Ask<Answer>;
+  readonly ask: Ask<Response>;
   /** Undefined without a read replica that the caller may read. */
-  readonly askCopy: Ask<Answer | undefined>;
-  /** What the caller sees of an answer, as JSON values. */
-  contentOf(answer: Answer): unknown;
+  readonly askReplica: Ask<Response | undefined>;
+  /** What the caller sees of a response, as JSON values. */
+  contentOf(response: Response): unknown;
 }
 
-interface Gathered<Answer> extends Answers<Answer> {
+interface Gathered<Response> extends Responses<Response> {
   /** The regions as they stood when they were asked. */
   readonly contact: string;
 }
 
-/** Rejects if this region itself does not answer. */
-export async function askLastKnown<Answer extends Answered>(
-  read: LastKnownRead<Answer>,
+/** Rejects if this region itself does not respond. */
+export async function askLastKnown<Response extends WithMeta>(
+  read: LastKnownRead<Response>,
   query: QueryOptions,
   call: Call,
-): Promise<{ readonly answers: readonly RegionAnswer<Answer>[]; readonly Meta: QueryMeta }> {
-  const indexOf = ({ answers, missing }: Gathered<Answer>) => {
-    const parts = answers.map((it) => [it.region, isCopied(it), read.contentOf(it.answer)]);
-    const digest = hash("sha256", JSON.stringify([parts, missing.map(({ Region }) => Region)]), "buffer");
-    // 48 bits are exact as a JSON number, and an index of 0 would not block.
-    return digest.readUIntBE(0, 6) + 1;
-  };
+): Promise<{ readonly responses: readonly RegionResponse<Response>[]; readonly Meta: QueryMeta }> {
+  const indexOf = ({ responses, missing }: Gathered<Response>) =>
+    hashIndex([
+      responses.map((it) => [it.region, isFromReplica(it), read.contentOf(it.response)]),
+      missing.map(({ Region }) => Region),
+    ]);
   const found = await blockOn(read.clock, query, {
     look: (asked) => gather(read, asked, call),
     indexOf,
     changed: (last, asked) => changed(read, last, asked, call),
   });
-  return { answers: found.answers, Meta: { ...metaOf(found), Index: indexOf(found) } };
+  return { responses: found.responses, Meta: { ...metaOf(found), Index: indexOf(found) } };
 }
 
-async function gather<Answer>(read: LastKnownRead<Answer>, query: QueryOptions, call: Call): Promise<Gathered<Answer>> {
+async function gather<Response>(
+  read: LastKnownRead<Response>,
+  query: QueryOptions,
+  call: Call,
+): Promise<Gathered<Response>> {
   const contact = contactOf(read);
-  const parts = await Promise.all(read.known().map((region) => partOf(read, region, query, call)));
-  return { contact, answers: parts.filter((it) => "answer" in it), missing: parts.filter((it) => "Reason" in it) };
+  const outcomes = await Promise.all(read.known().map((region) => responseOf(read, region, query, call)));
+  return {
+    contact,
+    responses: outcomes.filter((it) => "response" in it),
+    missing: outcomes.filter((it) => "Reason" in it),
+  };
 }
 
-async function partOf<Answer>(
-  read: LastKnownRead<Answer>,
+async function responseOf<Response>(
+  read: LastKnownRead<Response>,
   region: string,
   query: QueryOptions,
   call: Call,
-): Promise<RegionAnswer<Answer> | MissingRegion> {
-  if (region === read.region) return { region, answer: await read.ask(region, query, call) };
+): Promise<RegionResponse<Response> | MissingRegion> {
+  if (region === read.region) return { region, response: await read.ask(region, query, call) };
   try {
-    return { region, answer: await briefly(read.isDark, read.ask)(region, query, call) };
+    return { region, response: await briefly(read.isUnreachable, read.ask)(region, query, call) };
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
-    // A read replica neither overrules a region's refusal nor gives a linearizable read.
-    const mayCopy = error.code !== "permission-denied" && !query.Consistent;
-    const answer = mayCopy ? await read.askCopy(region, query, call) : undefined;
-    return answer === undefined ? { Region: region, Reason: error.message } : { region, answer };
+    // A read replica neither overrules a region's rejection nor gives a linearizable read.
+    const mayUseReplica = error.code !== "permission-denied" && !query.Consistent;
+    const response = mayUseReplica ? await read.askReplica(region, query, call) : undefined;
+    return response === undefined ? { Region: region, Reason: error.message } : { region, response };
   }
 }
 
-/** Resolves when a part changes, when a region comes, goes or turns dark, and soon if one failed without being dark. */
-function changed<Answer extends Answered>(
-  read: LastKnownRead<Answer>,
-  { answers, missing, contact }: Gathered<Answer>,
+/** Resolves when a response changes, when a region comes, goes or becomes unreachable, and soon if one failed although it seems reachable. */
+function changed<Response extends WithMeta>(
+  read: LastKnownRead<Response>,
+  { responses, missing, contact }: Gathered<Response>,
   query: QueryOptions,
   call: Call,
 ): Promise<void> {
-  const copied = answers.filter(isCopied).map(({ region }) => region);
-  const silent = [...copied, ...missing.map(({ Region }) => Region)];
-  const askAgain: Ask<Answered> = async (region, asked, held) =>
-    (await (copied.includes(region) ? read.askCopy : read.ask)(region, asked, held)) ?? {};
+  const replicated = responses.filter(isFromReplica).map(({ region }) => region);
+  const absent = [...replicated, ...missing.map(({ Region }) => Region)];
+  const askAgain: Ask<WithMeta> = async (region, asked, held) =>
+    (await (replicated.includes(region) ? read.askReplica : read.ask)(region, asked, held)) ?? {};
   const contactChanges = async (pause: () => Promise<void>) => {
     do await pause();
-    while (contactOf(read) === contact && silent.every((region) => read.isDark(region)));
+    while (contactOf(read) === contact && absent.every((region) => read.isUnreachable(region)));
   };
-  return firstChange(read.clock, answers, query, call, askAgain, (pause) => [contactChanges(pause)]);
+  return firstChange(read.clock, responses, query, call, askAgain, (pause) => [contactChanges(pause)]);
 }
 
-function isCopied({ region, answer }: RegionAnswer<Answered>): boolean {
-  return answer.Meta?.Regions?.Copied.includes(region) ?? false;
+function isFromReplica({ region, response }: RegionResponse<WithMeta>): boolean {
+  return response.Meta?.Regions?.Copied.includes(region) ?? false;
 }
 
-function contactOf({ known, isDark }: Pick<LastKnownRead<unknown>, "known" | "isDark">): string {
-  return JSON.stringify(known().map((region) => [region, isDark(region)]));
+function contactOf({ known, isUnreachable }: Pick<LastKnownRead<unknown>, "known" | "isUnreachable">): string {
+  return JSON.stringify(known().map((region) => [region, isUnreachable(region)]));
 }

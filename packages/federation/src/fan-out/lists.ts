@@ -1,22 +1,22 @@
-// A list of all regions: the regions' parts in one order, page by page.
+// A list of all regions: the regions' rows in one order, page by page.
 import { type Call, compareItems, type Order, pageToken } from "@steppe/model";
 import type { QueryMeta, QueryOptions } from "@steppe/proto";
-import { type Answered, type Ask, askRegions, metaOf, type RegionsAsked } from "./ask-regions.ts";
+import { type Ask, askRegions, metaOf, type RegionsAsked, type WithMeta } from "./ask-regions.ts";
 
-export interface MergedList<Answer, Row> {
-  rowsOf(answer: Answer): readonly Row[];
+export interface MergedList<Response, Row> {
+  rowsOf(response: Response): readonly Row[];
   /** Empty for a list without pages: its rows stay in each region's own order. */
   readonly order: Order<Row>;
   readonly isDescending: boolean;
 }
 
 /** One page. Of equal rows, that of the region whose name comes first is listed first. */
-export async function listAllRegions<Answer extends Answered, Row>(
+export async function listAllRegions<Response extends WithMeta, Row>(
   regions: RegionsAsked,
   query: QueryOptions,
   call: Call,
-  ask: Ask<Answer>,
-  { rowsOf, order, isDescending }: MergedList<Answer, Row>,
+  ask: Ask<Response>,
+  { rowsOf, order, isDescending }: MergedList<Response, Row>,
 ): Promise<{ readonly rows: Row[]; readonly Meta: QueryMeta }> {
   // `<region>/<token>`: the first row of the page, and where it is. Names of regions have no slash.
   const slash = query.NextToken.indexOf("/");
@@ -24,8 +24,8 @@ export async function listAllRegions<Answer extends Answered, Row>(
   const isPaged = query.PerPage > 0 && order.length > 0;
   // Two more: one was perhaps on the page before, and one shows that there is another page.
   const found = await askRegions(regions, { ...query, NextToken, PerPage: isPaged ? query.PerPage + 2 : 0 }, call, ask);
-  const all = found.answers
-    .flatMap(({ region, answer }) => rowsOf(answer).map((row) => ({ region, row })))
+  const all = found.responses
+    .flatMap(({ region, response }) => rowsOf(response).map((row) => ({ region, row })))
     .filter(({ region, row }) => region >= firstRegion || pageToken(row, order) !== NextToken)
     .sort((a, b) => (isDescending ? -1 : 1) * compareItems(a.row, b.row, order));
   const page = isPaged ? all.slice(0, query.PerPage) : all;

@@ -1,65 +1,114 @@
-// Collects the parts of all known regions. A region that does not give its own is read from this server's copy of it.
+// Collects every known region's status of its multiregion jobs.
+//
+// 1. Only a region's own response counts as observed. Whatever the error, a read replica only says what was last known.
+// 2. The index is a hash of how each region responded, and of its own index. Any other index is answered at once.
 
-import { type Call, SECOND, SteppeError } from "@steppe/model";
+import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { JobPartsResponse, QueryMeta, QueryOptions } from "@steppe/proto";
-import { type Ask, askRegions, briefly, metaOf, type RegionsAsked } from "../fan-out/ask-regions.ts";
+import { type Ask, blockOn, briefly, firstChange, hashIndex, metaOf } from "../fan-out/ask-regions.ts";
 import { isUnreachable } from "../remote-call.ts";
-import type { RegionParts } from "./join.ts";
+import type { RegionJobs } from "./join.ts";
 
-/** The copy of a reachable region stands in for its answer up to this age. */
-const CURRENT_COPY_AGE = 30 * SECOND;
-
-export interface PartSources {
-  readonly regions: RegionsAsked;
+export interface StatusSources {
+  /** All known regions, this one included, in the order of their names. */
+  known(): readonly string[];
   /** Such a region is not waited for. */
-  isDark(region: string): boolean;
+  isUnreachable(region: string): boolean;
+  readonly clock: Clock;
   readonly ask: Ask<JobPartsResponse>;
-  /** Undefined without a copy that is as young as `MaxStale`, or that the caller may read. */
-  readonly askCopy: Ask<JobPartsResponse | undefined>;
+  /** Undefined without a read replica that the caller may read. */
+  readonly askReplica: Ask<JobPartsResponse | undefined>;
 }
 
-/** Blocks like a query of `region=*`. */
-export async function gatherParts(
-  { regions, isDark, ask, askCopy }: PartSources,
+type Outcome = { readonly region: string } & (
+  | { readonly Contact: "reachable"; readonly response: JobPartsResponse }
+  | { readonly Contact: "unreachable" | "unreadable"; readonly error: SteppeError }
+);
+
+/** Rejects if no region responds. */
+export async function gatherStatuses(
+  sources: StatusSources,
   query: QueryOptions,
   call: Call,
-): Promise<{ readonly parts: RegionParts[]; readonly Meta: QueryMeta }> {
-  const unreadable = new Set<string>();
-  const askRegionOrCopy = briefly(isDark, async (region, asked, brief) => {
-    try {
-      return await ask(region, asked, brief);
-    } catch (error) {
-      if (isUnreachable(error) || !(error instanceof SteppeError)) throw error;
-      unreadable.add(region);
-      if (error.code !== "internal") throw error;
-      // An older version lacks the method, but this one can run it on the region's log.
-      const copied = await askCopy(region, { ...asked, MaxStale: CURRENT_COPY_AGE }, brief);
-      if (copied !== undefined) return copied;
-      throw new SteppeError(
-        "no-path-to-region",
-        "it may run an older version, and no up-to-date read replica of it is available",
-      );
-    }
+): Promise<{ readonly regions: RegionJobs[]; readonly Meta: QueryMeta }> {
+  const outcomes = await blockOn<Outcome[]>(sources.clock, query, {
+    look: (asked) => askAll(sources, asked, call),
+    indexOf,
+    changed: (last, asked) => changed(sources, last, asked, call),
   });
-  const found = await askRegions(regions, query, call, (region, asked, held) => {
-    unreadable.delete(region);
-    return askRegionOrCopy(region, asked, held);
-  });
-  const answered = found.answers.map(({ region, answer }) => partsOf(region, "reachable", "", answer));
-  const missing = found.missing.map(async ({ Region, Reason }) => {
-    if (unreadable.has(Region)) return partsOf(Region, "unreadable", Reason, undefined);
-    const copied = await askCopy(Region, { ...query, MinQueryIndex: 0 }, call);
-    return partsOf(Region, "unreachable", Reason, copied);
-  });
-  return { parts: [...answered, ...(await Promise.all(missing))], Meta: metaOf(found) };
+  const responses = outcomes.filter((it) => "response" in it);
+  const missing = outcomes.flatMap((it) => ("error" in it ? { Region: it.region, Reason: it.error.message } : []));
+  return {
+    regions: await Promise.all(outcomes.map((it) => regionJobsOf(sources, it, { ...query, MinQueryIndex: 0 }, call))),
+    Meta: { ...metaOf({ responses, missing }), Index: indexOf(outcomes) },
+  };
 }
 
-function partsOf(
-  Region: string,
-  Contact: RegionParts["Contact"],
-  ContactDescription: string,
-  answer: JobPartsResponse | undefined,
-): RegionParts {
-  const CopyAge = answer?.Meta?.Regions?.Copied.includes(Region) ? answer.Meta.LastContact : undefined;
-  return { Region, Contact, ContactDescription, CopyAge, Draining: answer?.Draining ?? false, jobs: answer?.Parts };
+function indexOf(outcomes: readonly Outcome[]): number {
+  return hashIndex(outcomes.map((it) => [it.region, "response" in it ? it.response.Meta?.Index : it.Contact]));
+}
+
+async function askAll(sources: StatusSources, query: QueryOptions, call: Call): Promise<Outcome[]> {
+  const outcomes = await Promise.all(sources.known().map((region) => askOne(sources, region, query, call)));
+  if (outcomes.every((it) => "error" in it)) throw outcomes[0]?.error;
+  return outcomes;
+}
+
+async function askOne(sources: StatusSources, region: string, query: QueryOptions, call: Call): Promise<Outcome> {
+  try {
+    const response = await briefly(sources.isUnreachable, sources.ask)(region, query, call);
+    return { region, Contact: "reachable", response };
+  } catch (error) {
+    if (!(error instanceof SteppeError)) throw error;
+    return { region, Contact: isUnreachable(error) ? "unreachable" : "unreadable", error };
+  }
+}
+
+/** Resolves when a response changes, when a region fails in another way than before or no longer, or one comes or goes. */
+function changed(sources: StatusSources, last: readonly Outcome[], query: QueryOptions, call: Call): Promise<void> {
+  const responses = last.filter((it) => "response" in it);
+  const failures = last.filter((it) => "error" in it);
+  const regions = last.map(({ region }) => region).join();
+  return firstChange(
+    sources.clock,
+    responses,
+    query,
+    call,
+    briefly(sources.isUnreachable, sources.ask),
+    (pause, held) => {
+      const contactChanges = async ({ region, Contact }: Outcome) => {
+        do await pause();
+        while ((await askOne(sources, region, { ...query, MinQueryIndex: 0 }, held)).Contact === Contact);
+      };
+      const regionsChange = async () => {
+        do await pause();
+        while (sources.known().join() === regions && !responses.some(({ region }) => sources.isUnreachable(region)));
+      };
+      return [...failures.map(contactChanges), regionsChange()];
+    },
+  );
+}
+
+async function regionJobsOf(
+  { askReplica }: StatusSources,
+  outcome: Outcome,
+  query: QueryOptions,
+  call: Call,
+): Promise<RegionJobs> {
+  const { region: Region, Contact } = outcome;
+  if ("response" in outcome) {
+    const { Draining, Parts: jobs } = outcome.response;
+    return { Region, Contact, ContactDescription: "", Draining, jobs };
+  }
+  const { code, message } = outcome.error;
+  // A read replica does not overrule a region that rejects the caller.
+  const lastKnown = code === "permission-denied" ? undefined : await askReplica(Region, query, call);
+  return {
+    Region,
+    Contact,
+    ContactDescription: code === "internal" ? `it failed to respond, or runs an older version: ${message}` : message,
+    CopyAge: lastKnown?.Meta?.LastContact,
+    Draining: lastKnown?.Draining ?? false,
+    jobs: lastKnown?.Parts,
+  };
 }

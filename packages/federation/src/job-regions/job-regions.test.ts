@@ -1,16 +1,16 @@
-import { SteppeError } from "@steppe/model";
+import { type Clock, SteppeError } from "@steppe/model";
 import { type GroupReport, JobPart, JobPartsResponse, QueryOptions, UndeliveredWrite } from "@steppe/proto";
 import { expect, test } from "vitest";
-import type { RegionsAsked } from "../fan-out/ask-regions.ts";
-import { gatherParts, type PartSources } from "./gather.ts";
-import { joinParts } from "./join.ts";
+import { gatherStatuses, type StatusSources } from "./gather.ts";
+import { joinStatuses } from "./join.ts";
 
-const DARK = new SteppeError("no-path-to-region", "No path to region");
+const LOST = new SteppeError("no-path-to-region", "No path to region");
 const OLD = new SteppeError("internal", "gRPC status 12");
+const BROKEN = new SteppeError("internal", "internal error");
 const DENIED = new SteppeError("permission-denied", "Permission denied");
 
 /** Of a job with two instances in each of us and eu. */
-function part(group: Partial<GroupReport> = {}, fields: Partial<JobPart> = {}): JobPart {
+function status(group: Partial<GroupReport> = {}, fields: Partial<JobPart> = {}): JobPart {
   return JobPart.create({
     ID: "web",
     Rollout: 1,
@@ -21,62 +21,93 @@ function part(group: Partial<GroupReport> = {}, fields: Partial<JobPart> = {}): 
   });
 }
 
-async function viewOf(answers: Record<string, JobPart | Error>, copy?: JobPart, dark?: string) {
-  const regions: Partial<RegionsAsked> = { known: () => Object.keys(answers) };
-  const sources: PartSources = {
-    regions: { ...regions, clock: { monotonicMs: () => 0 } } as RegionsAsked,
-    isDark: (region) => region === dark,
+async function viewOf(responses: Record<string, JobPart | Error>, replica?: JobPart, unreachable?: string) {
+  const sources: StatusSources = {
+    known: () => Object.keys(responses),
+    clock: { monotonicMs: () => 0 } as Clock,
+    isUnreachable: (region) => region === unreachable,
     async ask(region) {
-      const answer = answers[region];
-      if (answer === undefined || answer instanceof Error) throw answer;
-      return JobPartsResponse.create({ Parts: [answer] });
+      const response = responses[region];
+      if (response === undefined || response instanceof Error) throw response;
+      return JobPartsResponse.create({ Parts: [response] });
     },
-    askCopy: async (region) =>
-      copy && JobPartsResponse.create({ Parts: [copy], Meta: { LastContact: 7, Regions: { Copied: [region] } } }),
+    askReplica: async (region) =>
+      replica && JobPartsResponse.create({ Parts: [replica], Meta: { LastContact: 7, Regions: { Copied: [region] } } }),
   };
   const call = { signal: new AbortController().signal, timeoutMs: 1 };
-  const [job] = joinParts((await gatherParts(sources, QueryOptions.create(), call)).parts);
+  const [job] = joinStatuses((await gatherStatuses(sources, QueryOptions.create(), call)).regions);
   return { ...job, ...Object.fromEntries(job?.Regions.map((it) => [it.Region, it]) ?? []) };
 }
 
 test.each([
-  ["answers", part(), undefined, "healthy", { Contact: "reachable", Running: 2 }],
-  ["fails a check", part({ Healthy: 1 }), undefined, "degraded", { Running: 2, Healthy: 1 }],
-  ["is dark", DARK, part(), "degraded", { Contact: "unreachable", CopyAge: 7, Running: 0, LastRunning: 2 }],
-  ["is dark, without a copy", DARK, undefined, "degraded", { CopyAge: undefined, Own: 2, Differences: [] }],
-  ["is older", OLD, part(), "healthy", { Contact: "reachable", CopyAge: 7, Running: 2 }],
-  ["is older, without a copy", OLD, undefined, "unknown", { Contact: "unreadable" }],
-  ["refuses the token", DENIED, part(), "unknown", { Contact: "unreadable", Job: undefined }],
+  ["responds", status(), undefined, "healthy", { Contact: "reachable", Running: 2 }],
+  ["fails a check", status({ Healthy: 1 }), undefined, "degraded", { Running: 2, Healthy: 1 }],
+  ["is unreachable", LOST, status(), "degraded", { Contact: "unreachable", CopyAge: 7, Running: 0, LastRunning: 2 }],
+  [
+    "is unreachable, without a read replica",
+    LOST,
+    undefined,
+    "degraded",
+    { CopyAge: undefined, Own: 2, Differences: [] },
+  ],
+  ["is older", OLD, status(), "unknown", { Contact: "unreadable", CopyAge: 7, Running: 0, Healthy: 0, LastRunning: 2 }],
+  ["fails as it crashes", BROKEN, status(), "unknown", { Contact: "unreadable", Running: 0, Healthy: 0 }],
+  ["is older, without a read replica", OLD, undefined, "unknown", { Contact: "unreadable" }],
+  ["rejects the token", DENIED, status(), "unknown", { Contact: "unreadable", Job: undefined }],
   ["lacks the job", JobPart.create({ ID: "web" }), undefined, "degraded", { Differences: ["does not have the job"] }],
-])("a region that %s", async (_, answer, copy, Status, eu) => {
-  expect(await viewOf({ us: part(), eu: answer }, copy)).toMatchObject({ Status, Total: 4, eu });
+])("a region that %s", async (_, response, replica, Status, eu) => {
+  expect(await viewOf({ us: status(), eu: response }, replica)).toMatchObject({ Status, Total: 4, eu });
 });
 
-test("a region that is known to be dark is not asked, and what is taken over makes up for it", async () => {
-  const us = part({ Wanted: 4, Running: 4, Healthy: 4 });
-  const view = await viewOf({ us, eu: new Error("asked") }, part(), "eu");
+test("a region that is known to be unreachable is not asked, and what is taken over makes up for it", async () => {
+  const us = status({ Wanted: 4, Running: 4, Healthy: 4 });
+  const view = await viewOf({ us, eu: new Error("asked") }, status(), "eu");
   expect(view).toMatchObject({ Status: "healthy", Total: 4, Running: 4, us: { TakenOver: 2 } });
 });
 
 test("a misspelt region leaves the job below its total", async () => {
-  expect(await viewOf({ us: part() })).toMatchObject({ Status: "degraded", eu: { Contact: "unknown" } });
+  expect(await viewOf({ us: status() })).toMatchObject({ Status: "degraded", eu: { Contact: "unknown" } });
 });
 
 test("a batch job stays complete once a region has collected it", async () => {
-  const us = JobPart.create({ ...part(), Job: { Status: "dead" }, Groups: [] });
+  const us = JobPart.create({ ...status(), Job: { Status: "dead" }, Groups: [] });
   expect(await viewOf({ us, eu: JobPart.create({ ID: "web", Rollout: 1 }) })).toMatchObject({ Status: "complete" });
 });
 
 test("spare instances of one group do not make up for another", async () => {
-  const Groups = [...part({ Healthy: 4 }).Groups, ...part({ Name: "db", Healthy: 0 }).Groups];
-  expect(await viewOf({ us: part({}, { Groups }), eu: part() })).toMatchObject({ Status: "degraded", Healthy: 6 });
+  const Groups = [...status({ Healthy: 4 }).Groups, ...status({ Name: "db", Healthy: 0 }).Groups];
+  expect(await viewOf({ us: status({}, { Groups }), eu: status() })).toMatchObject({ Status: "degraded", Healthy: 6 });
 });
 
 test("a registration is undelivered until its region has it, whatever the sender believes", async () => {
-  const us = part({}, { Rollout: 2, Owes: [UndeliveredWrite.create({ To: "eu", Since: 2 })] });
-  expect(await viewOf({ us, eu: part({ Own: 1 }), ap: part() })).toMatchObject({
+  const us = status({}, { Rollout: 2, Owes: [UndeliveredWrite.create({ To: "eu", Since: 2 })] });
+  expect(await viewOf({ us, eu: status({ Own: 1 }), ap: status() })).toMatchObject({
     eu: { Own: 2, Differences: ["has an older registration"], Undelivered: [{ From: "us" }] },
     ap: { Own: 0, Differences: ["still runs the job, but is no longer in its multiregion block"] },
   });
-  expect(await viewOf({ us, eu: part({}, { Rollout: 2 }) })).toMatchObject({ eu: { Undelivered: [] } });
+  expect(await viewOf({ us, eu: status({}, { Rollout: 2 }) })).toMatchObject({ eu: { Undelivered: [] } });
+});
+
+test("a lost region counts with the largest count that any other region knows of it", async () => {
+  const knowing = (Count: number, group: Partial<GroupReport>) =>
+    status(group, {
+      Failover: true,
+      Named: ["us", "eu", "ap"].map((Region) => ({
+        Region,
+        Standby: false,
+        Counts: [{ Name: "web", Count: Region === "eu" ? Count : 2 }],
+      })),
+    });
+  const covering = { Wanted: 3, Running: 3, Healthy: 3 };
+  for (const replica of [undefined, knowing(2, {})]) {
+    const view = await viewOf({ us: knowing(2, covering), eu: LOST, ap: knowing(4, covering) }, replica);
+    expect(view).toMatchObject({ Status: "degraded", Total: 8, Healthy: 6, eu: { Own: 4 } });
+  }
+});
+
+test("a region that is short of instances is made up for by healthy ones only", async () => {
+  const eu = status({ Healthy: 0 });
+  const covering = (Healthy: number) => status({ Wanted: 4, Running: 4, Healthy });
+  expect(await viewOf({ us: covering(3), eu })).toMatchObject({ Status: "degraded", Total: 4, Running: 6 });
+  expect(await viewOf({ us: covering(4), eu })).toMatchObject({ Status: "healthy", Total: 4, Healthy: 4 });
 });

@@ -3,22 +3,22 @@
 import { GroupReport, type JobPart, type JobRegion, type JobRegions, type UndeliveredWrite } from "@steppe/proto";
 import { jobKey } from "@steppe/state";
 
-export interface RegionParts extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {
+export interface RegionJobs extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {
   readonly Contact: "reachable" | "unreachable" | "unreadable" | "unknown";
-  /** Undefined if neither the region nor a copy of it answered. */
+  /** Undefined if neither the region nor its read replica responded. */
   readonly jobs: readonly JobPart[] | undefined;
 }
 
-interface Part extends JobPart {
-  readonly source: RegionParts;
+interface LocalStatus extends JobPart {
+  readonly source: RegionJobs;
 }
 
-interface JobParts {
-  readonly all: readonly Part[];
+interface JobStatuses {
+  readonly all: readonly LocalStatus[];
   /** Of the newest registration or global stop. */
-  readonly newest: Part;
+  readonly newest: LocalStatus;
   /** The newest that names regions, which a purge does not. */
-  readonly naming: Part;
+  readonly naming: LocalStatus;
 }
 
 interface Row {
@@ -34,9 +34,9 @@ const NO_SUCH_REGION = {
 } as const;
 
 /** The jobs that name their regions, in the order of namespace and ID. */
-export function joinParts(sources: readonly RegionParts[]): JobRegions[] {
-  const parts = sources.flatMap((source) => (source.jobs ?? []).map((part) => ({ ...part, source })));
-  return [...Map.groupBy(parts, ({ Namespace, ID }) => jobKey(Namespace, ID))]
+export function joinStatuses(sources: readonly RegionJobs[]): JobRegions[] {
+  const statuses = sources.flatMap((source) => (source.jobs ?? []).map((local) => ({ ...local, source })));
+  return [...Map.groupBy(statuses, ({ Namespace, ID }) => jobKey(Namespace, ID))]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .flatMap(([, all]) => {
       const [newest] = all.sort((a, b) => b.Rollout - a.Rollout);
@@ -45,9 +45,9 @@ export function joinParts(sources: readonly RegionParts[]): JobRegions[] {
     });
 }
 
-function joinJob(sources: readonly RegionParts[], job: JobParts): JobRegions {
+function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   const { Namespace, ID, Failover, Named } = job.naming;
-  const leftOver = job.all.filter((part) => part.Named.length > 0 && part.Job?.Status !== "stopped");
+  const leftOver = job.all.filter((local) => local.Named.length > 0 && local.Job?.Status !== "stopped");
   const names = new Set([...Named, ...leftOver.map(({ source }) => source)].map(({ Region }) => Region));
   const rows = [...names].map((Region) =>
     rowOf(sources.find((it) => it.Region === Region) ?? { ...NO_SUCH_REGION, Region }, job),
@@ -57,48 +57,58 @@ function joinJob(sources: readonly RegionParts[], job: JobParts): JobRegions {
   return { Namespace, ID, Status: statusOf(rows, job), ...counts, Failover, Regions };
 }
 
-function rowOf(source: RegionParts, job: JobParts): Row {
+function rowOf(source: RegionJobs, job: JobStatuses): Row {
   const { jobs, ...about } = source;
-  const part = job.all.find((it) => it.source === source);
+  const local = job.all.find((it) => it.source === source);
   const named = job.naming.Named.find(({ Region }) => Region === source.Region);
-  const reported = part?.Groups ?? [];
+  const reported = local?.Groups ?? [];
   const isReachable = source.Contact === "reachable";
   // A region that is behind is measured by what the newest registration asks of it.
-  const isCurrent = part?.Rollout === job.newest.Rollout;
+  const isCurrent = local?.Rollout === job.newest.Rollout;
   const declared = job.newest.StoppedGlobally ? [] : (named?.Counts ?? []);
   const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
-  const groups = own.map(({ Name, Own }) => {
+  const groups = own.map(({ Name, Own: known }) => {
+    const Own = isReachable ? known : Math.max(known, ...countsKnownElsewhere(job, source.Region, Name));
     const running = isReachable ? reported.find((it) => it.Name === Name) : undefined;
     return GroupReport.create({ ...running, Name, Own });
   });
   const region: JobRegion = {
     ...about,
-    Job: part?.Job,
+    Job: local?.Job,
     Standby: named?.Standby ?? false,
     Own: sum(groups, "Own"),
-    Wanted: part?.Job ? sum(reported, "Wanted") : sum(groups, "Own"),
+    Wanted: local?.Job ? sum(reported, "Wanted") : sum(groups, "Own"),
     Running: isReachable ? sum(reported, "Running") : 0,
     Healthy: isReachable ? sum(reported, "Healthy") : 0,
     LastRunning: isReachable ? 0 : sum(reported, "Running"),
     TakenOver: reported.reduce((total, { Own, Wanted }) => total + Math.max(0, Wanted - Own), 0),
-    Covers: part?.Covers.filter(({ Region }) => Region !== source.Region) ?? [],
+    Covers: local?.Covers.filter(({ Region }) => Region !== source.Region) ?? [],
     Blocked: reported.some(({ Blocked }) => Blocked),
-    Differences: jobs === undefined ? [] : differences(part, named !== undefined, job.newest),
-    Undelivered: undelivered(source, part?.Rollout ?? 0, job),
+    Differences: jobs === undefined ? [] : differences(local, named !== undefined, job.newest),
+    Undelivered: undelivered(source, local?.Rollout ?? 0, job),
   };
   return { region, groups };
 }
 
-function differences(part: Part | undefined, isNamed: boolean, newest: Part): string[] {
-  if (newest.StoppedGlobally) return part?.Job && part.Job.Status !== "stopped" ? ["has not stopped the job"] : [];
-  if (part?.Job === undefined)
-    return [part?.Rollout === newest.Rollout ? "has purged or garbage collected the job" : "does not have the job"];
+/** With failover, regions learn each other's counts. Some may have missed the last scaling before the region was lost. */
+function countsKnownElsewhere({ all, newest }: JobStatuses, region: string, group: string): number[] {
+  if (newest.StoppedGlobally) return [];
+  return all
+    .filter(({ source, Failover, Rollout }) => source.Contact === "reachable" && Failover && Rollout === newest.Rollout)
+    .flatMap(({ Named }) => Named.find(({ Region }) => Region === region)?.Counts ?? [])
+    .flatMap(({ Name, Count }) => (Name === group ? Count : []));
+}
+
+function differences(local: LocalStatus | undefined, isNamed: boolean, newest: LocalStatus): string[] {
+  if (newest.StoppedGlobally) return local?.Job && local.Job.Status !== "stopped" ? ["has not stopped the job"] : [];
+  if (local?.Job === undefined)
+    return [local?.Rollout === newest.Rollout ? "has purged or garbage collected the job" : "does not have the job"];
   if (!isNamed) return ["still runs the job, but is no longer in its multiregion block"];
-  return part.Rollout < newest.Rollout ? ["has an older registration"] : part.Differences;
+  return local.Rollout < newest.Rollout ? ["has an older registration"] : local.Differences;
 }
 
 /** Leaves out what a later registration has made obsolete, and what arrived without its sender knowing. */
-function undelivered(to: RegionParts, rollout: number, { all }: JobParts): UndeliveredWrite[] {
+function undelivered(to: RegionJobs, rollout: number, { all }: JobStatuses): UndeliveredWrite[] {
   const isQueued = (it: UndeliveredWrite) => it.QueuedWriteID !== "" && ["waiting", "sent"].includes(it.Status);
   return all.flatMap(({ Owes, source }) =>
     Owes.filter((it) => it.To === to.Region && (it.Since > rollout || isQueued(it))).map((it) => ({
@@ -109,7 +119,7 @@ function undelivered(to: RegionParts, rollout: number, { all }: JobParts): Undel
   );
 }
 
-function statusOf(rows: readonly Row[], { newest }: JobParts): string {
+function statusOf(rows: readonly Row[], { newest }: JobStatuses): string {
   const allAre = (...statuses: string[]) =>
     rows.every(({ region: { Job, Own } }) => (Job ? statuses.includes(Job.Status) : Own === 0));
   if (newest.StoppedGlobally || allAre("stopped")) return "stopped";

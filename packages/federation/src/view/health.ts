@@ -2,8 +2,8 @@
 
 import type { NodeLiveness } from "@steppe/control";
 import { own } from "@steppe/model";
-import type { Task, TaskGroup } from "@steppe/proto";
-import { type AllocationView, groupOf, type StateView } from "@steppe/state";
+import type { ServiceRegistration, Task, TaskGroup } from "@steppe/proto";
+import { type AllocationView, failingServicesOf, groupOf, type StateView } from "@steppe/state";
 
 /** What health depends on that is not in the state. Make one for all the jobs that are judged at one moment. */
 export interface Observation {
@@ -23,11 +23,34 @@ export function healthOf(view: StateView, allocation: AllocationView, { now, nod
   return isFirstStart(allocation) ? "starting" : "unhealthy";
 }
 
+/** When the first of the allocations becomes healthy by time alone, in Unix nanoseconds; infinite if none will. */
+export function nextHealthChange(view: StateView, allocations: Iterable<AllocationView>, now: number): number {
+  let next = Infinity;
+  for (const allocation of allocations) {
+    const from = healthyFrom(view, allocation) ?? 0;
+    if (from > now) next = Math.min(next, from);
+  }
+  return next;
+}
+
+/** Whether the service's own checks pass. Traffic does not wait for `min_healthy_time`: an instance proves itself by serving. */
+export function isPassing(view: StateView, { ID, AllocID }: ServiceRegistration): boolean {
+  return !failingServicesOf(view, view.allocations.get(AllocID)).has(ID);
+}
+
+/**
+ * A node that is neither heard nor silent keeps the traffic that it has, so that a server's restart changes no template.
+ * `onlyHeard` is for a caller that would move its traffic here from another region.
+ */
+export function mayGetTraffic(nodes: NodeLiveness, nodeId: string, onlyHeard: boolean): boolean {
+  return onlyHeard ? nodes.isHeard(nodeId) : !nodes.isSilent(nodeId);
+}
+
 /**
  * From when the allocation is healthy if its node is heard and the state stays as it is. Infinite while a verdict is
  * awaited, and undefined if it does not run well.
  */
-export function healthyFrom(view: StateView, allocation: AllocationView): number | undefined {
+function healthyFrom(view: StateView, allocation: AllocationView): number | undefined {
   const { Job, ClientStatus, FailingChecks, DeploymentID } = allocation;
   const group = groupOf(Job, allocation.TaskGroup);
   if (group === undefined || ClientStatus !== "running" || FailingChecks?.Unhealthy) return undefined;

@@ -1,7 +1,8 @@
 // How many instances of a job this region wants, has placed and runs healthy.
 
 import { own, specChanged } from "@steppe/model";
-import type { AllocMetric, GroupReport, Job, JobReport } from "@steppe/proto";
+import type { AllocMetric, GroupReport, Job, JobReport, TaskGroup } from "@steppe/proto";
+import { FEASIBLE, VerdictCache } from "@steppe/scheduler";
 import { type AllocationView, isOpen, type JobView, type StateView, wantedCount } from "@steppe/state";
 import { isReverted } from "../regional-jobs/differences.ts";
 import { healthOf, type Observation } from "./health.ts";
@@ -18,8 +19,11 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     const { healthy = [], starting = [] } = Object.groupBy(running, (it) => healthOf(view, it, observed));
     const Own = job.Stop ? 0 : (group.Count ?? 1);
     const Wanted = job.Stop ? 0 : wantedCount(view, job, group);
-    NoNodes ||= Own > 0 && present.length === 0 && hasNoNode(view, job, group.Name, observed);
-    const Blocked = placed.length < Wanted && placementFailure(view, job, group.Name) !== undefined;
+    const failure = placed.length < Math.max(Wanted, 1) ? placementFailure(view, job, group.Name) : undefined;
+    if (Own > 0 && present.length === 0) {
+      NoNodes ||= (placed.length === 0 && failure?.NodesExhausted === 0) || !hasNodeFor(view, job, group, observed);
+    }
+    const Blocked = placed.length < Wanted && failure !== undefined;
     return {
       Name: group.Name,
       Own,
@@ -63,11 +67,24 @@ function hasSpecification(version: Job, current: Job): boolean {
   return isSame;
 }
 
-/** A node that is merely full counts as exhausted: there is one, and the region is not lost. */
-function hasNoNode(view: StateView, job: Job, group: string, { nodes }: Observation): boolean {
+/** By state: which nodes suit which groups, and whether one of those was usable at the last observation. */
+const suitability = new WeakMap<StateView, VerdictCache>();
+const lastLooks = new WeakMap<object, { readonly observed: Observation; readonly hasNode: boolean }>();
+
+/** A node that is merely full is one that could run the group: the region is not lost. */
+function hasNodeFor(view: StateView, job: Job, group: TaskGroup, observed: Observation): boolean {
+  const cache = suitability.get(view) ?? new VerdictCache();
+  suitability.set(view, cache);
+  const verdicts = cache.of(job, group, view.nodes);
+  // Jobs that ask alike share their verdicts, and so one pass over the nodes.
+  const last = lastLooks.get(verdicts);
+  if (last?.observed === observed) return last.hasNode;
   const { ids, usable } = view.nodes;
-  if (!ids.some((id, slot) => usable[slot] === 1 && !nodes.isSilent(id))) return true;
-  return placementFailure(view, job, group)?.NodesExhausted === 0;
+  const hasNode = ids.some(
+    (id, at) => usable[at] === 1 && verdicts.codes[at] === FEASIBLE && !observed.nodes.isSilent(id),
+  );
+  lastLooks.set(verdicts, { observed, hasNode });
+  return hasNode;
 }
 
 /** Why the scheduler last left some of the group unplaced, while an evaluation waits to try again. */

@@ -72,7 +72,7 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
           ? find(view)
           : await blockingQuery(() => find(view), { minIndex, maxTime, key, call }, watches, clock, fraction);
       if (found.index > replica.applier.durableIndex) await untilKept(replica, found.index, query, call, clock);
-      return { value: found.value, meta: queryMeta(replica, clock, found.index) };
+      return { value: found.value, meta: queryMeta(replica, clock, found.hashed || found.index) };
     },
 
     async readLong(call, find) {

@@ -86,10 +86,11 @@ function Notes({ region }: { readonly region: JobRegion }) {
 
 function* warningsOf(region: JobRegion): Generator<string> {
   const { Contact, CopyAge, Job } = region;
+  if (Contact === "unreadable" || (Contact !== "reachable" && CopyAge == null)) yield region.ContactDescription;
   if (typeof CopyAge === "number") {
     const then = Contact === "reachable" ? "" : `, with ${region.LastRunning} running at that time`;
     yield `data from its read replica, last updated ${durationText(CopyAge / 1e6)} ago${then}`;
-  } else if (Contact !== "reachable") yield region.ContactDescription;
+  }
   if (region.Blocked) yield "some allocations could not be placed";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];

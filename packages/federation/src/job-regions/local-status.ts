@@ -1,4 +1,4 @@
-// What one region knows of its multiregion jobs. It needs only the state, so a copy of the region can answer too.
+// One region's status of its multiregion jobs. A read replica can give it too, but observes no node.
 
 import { failoverPolicyOf, own, regionsOf } from "@steppe/model";
 import { type GroupReport, JobPart, type RegionalJob, UndeliveredWrite } from "@steppe/proto";
@@ -6,6 +6,7 @@ import { type JobKey, type JobView, jobKey, type StateView } from "@steppe/state
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
 import { localDifferences } from "../regional-jobs/differences.ts";
+import type { Observation } from "../view/health.ts";
 import { jobReportOf } from "../view/job-report.ts";
 
 interface JobName {
@@ -14,7 +15,7 @@ interface JobName {
 }
 
 /** The jobs that came from a multiregion registration, purged ones too, and those with writes for other regions. */
-export function jobsWithParts(view: StateView): JobName[] {
+export function multiregionJobNames(view: StateView): JobName[] {
   const names = new Map<JobKey, JobName>();
   const add = (Namespace: string, ID: string) => names.set(jobKey(Namespace, ID), { Namespace, ID });
   for (const { job } of view.jobs.multiregion) add(job.Namespace, job.ID);
@@ -24,7 +25,7 @@ export function jobsWithParts(view: StateView): JobName[] {
   return [...names.values()];
 }
 
-export function jobParts(view: StateView, names: readonly JobName[]): JobPart[] {
+export function localStatuses(view: StateView, names: readonly JobName[], observed: Observation): JobPart[] {
   const queued = Map.groupBy(queuedJobWrites(view), ({ Namespace, ID }) => jobKey(Namespace, ID));
   return names.map(({ Namespace, ID }) => {
     const key = jobKey(Namespace, ID);
@@ -38,16 +39,16 @@ export function jobParts(view: StateView, names: readonly JobName[]): JobPart[] 
       ID,
       Rollout,
       StoppedGlobally: newest?.Rollout === Rollout && newest.Job === undefined && (entry?.job.Stop ?? true),
-      Owes: [...owedCopies(view, key), ...(queued.get(key) ?? []).map(({ write }) => write)],
-      ...(entry && describeJob(view, entry)),
+      Owes: [...outboxWrites(view, key), ...(queued.get(key) ?? []).map(({ write }) => write)],
+      ...(entry && describeJob(view, entry, observed)),
     });
   });
 }
 
-function describeJob(view: StateView, entry: JobView): Partial<JobPart> {
+function describeJob(view: StateView, entry: JobView, observed: Observation): Partial<JobPart> {
   const { job } = entry;
   const policy = failoverPolicyOf(job);
-  const { Groups } = jobReportOf(view, entry, { now: Infinity, nodes: { isHeard: () => true, isSilent: () => false } });
+  const { Groups } = jobReportOf(view, entry, observed);
   // A launched job inherits its parent's block, but exists in one region only.
   const regions = job.ParentID === "" ? regionsOf(job) : [];
   return {
@@ -91,19 +92,19 @@ function withWorkLeft({ job, summary, allocations }: JobView, group: GroupReport
   return { ...group, Own, Wanted: Own };
 }
 
-function owedCopies(view: StateView, key: JobKey): UndeliveredWrite[] {
-  const owed = view.owed.byJob.get(key);
-  if (owed === undefined) return [];
-  const Kind = owed.Job ? "registration" : owed.Purge ? "purge" : "stop";
-  return owed.Regions.map((To) => {
-    const { Status = "waiting", StatusDescription: Reason = "" } = rejectionOf(view, owed, To) ?? {};
-    return UndeliveredWrite.create({ To, Kind, Status, Reason, Since: owed.Rollout });
+function outboxWrites(view: StateView, key: JobKey): UndeliveredWrite[] {
+  const pending = view.owed.byJob.get(key);
+  if (pending === undefined) return [];
+  const Kind = pending.Job ? "registration" : pending.Purge ? "purge" : "stop";
+  return pending.Regions.map((To) => {
+    const { Status = "waiting", StatusDescription: Reason = "" } = rejectionOf(view, pending, To) ?? {};
+    return UndeliveredWrite.create({ To, Kind, Status, Reason, Since: pending.Rollout });
   });
 }
 
 function queuedJobWrites({ queuedWrites }: StateView): (JobName & { readonly write: UndeliveredWrite })[] {
   return [...queuedWrites.values()].flatMap(({ Queued }) => {
-    // `jobs.takeCopy` only records the refusal of an owed copy.
+    // `jobs.takeCopy` only records that a region rejected a registration from the outbox.
     if (!Queued?.Method.startsWith("jobs.") || Queued.Method === "jobs.takeCopy" || Queued.Status === "done") return [];
     const { ID: QueuedWriteID, Region: To, Method: Kind, Status, StatusDescription: Reason, CreateTime } = Queued;
     const write = UndeliveredWrite.create({ QueuedWriteID, To, Kind, Status, Reason, Since: CreateTime });

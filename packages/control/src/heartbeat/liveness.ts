@@ -1,0 +1,170 @@
+// Which nodes are alive, as every server sees it from the heartbeats on the bus. A node's status cannot say that: after
+// an election it stays `ready` for minutes, whether or not the node is still there.
+//
+// 1. A node is heard for one heartbeat time after a heartbeat of it was seen, by this server or by one that it asked.
+// 2. A node is silent once servers have listened for that long in vain. Time in which this server was cut off or
+//    suspended does not count, so its own trouble never makes a node silent.
+// 3. A server that starts takes over what another one knows. If there is none, every node is neither heard nor silent.
+
+import { type Clock, pause } from "@steppe/model";
+import { HeartbeatBatch, HeartbeatHistory, HeartbeatHistoryRequest } from "@steppe/proto";
+import type { StateView } from "@steppe/state";
+import { type Bus, SUBJECTS } from "../bus.ts";
+import { type HeartbeatTiming, patienceMs } from "./decide.ts";
+
+export interface NodeLiveness {
+  /** A heartbeat of the node was seen lately. */
+  isHeard(nodeId: string): boolean;
+  /** The node has had its whole heartbeat time, and was not heard. */
+  isSilent(nodeId: string): boolean;
+}
+
+export interface WatchedNodes extends NodeLiveness {
+  /** Grows whenever a node's liveness changes. */
+  readonly revision: number;
+}
+
+export interface LivenessNeeds {
+  readonly bus: Pick<Bus, "subscribe" | "request" | "serve">;
+  readonly clock: Clock;
+  readonly view: Pick<StateView, "nodes">;
+  /** Whether heartbeats cannot reach this server now. */
+  isCutOff(): boolean;
+  onChange(): void;
+}
+
+const TICK_MS = 250;
+/** A longer gap between two ticks means that the process was suspended or stalled. */
+const TICK_MAX_MS = 1_000;
+/** The request goes to any one server, which may hang. These bound how long that delays the start. */
+const HISTORY_TIMEOUT_MS = 500;
+const HISTORY_FAILURES_MAX = 3;
+/** About 50 bytes each: well under the payload limit of a message. */
+const HISTORY_PAGE_SIZE = 10_000;
+
+/** Resolves when it knows what the region's other servers know. Watches until the signal aborts. */
+export async function watchHeartbeats(
+  needs: LivenessNeeds,
+  timing: HeartbeatTiming,
+  signal: AbortSignal,
+): Promise<WatchedNodes> {
+  const { bus, clock } = needs;
+  const tracker = new LivenessTracker(needs, timing);
+  bus.subscribe(SUBJECTS.heartbeat, (payload) => tracker.hear(HeartbeatBatch.decode(payload).NodeIDs), signal);
+  await fetchHistory(bus, tracker, signal);
+  const respond = async (payload: Uint8Array) =>
+    HeartbeatHistory.encode(tracker.history(HeartbeatHistoryRequest.decode(payload).After)).finish();
+  bus.serve(SUBJECTS.heartbeatHistory, respond, signal);
+  const run = async () => {
+    do tracker.tick();
+    while (await pause(clock, TICK_MS, signal));
+  };
+  void run();
+  return tracker;
+}
+
+async function fetchHistory(bus: LivenessNeeds["bus"], tracker: LivenessTracker, signal: AbortSignal): Promise<void> {
+  for (let After = "", failures = 0; failures < HISTORY_FAILURES_MAX; ) {
+    const request = HeartbeatHistoryRequest.encode({ After }).finish();
+    try {
+      const page = HeartbeatHistory.decode(
+        await bus.request(SUBJECTS.heartbeatHistory, request, HISTORY_TIMEOUT_MS, signal),
+      );
+      tracker.adopt(page);
+      if (page.Nodes.length < HISTORY_PAGE_SIZE) return;
+      After = page.Nodes.at(-1)?.ID ?? "";
+    } catch {
+      // Usually there is no other server, or only ones of an older release. Then the nodes' next heartbeats tell.
+      failures += 1;
+    }
+  }
+}
+
+interface TrackedNode {
+  /** On the monotonic clock; undefined if it was never heard. */
+  readonly heardAtMs: number | undefined;
+  /** For how long servers have listened in vain. */
+  quietMs: number;
+  status: "heard" | "unknown" | "silent";
+}
+
+class LivenessTracker implements WatchedNodes {
+  revision = 0;
+  readonly #needs: LivenessNeeds;
+  readonly #timing: HeartbeatTiming;
+  readonly #nodes = new Map<string, TrackedNode>();
+  #tickedAtMs: number;
+
+  constructor(needs: LivenessNeeds, timing: HeartbeatTiming) {
+    this.#needs = needs;
+    this.#timing = timing;
+    this.#tickedAtMs = needs.clock.monotonicMs();
+  }
+
+  isHeard(id: string): boolean {
+    return this.#nodes.get(id)?.status === "heard";
+  }
+
+  isSilent(id: string): boolean {
+    return this.#nodes.get(id)?.status === "silent";
+  }
+
+  hear(ids: readonly string[]): void {
+    const heardAtMs = this.#needs.clock.monotonicMs();
+    const isNews = ids.some((id) => !this.isHeard(id));
+    for (const id of ids) this.#nodes.set(id, { heardAtMs, quietMs: 0, status: "heard" });
+    if (isNews) this.#changed();
+  }
+
+  tick(): void {
+    const { clock, view, isCutOff } = this.#needs;
+    const nowMs = clock.monotonicMs();
+    const listenedMs = isCutOff() ? 0 : Math.min(nowMs - this.#tickedAtMs, TICK_MAX_MS);
+    const limitMs = patienceMs(view.nodes.size, this.#timing);
+    this.#tickedAtMs = nowMs;
+    let isNews = false;
+    for (const [id, node] of this.#nodes) {
+      // A region that grows allows its nodes more time, which must not revive a silent one.
+      if (node.status !== "silent") {
+        node.quietMs += listenedMs;
+        const isHeard = nowMs - (node.heardAtMs ?? -Infinity) < limitMs;
+        const status = isHeard ? "heard" : node.quietMs >= limitMs ? "silent" : "unknown";
+        isNews ||= status !== node.status;
+        node.status = status;
+      } else if (!view.nodes.slotOf.has(id) && view.nodes.allocationsOf(id).size === 0) this.#nodes.delete(id);
+    }
+    for (const id of view.nodes.slotOf.keys()) {
+      if (!this.#nodes.has(id)) this.#nodes.set(id, { heardAtMs: undefined, quietMs: 0, status: "unknown" });
+    }
+    if (isNews) this.#changed();
+  }
+
+  /** One page, in the order of IDs, so that any server can give the next. */
+  history(after: string): HeartbeatHistory {
+    const nowMs = this.#needs.clock.monotonicMs();
+    const page = [...this.#nodes].filter(([id]) => id > after).sort(([a], [b]) => (a < b ? -1 : 1));
+    return {
+      Nodes: page.slice(0, HISTORY_PAGE_SIZE).map(([ID, { heardAtMs, quietMs, status }]) => ({
+        ID,
+        HeardAgoMs: heardAtMs === undefined ? undefined : Math.ceil(nowMs - heardAtMs),
+        QuietMs: Math.floor(quietMs),
+        Silent: status === "silent",
+      })),
+    };
+  }
+
+  /** Takes effect with the next tick. A heartbeat that was seen here meanwhile is newer. */
+  adopt({ Nodes }: HeartbeatHistory): void {
+    const nowMs = this.#needs.clock.monotonicMs();
+    for (const { ID, HeardAgoMs, QuietMs, Silent } of Nodes) {
+      if (this.#nodes.has(ID)) continue;
+      const heardAtMs = HeardAgoMs === undefined ? undefined : nowMs - HeardAgoMs;
+      this.#nodes.set(ID, { heardAtMs, quietMs: QuietMs, status: Silent ? "silent" : "unknown" });
+    }
+  }
+
+  #changed(): void {
+    this.revision += 1;
+    this.#needs.onChange();
+  }
+}

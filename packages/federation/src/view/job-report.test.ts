@@ -1,0 +1,83 @@
+import { SECOND } from "@steppe/model";
+import { mockJob, mockNode } from "@steppe/model/internal";
+import { AllocationUpdate, type Job, RegisterJob, type TaskState, UpdateStrategy } from "@steppe/proto";
+import type { JobView } from "@steppe/state";
+import { Ledger, planFor } from "@steppe/state/internal";
+import { expect, test } from "vitest";
+import { jobReportOf } from "./job-report.ts";
+
+/** One instance on the node "a", placed at second 0, with a `min_healthy_time` of 10 s. The node "b" is idle. */
+function region(fields: Partial<Job> = {}, datacenterOfB = "dc1") {
+  const ledger = new Ledger();
+  const { state, now: zero } = ledger;
+  const at = (seconds: number) => zero + seconds * SECOND;
+  ledger.run({ $case: "RegisterNode", value: { Node: mockNode({ ID: "a", Datacenter: "dc1" }) } });
+  ledger.run({ $case: "RegisterNode", value: { Node: mockNode({ ID: "b", Datacenter: datacenterOfB }) } });
+  const register = (changes: Partial<Job> = {}) => {
+    const Job = mockJob({ ID: "web", Datacenters: ["dc1"], ...fields, ...changes });
+    for (const group of Job.TaskGroups) {
+      group.Count = 1;
+      group.Update = UpdateStrategy.create({ MinHealthyTime: 10 * SECOND });
+    }
+    return ledger.run({ $case: "RegisterJob", value: RegisterJob.create({ Job }) });
+  };
+  ledger.run({ $case: "ApplyPlan", value: planFor(ledger, register().EvalID, "web", "web", [[0, "a"]]) });
+  const [ID = ""] = state.allocations.byId.keys();
+  const reportTask = (seconds: number, task: Partial<TaskState> = {}, skew = 0) => {
+    ledger.now = at(seconds);
+    const TaskStates = { web: { State: "running", StartedAt: at(seconds + skew), ...task } };
+    const Updates = [AllocationUpdate.create({ ID, ClientStatus: "running", TaskStates })];
+    ledger.run({ $case: "UpdateAllocations", value: { Updates } });
+  };
+  const report = (seconds: number, heard = "ab", silent = "") => {
+    const nodes = { isHeard: (id: string) => heard.includes(id), isSilent: (id: string) => silent.includes(id) };
+    const entry = state.jobs.get("default", "web") as JobView;
+    const { Groups, NoNodes } = jobReportOf(state, entry, { now: at(seconds), nodes });
+    return { ...Groups[0], NoNodes };
+  };
+  return { register, reportTask, report };
+}
+
+test("an instance is starting until min_healthy_time, and after a restart it is not even that", () => {
+  const { reportTask, report } = region();
+  reportTask(1);
+  expect(report(10)).toMatchObject({ Running: 1, Starting: 1, Healthy: 0, Current: 0 });
+  expect(report(11)).toMatchObject({ Starting: 0, Healthy: 1, Current: 1 });
+  reportTask(20, { State: "pending", StartedAt: 1, Restarts: 1 });
+  expect(report(40)).toMatchObject({ Starting: 0, Healthy: 0 });
+  reportTask(41, { Restarts: 1 });
+  expect(report(50)).toMatchObject({ Running: 1, Starting: 0, Healthy: 0 });
+  expect(report(51)).toMatchObject({ Healthy: 1 });
+});
+
+test.each([-3_600, 3_600])("a node's clock that is off by %i s neither skips nor prolongs the wait", (skew) => {
+  const { reportTask, report } = region();
+  reportTask(1, {}, skew);
+  expect([report(9).Healthy, report(11).Healthy]).toEqual([0, 1]);
+});
+
+test("only a service waits", () => {
+  const { reportTask, report } = region({ Type: "batch" });
+  reportTask(1);
+  expect(report(1)).toMatchObject({ Healthy: 1 });
+});
+
+test("an instance is current on a later version that asks for the same", () => {
+  const { register, reportTask, report } = region();
+  reportTask(1);
+  register({ Priority: 70 });
+  expect(report(20)).toMatchObject({ Healthy: 1, Current: 0 });
+  register();
+  expect(report(20)).toMatchObject({ Healthy: 1, Current: 1 });
+});
+
+test.each([
+  ["no node is heard yet", "dc1", "", "", { Running: 1, Healthy: 0, NoNodes: false }],
+  ["its node is silent", "dc1", "b", "a", { Placed: 1, Running: 0, Healthy: 0, NoNodes: false }],
+  ["all nodes are silent", "dc1", "", "ab", { Running: 0, NoNodes: true }],
+  ["only a node that cannot run it is heard", "dc2", "b", "a", { NoNodes: true }],
+])("when %s", (_, datacenterOfB, heard, silent, expected) => {
+  const { reportTask, report } = region({}, datacenterOfB);
+  reportTask(1);
+  expect(report(20, heard, silent)).toMatchObject({ Starting: 0, ...expected });
+});
