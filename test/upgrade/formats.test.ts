@@ -67,7 +67,7 @@ test("log entries", () => {
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("6: 5d1f813f8549");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("6: cf92e74c0eda");
 });
 
 test("snapshot files", async () => {

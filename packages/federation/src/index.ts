@@ -23,9 +23,11 @@ export type { FromReplicaProcess, LogLevel, ReplicaRead, ToReplicaProcess } from
 export { ReadReplica } from "./read-replicas/read-replica.ts";
 export { keepReadReplicas, type ReadReplicas } from "./read-replicas/read-replicas.ts";
 export { readFromRegionOrReplica, readFromReplica, undefinedIfDenied } from "./read-replicas/stale-read.ts";
-export { countsOf } from "./regional-jobs/counts.ts";
+export { applyCounts, countsOf, groupCounts, loweredCounts, preservedCounts } from "./regional-jobs/counts.ts";
 export { localDifferences } from "./regional-jobs/differences.ts";
 export { asReceived, createGlobalWrites, type GlobalWrites } from "./regional-jobs/global-writes.ts";
+export { newestRegistration, type Registration, registrationOf } from "./regional-jobs/registrations.ts";
+export { inferSubmitted, recoverSubmitted, wasStored } from "./regional-jobs/submitted.ts";
 export type { MethodContract } from "./remote-call.ts";
 export { isUnreachable } from "./remote-call.ts";
 export { isPassing, mayGetTraffic, nextHealthChange, type Observation } from "./view/health.ts";

@@ -154,11 +154,24 @@ function connectChanged(a: readonly Service[], b: readonly Service[]): boolean {
   });
 }
 
+const FAILOVER_SETTING = /^steppe_fail(over|back)_/;
+
 type Meta = { readonly Meta: Readonly<Record<string, string>> };
 
 /** From the job inwards: what a task sees is the three merged, the innermost winning. */
 function metaChanged(a: readonly Meta[], b: readonly Meta[]): boolean {
-  return !sameTexts(combinedMeta(a), combinedMeta(b));
+  return !sameTexts(taskMeta(a), taskMeta(b));
+}
+
+/** Failover settings are meant for the servers, so a task keeps the values that it was started with. */
+function taskMeta(levels: readonly Meta[]): Record<string, string> {
+  return Object.fromEntries(Object.entries(combinedMeta(levels)).filter(([key]) => !FAILOVER_SETTING.test(key)));
+}
+
+/** Whether the job's failover settings differ, which replaced every allocation before log version 9. */
+export function failoverSettingsChanged(a: Job, b: Job): boolean {
+  const keys = Object.keys({ ...a.Meta, ...b.Meta }).filter((key) => FAILOVER_SETTING.test(key));
+  return keys.some((key) => own(a.Meta, key) !== own(b.Meta, key));
 }
 
 /** Meta of a task as it sees it: `levels` are job, group and task, the innermost winning. */

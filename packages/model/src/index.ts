@@ -31,7 +31,7 @@ export {
   rollbackNoOpDescription,
   unknownTrigger,
 } from "./descriptions.ts";
-export { combinedMeta, groupUpdate, specChanged } from "./diff.ts";
+export { combinedMeta, failoverSettingsChanged, groupUpdate, specChanged } from "./diff.ts";
 export { DISPATCH_PAYLOAD_MAX, type Dispatch, dispatchedChild, dispatchProblem } from "./dispatch.ts";
 export { type ErrorCode, GRPC_STATUS, HTTP_STATUS, isErrorCode, SteppeError } from "./errors.ts";
 export { type FailoverPolicy, failoverPolicyOf } from "./failover.ts";
@@ -47,7 +47,7 @@ export { JsonNumber, parseJson } from "./json-numbers.ts";
 export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions } from "./known-regions.ts";
 export { formatMovedPorts, type MovedPorts, parseMovedPorts } from "./moved-ports.ts";
 export { multiError } from "./multi-error.ts";
-export { countIn, isRegionalJob, namesRegions, regionalJob, regionsOf } from "./multiregion.ts";
+export { countIn, isRegionalJob, namesRegions, regionalJob, regionsOf, registeredCounts } from "./multiregion.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
 export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./order.ts";
 export {

@@ -1,4 +1,4 @@
-import type { Job, MultiregionRegion, TaskGroup } from "@steppe/proto";
+import type { Job, MultiregionRegion, OwedCopies, RegionCount, TaskGroup } from "@steppe/proto";
 import { failoverPolicyOf } from "./failover.ts";
 
 /** Whether the job names the regions it runs in. */
@@ -35,14 +35,26 @@ function inRegion(job: Job, { Name, Datacenters, NodePool, Meta }: MultiregionRe
   for (const group of regional.TaskGroups) {
     // A count that is left out stays so: the minimum of a scaling block may fill it in.
     if (group.Count !== undefined || isStandby(job, Name)) group.Count = countIn(job, Name, group);
+    if (group.Scaling?.Min && isStandby(job, Name)) group.Scaling.Min = 0;
   }
   return regional;
 }
 
 /** The count that a group of the submitted job has in one region. */
-export function countIn(job: Job, region: string, { Count = 1 }: Pick<TaskGroup, "Count">): number {
+export function countIn(job: Job, region: string, group: Pick<TaskGroup, "Count"> & Partial<TaskGroup>): number {
   if (isStandby(job, region)) return 0;
-  return Count || (job.Multiregion?.Regions.find(({ Name }) => Name === region)?.Count ?? 1);
+  if (group.Count === undefined) return group.Scaling?.Min ?? 1;
+  return group.Count || (job.Multiregion?.Regions.find(({ Name }) => Name === region)?.Count ?? 1);
+}
+
+/** By group: a region's count under a registration, which may preserve another than the submitted job gives it. */
+export function registeredCounts(
+  { Job: job, Counts }: Pick<OwedCopies, "Job" | "Counts">,
+  region: string,
+): Map<string, Pick<RegionCount, "Count" | "Since">> {
+  if (job === undefined || !regionsOf(job).includes(region)) return new Map();
+  const declared = job.TaskGroups.map((it) => ({ Group: it.Name, Count: countIn(job, region, it), Since: undefined }));
+  return new Map([...declared, ...Counts.filter((it) => it.Region === region)].map((it) => [it.Group, it]));
 }
 
 function isStandby(job: Job, region: string): boolean {

@@ -220,9 +220,9 @@ class Restore {
     job.rollout = record.Rollout;
     job.rolloutVersion = record.RolloutVersion;
     this.#versions.set(job, record.Versions);
-    const placed = record.Placed.map(({ Version, Status, Stable, ModifyIndex, VersionTag }) => {
+    const placed = record.Placed.map(({ Version, Status, Stable, ModifyIndex, VersionTag, Rollout }) => {
       const version = record.Versions.find((it) => it.Version === Version);
-      return version && { ...version, Status, Stable, ModifyIndex, VersionTag };
+      return version && { ...version, Status, Stable, ModifyIndex, VersionTag, Rollout };
     });
     this.#placed.set(job, placed);
     this.#state.jobs.add(job);

@@ -152,8 +152,8 @@ function jobRecord(job: JobState, placed: Map<Job, number>): JobRecord {
   const Placed: PlacedJob[] = [];
   for (const { Job } of job.allocations) {
     if (placed.has(Job) || versions.get(Job.Version) === Job) continue;
-    const { Version, Status, Stable, ModifyIndex, VersionTag } = Job;
-    placed.set(Job, Placed.push({ Version, Status, Stable, ModifyIndex, VersionTag }));
+    const { Version, Status, Stable, ModifyIndex, VersionTag, Rollout } = Job;
+    placed.set(Job, Placed.push({ Version, Status, Stable, ModifyIndex, VersionTag, Rollout }));
   }
   return {
     Placed,

@@ -1,7 +1,7 @@
 export { type Applied, apply } from "./apply.ts";
 export { Changes, type JobKey, jobKey, type TableName, variableKey } from "./changes.ts";
 export { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
-export { runningDescription } from "./commands/deployments.ts";
+export { runningDescription } from "./commands/deployment-course.ts";
 export { DigestMismatchError } from "./commands/lease.ts";
 export { isOver, KEY_REUSED } from "./commands/queued-writes.ts";
 export { missingPlace, transitionConflict } from "./commands/register-job.ts";

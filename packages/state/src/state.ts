@@ -134,7 +134,8 @@ export class State {
     if (this.failovers.has(job.key)) this.putFailover(step, job.key, undefined);
     const registration = this.registrations.get(job.key);
     // Its number stays, or other regions would deliver it again.
-    if (registration?.Write?.Job) this.registrations.set(job.key, { ...registration, Write: undefined });
+    const Write = registration?.Write?.Job ? undefined : registration?.Write;
+    if (registration !== undefined) this.registrations.set(job.key, { ...registration, Write, Earlier: [] });
     this.jobs.remove(job);
     step.changes.jobs.add(job.key);
     step.changes.removedJobs.set(job.key, job.job);

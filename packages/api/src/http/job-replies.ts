@@ -1,7 +1,12 @@
 // The replies to writes on jobs, in Nomad's form.
 
 import { toJson } from "@steppe/model";
-import type { JobPlanResponse, JobRegisterResponse, JobValidateResponse } from "@steppe/proto";
+import type {
+  DeploymentUpdateResponse,
+  JobPlanResponse,
+  JobRegisterResponse,
+  JobValidateResponse,
+} from "@steppe/proto";
 import { diffPieces, isLong } from "./diff-pieces.ts";
 import type { HttpReply } from "./exchange.ts";
 import { UNFILLED } from "./replies.ts";
@@ -19,6 +24,13 @@ export function deregisterJson(reply: JobRegisterResponse): string {
   const Warnings = warningsText(reply.Warnings) || undefined;
   const volumes = { VolumeEvalID: "", VolumeEvalIndex: 0 };
   return JSON.stringify({ EvalID, EvalCreateIndex, JobModifyIndex, ...volumes, Index, ...UNFILLED, Warnings });
+}
+
+export function promoteJson(reply: DeploymentUpdateResponse): string {
+  const { EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion = null, Index } = reply;
+  // As with a stop, only a global promotion has any.
+  const Warnings = warningsText(reply.Warnings) || undefined;
+  return JSON.stringify({ EvalID, EvalCreateIndex, DeploymentModifyIndex, RevertedJobVersion, Index, Warnings });
 }
 
 export function planBody(reply: JobPlanResponse): HttpReply["body"] {

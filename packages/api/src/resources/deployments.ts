@@ -1,12 +1,15 @@
-import { SteppeError } from "@steppe/model";
-import type { DeploymentUpdateResponse } from "@steppe/proto";
+import { isRegionalJob, SteppeError } from "@steppe/model";
+import type { DeploymentPromoteRequest, DeploymentUpdateResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import { may, ofThing } from "../access/rules.ts";
+import { REGIONAL_JOBS_LOG_VERSION } from "@steppe/state";
+import { allOf, may, ofThing } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
+import { promoteJson } from "../http/job-replies.ts";
 import { fields, one, rows } from "../http/replies.ts";
 import { chronological } from "../lists/paging.ts";
 import { AllocationRow } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
+import { GLOBAL_PROMOTION_NEEDS } from "../multiregion/register.ts";
 import { ALLOCATION_ROWS, foundAllocations } from "./allocations.ts";
 
 interface OfDeployment {
@@ -77,12 +80,35 @@ export const deployments: Methods<"deployments"> = {
   promote: {
     kind: "write",
     summary: "Promote canaries",
-    access: ofDeployment("submit-job", "promote-deployment"),
+    access: allOf(ofDeployment("submit-job", "promote-deployment"), (access, { Global }: DeploymentPromoteRequest) =>
+      Global ? access.requireGlobal() : undefined,
+    ),
     queueable: BY_DEPLOYMENT,
     authoritative: false,
-    http: { route: "PUT|POST /v1/deployment/promote/{id}", body: "DeploymentPromoteRequest", check: sameId, reply },
-    handle: ({ DeploymentID, All, Groups }, call) =>
-      call.write("PromoteDeployment", { Term: 0, DeploymentID: required(DeploymentID), All, Groups }),
+    http: {
+      route: "PUT|POST /v1/deployment/promote/{id}",
+      body: "DeploymentPromoteRequest",
+      check: sameId,
+      reply: promoteJson,
+    },
+    async handle({ Write, DeploymentID, All, Groups, Global }, call, { view, globalWrites }) {
+      const promoteHere = () =>
+        call.write("PromoteDeployment", { Term: 0, DeploymentID: required(DeploymentID), All, Groups });
+      if (!Global) return await promoteHere();
+      if (!All) throw new SteppeError("invalid", "a global promotion is of all task groups, and requires All");
+      await call.catchUp();
+      const deployment = view.deployments.get(DeploymentID)?.deployment;
+      const job = deployment && view.jobs.get(deployment.Namespace, deployment.JobID)?.job;
+      if (deployment === undefined || job === undefined || !isRegionalJob(job)) {
+        const Warnings = ["the job is not a multiregion job, so it was promoted in this region only"];
+        return { ...(await promoteHere()), Warnings };
+      }
+      if (view.logVersion < REGIONAL_JOBS_LOG_VERSION) {
+        throw new SteppeError("refused", `${GLOBAL_PROMOTION_NEEDS}; promote the job in each region`);
+      }
+      const { outcome, warnings } = await globalWrites.promote(Write, call, deployment);
+      return { ...outcome, Warnings: [...warnings] };
+    },
   },
 
   pause: {

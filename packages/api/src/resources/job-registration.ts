@@ -1,6 +1,6 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
 
-import { asReceived } from "@steppe/federation";
+import { wasStored } from "@steppe/federation";
 import { giveWay } from "@steppe/log";
 import {
   canonicalizing,
@@ -8,16 +8,11 @@ import {
   knownRegions,
   multiError,
   namesRegions,
+  regionsOf,
   SteppeError,
   validating,
 } from "@steppe/model";
-import {
-  type Job,
-  type JobRegisterRequest,
-  type JobRegisterResponse,
-  type JobValidateRequest,
-  RegisterJob,
-} from "@steppe/proto";
+import type { Job, JobRegisterRequest, JobRegisterResponse, JobValidateRequest, WriteOptions } from "@steppe/proto";
 import { inSlices, namespaceOf, refuseIfRejecting, requireJobRights } from "@steppe/server";
 import { type AccessRule, allOf, management, may, requireIn } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
@@ -28,6 +23,8 @@ import { admitJob, keptSource, warningsOf } from "../jobs/admit.ts";
 import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
+import { admitRegional, receiveRegistration, registerMultiregion } from "../multiregion/register.ts";
+import { multiregionSubmission } from "../multiregion/submission.ts";
 import { isWide } from "../wide-job.ts";
 import { failoverPlan, participationWarnings } from "./job-room.ts";
 
@@ -50,28 +47,22 @@ export const jobRegistration = {
         registerJson(withWarnings(response, [...regionWarnings, ...response.Warnings])),
     },
     async handle(request, call, region) {
-      const { view, clock, globalWrites, jobLimits } = region;
-      const { Write, Job: given } = request;
+      const { view, clock, jobLimits } = region;
       refuseIfRejecting(view, call);
-      const job = globalWrites.here(specified(given));
-      const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
+      const given = specified(request.Job);
+      const submission = await multiregionSubmission(given, request, call, region);
+      if (submission !== undefined) {
+        const options = { ...request, mayStartHere: wasStored(given) };
+        const response = await registerMultiregion(submission, options, call, region);
+        const failover = await participationWarnings(submission.Job, call, region);
+        return withWarnings(response, [...response.Warnings, ...failover]);
+      }
+      const job = { ...given, SubmittedBy: call.author, Rollout: 0 };
+      const warnings = await inSlices(admitJob(job, request.Write, view, jobLimits), clock);
       const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
-      job.SubmittedBy = call.author;
       const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources } = request;
-      const Register = {
-        Job: job,
-        EnforceIndex,
-        JobModifyIndex,
-        EvalPriority,
-        PreserveCounts,
-        PreserveResources,
-        Submission,
-        CheckPlace: true,
-      };
-      if (!namesRegions(job)) return withWarnings(await call.write("RegisterJob", Register), warnings);
-      const named = { ...specified(given), Namespace: job.Namespace, SubmittedBy: "" };
-      const { outcome, warnings: late } = await globalWrites.register(Write, call, Register, named);
-      return withWarnings(outcome, [...warnings, ...late, ...(await participationWarnings(job, call, region))]);
+      const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };
+      return withWarnings(await call.write("RegisterJob", { ...fields, Job: job, CheckPlace: true }), warnings);
     },
   },
 
@@ -82,16 +73,11 @@ export const jobRegistration = {
     queueable: false,
     authoritative: false,
     http: false,
-    async handle({ Write, Owed }, call, { view, clock, globalWrites, jobLimits }) {
-      if (Owed?.Job === undefined) return await globalWrites.takeStop(Write, call, Owed);
+    async handle({ Write, Owed }, call, region) {
+      if (Owed?.Job === undefined) return await region.globalWrites.takeStop(Write, call, Owed);
       // The management token is the other server's, not the submitter's: it earns no exemption.
-      refuseIfRejecting(view, {});
-      // Checked as any registration: this region may have no such node pool.
-      const job = globalWrites.here(Owed.Job);
-      const warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
-      const Register = { ...RegisterJob.create(), Job: job, EvalPriority: Owed.EvalPriority, CheckPlace: true };
-      const copy = { Register, Rollout: Owed.Rollout, First: false, Owed: asReceived(view, Owed) };
-      return withWarnings(await call.write("RegisterCopy", copy), warnings);
+      refuseIfRejecting(region.view, {});
+      return await receiveRegistration({ ...Owed, Job: Owed.Job }, call, region);
     },
   },
 
@@ -105,18 +91,26 @@ export const jobRegistration = {
     http: {
       route: "PUT|POST /v1/job/{id}/plan",
       body: "JobPlanRequest",
-      request: (http) => readSubmission(http, "JobPlanRequest", checkPlanned),
-      reply: planBody,
+      async request(http) {
+        const request = await readSubmission(http, "JobPlanRequest", checkPlanned);
+        return { ...request, regionWarnings: [], ...standIn(http, request) };
+      },
+      reply: (response, _, { regionWarnings = [] }: Submission) =>
+        planBody({ ...response, Warnings: [...regionWarnings, ...response.Warnings] }),
     },
-    async handle({ Write, Job: given, Diff }, call, region) {
-      const { view, clock, random, reader, globalWrites, jobLimits } = region;
-      const job = globalWrites.here(specified(given));
-      const Warnings = await inSlices(admitJob(job, Write, view, jobLimits), clock);
+    async handle({ Write, Job: sent, Diff }, call, region) {
+      const { view, clock, random, reader, jobLimits } = region;
+      const given = specified(sent);
+      const submission = await multiregionSubmission(given, {}, call, region);
+      const { job, warnings } = submission
+        ? await admitRegional(submission, call, region)
+        : { job: given, warnings: await inSlices(admitJob(given, Write, view, jobLimits), clock) };
       // As fresh as any read: of the state that a registration would meet.
       const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
       const response = Diff ? await withDiff(planned, clock) : planned.response;
-      const failover = await failoverPlan({ ...specified(given), Namespace: job.Namespace }, call, region);
-      return { ...response, ...failover, Warnings: [...Warnings, ...failover.Warnings] };
+      if (submission === undefined) return { ...response, Warnings: warnings };
+      const { Failover, Warnings } = await failoverPlan(submission, call, region);
+      return { ...response, Failover, Warnings: [...warnings, ...submission.warnings, ...Warnings] };
     },
   },
 
@@ -186,6 +180,7 @@ export const jobRegistration = {
 
 /** A request that brings a job. */
 interface Submission extends ApiRequest {
+  readonly Write: WriteOptions | undefined;
   readonly Job: Job | undefined;
   /** Not in the contract: it stays with the agent that read the request. */
   readonly regionWarnings?: readonly string[];
@@ -210,7 +205,7 @@ function withWarnings(outcome: JobRegisterResponse, Warnings: string[]): JobRegi
   return { EvalID, EvalCreateIndex, JobModifyIndex, Warnings, Index, JobID };
 }
 
-/** The job is moved to the region and namespace that the request is for. */
+/** The job is moved to the region and namespace that the request is for. A regional job goes on saying whose it is. */
 async function readSubmission<Request extends Submission>(
   http: HttpRequest,
   message: string,
@@ -222,8 +217,11 @@ async function readSubmission<Request extends Submission>(
   check(job, http.id, request);
   if (isWide(job)) await giveWay();
   const Write = writeOptions(http, { message, fields }, job);
-  const moved = { ...job, Region: Write.Region || http.needs.region, Namespace: Write.Namespace };
-  return { ...request, Write, Job: moved, regionWarnings: contradiction(http, job, moved.Region) };
+  const region = Write.Region || http.needs.region;
+  const moved = { ...job, Region: wasStored(job) ? job.Region : region, Namespace: Write.Namespace };
+  const asked = targetOf(http, { message, fields }).Region || http.needs.region;
+  const regionWarnings = namesRegions(job) ? redirection(asked, region) : contradiction(http, job, region);
+  return { ...request, Write, Job: moved, regionWarnings };
 }
 
 /** Checks in Nomad's order, which decides the text that clients get. */
@@ -249,9 +247,26 @@ function checkEvalPriority({ EvalPriority }: { readonly EvalPriority: number }):
 
 /** A job that names one region and is sent to another goes where it is sent, and says so. */
 function contradiction({ needs }: HttpRequest, job: Job, region: string): string[] {
-  if (namesRegions(job) || job.Region === "" || (resolveRegion(needs, job.Region) || needs.region) === region)
-    return [];
+  if (job.Region === "" || (resolveRegion(needs, job.Region) || needs.region) === region) return [];
   return [`job specifies region "${job.Region}" but was registered in region "${region}", which the request specifies`];
+}
+
+/** A client that goes on to read the job or its evaluation where it sent the job would get 404. */
+function redirection(asked: string, region: string): string[] {
+  if (asked === region) return [];
+  return [
+    `the job does not name region "${asked}", so it was registered through region "${region}": read the job and its evaluation there`,
+  ];
+}
+
+/** Nomad's CLI plans a multiregion job in each of its regions, and shows nothing unless all of them respond. */
+function standIn({ needs }: HttpRequest, { Write, Job: job }: Submission): Partial<Submission> {
+  const [names, alive] = [job === undefined ? [] : regionsOf(job), needs.regions()];
+  if (Write === undefined || !names.includes(Write.Region) || alive.includes(Write.Region)) return {};
+  const Region = names.includes(needs.region) ? needs.region : names.find((name) => alive.includes(name));
+  if (Region === undefined) return {};
+  const warning = `region "${Write.Region}" cannot be reached, so this is the plan of region "${Region}"`;
+  return { Write: { ...Write, Region }, regionWarnings: [warning] };
 }
 
 /** Those that are stopped or cannot be reached too: the region that is asked sees to it that they stop the job. */

@@ -8,6 +8,7 @@ import type { ReadCall, WriteCall } from "../calls.ts";
 import { admitJob } from "../jobs/admit.ts";
 import { planJob } from "../jobs/plan-job.ts";
 import type { Methods } from "../method.ts";
+import type { Submission } from "../multiregion/submission.ts";
 import type { Region } from "../region.ts";
 
 /** Variables that a template names literally. Others are found only below the job's own path. */
@@ -73,11 +74,14 @@ export async function participationWarnings(job: Job, call: Call, { view, server
 }
 
 /** What a plan says. Each region is asked with the caller's token. */
-export async function failoverPlan(job: Job, call: WriteCall, here: Region): Promise<FailoverPlan> {
+export async function failoverPlan(submission: Submission, call: WriteCall, here: Region): Promise<FailoverPlan> {
+  const { Job: job } = submission;
   if (failoverPolicyOf(job) === undefined) return { Failover: [], Warnings: [] };
   // Short enough for a plan that was forwarded to name a silent region in time.
   const brief = { signal: call.signal, timeoutMs: 3_000 };
-  const { Failover, Warnings } = await planFailover(job, (region, Extra) => {
+  const known = here.regions.known();
+  const voters = { known, unreachable: known.filter((name) => here.isDark(name)) };
+  const { Failover, Warnings } = await planFailover(submission, voters, (region, Extra) => {
     const Query = QueryOptions.create({
       Region: region,
       Namespace: job.Namespace,

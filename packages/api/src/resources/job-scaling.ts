@@ -1,7 +1,7 @@
-import { SteppeError } from "@steppe/model";
+import { failoverPolicyOf, SteppeError } from "@steppe/model";
 import type { JobScaleRequest, JobScaleStatus, TaskGroupScaleStatus } from "@steppe/proto";
 import { foundAt, namespaceOf, refuseIfRejecting } from "@steppe/server";
-import { type JobView, jobKey, SCALING_INDEX_LOG_VERSION } from "@steppe/state";
+import { type JobView, jobKey, SCALING_INDEX_LOG_VERSION, type StateView, wantedCount } from "@steppe/state";
 import { may } from "../access/rules.ts";
 import { registerJson } from "../http/job-replies.ts";
 import { one } from "../http/replies.ts";
@@ -22,7 +22,7 @@ export const jobScaling = {
       call.read({ kind: "job-scale", id: jobKey(call.namespace, JobID) }, (view) => {
         const job = view.jobs.get(call.namespace, JobID);
         const index = job && Math.max(job.job.ModifyIndex, job.summary.ModifyIndex, job.scalingIndex);
-        return foundAt(view, "jobs", index, { JobScaleStatus: job && statusOf(job) });
+        return foundAt(view, "jobs", index, { JobScaleStatus: job && statusOf(view, job) });
       }),
   },
 
@@ -70,14 +70,13 @@ function checkedGroup({ Write, JobID, Target, Count, Error: isError }: JobScaleR
   return Group;
 }
 
-function statusOf(view: JobView): JobScaleStatus {
-  const { job, scalingEvents } = view;
+function statusOf(view: StateView, { job, scalingEvents, allocations }: JobView): JobScaleStatus {
   const groups = new Map<string, TaskGroupScaleStatus>();
   for (const { Name, Count = 1 } of job.TaskGroups) {
     const Events = [...(scalingEvents.get(Name) ?? [])];
     groups.set(Name, { Desired: Count, Placed: 0, Running: 0, Healthy: 0, Unhealthy: 0, Events });
   }
-  for (const allocation of view.allocations) {
+  for (const allocation of allocations) {
     const group = groups.get(allocation.TaskGroup);
     const { DeploymentStatus: health } = allocation;
     if (group === undefined || allocation.terminal || health?.Canary === true) continue;
@@ -85,6 +84,10 @@ function statusOf(view: JobView): JobScaleStatus {
     if (allocation.ClientStatus === "running") group.Running += 1;
     if (health?.Healthy === true) group.Healthy += 1;
     if (health?.Healthy === false) group.Unhealthy += 1;
+  }
+  for (const group of failoverPolicyOf(job) === undefined || job.Stop ? [] : job.TaskGroups) {
+    const status = groups.get(group.Name);
+    if (status !== undefined) groups.set(group.Name, inOwnCounts(status, wantedCount(view, job, group)));
   }
   return {
     JobID: job.ID,
@@ -94,4 +97,15 @@ function statusOf(view: JobView): JobScaleStatus {
     JobStopped: job.Stop,
     TaskGroups: Object.fromEntries(groups),
   };
+}
+
+/**
+ * An autoscaler takes `Running` for the current count, and `scale` sets the region's own count. So allocations that run
+ * here for other regions are left out, and those that a drained region has handed to others still count as its own.
+ */
+function inOwnCounts(status: TaskGroupScaleStatus, wanted: number): TaskGroupScaleStatus {
+  const { Desired, Placed, Running, Healthy, Unhealthy } = status;
+  const own = (count: number) => Math.min(count + Math.max(Desired - wanted, 0), Desired);
+  const counts = { Placed: own(Placed), Running: own(Running), Healthy: own(Healthy) };
+  return { ...status, ...counts, Unhealthy: Math.min(Unhealthy, counts.Placed - counts.Healthy) };
 }

@@ -1,8 +1,18 @@
-import { diffJobs, listToJson, regionsOf, SteppeError, toJson } from "@steppe/model";
-import type { Job, JobDiff, JobTagRequest, JobTagResponse, JobVersionsRequest, QueryMeta } from "@steppe/proto";
-import { foundAt, inSlices, refuseIfRejecting } from "@steppe/server";
+import { diffJobs, isRegionalJob, listToJson, regionsOf, SteppeError, toJson } from "@steppe/model";
+import type {
+  Job,
+  JobDiff,
+  JobRegisterResponse,
+  JobRevertRequest,
+  JobTagRequest,
+  JobTagResponse,
+  JobVersionsRequest,
+  QueryMeta,
+} from "@steppe/proto";
+import { foundAt, inSlices, refuseIfRejecting, requireJobRights } from "@steppe/server";
 import { jobKey } from "@steppe/state";
-import { may } from "../access/rules.ts";
+import { allOf, may } from "../access/rules.ts";
+import type { WriteCall } from "../calls.ts";
 import { diffPieces, isLong } from "../http/diff-pieces.ts";
 import { type HttpRequest, textReply } from "../http/exchange.ts";
 import { jobJson } from "../http/job-payload.ts";
@@ -12,6 +22,9 @@ import { boolParam, type Params, textParam } from "../http/params.ts";
 import { fields, one, UNFILLED } from "../http/replies.ts";
 import { readWrite } from "../http/target.ts";
 import type { Methods } from "../method.ts";
+import { registerMultiregion } from "../multiregion/register.ts";
+import { submissionOfVersion } from "../multiregion/submission.ts";
+import type { Region } from "../region.ts";
 import { BY_JOB } from "./job-registration.ts";
 
 /** Characters of a tag's description; Nomad's limit. */
@@ -113,13 +126,18 @@ export const jobVersions = {
   revert: {
     kind: "write",
     summary: "Revert a job to an older version",
-    access: may("submit-job", "revert-job"),
+    access: allOf(may("submit-job", "revert-job"), (access, { Global }: JobRevertRequest) =>
+      Global ? access.requireGlobal() : undefined,
+    ),
     queueable: BY_JOB,
     authoritative: false,
     http: { route: "PUT|POST /v1/job/{id}/revert", body: "JobRevertRequest", check: sameId, reply: registerJson },
-    async handle({ JobID, JobVersion, EnforcePriorVersion }, call) {
+    async handle(request, call, region) {
+      const { JobID, JobVersion, EnforcePriorVersion, Global } = request;
       refuseIfRejecting(call.view, call);
       if (JobID === "") throw new SteppeError("refused", "missing job ID for revert");
+      const reverted = Global ? await revertGlobally(request, call, region) : undefined;
+      if (reverted !== undefined) return reverted;
       const outcome = await call.write("RevertJob", {
         Namespace: call.namespace,
         JobID,
@@ -127,8 +145,10 @@ export const jobVersions = {
         EnforcePriorVersion,
       });
       const job = call.view.jobs.get(call.namespace, JobID)?.job;
-      if (job === undefined || regionsOf(job).length < 2) return outcome;
-      const remedy = "revert it in its other regions too, or run the older job file";
+      if (job === undefined || (Global ? isRegionalJob(job) : regionsOf(job).length < 2)) return outcome;
+      const remedy = Global
+        ? "that version is not a multiregion job"
+        : "use -global to revert it in all of its regions";
       return { ...outcome, Warnings: [`the job was reverted in region "${job.Region}" alone; ${remedy}`] };
     },
   },
@@ -146,6 +166,33 @@ export const jobVersions = {
     },
   },
 } satisfies Partial<Methods<"jobs">>;
+
+/**
+ * Undefined for a version that is not a multiregion job, and for a revert that is not possible. That goes to the log as
+ * an ordinary revert, which gives the reason, or the first outcome of a request that is being repeated.
+ */
+async function revertGlobally(
+  { JobID, JobVersion, EnforcePriorVersion }: JobRevertRequest,
+  call: WriteCall,
+  region: Region,
+): Promise<JobRegisterResponse | undefined> {
+  await call.catchUp();
+  const entry = call.view.jobs.get(call.namespace, JobID);
+  const version = entry?.version(JobVersion);
+  if (entry === undefined || version === undefined || !isRegionalJob(version)) return undefined;
+  const { Version, JobModifyIndex } = entry.job;
+  if (JobVersion === Version || (EnforcePriorVersion ?? Version) !== Version) return undefined;
+  if (call.access !== undefined) requireJobRights(call.access, version);
+  const options = {
+    EnforceIndex: EnforcePriorVersion !== undefined,
+    JobModifyIndex,
+    EvalPriority: 0,
+    PreserveResources: false,
+    Submission: entry.submissions.find((it) => it.Version === JobVersion),
+    mayStartHere: false,
+  };
+  return await registerMultiregion(await submissionOfVersion(entry, version, call, region), options, call, region);
+}
 
 /** What a change forces is said by plans, not by the history. */
 function withoutAnnotations(diff: JobDiff): JobDiff {

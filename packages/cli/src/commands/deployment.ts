@@ -1,7 +1,7 @@
 import type { Deployment } from "@steppe/api-client";
 import { type Api, apiCommand } from "../api/connection.ts";
 import { findById } from "../api/find.ts";
-import { monitorDeployment, monitorEvaluation } from "../api/monitor.ts";
+import { monitorDeployment, monitorEvaluation, printWarnings } from "../api/monitor.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -135,7 +135,8 @@ export async function changeDeployment(
 ): Promise<number> {
   const target = api.with({ namespace: Namespace });
   const body = { DeploymentID: ID, ...fields };
-  const { EvalID } = await target.call(`PUT /v1/deployment/${change}/{id}`, { id: ID, body });
+  const { EvalID, Warnings } = await target.call(`PUT /v1/deployment/${change}/{id}`, { id: ID, body });
+  printWarnings(Warnings);
   if (EvalID !== "" && !detach) return await monitorEvaluation(target, EvalID, verbose);
   print(EvalID === "" ? `Deployment "${ID}" updated` : `Evaluation ID: ${EvalID}`);
   return 0;

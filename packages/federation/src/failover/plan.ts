@@ -1,14 +1,16 @@
 // `job plan` for a job with failover: the loss of each region is tried on the schedulers of the others.
-import { countIn, quote, regionsOf, SteppeError } from "@steppe/model";
-import { type GroupCount, type Job, JobRoomResponse } from "@steppe/proto";
+import { quote, regionsOf, registeredCounts, SteppeError } from "@steppe/model";
+import { type GroupCount, type Job, JobRoomResponse, type TaskGroup } from "@steppe/proto";
 import { countsOf, weightOf } from "../regional-jobs/counts.ts";
+import type { Registration } from "../regional-jobs/registrations.ts";
+import { majorityOf } from "../view/view.ts";
 import { apportion } from "./apportion.ts";
 
 /** A dry run in one region, with so many instances beyond its own. */
 export type AskRoom = (region: string, extra: GroupCount[]) => Promise<JobRoomResponse>;
 
-/** The same, with a failure as part of the answer. */
-type Ask = (...args: Parameters<AskRoom>) => Promise<JobRoomResponse & { readonly Refusal: string }>;
+/** The same, with a failure as part of the response. */
+type Ask = (...args: Parameters<AskRoom>) => Promise<JobRoomResponse & { readonly Problem: string }>;
 
 export interface FailoverPlan {
   /** One line for the loss of each region. */
@@ -16,50 +18,80 @@ export interface FailoverPlan {
   readonly Warnings: string[];
 }
 
-/** `job` is as it was submitted. */
-export async function planFailover(job: Job, askRegion: AskRoom): Promise<FailoverPlan> {
+/** All known regions, whether or not the job names them. */
+interface Voters {
+  readonly known: readonly string[];
+  readonly unreachable: readonly string[];
+}
+
+type CountOf = (region: string, group: TaskGroup) => number;
+
+export async function planFailover(
+  registration: Pick<Registration, "Job" | "Counts">,
+  voters: Voters,
+  askRegion: AskRoom,
+): Promise<FailoverPlan> {
+  const { Job: job } = registration;
+  const counts = new Map(regionsOf(job).map((name) => [name, registeredCounts(registration, name)]));
+  const countOf: CountOf = (region, { Name }) => counts.get(region)?.get(Name)?.Count ?? 0;
   const ask: Ask = async (region, extra) => {
     try {
-      return { ...(await askRegion(region, extra)), Refusal: "" };
+      return { ...(await askRegion(region, extra)), Problem: "" };
     } catch (error) {
       if (!(error instanceof SteppeError)) throw error;
-      const Refusal = error.code === "internal" ? "it may run an older version" : error.message;
-      return { ...JobRoomResponse.create(), Refusal };
+      const Problem = error.code === "internal" ? "it may run an older version" : error.message;
+      return { ...JobRoomResponse.create(), Problem };
     }
   };
   const regions = await Promise.all(regionsOf(job).map(async (name) => ({ name, ...(await ask(name, [])) })));
   const variables = [...new Set(regions.flatMap(({ Variables }) => Variables))];
-  const Warnings = regions.flatMap(({ name, Refusal, Variables, Differences }) => {
-    if (Refusal !== "") return `region ${quote(name)} cannot take over: ${Refusal}`;
+  const Warnings = regions.flatMap(({ name, Problem, Variables, Differences }) => {
+    if (Problem !== "") return `region ${quote(name)} cannot take over: ${Problem}`;
     const lacking = variables.filter((path) => !Variables.includes(path));
     return [
       ...lacking.map((path) => `region ${quote(name)} lacks the variable ${quote(path)}`),
       ...Differences.map((it) => `region ${quote(name)}: the job ${it}`),
     ];
   });
-  const able = regions.filter(({ Refusal }) => Refusal === "").map(({ name }) => name);
+  const able = regions.filter(({ Problem }) => Problem === "").map(({ name }) => name);
+  const totalOf = (name: string) => sum(job.TaskGroups.map((group) => countOf(name, group)));
   const Failover: string[] = [];
-  for (const lost of regionsOf(job)) {
-    const count = job.TaskGroups.reduce((sum, group) => sum + countIn(job, lost, group), 0);
-    if (count === 0) continue;
-    const taken = await tryLoss(
-      job,
-      lost,
-      able.filter((name) => name !== lost),
-      ask,
-    );
-    const short = taken.reduce((left, [, share]) => left - share, count);
+  for (const name of regionsOf(job).filter((it) => totalOf(it) > 0)) {
+    // A region that is lost now is still lost then.
+    const gone = [...new Set([name, ...voters.unreachable])];
+    const lost = gone.filter((it) => totalOf(it) > 0);
+    const count = sum(lost.map(totalOf));
+    const takers = able.filter((it) => !gone.includes(it));
+    const taken = await tryLoss(job, countOf, lost, takers, ask);
+    const short = count - sum(taken.map(([, share]) => share));
     const outcome = taken.flatMap(([name, share]) => (share === 0 ? [] : `${name} takes ${share}`));
-    if (short > 0) outcome.push(`no region has capacity for ${short} of its ${count} allocations`);
-    const line = `if ${lost} is lost, ${outcome.join(", ")}`;
+    if (short > 0)
+      outcome.push(`no region has capacity for ${short} of ${lost.length > 1 ? "their" : "its"} ${count} allocations`);
+    const hasMajority = voters.known.filter((it) => !gone.includes(it)).length >= majorityOf(voters.known.length);
+    const condition = `if ${name} is lost${lost.length > 1 ? ` as well as ${lost.slice(1).join(" and ")}` : ""}`;
+    const wait = hasMajority
+      ? ""
+      : "no majority of regions remains, and nothing moves until `steppe region fail`; then ";
+    const line = `${condition}, ${wait}${outcome.join(", ")}`;
     Failover.push(line);
-    if (short > 0) Warnings.push(line);
+    // Two regions never leave a majority, which has a warning of its own.
+    if (short > 0 || (!hasMajority && voters.known.length > 2)) Warnings.push(line);
   }
   return { Failover, Warnings };
 }
 
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
+
 /** How many instances each taker would place. As in a real failover, what does not fit in one goes to the others. */
-async function tryLoss(job: Job, lost: string, takers: readonly string[], ask: Ask): Promise<[string, number][]> {
+async function tryLoss(
+  job: Job,
+  countOf: CountOf,
+  lost: readonly string[],
+  takers: readonly string[],
+  ask: Ask,
+): Promise<[string, number][]> {
   const groups = job.TaskGroups.map((group) => ({ group, limits: new Map<string, number>() }));
   // Each round lowers a limit, or is the last.
   for (;;) {
@@ -67,21 +99,21 @@ async function tryLoss(job: Job, lost: string, takers: readonly string[], ask: A
       const weighted = takers.map((region) => {
         return {
           region,
-          weight: weightOf(job, region, countIn(job, region, group)),
+          weight: weightOf(job, region, countOf(region, group)),
           limit: limits.get(region) ?? Infinity,
         };
       });
-      return { Name: group.Name, limits, shares: apportion(countIn(job, lost, group), weighted) };
+      return { Name: group.Name, limits, shares: apportion(sum(lost.map((it) => countOf(it, group))), weighted) };
     });
     const extraOf = (region: string) => divided.map(({ Name, shares }) => ({ Name, Count: shares.get(region) ?? 0 }));
     const fits = async (region: string) => {
-      const { Unplaced, Refusal } = await ask(region, extraOf(region));
-      const unplaced = (name: string) => (Refusal === "" ? (countsOf(Unplaced).get(name) ?? 0) : Infinity);
+      const { Unplaced, Problem } = await ask(region, extraOf(region));
+      const unplaced = (name: string) => (Problem === "" ? (countsOf(Unplaced).get(name) ?? 0) : Infinity);
       const tooMany = divided.filter(({ Name, shares }) => unplaced(Name) > 0 && shares.get(region) !== 0);
       for (const it of tooMany) it.limits.set(region, Math.max(0, (it.shares.get(region) ?? 0) - unplaced(it.Name)));
       return tooMany.length === 0;
     };
     if ((await Promise.all(takers.map(fits))).includes(false)) continue;
-    return takers.map((region) => [region, extraOf(region).reduce((sum, { Count }) => sum + Count, 0)]);
+    return takers.map((region) => [region, sum(extraOf(region).map(({ Count }) => Count))]);
   }
 }

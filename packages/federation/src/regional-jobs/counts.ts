@@ -1,31 +1,115 @@
-// What each region of a job runs of its own, as far as this region knows.
-import { countIn, failoverPolicyOf } from "@steppe/model";
-import type { GroupCount, Job } from "@steppe/proto";
+// What each region of a job runs of its own, as far as this region knows, and what a registration preserves of that.
+import { countIn, failoverPolicyOf, regionsOf, registeredCounts } from "@steppe/model";
+import type { GroupCount, Job, RegionCount } from "@steppe/proto";
 import type { JobView, StateView } from "@steppe/state";
+import { newestRegistration, type Registration } from "./registrations.ts";
+import { inferGroup } from "./submitted.ts";
 
 /** By group. */
 export type Counts = ReadonlyMap<string, number>;
 
-/** A region's counts as it last reported them, which `job scale` may have changed, or else as the job has them. */
+/** A region's counts as it last reported them, which `job scale` may have changed, or else as they were registered. */
 export function ownCounts(view: StateView, entry: JobView, region: string): Counts {
-  const scaled = view.failovers
-    .get(entry.key)
-    ?.Scaled.find((it) => it.Region === region && it.Rollout === entry.rollout);
-  return scaled === undefined ? declaredCounts(view, entry, region) : countsOf(scaled.Counts);
-}
-
-export function declaredCounts(view: StateView, { job, key }: JobView, region: string): Counts {
-  const submitted = view.registrations.get(key)?.Write?.Job ?? guessSubmitted(job);
-  const groups = region === job.Region ? job.TaskGroups : submitted.TaskGroups;
+  const registered = registeredIn(view, entry, region);
+  const scaled = view.failovers.get(entry.key)?.Scaled.find((it) => it.Region === region);
+  const reported = countsOf(scaled?.Counts ?? []);
   return new Map(
-    groups.map((it) => [it.Name, region === job.Region ? (it.Count ?? 1) : countIn(submitted, region, it)]),
+    [...registered].map(([group, { Count, Since = entry.rollout }]) => {
+      // A report from before the newest registration still holds if that preserved the count.
+      return [group, scaled !== undefined && scaled.Rollout >= Since ? (reported.get(group) ?? Count) : Count];
+    }),
   );
 }
 
-/** For a job stored before registrations were: a group with this region's count is taken to have left it open. */
-function guessSubmitted(job: Job): Job {
-  const regional = countIn(job, job.Region, { Count: 0 });
-  return { ...job, TaskGroups: job.TaskGroups.map((it) => (it.Count === regional ? { ...it, Count: 0 } : it)) };
+export function declaredCounts(view: StateView, entry: JobView, region: string): Counts {
+  return new Map([...registeredIn(view, entry, region)].map(([group, { Count }]) => [group, Count]));
+}
+
+function registeredIn(view: StateView, { job, key }: JobView, region: string): ReturnType<typeof registeredCounts> {
+  if (region === job.Region) {
+    return new Map([...groupCounts(job)].map(([group, Count]) => [group, { Count, Since: undefined }]));
+  }
+  const inferred = () => ({ ...job, TaskGroups: job.TaskGroups.map((it, at) => inferGroup(job, [job], it, at)) });
+  return registeredCounts(newestRegistration(view, key) ?? { Job: inferred(), Counts: [] }, region);
+}
+
+export function groupCounts({ TaskGroups }: Job): Counts {
+  return new Map(TaskGroups.map(({ Name, Count = 1 }) => [Name, Count]));
+}
+
+/** `all`: `PreserveCounts`. `unchanged`: those for which the submitted job says the same as the registration before. */
+export type Preserve = "all" | "unchanged";
+
+/**
+ * The counts that a new registration leaves as they are in each region. `source`: the registration that the submitted
+ * job was recovered from, which may be an earlier one.
+ */
+export function preservedCounts(
+  view: StateView,
+  entry: JobView | undefined,
+  submitted: Job,
+  preserve: Preserve,
+  source: Registration | undefined,
+): RegionCount[] {
+  const newest = (entry && newestRegistration(view, entry.key)) ?? source;
+  return regionsOf(submitted).flatMap((Region) => {
+    const [reported, registered] = [ownCounts, declaredCounts].map((counts) => entry && counts(view, entry, Region));
+    const [inNewest, inSource] = [newest, source].map((it) => ({
+      declared: registeredCounts({ Job: it?.Job, Counts: [] }, Region),
+      registered: it && registeredCounts(it, Region),
+    }));
+    return submitted.TaskGroups.flatMap((group): RegionCount[] => {
+      const [Group, declared] = [group.Name, countIn(submitted, Region, group)];
+      if (preserve === "all" || inNewest?.declared.get(Group)?.Count === declared) {
+        const before = inNewest?.registered?.get(Group);
+        const Since = before === undefined ? 0 : (before.Since ?? newest?.Rollout);
+        // A region that has stopped the job reports 0, but starts with its old count.
+        return [{ Region, Group, Count: reported?.get(Group) || (registered?.get(Group) ?? declared), Since }];
+      }
+      // Going back to a registration that preserved a count restores that count.
+      const isRestored = inSource?.declared.get(Group)?.Count === declared;
+      const Count = (isRestored ? inSource.registered?.get(Group)?.Count : undefined) ?? declared;
+      return Count === declared ? [] : [{ Region, Group, Count, Since: undefined }];
+    });
+  });
+}
+
+/**
+ * Gives a regional job the counts of its registration. Returns whether they are all the current ones: `apply` can then
+ * preserve them, which also keeps a scaling that is on its way to the log.
+ */
+export function applyCounts(
+  view: StateView,
+  entry: JobView | undefined,
+  job: Job,
+  registered: readonly RegionCount[],
+): boolean {
+  const counts = new Map(registered.filter(({ Region }) => Region === job.Region).map((it) => [it.Group, it]));
+  const current: Counts = entry === undefined ? new Map() : groupCounts(entry.job);
+  // Not a global stop, which a region may have received in place of the registration before it.
+  const applied = (entry && newestRegistration(view, entry.key)?.Rollout) ?? entry?.rollout ?? 0;
+  let isAllPreserved = counts.size > 0;
+  for (const group of job.TaskGroups) {
+    const { Count = group.Count, Since = Infinity } = counts.get(group.Name) ?? {};
+    const preserved = applied >= Since ? current.get(group.Name) : undefined;
+    group.Count = preserved ?? Count;
+    isAllPreserved &&= preserved !== undefined || !current.has(group.Name);
+  }
+  return isAllPreserved;
+}
+
+/** Warns of the counts that were scaled or preserved in other regions, and that a job file lowers. */
+export function loweredCounts(view: StateView, entry: JobView, submitted: Job): string[] {
+  const before = newestRegistration(view, entry.key)?.Job;
+  return regionsOf(submitted).flatMap((region) => {
+    if (region === entry.job.Region) return [];
+    const [was, is] = [before, submitted].map((Job) => registeredCounts({ Job, Counts: [] }, region));
+    return [...ownCounts(view, entry, region)].flatMap(([group, count]) => {
+      const [declared = count, next = count] = [was?.get(group)?.Count, is?.get(group)?.Count];
+      if (count === declared || next >= count) return [];
+      return `region "${region}" has scaled group "${group}" to ${count}, and this job lowers it to ${next}; -preserve-counts keeps scaled counts`;
+    });
+  });
 }
 
 export function countsOf(groups: readonly GroupCount[]): Counts {

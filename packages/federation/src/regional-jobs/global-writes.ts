@@ -1,5 +1,6 @@
 import { type Call, isRegionalJob, namesRegions, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import {
+  type Deployment,
   type DeregisterJob,
   type Job,
   JobRegisterResponse,
@@ -9,11 +10,17 @@ import {
   type WriteOptions,
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
-import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION, type StateView } from "@steppe/state";
+import {
+  FAILOVER_LOG_VERSION,
+  REGIONAL_JOBS_LOG_VERSION,
+  STOP_REGIONS_LOG_VERSION,
+  type StateView,
+} from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { isBehindQueuedWrite } from "../outbox/order.ts";
 import { isRejection } from "../outbox/rejections.ts";
 import { sendJob } from "../outbox/send-job.ts";
+import type { Registration } from "./registrations.ts";
 
 /** How long the response to a global write may wait for another region. */
 const DELIVERY_MS = 2_500;
@@ -24,6 +31,13 @@ interface Written {
   readonly warnings: readonly string[];
 }
 
+type Submitted = Pick<Registration, "Job" | "Counts" | "Submission">;
+
+/** What an outbox entry or a registration holds below the log version that added these fields. */
+const NOT_STORED_YET = { Counts: [], PreserveResources: false, Submission: undefined, Promoted: false };
+const COUNTS_NOT_STORED =
+  "until all regions are upgraded, a region that runs an older release or receives the job later does not keep its scaled counts";
+
 /** The writes to a multiregion job that reach all of its regions, seen from one of them. */
 export interface GlobalWrites {
   /** This region's job of a submitted one. Throws `refused` if that names regions, but not this one. */
@@ -32,7 +46,9 @@ export interface GlobalWrites {
    * Writes the regional job and an outbox entry for the other regions in one step, then tries briefly to deliver it to
    * all of them at once. The leader retries what is left in the outbox.
    */
-  register(write: WriteOptions | undefined, call: Call, own: RegisterJob, submitted: Job): Promise<Written>;
+  register(write: WriteOptions | undefined, call: Call, own: RegisterJob, submitted: Submitted): Promise<Written>;
+  /** Promotes the registration that a deployment belongs to, here and, in the same way, in the other regions. */
+  promote(write: WriteOptions | undefined, call: Call, deployment: Deployment): Promise<Written>;
   /** Stops the job here and, in the same way, in the other regions. */
   stop(write: WriteOptions | undefined, call: Call, own: DeregisterJob, regions: readonly string[]): Promise<Written>;
   /** Stops it here because another region says so. */
@@ -47,10 +63,9 @@ export function createGlobalWrites(
   isKnown: (region: string) => boolean,
 ): GlobalWrites {
   /** Resolves with a warning for each region that did not take it. */
-  async function deliverAll(given: OwedCopies, Rollout: number, call: Call): Promise<string[]> {
-    const entry = { ...given, Rollout };
+  async function deliverAll(entry: OwedCopies, call: Call): Promise<string[]> {
     const timeoutMs = Math.min(call.timeoutMs, DELIVERY_MS);
-    const [verb, later] = entry.Job === undefined ? ["stop", "the stop"] : ["accept", "the job"];
+    const [verb, later] = wordsFor(entry);
     const deliver = async (name: string): Promise<string | undefined> => {
       const notYet = `region "${name}" did not ${verb} the job yet; ${later} will be delivered`;
       if (isBehindQueuedWrite(view, entry, name)) return `${notYet} after the writes that are queued for it`;
@@ -66,12 +81,24 @@ export function createGlobalWrites(
     };
     const warnings = await Promise.all(entry.Regions.map(deliver));
     const Regions = entry.Regions.filter((_, at) => warnings[at] === undefined);
-    const { Namespace, JobID } = entry;
+    const { Namespace, JobID, Rollout } = entry;
     if (Regions.length > 0) {
       const value = { Term: 0, Namespace, JobID, Rollout, Regions };
       await writer.write(undefined, call, { $case: "SettleCopies", value });
     }
     return warnings.flatMap((it) => it ?? []);
+  }
+
+  /** The outbox has no entry for a write that was delivered or superseded. `unstored`: what the entry cannot hold. */
+  async function delivering(
+    outcome: Outcome,
+    job: Pick<OwedCopies, "Namespace" | "JobID">,
+    call: Call,
+    unstored: Partial<OwedCopies> = {},
+  ): Promise<Written> {
+    const entry = view.owed.get(job.Namespace, job.JobID);
+    if (entry?.Rollout !== outcome.Rollout) return { outcome, warnings: [] };
+    return { outcome, warnings: await deliverAll({ ...entry, ...unstored }, call) };
   }
 
   /** Until the log version is raised, `apply` takes an ordinary job for a regional one, so no global stop may reach it. */
@@ -89,14 +116,34 @@ export function createGlobalWrites(
       throw new SteppeError("refused", `region ${region} is not in the job's multiregion block (${names})`);
     },
 
-    async register(write, call, Register, submitted) {
+    async register(write, call, Register, { Job: submitted, Counts, Submission }) {
       const { Namespace, ID: JobID } = submitted;
       const Regions = regionsOf(submitted).filter((name) => name !== region);
-      const { EvalPriority } = Register;
-      const Owed = OwedCopies.create({ Namespace, JobID, Regions, Job: submitted, EvalPriority });
+      const { EvalPriority, PreserveResources } = Register;
+      const added = { Counts, PreserveResources, Submission };
+      const isStored = view.logVersion >= REGIONAL_JOBS_LOG_VERSION;
+      const Owed = OwedCopies.create({
+        Namespace,
+        JobID,
+        Regions,
+        Job: submitted,
+        EvalPriority,
+        ...(isStored && added),
+      });
       const value = { Register, Rollout: writer.wallNs(), First: true, Owed };
       const outcome = await writer.write(write, call, { $case: "RegisterCopy", value });
-      return { outcome, warnings: await deliverAll(Owed, outcome.Rollout, call) };
+      if (isStored) return await delivering(outcome, Owed, call);
+      const { warnings } = await delivering(outcome, Owed, call, added);
+      return {
+        outcome,
+        warnings: Counts.some((it) => it.Region !== region) ? [...warnings, COUNTS_NOT_STORED] : warnings,
+      };
+    },
+
+    async promote(write, call, { ID: DeploymentID, Namespace, JobID }) {
+      const value = { Term: 0, DeploymentID, All: true, Groups: [], Global: true };
+      const outcome = await writer.write(write, call, { $case: "PromoteDeployment", value });
+      return await delivering(outcome, { Namespace, JobID }, call);
     },
 
     async stop(write, call, Deregister, regions) {
@@ -115,12 +162,7 @@ export function createGlobalWrites(
           warnings: [`the job is not a multiregion job, so it was stopped in region "${region}" only`],
         };
       }
-      // The state has added the job's regions. It has no such record once the stop was delivered or superseded.
-      const entry = view.owed.get(Namespace, JobID);
-      return {
-        outcome,
-        warnings: entry?.Rollout === outcome.Rollout ? await deliverAll(entry, entry.Rollout, call) : [],
-      };
+      return await delivering(outcome, Deregister, call);
     },
 
     async takeStop(write, call, entry) {
@@ -128,13 +170,20 @@ export function createGlobalWrites(
       const { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay, Rollout } = entry;
       const Deregister = { Namespace, JobID, Purge, EvalPriority, NoShutdownDelay };
       if (mustSpare(Deregister)) return JobRegisterResponse.create();
-      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, entry), Region: region };
+      const value = { Deregister, Rollout, First: false, Owed: asReceived(view, entry, region), Region: region };
       return await writer.write(write, call, { $case: "StopCopy", value });
     },
   };
 }
 
-/** What a region stores of a delivered registration or stop: the write, with no region to deliver it to. */
-export function asReceived(view: StateView, entry: OwedCopies): OwedCopies | undefined {
-  return view.logVersion >= FAILOVER_LOG_VERSION ? { ...entry, Regions: [] } : undefined;
+function wordsFor({ Job, Promoted }: OwedCopies): [verb: string, noun: string] {
+  if (Job === undefined) return ["stop", "the stop"];
+  return Promoted ? ["promote", "the promotion"] : ["accept", "the job"];
+}
+
+/** What a region stores of a delivered write. Only a promotion is passed on, to the regions that may still lack it. */
+export function asReceived(view: StateView, entry: OwedCopies, region: string): OwedCopies | undefined {
+  if (view.logVersion < FAILOVER_LOG_VERSION) return undefined;
+  if (view.logVersion < REGIONAL_JOBS_LOG_VERSION) return { ...entry, ...NOT_STORED_YET, Regions: [] };
+  return { ...entry, Regions: entry.Promoted ? entry.Regions.filter((name) => name !== region) : [] };
 }

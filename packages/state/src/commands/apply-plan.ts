@@ -14,6 +14,7 @@ import { checkPlan, nameCheck, type Row } from "./check-plan.ts";
 import { activeDeployment, countJoined, decide, type Joined, joinDeployment, succeed } from "./deployment-course.ts";
 import { followPlacements } from "./deployment-totals.ts";
 import { evaluateRobbed, preempt } from "./preempt.ts";
+import { withPromotion } from "./promote-registration.ts";
 
 /**
  * Commits what still fits of a plan, and ends its evaluation when that was all of it. Otherwise
@@ -81,7 +82,7 @@ function begin(state: State, step: Step, job: JobState, plan: Plan): DeploymentE
   if (plan.Deployment === undefined) return state.deployments.get(plan.DeploymentID);
   const { CreateIndex, ModifyIndex, JobModifyIndex, Version } = job.job;
   return state.putDeployment(step, {
-    ...plan.Deployment,
+    ...withPromotion(state, job, plan.Deployment),
     JobVersion: Version,
     JobModifyIndex: ModifyIndex,
     JobSpecModifyIndex: JobModifyIndex,

@@ -75,6 +75,14 @@ export function awaitsPromotion(deployment: Deployment): boolean {
   return Object.values(deployment.TaskGroups).some((group) => group.DesiredCanaries > 0 && !group.Promoted);
 }
 
+/** What a running deployment says of itself. */
+export function runningDescription(deployment: Deployment): string {
+  if (!awaitsPromotion(deployment)) return DEPLOYMENT_DESCRIPTIONS.running;
+  const withCanaries = Object.values(deployment.TaskGroups).filter(({ DesiredCanaries }) => DesiredCanaries > 0);
+  const auto = withCanaries.every(({ AutoPromote }) => AutoPromote);
+  return auto ? DEPLOYMENT_DESCRIPTIONS.autoPromotion : DEPLOYMENT_DESCRIPTIONS.needsPromotion;
+}
+
 /** The version to go back to, and the text that says so or why there is none. */
 export function rollbackTarget(job: JobState): { readonly stable: Job | undefined; readonly differs: boolean } {
   const stable = newestStable(job);

@@ -1,13 +1,13 @@
 // Keeps a deployment under way in step with counts that regional failover changes.
-import { groupUpdate, own } from "@steppe/model";
+import { failoverSettingsChanged, groupUpdate, own } from "@steppe/model";
 import type { Deployment, DeploymentState, Job, TaskGroup } from "@steppe/proto";
+import { REGIONAL_JOBS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import { type AllocationState, groupOf } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { wantedCount } from "../wanted-count.ts";
-import { activeDeployment, amendGroups, deadlineFrom, decide } from "./deployment-course.ts";
-import { runningDescription } from "./deployments.ts";
+import { activeDeployment, amendGroups, deadlineFrom, decide, runningDescription } from "./deployment-course.ts";
 import { createEvaluation } from "./evaluations.ts";
 
 /** Also refuses plans made for the previous counts, which might complete the deployment. */
@@ -68,7 +68,7 @@ function targetsOf(
   const updatedEarlier = allocations.filter(({ Job }) => Job.Version === job.Version).length - updated;
   const DesiredTotal = Math.max(0, total - updatedEarlier);
   // A group that ran nothing needed no canaries until now.
-  const needsCanaries = updated === 0 && !job.Stable && allocations.some((it) => needsReplacing(it, job, group));
+  const needsCanaries = updated === 0 && !job.Stable && allocations.some((it) => needsReplacing(state, it, job, group));
   return needsCanaries ? { DesiredTotal, DesiredCanaries: group.Update?.Canary ?? 0 } : { DesiredTotal };
 }
 
@@ -78,7 +78,8 @@ function isCounted(allocation: AllocationState, { ID }: Deployment): boolean {
   return allocation.holdsName || (allocation.DeploymentID === ID && allocation.ClientStatus === "failed");
 }
 
-function needsReplacing({ Job }: AllocationState, job: Job, group: TaskGroup): boolean {
+function needsReplacing(state: State, { Job }: AllocationState, job: Job, group: TaskGroup): boolean {
+  if (state.logVersion < REGIONAL_JOBS_LOG_VERSION && failoverSettingsChanged(Job, job)) return true;
   const before = groupOf(Job, group.Name);
   return before === undefined || groupUpdate(before, group, Job, job) === "destructive";
 }

@@ -4,6 +4,7 @@ import {
   multiError,
   noRollbackTargetDescription,
   own,
+  regionsOf,
   rollbackDescription,
   rollbackNoOpDescription,
 } from "@steppe/model";
@@ -22,14 +23,23 @@ import { FAILOVER_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
-import { awaitsPromotion, deadlineFrom, decide, rollbackTarget, succeed } from "./deployment-course.ts";
+import {
+  awaitsPromotion,
+  deadlineFrom,
+  decide,
+  rollbackTarget,
+  runningDescription,
+  succeed,
+} from "./deployment-course.ts";
 import { takeHealth } from "./deployment-health.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
+import { isRegisteredVersion, promoteRegistration } from "./promote-registration.ts";
 import { carrySource, putJob } from "./register-job.ts";
 
 /** Canaries that are all healthy become ordinary allocations; the next evaluation replaces the others. */
 export function promoteDeployment(state: State, step: Step, command: PromoteDeployment): Outcome {
+  if (command.Global) return promoteGlobally(state, step, command);
   const found = find(state, step, command, "can't promote terminal deployment");
   if (!("entry" in found)) return found;
   const { entry } = found;
@@ -51,6 +61,26 @@ export function promoteDeployment(state: State, step: Step, command: PromoteDepl
   if (lacking.length > 0) return refuse(step, "refused", multiError(lacking));
   promote(state, step, entry, new Set(groups.map(([name]) => name)));
   return evaluated(state, step, entry);
+}
+
+/** The deployment only names the registration. It may be waiting for its turn, or have succeeded already. */
+function promoteGlobally(state: State, step: Step, { DeploymentID }: PromoteDeployment): Outcome {
+  const entry = state.deployments.get(DeploymentID);
+  const job = entry && state.jobs.get(entry.deployment.Namespace, entry.deployment.JobID);
+  if (entry === undefined || job === undefined) return refuse(step, "refused", "deployment not found");
+  const { Status, JobVersion } = entry.deployment;
+  if (!entry.active && Status !== "successful") return refuse(step, "refused", "can't promote terminal deployment");
+  if (!isRegisteredVersion(job, job.version(JobVersion)) || !isRegisteredVersion(job, job.job)) {
+    return refuse(step, "refused", "the deployment is not of the job's current multiregion registration");
+  }
+  if (state.registrations.get(job.key)?.Write?.Job === undefined) {
+    return refuse(step, "refused", "the job was registered before the upgrade; promote it in each region");
+  }
+  if (!job.job.TaskGroups.some(({ Update }) => Update?.Canary))
+    return refuse(step, "refused", "no canaries to promote");
+  const others = regionsOf(job.job).filter((name) => name !== job.job.Region);
+  promoteRegistration(state, step, job, others);
+  return { ...(entry.active ? evaluated(state, step, entry) : answer(step, entry)), Rollout: job.rollout };
 }
 
 /** How many each group has. */
@@ -100,14 +130,6 @@ export function pauseDeployment(state: State, step: Step, command: PauseDeployme
   const StatusDescription = Pause ? DEPLOYMENT_DESCRIPTIONS.paused : runningDescription(deployment);
   decide(state, step, entry, { Status: Pause ? "paused" : "running", StatusDescription, TaskGroups });
   return Pause ? answer(step, entry) : evaluated(state, step, entry);
-}
-
-/** What a running deployment says of itself. */
-export function runningDescription(deployment: Deployment): string {
-  if (!awaitsPromotion(deployment)) return DEPLOYMENT_DESCRIPTIONS.running;
-  const withCanaries = Object.values(deployment.TaskGroups).filter(({ DesiredCanaries }) => DesiredCanaries > 0);
-  const auto = withCanaries.every(({ AutoPromote }) => AutoPromote);
-  return auto ? DEPLOYMENT_DESCRIPTIONS.autoPromotion : DEPLOYMENT_DESCRIPTIONS.needsPromotion;
 }
 
 export function failDeployment(state: State, step: Step, command: FailDeployment): Outcome {

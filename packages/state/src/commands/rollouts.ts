@@ -2,13 +2,14 @@
 // get is owed here until they have it.
 import { DAY, isRegionalJob, regionsOf } from "@steppe/model";
 import type { DeregisterJob, Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
-import { jobKey } from "../changes.ts";
-import { FAILOVER_LOG_VERSION, STOP_REGIONS_LOG_VERSION } from "../log-version.ts";
+import { type JobKey, jobKey } from "../changes.ts";
+import { FAILOVER_LOG_VERSION, REGIONAL_JOBS_LOG_VERSION, STOP_REGIONS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { deregisterJob } from "./deregister-job.ts";
 import { keepMovedCounts } from "./failover.ts";
 import { termPassed } from "./lease.ts";
+import { promoteRegistration } from "./promote-registration.ts";
 import { registerJob } from "./register-job.ts";
 
 /** At today's nanoseconds a double cannot show a step of 1. */
@@ -24,6 +25,8 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   const before = state.jobs.get(Namespace, ID);
   const Rollout = numberOf(state, command, { Namespace, JobID: ID });
   if (!command.First && newestSeen(state, Namespace, ID) >= Rollout) {
+    if (command.Owed?.Promoted && before?.rollout === Rollout)
+      promoteRegistration(state, step, before, command.Owed.Regions);
     return done(step, { JobModifyIndex: before?.job.JobModifyIndex ?? 0 });
   }
   const replaced = before?.job;
@@ -33,9 +36,11 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   if (replaced && command.Owed?.Job) keepMovedCounts(state, step, job, replaced, command.Owed.Job);
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
+  if (state.logVersion >= REGIONAL_JOBS_LOG_VERSION) job.amend({ Rollout });
   state.jobs.classify(job);
   state.digest.number(Rollout);
-  owe(state, command.Owed, Rollout);
+  owe(state, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
+  if (command.Owed?.Promoted) promoteRegistration(state, step, job, command.Owed.Regions);
   return { ...outcome, Rollout };
 }
 
@@ -114,7 +119,18 @@ function owe(state: State, owed: OwedCopies | undefined, Rollout: number): void 
   if (state.logVersion < FAILOVER_LOG_VERSION) return;
   if (owed.Job === undefined) forgetOldStops(state);
   const Key = jobKey(owed.Namespace, owed.JobID);
-  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] }, Earlier: [] });
+  const Earlier = earlierRegistrations(state, Key);
+  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] }, Earlier });
+}
+
+/** What a start after a global stop, or a global revert, will need of the registrations that are being replaced. */
+function earlierRegistrations({ logVersion, jobs, registrations }: State, key: JobKey): OwedCopies[] {
+  const { Earlier = [], Write } = registrations.get(key) ?? {};
+  const versions = jobs.byKey.get(key)?.versions;
+  if (logVersion < REGIONAL_JOBS_LOG_VERSION || versions === undefined) return [];
+  // The versions have their sources.
+  const all = Write?.Job === undefined ? Earlier : [...Earlier, { ...Write, Submission: undefined }];
+  return all.filter((it) => it === all.at(-1) || versions.some(({ Rollout }) => Rollout === it.Rollout));
 }
 
 function forgetOldStops({ registrations, time }: State): void {

@@ -26,7 +26,8 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
     .call("GET /v1/job/{id}/submission", { id, query: { version: there.Version } })
     .catch(ignoreStatus(404));
   const here = await target.call("GET /v1/job/{id}", { id }).catch(ignoreStatus(404));
-  const Job = { ...there, Region: "", VersionTag: null };
+  // The server needs to know whose count and meta a multiregion job shows.
+  const Job = { ...there, Region: there.Multiregion ? there.Region : "", VersionTag: null };
   dropImplicitIdentities(Job);
   const { plan, notes } = await planOf(Job, target);
   const body = { Job, Submission, EnforceIndex: true, JobModifyIndex: here?.JobModifyIndex ?? 0 };

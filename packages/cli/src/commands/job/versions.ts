@@ -94,7 +94,10 @@ function printVariables({ Variables, VariableFlags }: JobSubmission): void {
 export const revert = queueableCommand({
   usage: "job revert [options] JOB VERSION|TAG",
   description: "Reverts a job to an earlier version, which is registered as a new version.",
-  flags: MONITOR_FLAGS,
+  flags: {
+    global: flag.switch("Revert a multiregion job in all of its regions. VERSION is this region's version number."),
+    ...MONITOR_FLAGS,
+  },
   async run({ api, flags, names: [name, version] }) {
     if (name === undefined || version === undefined) throw new UsageError("JOB and VERSION are required");
     const { ID, Namespace } = await findJob(api, name);
@@ -105,7 +108,7 @@ export const revert = queueableCommand({
       );
     const JobVersion = /^\d+$/.test(version) ? Number(version) : (await tagged())?.Version;
     if (JobVersion === undefined) throw new Error(`job "${ID}" has no version with the tag "${version}"`);
-    return await changeJob(target, ID, "revert", { JobID: ID, JobVersion }, flags);
+    return await changeJob(target, ID, "revert", { JobID: ID, JobVersion, Global: flags.global }, flags);
   },
 });
 
@@ -114,15 +117,19 @@ export const promote = queueableCommand({
   description: "Promotes the canaries of a job's latest deployment, so that the remaining allocations are updated.",
   flags: {
     group: flag.list("NAME", "Promote only this task group; repeatable. Default: all task groups."),
+    global: flag.switch(
+      "Promote this version of a multiregion job in all of its regions, each once its canaries are healthy.",
+    ),
     ...MONITOR_FLAGS,
   },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("JOB is required");
+    if (flags.global && flags.group.length > 0) throw new UsageError("-global cannot be combined with -group");
     const { ID, Namespace } = await findJob(api, name);
     const deployment = await api.call("GET /v1/job/{id}/deployment", { id: ID, namespace: Namespace });
     if (deployment === null) throw new Error(`job "${ID}" has no deployment to promote`);
-    const { group: Groups } = flags;
-    return await changeDeployment(api, deployment, "promote", { All: Groups.length === 0, Groups }, flags);
+    const { group: Groups, global: Global } = flags;
+    return await changeDeployment(api, deployment, "promote", { All: Groups.length === 0, Groups, Global }, flags);
   },
 });
 

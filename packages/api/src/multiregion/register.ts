@@ -1,0 +1,100 @@
+// Registers a multiregion job: in the region that takes the request, and in those that it is delivered to.
+
+import { applyCounts, asReceived } from "@steppe/federation";
+import { SteppeError, specChanged } from "@steppe/model";
+import {
+  type Job,
+  type JobRegisterRequest,
+  type JobRegisterResponse,
+  type OwedCopies,
+  RegisterJob,
+} from "@steppe/proto";
+import { inSlices } from "@steppe/server";
+import { type JobView, REGIONAL_JOBS_LOG_VERSION, type StateView } from "@steppe/state";
+import type { WriteCall } from "../calls.ts";
+import { admitJob, keptSource } from "../jobs/admit.ts";
+import type { Region } from "../region.ts";
+import type { Submission } from "./submission.ts";
+
+/** A larger source stays in the region that took it, so that it does not hold up the job on a slow link. */
+const DELIVERED_SOURCE_BYTES_MAX = 128 * 1024;
+
+type Options = Omit<JobRegisterRequest, "Write" | "Job" | "PreserveCounts">;
+
+/** This region's job of a submission, ready to be registered or planned. */
+export async function admitRegional(
+  { Job: submitted, Counts }: Pick<Submission, "Job" | "Counts">,
+  call: WriteCall,
+  { view, clock, globalWrites, jobLimits }: Region,
+): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
+  const job = { ...globalWrites.here(submitted), Rollout: 0 };
+  const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
+  return { job, PreserveCounts: applyCounts(view, view.jobs.get(job.Namespace, job.ID), job, Counts), warnings };
+}
+
+/** `mayStartHere`: if the request only undoes a stop in this region alone, the other regions are left as they are. */
+export async function registerMultiregion(
+  submission: Submission,
+  options: Options & { readonly mayStartHere: boolean },
+  call: WriteCall,
+  here: Region,
+): Promise<JobRegisterResponse> {
+  const { view, config, globalWrites, jobLimits } = here;
+  const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveResources } = options;
+  const { job, PreserveCounts, warnings } = await admitRegional(submission, call, here);
+  const entry = view.jobs.get(job.Namespace, job.ID);
+  const Submission = keptSource(options.Submission, jobLimits.sourceBytesMax, warnings);
+  const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };
+  const Register = { ...fields, Job: { ...job, SubmittedBy: call.author }, CheckPlace: true };
+  if (options.mayStartHere && entry !== undefined && undoesLocalStop(view, entry, job)) {
+    Register.Job.Rollout = entry.job.Rollout;
+    return { ...(await call.write("RegisterJob", Register)), Warnings: warnings };
+  }
+  const submitted = { ...submission.Job, Region: config.region, SubmittedBy: "", Rollout: 0 };
+  const { outcome, warnings: undelivered } = await globalWrites.register(call.options, call, Register, {
+    Job: PreserveResources && entry !== undefined ? withResourcesOf(entry.job, submitted) : submitted,
+    Counts: submission.Counts,
+    Submission: keptSource(Submission, DELIVERED_SOURCE_BYTES_MAX, []),
+  });
+  return { ...outcome, Warnings: [...warnings, ...submission.warnings, ...undelivered] };
+}
+
+function undoesLocalStop({ registrations }: StateView, { job: stopped, key }: JobView, job: Job): boolean {
+  const isGlobalStop = registrations.get(key)?.Write?.Job === undefined;
+  return stopped.Stop && !isGlobalStop && !specChanged({ ...stopped, Stop: false }, job);
+}
+
+/** For the regions that have no resources of their own to preserve, or run an older release. */
+function withResourcesOf(current: Job, submitted: Job): Job {
+  const groups = new Map(current.TaskGroups.map(({ Name, Tasks }) => [Name, Tasks]));
+  const TaskGroups = submitted.TaskGroups.map((group) => {
+    const resources = new Map(groups.get(group.Name)?.map(({ Name, Resources }) => [Name, Resources]));
+    return { ...group, Tasks: group.Tasks.map((it) => ({ ...it, Resources: resources.get(it.Name) ?? it.Resources })) };
+  });
+  return { ...submitted, TaskGroups };
+}
+
+/** Checked as any registration: this region may have no such node pool. */
+export async function receiveRegistration(
+  delivered: OwedCopies & { readonly Job: Job },
+  call: WriteCall,
+  here: Region,
+): Promise<JobRegisterResponse> {
+  const { view, config, jobLimits } = here;
+  const { EvalPriority, PreserveResources, Rollout, Promoted } = delivered;
+  if (delivered.Counts.length > 0) await call.catchUp();
+  const { job, PreserveCounts, warnings } = await admitRegional(delivered, call, here);
+  const Submission = keptSource(delivered.Submission, jobLimits.sourceBytesMax, warnings);
+  const fields = { EvalPriority, PreserveCounts, PreserveResources, Submission, CheckPlace: true };
+  const Register = { ...RegisterJob.create(), ...fields, Job: job };
+  const Owed = asReceived(view, delivered, config.region);
+  // A promotion comes under the request ID of its registration, which this region may have applied already.
+  const { options } = call;
+  const write =
+    Owed?.Promoted && options?.RequestID ? { ...options, RequestID: `${options.RequestID}/promoted` } : options;
+  const outcome = await call.write("RegisterCopy", { Register, Rollout, First: false, Owed }, write);
+  if (Promoted && !Owed?.Promoted) throw new SteppeError("refused", GLOBAL_PROMOTION_NEEDS);
+  return { ...outcome, Warnings: warnings };
+}
+
+export const GLOBAL_PROMOTION_NEEDS = `a global promotion requires log version ${REGIONAL_JOBS_LOG_VERSION}, which is raised once all regions are upgraded`;

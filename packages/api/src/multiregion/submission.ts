@@ -1,0 +1,184 @@
+// What a request that brings a multiregion job asks of all its regions. The job may be a job file, or one region's job
+// that a client has read: `job start`, and every tool that edits what it got from a GET.
+
+import {
+  groupCounts,
+  inferSubmitted,
+  loweredCounts,
+  newestRegistration,
+  preservedCounts,
+  type Registration,
+  recoverSubmitted,
+  registrationOf,
+  wasStored,
+} from "@steppe/federation";
+import {
+  canonicalizing,
+  countIn,
+  isRegionalJob,
+  multiError,
+  namesRegions,
+  quote,
+  regionalJob,
+  regionsOf,
+  SteppeError,
+  validating,
+} from "@steppe/model";
+import {
+  type Job,
+  type JobRegisterRequest,
+  JobVersionsRequest,
+  OwedCopies,
+  QueryOptions,
+  type RegionCount,
+} from "@steppe/proto";
+import { defaultPool, inSlices } from "@steppe/server";
+import type { JobView } from "@steppe/state";
+import type { WriteCall } from "../calls.ts";
+import { warningsOf } from "../jobs/admit.ts";
+import type { Region } from "../region.ts";
+
+/** Short enough for a request that was forwarded to be answered in time. */
+const HISTORY_MS = 1_500;
+
+export interface Submission {
+  /** As a job file would say it. */
+  readonly Job: Job;
+  readonly Counts: RegionCount[];
+  readonly warnings: string[];
+}
+
+type Options = Partial<Pick<JobRegisterRequest, "PreserveCounts" | "Submission">>;
+
+/** Undefined for a job of this region alone. */
+export async function multiregionSubmission(
+  sent: Job,
+  { PreserveCounts, Submission }: Options,
+  call: WriteCall,
+  here: Region,
+): Promise<Submission | undefined> {
+  if (!namesRegions(sent)) return undefined;
+  const { view } = here;
+  const given = { ...sent, Namespace: sent.Namespace || call.namespace };
+  await call.catchUp();
+  const entry = view.jobs.get(given.Namespace, given.ID);
+  // A launch inherits its parent's block.
+  if (given.ParentID !== "" && entry?.job.ParentID) return undefined;
+  const version = entry && versionRead(entry, given);
+  // An ordinary job that was read and given a multiregion block has no regional values.
+  if (wasStored(given) && (entry === undefined || isRegionalJob(version ?? entry.job))) {
+    const recovered = await recover(given, entry, version, call, here);
+    const { submitted: Job, source, warnings } = recovered;
+    const preserved = preservedCounts(view, entry, Job, PreserveCounts ? "all" : "unchanged", source);
+    if (PreserveCounts) return { Job, Counts: preserved, warnings };
+    const set = [...recovered.counts, ...(entry && version ? olderCounts(entry, version, Job, source.Job) : [])];
+    return { Job, Counts: withSet(preserved, set), warnings };
+  }
+  // Nomad's web UI starts a stopped job by parsing its source again.
+  const source = entry?.job.Stop ? entry.submissions.find(({ Version }) => Version === entry.job.Version) : undefined;
+  const isStart = source !== undefined && source.Source !== "" && source.Source === Submission?.Source;
+  if (PreserveCounts || isStart) {
+    const Counts = preservedCounts(view, entry, given, PreserveCounts ? "all" : "unchanged", undefined);
+    return { Job: given, Counts, warnings: [] };
+  }
+  return { Job: given, Counts: [], warnings: entry === undefined ? [] : loweredCounts(view, entry, given) };
+}
+
+/** An earlier version for all regions. Each keeps its counts, except those that the two job files differ in. */
+export async function submissionOfVersion(
+  entry: JobView,
+  version: Job,
+  call: WriteCall,
+  here: Region,
+): Promise<Submission> {
+  const { submitted: Job, source, warnings } = await recover(version, entry, version, call, here);
+  return { Job, Counts: preservedCounts(here.view, entry, Job, "unchanged", source), warnings };
+}
+
+/** Undefined if the job was read in another region, or its version is no longer kept. */
+function versionRead({ job, versions }: JobView, { Region, CreateIndex, JobModifyIndex }: Job): Job | undefined {
+  if (Region !== job.Region && regionsOf(job).includes(Region)) return undefined;
+  return versions.find((it) => it.CreateIndex === CreateIndex && it.JobModifyIndex === JobModifyIndex);
+}
+
+async function recover(
+  given: Job,
+  entry: JobView | undefined,
+  version: Job | undefined,
+  call: WriteCall,
+  here: Region,
+): Promise<{ submitted: Job; source: Registration; counts: RegionCount[]; warnings: string[] }> {
+  const { view, clock, config, jobLimits } = here;
+  const warnings: string[] = [];
+  const known = version ?? entry?.job ?? given;
+  const region = regionsOf(known).includes(given.Region) ? given.Region : config.region;
+  let source = entry && (version ? registrationOf(view, entry, version) : newestRegistration(view, entry.key));
+  if (source === undefined) {
+    const job = known === given ? { ...given, Region: region } : known;
+    const { submitted, unknown } = inferSubmitted(job, await historiesElsewhere(job, call, here));
+    if (unknown.length > 0) {
+      const problem = `the job is region ${quote(region)}'s, and does not show what the others have for ${unknown.join(", ")}`;
+      // A job that is new here, as in an import, has no values in other regions to lose.
+      if (entry !== undefined) throw new SteppeError("refused", `${problem}; run its job file instead`);
+      warnings.push(`${problem}; run its job file to be sure`);
+    }
+    source = { ...OwedCopies.create(), Job: submitted };
+  }
+  const regional = regionalJob(source.Job, region) ?? here.globalWrites.here(source.Job);
+  regional.NodePool ||= defaultPool(view, given.Namespace);
+  await inSlices(canonicalizing(regional, jobLimits.defaults), clock);
+  await inSlices(warningsOf(regional, jobLimits.neighbours), clock);
+  const read = version && groupCounts(version);
+  const { submitted, counts, regionalEdits } = recoverSubmitted(given, { submitted: source.Job, regional, read });
+  if (counts.length > 0) await validate(given, here);
+  if (regionalEdits.length > 0) {
+    warnings.push(
+      `these values are region ${quote(region)}'s own, and were set only there: ${regionalEdits.join(", ")}`,
+    );
+  }
+  return { submitted, source, counts, warnings };
+}
+
+/** Admission sees the counts of the submitted job, so those that bypass it are checked in the job that they came in. */
+async function validate(given: Job, { clock, jobLimits }: Region): Promise<void> {
+  const job = structuredClone(given);
+  await inSlices(canonicalizing(job, jobLimits.defaults), clock);
+  const errors = await inSlices(validating(job, jobLimits.validation), clock);
+  if (errors.length > 0) throw new SteppeError("refused", multiError(errors));
+}
+
+/** With the caller's token. A read replica answers for a region that cannot be reached. */
+function historiesElsewhere(job: Job, call: WriteCall, { allRegions }: Region): Promise<Job[][]> {
+  const history = async (Region: string) => {
+    const { Namespace, ID: JobID } = job;
+    const Query = QueryOptions.create({
+      Region,
+      Namespace,
+      AuthToken: call.options?.AuthToken ?? "",
+      AllowStale: true,
+    });
+    const request = JobVersionsRequest.create({ Query, JobID });
+    return (await allRegions.services.jobs.versions(request, { signal: call.signal, timeoutMs: HISTORY_MS })).Versions;
+  };
+  const others = regionsOf(job).filter((name) => name !== job.Region);
+  return Promise.all(others.map((name) => history(name).catch(() => [])));
+}
+
+/** As with any job, a version that is sent back brings back its counts, if they were scaled since. But only here. */
+function olderCounts({ job }: JobView, version: Job, submitted: Job, source: Job): RegionCount[] {
+  const { Region } = job;
+  const [current, read] = [groupCounts(job), groupCounts(version)];
+  const declared = new Map(source.TaskGroups.map((it) => [it.Name, countIn(source, Region, it)]));
+  return submitted.TaskGroups.flatMap((group) => {
+    const Count = read.get(group.Name);
+    const isEdited = countIn(submitted, Region, group) !== declared.get(group.Name);
+    if (isEdited || Count === undefined || Count === current.get(group.Name)) return [];
+    return { Region, Group: group.Name, Count, Since: undefined };
+  });
+}
+
+/** One count for each region and group: the first of `set`, or else the preserved one. */
+function withSet(preserved: readonly RegionCount[], set: readonly RegionCount[]): RegionCount[] {
+  const all = [...preserved, ...set.toReversed()];
+  return [...new Map(all.map((it) => [JSON.stringify([it.Region, it.Group]), it])).values()];
+}

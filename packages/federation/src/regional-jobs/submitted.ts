@@ -1,0 +1,224 @@
+// Recovers the submitted job from a regional job that a client has read, perhaps edited, and sent back. Pure.
+//
+// An edit goes to where the value came from: to all regions if the job set it, and to one region if that region's block
+// or `job scale` did. Whatever was not edited is restored, including the defaults that the region filled in.
+import { isDeepStrictEqual } from "node:util";
+import { canonicalizeJob, countIn, namesRegions, own, regionsOf } from "@steppe/model";
+import type { Job, MultiregionRegion, RegionCount, TaskGroup } from "@steppe/proto";
+import type { Counts } from "./counts.ts";
+
+/** What servers set on a stored job. */
+const UNSTORED = {
+  Stop: false,
+  Status: "",
+  StatusDescription: "",
+  Stable: false,
+  Version: 0,
+  VersionTag: undefined,
+  SubmitTime: 0,
+  CreateIndex: 0,
+  ModifyIndex: 0,
+  JobModifyIndex: 0,
+  NomadTokenID: "",
+  SubmittedBy: "",
+  Rollout: 0,
+} satisfies Partial<Job>;
+
+/** Whether a multiregion job was read from a region. A job file has no indexes. */
+export function wasStored(job: Job): boolean {
+  return namesRegions(job) && job.CreateIndex + job.JobModifyIndex + job.SubmitTime > 0;
+}
+
+/** What a client's job was made from. */
+export interface Source {
+  readonly submitted: Job;
+  /** Its regional job, with the defaults of admission, in the region where the client read it. */
+  readonly regional: Job;
+  /** The counts of the version that the client read. Undefined if this region does not have that version. */
+  readonly read: Counts | undefined;
+}
+
+export interface Recovered {
+  readonly submitted: Job;
+  /** Edited counts that apply to the source's region only. */
+  readonly counts: RegionCount[];
+  /** The names of all edited values that do. */
+  readonly regionalEdits: string[];
+}
+
+export function recoverSubmitted(given: Job, source: Source): Recovered {
+  const { regional } = source;
+  const edited = { ...structuredClone(given), ...UNSTORED };
+  const regionalEdits = moveEditsToBlock(edited, regional);
+  const merged = restore(edited, { ...regional, ...UNSTORED }, withCommonDefaults(source.submitted)) as Job;
+  const counts: RegionCount[] = [];
+  const earlier = earlierGroups(given, source.submitted);
+  const TaskGroups = merged.TaskGroups.map((group, at) => {
+    const { Count } = given.TaskGroups[at] as TaskGroup;
+    const before = earlier[at];
+    if (before === undefined) return { ...group, Count };
+    const declared = countIn(source.submitted, regional.Region, before);
+    const read = source.read?.get(before.Name);
+    if (Count === (read ?? declared)) return { ...group, Count: before.Count };
+    const isShared = before.Count !== 0 && declared !== 0 && read === declared;
+    // As in a job file, 0 stands for each region's count.
+    if (isShared || !Count) return { ...group, Count };
+    counts.push({ Region: regional.Region, Group: group.Name, Count, Since: undefined });
+    return { ...group, Count: before.Count };
+  });
+  regionalEdits.push(...counts.map(({ Group }) => `the count of group "${Group}"`));
+  return { submitted: { ...merged, TaskGroups }, counts, regionalEdits };
+}
+
+/** For each group, the one of its name, or else the one that it replaces in the same position. */
+function earlierGroups(job: Job, earlier: Job): (TaskGroup | undefined)[] {
+  const names = new Set(job.TaskGroups.map(({ Name }) => Name));
+  const byName = new Map(earlier.TaskGroups.map((it) => [it.Name, it]));
+  const gone = earlier.TaskGroups.map((it) => (names.has(it.Name) ? undefined : it));
+  return job.TaskGroups.map(({ Name }, at) => byName.get(Name) ?? gone[at]);
+}
+
+/** Changes `job` so that the job's own level shows none of the region's values as edited. */
+function moveEditsToBlock(job: Job, regional: Job): string[] {
+  const [block, before] = [blockOf(job, regional.Region), blockOf(regional, regional.Region)];
+  if (block === undefined || before === undefined) return [];
+  const moved: string[] = [];
+  /** The values for the job and for the block. Where the block itself was edited, both are taken as they are. */
+  const move = <T>(name: string, value: T, read: T, inBlock: T, wasInBlock: T): [T, T] => {
+    const isSet = (it: T) => it !== undefined && !isDeepStrictEqual(it, []);
+    if (!isSet(inBlock)) return [value, inBlock];
+    if (isDeepStrictEqual(value, inBlock)) return [read, inBlock];
+    if (!isDeepStrictEqual(inBlock, wasInBlock)) return [value, inBlock];
+    moved.push(name);
+    return [read, value];
+  };
+  const datacenters = [job, regional, block, before].map((it) => it.Datacenters) as Four<string[]>;
+  [job.Datacenters, block.Datacenters] = move("the datacenters", ...datacenters);
+  const pools = [job, regional, block, before].map((it) => it.NodePool || undefined) as Four<string | undefined>;
+  [job.NodePool = "", block.NodePool = ""] = move("the node pool", ...pools);
+  const [meta, blockMeta] = [new Map(Object.entries(job.Meta)), new Map<string, string>()];
+  for (const key of Object.keys(block.Meta)) {
+    const values = [job, regional, block, before].map((it) => own(it.Meta, key)) as Four<string | undefined>;
+    const [value, inBlock] = move(`the meta key "${key}"`, ...values);
+    if (value === undefined) meta.delete(key);
+    else meta.set(key, value);
+    if (inBlock !== undefined) blockMeta.set(key, inBlock);
+  }
+  [job.Meta, block.Meta] = [Object.fromEntries(meta), Object.fromEntries(blockMeta)];
+  return moved;
+}
+
+type Four<T> = [T, T, T, T];
+
+function blockOf({ Multiregion }: Job, region: string): MultiregionRegion | undefined {
+  return Multiregion?.Regions.find(({ Name }) => Name === region);
+}
+
+/** With the defaults that are the same in every region, so that it differs from a regional job in nothing else. */
+function withCommonDefaults(submitted: Job): Job {
+  const job = { ...structuredClone(submitted), ...UNSTORED };
+  canonicalizeJob(job, { region: "", priority: 0, nodePool: "" });
+  for (const [at, { Scaling }] of job.TaskGroups.entries()) {
+    if (Scaling !== undefined) Scaling.Min = submitted.TaskGroups[at]?.Scaling?.Min;
+  }
+  return job;
+}
+
+/** A three-way merge: `given`, with the `original` value wherever it still has the one that was `read`. */
+function restore(given: unknown, read: unknown, original: unknown): unknown {
+  if (isDeepStrictEqual(read, original)) return given;
+  if (isDeepStrictEqual(given, read)) return original;
+  if (isRecordList(given) && isRecordList(read) && isRecordList(original)) {
+    const identify = (it: Record<string, unknown>) => it.Name || JSON.stringify(it);
+    const [reads, originals] = [read, original].map((list) => new Map(list.map((it) => [identify(it), it])));
+    return given.flatMap((it) => restore(it, reads?.get(identify(it)), originals?.get(identify(it))) ?? []);
+  }
+  if (!isRecord(given) || !isRecord(read) || !isRecord(original)) return given;
+  const fields = Object.keys({ ...original, ...given }).map((key) => {
+    return [key, restore(own(given, key), own(read, key), own(original, key))] as const;
+  });
+  // A message keeps its unset fields, but a map has no key without a value.
+  const isField = (key: string) => Object.hasOwn(given, key) && Object.hasOwn(original, key);
+  return Object.fromEntries(fields.filter(([key, value]) => value !== undefined || isField(key)));
+}
+
+function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}
+
+function isRecordList(value: unknown): value is Record<string, unknown>[] {
+  return Array.isArray(value) && value.every(isRecord);
+}
+
+export interface Inferred {
+  readonly submitted: Job;
+  /** The names of the values that other regions inherit from the job, and that no regional job shows. */
+  readonly unknown: string[];
+}
+
+/**
+ * For a regional job whose registration is not stored, as after a global stop below log version 9. What its region
+ * overrides is taken from the same version in other regions. `histories`: their versions, newest first.
+ */
+export function inferSubmitted(job: Job, histories: readonly (readonly Job[])[]): Inferred {
+  const others = histories.flatMap((versions) => versions.find((it) => isSameVersion(it, job)) ?? []);
+  const unknown: string[] = [];
+  const common = <T>(name: string, overrides: (block: MultiregionRegion) => boolean, read: (job: Job) => T) => {
+    const heirs = (job.Multiregion?.Regions ?? []).filter((it) => !overrides(it)).map(({ Name }) => Name);
+    const heir = [job, ...others].find(({ Region }) => heirs.includes(Region));
+    if (heir === undefined && heirs.length > 0) unknown.push(name);
+    return heir && read(heir);
+  };
+  const meta = Object.keys(job.Meta).flatMap((key) => {
+    const value = common(
+      `the meta key "${key}"`,
+      (it) => Object.hasOwn(it.Meta, key),
+      (it) => own(it.Meta, key),
+    );
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  const submitted = {
+    ...job,
+    Meta: Object.fromEntries(meta),
+    Datacenters:
+      common(
+        "the datacenters",
+        (it) => it.Datacenters.length > 0,
+        (it) => it.Datacenters,
+      ) ?? [],
+    NodePool:
+      common(
+        "the node pool",
+        (it) => it.NodePool !== "",
+        (it) => it.NodePool,
+      ) ?? "",
+    TaskGroups: job.TaskGroups.map((group, at) => inferGroup(job, [job, ...others], group, at)),
+  };
+  // With no other region to compare, a count that is not the region's may as well have been scaled.
+  const uncompared =
+    others.length === 0 && regionsOf(job).length > 1 ? submitted.TaskGroups.filter(({ Count }) => Count !== 0) : [];
+  return { submitted, unknown: [...unknown, ...uncompared.map(({ Name }) => `the count of group "${Name}"`)] };
+}
+
+/** Version numbers differ between regions, and so may defaults. */
+function isSameVersion(a: Job, b: Job): boolean {
+  const essentials = ({ Multiregion, TaskGroups }: Job) => [
+    Multiregion,
+    TaskGroups.map(({ Name, Tasks }) => [Name, Tasks.map(({ Driver, Config, Env }) => [Driver, Config, Env])]),
+  ];
+  return isDeepStrictEqual(essentials(a), essentials(b));
+}
+
+/** The count that explains the most regions, since some may have been scaled. In a tie, each region has its own. */
+export function inferGroup(job: Job, regionals: readonly Job[], group: TaskGroup, at: number): TaskGroup {
+  const seen = regionals.map(({ Region, TaskGroups }) => ({ Region, ...TaskGroups[at] }));
+  const explained = (Count: number) => seen.filter((it) => countIn(job, it.Region, { Count }) === it.Count).length;
+  const [Count] = [0, ...seen.map((it) => it.Count ?? 0)].sort((a, b) => explained(b) - explained(a));
+  // A minimum that was left out became each region's count.
+  const isDefault = seen.some(({ Scaling }) => Scaling?.Min !== group.Scaling?.Min);
+  return {
+    ...group,
+    Count,
+    Scaling: group.Scaling && { ...group.Scaling, Min: isDefault ? undefined : group.Scaling.Min },
+  };
+}

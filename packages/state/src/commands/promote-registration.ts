@@ -1,0 +1,42 @@
+// A global promotion marks a registration in each region. That region's deployment of it then promotes itself, as with
+// `auto_promote`, whenever its turn comes and its canaries are healthy.
+import { recordOf } from "@steppe/model";
+import type { Deployment, Job } from "@steppe/proto";
+import type { State } from "../state.ts";
+import type { Step } from "../step.ts";
+import type { JobState } from "../tables/jobs.ts";
+import { activeDeployment, runningDescription } from "./deployment-course.ts";
+
+/**
+ * Marks the job's newest registration, and puts it in the outbox for `regions`. Every region passes a promotion on once,
+ * so that it reaches a returning region even if the one that took it is lost by then.
+ */
+export function promoteRegistration(state: State, step: Step, job: JobState, regions: readonly string[]): void {
+  const registration = state.registrations.get(job.key);
+  if (registration?.Write?.Job === undefined || registration.Write.Promoted) return;
+  const Write = { ...registration.Write, Promoted: true };
+  state.registrations.set(job.key, { ...registration, Write });
+  if (!isRegisteredVersion(job, job.job)) return;
+  const pending = state.owed.byJob.get(job.key)?.Regions ?? [];
+  state.putOwed({ ...Write, Regions: [...new Set([...pending, ...regions])] });
+  const deployment = activeDeployment(state, job)?.deployment;
+  if (deployment !== undefined) state.putDeployment(step, withPromotion(state, job, deployment));
+}
+
+/** The deployment of the job's current version, promoting itself if the registration was promoted. */
+export function withPromotion(state: State, job: JobState, deployment: Deployment): Deployment {
+  if (!state.registrations.get(job.key)?.Write?.Promoted || !isRegisteredVersion(job, job.job)) return deployment;
+  const groups = Object.entries(deployment.TaskGroups).map(
+    ([name, it]) => [name, { ...it, AutoPromote: true }] as const,
+  );
+  const promoting = { ...deployment, TaskGroups: recordOf(new Map(groups)) };
+  return promoting.Status === "running"
+    ? { ...promoting, StatusDescription: runningDescription(promoting) }
+    : promoting;
+}
+
+/** Whether the version is that of the newest registration, perhaps scaled since. */
+export function isRegisteredVersion({ rollout, rolloutVersion }: JobState, version: Job | undefined): boolean {
+  if (rollout === 0 || version === undefined || version.Stop) return false;
+  return version.Version === rolloutVersion || version.Rollout === rollout;
+}
