@@ -1,4 +1,9 @@
 # A web service with two instances in each of three regions, which take over from one another. See failover.hcl.
+variable "canaries" {
+  description = "If set, updates start this many new instances first, and go region by region."
+  default     = 0
+}
+
 job "shop" {
   meta {
     steppe_failover_after = "5s"
@@ -6,6 +11,10 @@ job "shop" {
   }
 
   multiregion {
+    strategy {
+      max_parallel = var.canaries > 0 ? 1 : 0
+    }
+
     region "us" { count = 2 }
     region "eu" { count = 2 }
     region "ap" { count = 2 }
@@ -13,6 +22,8 @@ job "shop" {
 
   update {
     min_healthy_time = "1s"
+    canary           = var.canaries
+    auto_promote     = var.canaries > 0
   }
 
   group "web" {
@@ -51,6 +62,10 @@ job "shop" {
       config {
         command = "node"
         args    = ["${NOMAD_TASK_DIR}/shop.mjs"]
+      }
+
+      env {
+        RELEASE = "1"
       }
 
       template {

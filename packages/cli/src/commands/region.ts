@@ -54,6 +54,7 @@ export const status = apiCommand({
       ["Instances", (it) => it.Placed, Reachable],
       ["Covered By", (it) => it.CoveredBy?.join(", ")],
       ["No Capacity In", (it) => it.Blocked?.join(", ")],
+      ["Unhealthy In", (it) => it.Unhealthy?.join(", ")],
     ]);
     printSection("Jobs With Failover", jobs);
     return 0;
@@ -101,7 +102,7 @@ export const undrain = apiCommand({
 
 export const fail = apiCommand({
   usage: "region fail [options] REGION",
-  description: `Declares an unreachable region lost, so that the other regions take over its jobs immediately, without
+  description: `Declares a region lost that is unreachable or rejects the replication token, so that the other regions take over its jobs immediately, without
   waiting for a majority. The declaration ends when the region responds again. If the region is only partitioned, its
   allocations keep running in the meantime.`,
   flags: {},
@@ -142,11 +143,13 @@ function drainProgress({ Jobs }: RegionStatus): string {
   const left = (Jobs ?? []).filter(({ Placed }) => Placed > 0);
   if (left.length === 0) return "Waiting for jobs that this token is not allowed to read";
   const full = left.filter((it) => it.CoveredBy && it.Blocked?.length === it.CoveredBy.length);
+  const unhealthy = left.filter((it) => it.Unhealthy);
   const uncovered = left.filter((it) => !it.CoveredBy);
   return [
     `Instances left: ${left.reduce((sum, { Placed }) => sum + Placed, 0)}`,
     ...(uncovered.length > 0 ? [`waiting for another region to take over ${someOf(uncovered)}`] : []),
     ...(full.length > 0 ? [`no other region has capacity for ${someOf(full)}`] : []),
+    ...(unhealthy.length > 0 ? [`waiting for ${someOf(unhealthy)} to be healthy in the other regions`] : []),
   ].join("; ");
 }
 

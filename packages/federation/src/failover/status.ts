@@ -17,14 +17,8 @@ export function regionStatusOf(
   reports: ReadonlyMap<string, RegionReport>,
   here: { readonly known: readonly string[]; readonly record: RegionRecord | undefined; readonly isReachable: boolean },
 ): RegionStatus {
-  const against = [...reports].flatMap(([Region, { Regions, Now }]) =>
-    Regions.filter((it) => it.Region === Name && isVote(it)).map((it) => ({
-      ...it,
-      Region,
-      For: it.Unreachable ? Now - it.Since : 0,
-    })),
-  );
   const Majority = majorityOf(here.known.length);
+  const against = votesAgainst(Name, reports, Majority);
   const Reachable = here.isReachable && !here.record?.Unreachable;
   const Jobs = jobsOf(Name, reports);
   const statuses: [string, boolean][] = [
@@ -32,10 +26,38 @@ export function regionStatusOf(
     ["lost", against.length >= Majority],
     ["missing", !Reachable],
     [Jobs.some(({ Placed }) => Placed > 0) ? "draining" : "drained", isDraining(reports.get(Name))],
+    ["degraded", isDegraded(reports.get(Name), Jobs)],
   ];
   const [Status = "reachable"] = statuses.find(([, holds]) => holds) ?? [];
   const Votes = against.map(({ Region, For }) => ({ Region, For }));
   return { Name, Reachable, Status, Problem: here.record?.Problem ?? "", Votes, Majority, Jobs };
+}
+
+function votesAgainst(
+  name: string,
+  reports: ReadonlyMap<string, RegionReport>,
+  majority: number,
+): (RegionRecord & { readonly For: number })[] {
+  const votes = [...reports].flatMap(([Region, { Regions, Now }]) =>
+    Regions.filter((it) => it.Region === name && isVote(it)).map((it) => ({
+      ...it,
+      Region,
+      For: it.Unreachable ? Now - it.Since : 0,
+    })),
+  );
+  // A token that only a minority has rejected is more likely their own mistake.
+  return votes.length >= majority ? votes : votes.filter(({ Unreachable }) => Unreachable);
+}
+
+/** Whether it is short of healthy instances of a job that others cover for it. */
+function isDegraded(report: RegionReport | undefined, jobs: readonly RegionJobStatus[]): boolean {
+  const covered = new Set(
+    jobs.flatMap(({ Namespace, ID, CoveredBy }) => (CoveredBy.length > 0 ? jobKey(Namespace, ID) : [])),
+  );
+  return (report?.Jobs ?? []).some(
+    ({ Namespace, JobID, Groups }) =>
+      covered.has(jobKey(Namespace, JobID)) && Groups.some(({ Own, Healthy }) => Healthy < Own),
+  );
 }
 
 /** The region's own jobs, and those that others cover for it. */
@@ -49,6 +71,8 @@ function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): Regio
       if (region === name) job.Placed = Groups.reduce((sum, { Placed }) => sum + Placed, 0);
       else job.CoveredBy.push(region);
       if (region !== name && Groups.some(({ Blocked }) => Blocked)) job.Blocked.push(region);
+      if (region !== name && Groups.some(({ Placed, Healthy, Starting }) => Healthy + Starting < Placed))
+        job.Unhealthy.push(region);
     }
   }
   return [...jobs.values()];

@@ -1,5 +1,5 @@
 // What this region's leader has heard from one other region during its term.
-import { type Call, type Clock, SteppeError } from "@steppe/model";
+import { type Call, type Clock, MILLISECOND, SteppeError } from "@steppe/model";
 import {
   type JobReport,
   type RegionRecord,
@@ -15,7 +15,7 @@ import { type ObservedJob, ObservedJobs } from "./observed-jobs.ts";
 import { completeOlderReport } from "./older-releases.ts";
 import { isDraining, isOlderRelease, type Peer, PROBLEMS } from "./view.ts";
 
-/** A response that takes longer counts as none. The vote then dates from when the request was sent. */
+/** A request fails after so long without a sign of life. The vote then dates from the start of that silence. */
 const REPORT_TIMEOUT_MS = 3_000;
 /** Registrations are compared this often. */
 const REGISTRATIONS_EVERY_MS = 5_000;
@@ -107,7 +107,8 @@ export class PolledPeer implements Peer {
       const Unreachable = isUnreachable(error);
       if (!Unreachable || !this.isRelayed) this.#lose();
       const problem = isDenied(error) ? PROBLEMS.token : PROBLEMS.noReport;
-      this.contact = { Unreachable, Since, Problem: Unreachable ? "" : problem };
+      const silentSince = Math.max(Since, clock.wallNs() - REPORT_TIMEOUT_MS * MILLISECOND);
+      this.contact = { Unreachable, Since: Unreachable ? silentSince : Since, Problem: Unreachable ? "" : problem };
     }
     this.#isPolling = false;
   }

@@ -7,6 +7,7 @@ import { durationText } from "../../parts/times.tsx";
 const NO_BREAK_SPACE = "\u00a0";
 
 const MEANINGS: ReadonlyMap<string, string> = new Map([
+  ["degraded", "It cannot keep some jobs healthy, so other regions run instances for it."],
   ["draining", "Jobs with failover are moving to other regions."],
   ["drained", "All jobs with failover have moved to other regions."],
   ["missing", "Its jobs do not fail over unless a majority of regions cannot reach it."],
@@ -57,7 +58,7 @@ interface Command {
 
 function commandFor({ Name, Status, Reachable }: RegionStatus): Command | undefined {
   if (Status === "failed") return undefined;
-  if (!Reachable) {
+  if (!Reachable || Status === "lost") {
     const question = `Mark ${Name} as failed? If it is only partitioned, its allocations will run twice.`;
     return { verb: "fail", label: "Fail", question };
   }
