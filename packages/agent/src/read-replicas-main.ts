@@ -21,9 +21,9 @@ let regions: ReadonlyMap<string, readonly string[]> = new Map();
 const reads = new Map<number, AbortController>();
 let reload = async (): Promise<void> => undefined;
 
-// A terminal tells all processes of a group to end; when this one does is for the server to say.
+// A terminal signals the whole process group, but the server decides when this process exits.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
-// Its server is no more.
+// The server has exited.
 process.on("disconnect", () => process.exit(0));
 process.on("message", (message: ToReplicaProcess<AgentConfig>) => {
   if (message.kind === "begin") void begin(message.config);
@@ -52,9 +52,9 @@ function follow(region: string, config: AgentConfig, channels: Channels): void {
     region,
     channels,
   );
-  const copy = new ReadReplica({ config, region, federation, clock, random, logger });
-  readReplicas.set(region, copy);
-  void copy.run(UNTIL_KILLED);
+  const readReplica = new ReadReplica({ config, region, federation, clock, random, logger });
+  readReplicas.set(region, readReplica);
+  void readReplica.run(UNTIL_KILLED);
 }
 
 const UNTIL_KILLED = new AbortController().signal;
@@ -86,11 +86,11 @@ async function read(id: number, asked: ReplicaRead): Promise<void> {
   }
 }
 
-/** Undefined: there is no copy, or an older one than the caller takes. */
+/** Undefined: there is no replica, or it is older than the caller accepts. */
 async function answer(asked: ReplicaRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
-  const copy = readReplicas.get(asked.region);
-  if (copy?.serving === undefined || copy.ageMs > asked.ageMaxMs) return undefined;
-  const reader = createReader(copy.serving.replica, clock, () => random.fraction());
+  const readReplica = readReplicas.get(asked.region);
+  if (readReplica?.serving === undefined || readReplica.ageMs > asked.ageMaxMs) return undefined;
+  const reader = createReader(readReplica.serving.replica, clock, () => random.fraction());
   return await serveFromReplica(reader, asked, signal);
 }
 

@@ -1,7 +1,7 @@
 export { checkFirstBootstrap } from "./authoritative/bootstrap.ts";
+export { sharedTables } from "./authoritative/namespaces-and-pools.ts";
 export { describeCommand, planReplication, type ReplicationParts, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
-export { sharedPlaces } from "./authoritative/shared-places.ts";
 export { federationDuties } from "./duties.ts";
 export { decideFailover } from "./failover/decide.ts";
 export { type FailoverPlan, planFailover } from "./failover/plan.ts";

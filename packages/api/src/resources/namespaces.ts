@@ -1,5 +1,5 @@
 import { denied } from "@steppe/access";
-import { sharedPlaces } from "@steppe/federation";
+import { sharedTables } from "@steppe/federation";
 import { fromJson, multiError, orderBy, quote, SteppeError } from "@steppe/model";
 import type { Namespace, NamespaceGetResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
@@ -63,7 +63,7 @@ export const namespaces: Methods<"namespaces"> = {
       if (given.length === 0) throw new SteppeError("refused", "must specify at least one namespace");
       for (const namespace of given) validate(namespace);
       const Namespaces = region.config.acl.enabled
-        ? given.map((it) => sharedPlaces(region).namespaces.asShared(it))
+        ? given.map((it) => sharedTables(region).namespaces.asShared(it))
         : given;
       return call.write("UpsertNamespaces", { Namespaces });
     },
@@ -75,7 +75,7 @@ export const namespaces: Methods<"namespaces"> = {
     access: management,
     queueable: { subject: ({ Names }) => Names.join(", ") },
     authoritative: {
-      when: ({ Names }, _, region) => !Names.every((name) => sharedPlaces(region).namespaces.isOwn(name)),
+      when: ({ Names }, _, region) => !Names.every((name) => sharedTables(region).namespaces.isOwn(name)),
       readBack: ({ Names }, call) => readNamespace(call, Names[0]),
     },
     http: { route: "DELETE /v1/namespace/{id}", missingId, request: ({ id }) => ({ Names: [id] }), reply: noBody },

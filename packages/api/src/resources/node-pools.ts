@@ -1,4 +1,4 @@
-import { sharedPlaces } from "@steppe/federation";
+import { sharedTables } from "@steppe/federation";
 import { fromJson, multiError, orderBy, parseDuration, quote, SteppeError } from "@steppe/model";
 import type { NodePool, NodePoolGetRequest, NodePoolGetResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
@@ -94,7 +94,7 @@ export const nodePools: Methods<"nodePools"> = {
     handle({ NodePools: given }, call, region) {
       if (given.length === 0) throw new SteppeError("invalid", "must specify at least one node pool");
       for (const pool of given) validate(pool);
-      const NodePools = region.config.acl.enabled ? given.map((it) => sharedPlaces(region).pools.asShared(it)) : given;
+      const NodePools = region.config.acl.enabled ? given.map((it) => sharedTables(region).pools.asShared(it)) : given;
       return call.write("UpsertNodePools", { NodePools, OnlyNew: false });
     },
   },
@@ -107,7 +107,7 @@ export const nodePools: Methods<"nodePools"> = {
     },
     queueable: { subject: ({ Names }) => Names.join(", ") },
     authoritative: {
-      when: ({ Names }, _, region) => !Names.every((name) => sharedPlaces(region).pools.isOwn(name)),
+      when: ({ Names }, _, region) => !Names.every((name) => sharedTables(region).pools.isOwn(name)),
       readBack: ({ Names }, call) => readPool(call, Names[0]),
     },
     http: { route: "DELETE /v1/node/pool/{id}", request: ({ id }) => ({ Names: [id] }), reply: noBody },

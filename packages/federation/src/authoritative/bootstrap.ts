@@ -17,8 +17,8 @@ export interface Federation {
 }
 
 /**
- * Anybody may bootstrap, and `apply` only refuses where this region itself did so before. Throws `invalid` where another
- * region did: this one was promoted, or replaces one that was lost.
+ * Anybody may bootstrap, and `apply` only rejects it if this region was bootstrapped before. Throws `invalid` if another
+ * region was: this one was promoted, or replaces one that was lost.
  */
 export async function checkFirstBootstrap(
   acl: StateView["acl"],
@@ -27,12 +27,15 @@ export async function checkFirstBootstrap(
   call: Call,
 ): Promise<void> {
   if (acl.bootstrapIndex !== 0) return;
-  const copied = [...acl.tokens.values(), ...acl.policies.values()];
-  if (copied.length > 0 || acl.revisions.size > 0) {
-    const index = copied.reduce((first, { CreateIndex }) => Math.min(first, CreateIndex), copied[0]?.CreateIndex ?? 1);
+  const replicated = [...acl.tokens.values(), ...acl.policies.values()];
+  if (replicated.length > 0 || acl.revisions.size > 0) {
+    const index = replicated.reduce(
+      (first, { CreateIndex }) => Math.min(first, CreateIndex),
+      replicated[0]?.CreateIndex ?? 1,
+    );
     if (resetIndex !== index) throw new SteppeError("invalid", `ACL bootstrap already done (reset index: ${index})`);
   } else if (secret !== federation.replicationToken && (await isTrusted(federation, call))) {
-    // Servers show that token to other regions on behalf of whoever manages this one.
+    // Servers send that token to other regions, so whoever bootstraps this region would gain its rights there.
     throw new SteppeError(
       "invalid",
       "this server has an acl.replication_token, which other regions accept: bootstrap with that secret " +
@@ -45,6 +48,6 @@ export async function checkFirstBootstrap(
 async function isTrusted({ replicationToken, others }: Federation, call: Call): Promise<boolean> {
   if (replicationToken === "") return false;
   const request = AclListRequest.create({ Query: { AuthToken: replicationToken, AllowStale: true } });
-  const answers = await Promise.allSettled(others.map(({ acl }) => acl.ownToken(request, call)));
-  return answers.some(({ status }) => status === "fulfilled");
+  const responses = await Promise.allSettled(others.map(({ acl }) => acl.ownToken(request, call)));
+  return responses.some(({ status }) => status === "fulfilled");
 }

@@ -1,4 +1,4 @@
-// What the leader does for access control: takes away tokens that have expired, and keeps what all regions share.
+// The leader's access control duties: it deletes expired tokens, and replicates the objects that all regions share.
 import type { Propose } from "@steppe/control";
 import { type Clock, type Logger, MINUTE, pause, type Random, SECOND } from "@steppe/model";
 import { AclNames, ChangeAcl } from "@steppe/proto";
@@ -15,9 +15,9 @@ export interface AclDutyNeeds extends ReplicationParts {
 
 const COLLECT_EVERY_MS = 300_000;
 const COLLECT_MAX = 4_096;
-/** How long a question for what changed waits; asked again at once. */
+/** How long the blocking query for changes waits. */
 const WATCH = 5 * MINUTE;
-/** Until this region can store revisions, which it should then fetch soon. */
+/** Used until this region can store revisions, so that it fetches them soon afterwards. */
 const SHORT_WATCH = 5 * SECOND;
 const CALL_TIMEOUT_MS = 5_000;
 const RETRY_MS = 1_000;
@@ -29,11 +29,11 @@ const PAUSED =
 export async function runAclDuties(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
   const { config, region } = needs;
   // Also before access control is turned on here: its first server must not start without any rule.
-  const isCopied = config.authoritativeRegion !== region && (config.enabled || config.replicationToken !== "");
+  const replicates = config.authoritativeRegion !== region && (config.enabled || config.replicationToken !== "");
   await Promise.all([
     config.enabled && collectExpired(needs, signal),
-    config.enabled && !isCopied && beginHistory(needs, signal),
-    isCopied && copyShared(needs, signal),
+    config.enabled && !replicates && beginHistory(needs, signal),
+    replicates && followAuthoritative(needs, signal),
   ]);
 }
 
@@ -77,11 +77,11 @@ async function collectExpired(needs: AclDutyNeeds, signal: AbortSignal): Promise
  * Follows the region where policies, roles, global tokens, namespaces and node pools are written. Where that one
  * cannot be reached, or has lost writes, this region goes on with what it has.
  */
-async function copyShared(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
+async function followAuthoritative(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
   const { config, view, clock, propose, logger } = needs;
   const region = config.authoritativeRegion;
   let index = 0;
-  let isTold = false;
+  let isLogged = false;
   let remindAtMs = 0;
   while (!signal.aborted) {
     const wait = { MinQueryIndex: index, MaxQueryTime: keepsRevisions(view) ? WATCH : SHORT_WATCH };
@@ -101,14 +101,14 @@ async function copyShared(needs: AclDutyNeeds, signal: AbortSignal): Promise<voi
       for (const reason of inUse)
         logger.info({ reason }, "an object deleted in the authoritative region is kept here while it is in use");
       index = plan.index;
-      isTold = false;
+      isLogged = false;
     } catch (error) {
       if (signal.aborted) return;
-      logger[isTold ? "debug" : "warn"](
+      logger[isLogged ? "debug" : "warn"](
         { err: error, region },
         "replication from the authoritative region failed; trying again",
       );
-      isTold = true;
+      isLogged = true;
       await pause(clock, RETRY_MS, signal);
     }
   }

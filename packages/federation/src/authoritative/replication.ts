@@ -1,34 +1,34 @@
-// Makes this region's policies, roles, global tokens, auth methods, binding rules, namespaces and node pools those of
-// the authoritative region.
+// Replicates policies, roles, global tokens, auth methods, binding rules, namespaces and node pools from the
+// authoritative region.
 import { type Call, quote, type RegionServices, SteppeError } from "@steppe/model";
 import { AclNames, AclObjects, type AclToken, ChangeAcl, type Command, QueryOptions } from "@steppe/proto";
 import type { AclConfig } from "@steppe/server";
 import type { StateView } from "@steppe/state";
+import { haveSameHash, namespaceAndPoolCommands } from "./namespaces-and-pools.ts";
 import { descendsFrom, keepsRevisions } from "./revisions.ts";
-import { haveSameHash, placeCommands } from "./shared-places.ts";
 
 type Kind = NonNullable<Command["Kind"]>;
 
 export interface ReplicationParts {
   readonly config: AclConfig;
-  /** Own region. */
+  /** This server's region. */
   readonly region: string;
   readonly view: StateView;
   route(region: string): Pick<RegionServices, "acl">;
 }
 
 export interface ReplicationPlan {
-  /** Of the authoritative region's answer. */
+  /** The index of the authoritative region's response. */
   readonly index: number;
   readonly commands: readonly Kind[];
   /** The commands would undo writes that the authoritative region has never seen; this may be their last copy. */
   readonly losesWrites: boolean;
 }
 
-/** In one command: it has to fit beside others in an entry of the log. */
+/** Per command, which must fit into a log entry beside others. */
 const TOKENS_MAX = 500;
 
-/** Asks the authoritative region for what it has, blocking as `wait` says. */
+/** Fetches the authoritative region's shared objects, blocking as `wait` says. */
 export async function planReplication(
   { config, region, view, route }: ReplicationParts,
   call: Call,
@@ -38,16 +38,19 @@ export async function planReplication(
   const Query = QueryOptions.create({ ...wait, Region: authoritative, AuthToken: replicationToken });
   const shared = await route(authoritative).acl.shared({ Query, GlobalOnly: true }, call);
   const there = shared.Objects ?? AclObjects.create();
-  const content = [...aclCommands(view.acl, there), ...placeCommands(view, shared, { own: region, authoritative })];
+  const content = [
+    ...aclCommands(view.acl, there),
+    ...namespaceAndPoolCommands(view, shared, { own: region, authoritative }),
+  ];
   return {
     index: shared.Meta?.Index ?? 0,
-    // Revisions go last: a half-made copy must not pass for a whole one.
+    // Revisions go last: an interrupted replication must not look complete.
     commands: [...content, ...(keepsRevisions(view) ? revisionCommands(view.acl, there) : [])],
     losesWrites: content.length > 0 && !descendsFrom(there, view.acl),
   };
 }
 
-/** `write` throws refusals. Resolves with the reasons why deleted namespaces and node pools stay here for now. */
+/** `write` throws if a command is rejected. Resolves with the reasons why deleted namespaces and node pools stay here for now. */
 export async function replicate(
   { commands }: ReplicationPlan,
   write: (kind: Kind) => Promise<unknown>,
@@ -101,7 +104,7 @@ function* aclCommands(here: StateView["acl"], there: AclObjects): Generator<Kind
   const tokens = there.Tokens.filter((it) => !isSameToken(it, global.get(it.AccessorID))).sort(
     (a, b) => Number(b.Type === "management") - Number(a.Type === "management"),
   );
-  yield* copied(
+  yield* changeCommands(
     {
       Policies: there.Policies.filter((it) => !haveSameHash(it, here.policies.get(it.Name))),
       Tokens: tokens.slice(0, TOKENS_MAX),
@@ -118,7 +121,7 @@ function* aclCommands(here: StateView["acl"], there: AclObjects): Generator<Kind
     },
   );
   for (let from = TOKENS_MAX; from < tokens.length; from += TOKENS_MAX) {
-    yield* copied({ Tokens: tokens.slice(from, from + TOKENS_MAX) }, {});
+    yield* changeCommands({ Tokens: tokens.slice(from, from + TOKENS_MAX) }, {});
   }
 }
 
@@ -128,14 +131,14 @@ function isSameToken(one: AclToken, other: AclToken | undefined): boolean {
 }
 
 function revisionCommands({ revisions }: StateView["acl"], { Revisions }: AclObjects): Kind[] {
-  return copied(
+  return changeCommands(
     { Revisions: Revisions.filter((it) => it.Number !== revisions.get(it.ID)?.Number) },
     { Revisions: gone(revisions, Revisions, (it) => it.ID) },
   );
 }
 
 /** No command where nothing changes. */
-function copied(Put: Partial<AclObjects>, Remove: Partial<AclNames>): Kind[] {
+function changeCommands(Put: Partial<AclObjects>, Remove: Partial<AclNames>): Kind[] {
   const isEmpty = [...Object.values(Put), ...Object.values(Remove)].every((list) => list.length === 0);
   return isEmpty ? [] : [{ $case: "ChangeAcl", value: ChangeAcl.create({ Put, Remove, Copied: true }) }];
 }

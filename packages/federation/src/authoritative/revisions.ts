@@ -1,5 +1,5 @@
-// The history of what all regions share, as a version vector. It tells a region that replicates whether the
-// authoritative one has moved on from its copy, or has lost writes by being rebuilt, restored or replaced.
+// The history of the objects that all regions share, as a version vector. It tells a region that replicates whether the
+// authoritative one is ahead of it, or has lost writes by being rebuilt, restored or replaced.
 //
 // 1. Every shared write gets the next revision number, stored under the ID of the server run that made it.
 // 2. A state only goes back across a restart, which draws a new ID: no pair of ID and number is used twice.
@@ -11,7 +11,7 @@ import type { StateView } from "@steppe/state";
 
 /** A region that is away while this many server runs write is paused, although nothing was lost. */
 const REVISIONS_MAX = 1_000;
-const PLACE_COMMANDS: readonly string[] = [
+const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [
   "UpsertNamespaces",
   "DeleteNamespaces",
   "UpsertNodePools",
@@ -31,9 +31,9 @@ export function newestFirst({ revisions }: StateView["acl"]): AclRevision[] {
 export function descendsFrom(there: AclObjects, here: StateView["acl"]): boolean {
   const [newest] = newestFirst(here);
   if (newest !== undefined) return there.Revisions.some((it) => it.ID === newest.ID && it.Number >= newest.Number);
-  // Copies made before there were revisions: a rebuilt region has none of their accessor IDs.
-  const hasCopies = [...here.tokens.values()].some(({ Global }) => Global);
-  return !hasCopies || there.Tokens.some(({ AccessorID }) => here.tokens.has(AccessorID));
+  // Tokens replicated before there were revisions: a rebuilt region has none of their accessor IDs.
+  const hasGlobalTokens = [...here.tokens.values()].some(({ Global }) => Global);
+  return !hasGlobalTokens || there.Tokens.some(({ AccessorID }) => here.tokens.has(AccessorID));
 }
 
 /** The same change, recorded as the next revision. */
@@ -47,7 +47,7 @@ export function withRevision(change: ChangeAcl, author: Omit<AclRevision, "Numbe
   };
 }
 
-/** The writer of the authoritative region's services. */
+/** Wraps the authoritative region's writer, so that every shared write records a revision. */
 export function recordingRevisions(writer: Writer, view: StateView, region: string, random: Random): Writer {
   const author = { ID: random.id(), Region: region };
   const recorded = (change: ChangeAcl) => ({ $case: "ChangeAcl", value: withRevision(change, author, view) }) as const;
@@ -55,7 +55,8 @@ export function recordingRevisions(writer: Writer, view: StateView, region: stri
     wallNs: () => writer.wallNs(),
     async write(options, call, kind) {
       if (!keepsRevisions(view)) return await writer.write(options, call, kind);
-      if (PLACE_COMMANDS.includes(kind.$case)) await writer.write(undefined, call, recorded(ChangeAcl.create()));
+      if (NAMESPACE_AND_POOL_COMMANDS.includes(kind.$case))
+        await writer.write(undefined, call, recorded(ChangeAcl.create()));
       const isRecorded = kind.$case === "ChangeAcl" && isShared(kind.value, view);
       return await writer.write(options, call, isRecorded ? recorded(kind.value) : kind);
     },

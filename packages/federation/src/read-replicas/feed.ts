@@ -1,15 +1,15 @@
-// What other regions keep copies of this one by: the newest snapshot, and the entries behind it.
+// What read replicas in other regions are built from: the newest snapshot, and the log entries after it.
 //
-// 1. Nothing is given that this server would not show itself: an entry is in the region's log and on this server's disk.
-// 2. Nothing is remembered of who asks. A copy goes on from what it has, at whichever server.
+// 1. Only entries that this server would serve itself are sent: they are in the region's log and on this server's disk.
+// 2. The feed keeps no state for its callers. A replica resumes from its own index, at any server.
 import { encodeRecord, type LogRecord, readInPieces, recordsIn } from "@steppe/log";
 import { type Clock, type Service, SteppeError, within } from "@steppe/model";
 import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
 import type { LocalDisk, Replica } from "@steppe/server";
 import { type Compression, DEFLATE } from "./compression.ts";
 
-/** Of entries in one answer, before they are packed; the last one may go beyond. */
-const ANSWER_BYTES = 2 * 1024 * 1024;
+/** The entries of one response, before compression. The last entry may exceed it. */
+const RESPONSE_BYTES = 2 * 1024 * 1024;
 const WAIT_MAX_MS = 10_000;
 
 export type Feed = Pick<Service<FederationDefinition>, "snapshot" | "entries">;
@@ -19,7 +19,7 @@ export interface FeedDeps {
   readonly local: LocalDisk | undefined;
   readonly clock: Clock;
   readonly compression?: Compression;
-  /** Makes a snapshot of now; resolves with its index. */
+  /** Takes a snapshot of the current state, and resolves with its index. */
   takeSnapshot(): Promise<number>;
 }
 
@@ -36,7 +36,7 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
     async *snapshot() {
       const { snapshots, files, identity } = disk();
       const newest = (await snapshots.indexes()).at(-1) ?? 0;
-      // Only the leader keeps snapshots where the log is trusted alone.
+      // Without a journal only the leader saves snapshots, so this server's may be older than the log's first entry.
       const index = newest + 1 < (await firstKept(disk())) ? await takeSnapshot() : newest;
       const release = snapshots.pin(index);
       try {
@@ -44,8 +44,8 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
         const Size = index === 0 ? 0 : ((await files.size(path)) ?? 0);
         yield { Epoch: identity.epoch, LogID: identity.id, Index: index, Size, Packed: NOTHING };
         if (index === 0) return;
-        for await (const piece of readInPieces(files, path))
-          yield { ...PIECE, Packed: await compression.compress(piece) };
+        for await (const chunk of readInPieces(files, path))
+          yield { ...CHUNK, Packed: await compression.compress(chunk) };
       } finally {
         release();
       }
@@ -55,7 +55,7 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
       const beganMs = clock.monotonicMs();
       const { identity, ...rest } = disk();
       if (identity.epoch !== Epoch || identity.id !== LogID) return GONE;
-      if (After >= applier.durableIndex) await newer(After + 1, Math.min(WaitMs, WAIT_MAX_MS), signal);
+      if (After >= applier.durableIndex) await waitForEntry(After + 1, Math.min(WaitMs, WAIT_MAX_MS), signal);
       const [HeldMs, Last] = [clock.monotonicMs() - beganMs, applier.durableIndex];
       const SilentMs = log.silenceMs();
       if (After >= Last) return { Gone: false, Packed: NOTHING, Last, HeldMs, SilentMs };
@@ -71,8 +71,8 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
     },
   };
 
-  /** Resolves when there is such an entry to show, or the time is up. */
-  async function newer(index: number, ms: number, signal: AbortSignal): Promise<void> {
+  /** Resolves when the entry at `index` can be served, or after `ms`. */
+  async function waitForEntry(index: number, ms: number, signal: AbortSignal): Promise<void> {
     await within(
       clock,
       ms,
@@ -86,22 +86,22 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
 
 const NOTHING_NEW = new Error("no entry came");
 const NOTHING = new Uint8Array(0);
-const PIECE: CopyPiece = { Epoch: 0, LogID: "", Index: 0, Size: 0, Packed: NOTHING };
+const CHUNK: CopyPiece = { Epoch: 0, LogID: "", Index: 0, Size: 0, Packed: NOTHING };
 const GONE: CopyEntries = { Gone: true, Packed: NOTHING, Last: 0, HeldMs: 0, SilentMs: 0 };
 
-/** Some of them, the first ones. */
+/** The first entries of the range, up to `RESPONSE_BYTES`. */
 async function entriesOf({ store, source }: LocalDisk, from: number, to: number): Promise<LogRecord[]> {
   const found: LogRecord[] = [];
   let bytes = 0;
   const take = (records: readonly LogRecord[]) => {
     for (const record of records) {
-      if (bytes >= ANSWER_BYTES || record.index > to) return;
+      if (bytes >= RESPONSE_BYTES || record.index > to) return;
       found.push(record);
       bytes += record.payload.length;
     }
   };
   if (store !== undefined) {
-    while (bytes < ANSWER_BYTES && from + found.length <= to) {
+    while (bytes < RESPONSE_BYTES && from + found.length <= to) {
       const records = await store.journal.read(from + found.length);
       if (records.length === 0) break;
       take(records);
@@ -110,9 +110,9 @@ async function entriesOf({ store, source }: LocalDisk, from: number, to: number)
   }
   if (source.kind !== "pieces") throw new Error("a journal without its store");
   for await (const records of recordsIn(source.pieces(from, to), from)) {
-    // Copied, since the next piece overwrites this one. `slice` would not do: a Buffer's shares its memory.
+    // Copied, since the next chunk overwrites this one. `slice` would not do: a Buffer's shares its memory.
     take(records.map(({ index, payload }) => ({ index, payload: new Uint8Array(payload) })));
-    if (bytes >= ANSWER_BYTES) break;
+    if (bytes >= RESPONSE_BYTES) break;
   }
   return found;
 }

@@ -1,17 +1,17 @@
-// What a server and its process of copies say to each other.
+// The messages between a server and its read-replica process.
 import type { Rule } from "@steppe/access";
 import type { ServerSettings } from "@steppe/server";
 
 export type ToReplicaProcess<Config = ServerSettings> =
   | { readonly kind: "begin"; readonly config: Config }
-  /** gRPC addresses of the servers of all other regions, whenever they are others. */
+  /** gRPC addresses of the servers of all other regions, sent whenever they change. */
   | { readonly kind: "regions"; readonly regions: ReadonlyMap<string, readonly string[]> }
-  /** Certificates are to be read again. */
+  /** Reload the certificates. */
   | { readonly kind: "reload" }
   | { readonly kind: "read"; readonly id: number; readonly read: ReplicaRead }
   | { readonly kind: "cancel"; readonly id: number };
 
-/** A request for the copy of a region. */
+/** A read for the replica of a region. */
 export interface ReplicaRead {
   readonly region: string;
   /** Such as `jobs.list`. */
@@ -19,14 +19,14 @@ export interface ReplicaRead {
   readonly request: object;
   /** What the caller may do; undefined where access control is off. */
   readonly rights: { readonly isManagement: boolean; readonly rules: readonly Rule[] } | undefined;
-  /** An older copy does not answer. */
+  /** An older replica does not serve the read. */
   readonly ageMaxMs: number;
   readonly timeoutMs: number;
 }
 
 export type FromReplicaProcess =
   | { readonly kind: "answer"; readonly id: number; readonly bytes: Uint8Array }
-  /** There is no copy, or none that is young enough. */
+  /** There is no replica, or it is too old. */
   | { readonly kind: "none"; readonly id: number }
   | { readonly kind: "refusal"; readonly id: number; readonly code: string; readonly message: string }
   | { readonly kind: "log"; readonly level: LogLevel; readonly fields: object; readonly message: string };

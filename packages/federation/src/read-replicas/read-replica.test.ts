@@ -1,4 +1,4 @@
-// A region on a log of its own disk, and a copy of it over a link that the test cuts.
+// A region on a log of its own disk, and a read replica of it over a link that the test cuts.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -15,22 +15,22 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
 import { ReadReplica } from "./read-replica.ts";
 
-const parts = { clock: createClock(), random: createRandom(), logger: silentLogger };
+const deps = { clock: createClock(), random: createRandom(), logger: silentLogger };
 const call: Call = { signal: new AbortController().signal, timeoutMs: 10_000 };
 
 async function openWorld() {
   const dataDir = await mkdtemp(join(tmpdir(), "steppe-copy-"));
   onTestFinished(async () => await rm(dataDir, { recursive: true }));
   const config = { ...devConfig().config, dataDir };
-  const opened = await openReplica({ ...parts, config, openRegion, apply, onFatal: () => undefined });
+  const opened = await openReplica({ ...deps, config, openRegion, apply, onFatal: () => undefined });
   const { replica, local } = opened;
   onTestFinished(replica.close);
   /** Of the region's state, by index. */
   const digests = new Map<number, number>();
   replica.applier.onApplied(({ index }) => digests.set(index, replica.state.digest.value));
-  const snapshots = keepSnapshots({ ...parts, config, replica, local, leads: () => true });
-  const feed = createFeed({ ...parts, replica, local, takeSnapshot: () => snapshots.take() });
-  const writer = createWriter(replica, parts.clock);
+  const snapshots = keepSnapshots({ ...deps, config, replica, local, leads: () => true });
+  const feed = createFeed({ ...deps, replica, local, takeSnapshot: () => snapshots.take() });
+  const writer = createWriter(replica, deps.clock);
   const link = { isCut: false, asked: 0 };
   const pass = () => {
     link.asked += 1;
@@ -43,15 +43,15 @@ async function openWorld() {
     },
     async entries(request, held) {
       pass();
-      const answer = await feed.entries(request, held);
-      // It may be cut while the answer is on its way.
+      const response = await feed.entries(request, held);
+      // It may be cut while the response is on its way.
       pass();
-      return answer;
+      return response;
     },
   };
-  const copy = new ReadReplica({ ...parts, config, region: config.region, federation });
+  const readReplica = new ReadReplica({ ...deps, config, region: config.region, federation });
   const stopping = new AbortController();
-  const running = copy.run(stopping.signal);
+  const running = readReplica.run(stopping.signal);
   onTestFinished(async () => {
     stopping.abort();
     await running;
@@ -60,22 +60,22 @@ async function openWorld() {
     const value = RegisterJob.create({ Job: mockJob({ ID, Meta }) });
     return (await writer.write(undefined, call, { $case: "RegisterJob", value })).Index;
   };
-  const copied = () => copy.serving?.replica.state;
-  const follows = (index: number) => vi.waitFor(() => expect(copied()?.index).toBeGreaterThanOrEqual(index), WAIT);
-  return { replica, snapshots, link, digests, copy, register, copied, follows };
+  const replicated = () => readReplica.serving?.replica.state;
+  const follows = (index: number) => vi.waitFor(() => expect(replicated()?.index).toBeGreaterThanOrEqual(index), WAIT);
+  return { replica, snapshots, link, digests, readReplica, register, replicated, follows };
 }
 
 const WAIT = { timeout: 10_000, interval: 5 };
 
-test("a region under writes whose link is cut time and again: its copy never goes back, and has its digest at each index", async () => {
-  const { register, link, copied, digests, follows } = await openWorld();
+test("a region under writes whose link is cut time and again: its replica never goes back, and has its digest at each index", async () => {
+  const { register, link, replicated, digests, follows } = await openWorld();
   await follows(await register("first"));
   let [seen, compared] = [0, 0];
   for (let n = 0; n < 120; n++) {
     if (n % 10 === 0) link.isCut = n % 20 === 0;
     const written = await register(`job-${n}`);
     if (n % 20 === 19) await follows(written);
-    const { index = 0, digest } = copied() ?? {};
+    const { index = 0, digest } = replicated() ?? {};
     expect(index).toBeGreaterThanOrEqual(seen);
     expect(digest?.value).toBe(digests.get(index));
     compared += index > seen ? 1 : 0;
@@ -84,44 +84,44 @@ test("a region under writes whose link is cut time and again: its copy never goe
   expect(compared).toBeGreaterThan(5);
   link.isCut = false;
   await follows(await register("last"));
-  expect(copied()?.digest.value).toBe(digests.get(copied()?.index ?? 0));
+  expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
 });
 
-test("its age: grows while the link is cut, and reads tell it; a young one is asked for, and there is none", async () => {
-  const { register, link, copy, follows } = await openWorld();
+test("its age: grows while the link is cut, and reads report it", async () => {
+  const { register, link, readReplica, follows } = await openWorld();
   await follows(await register("web"));
   link.isCut = true;
   const before = link.asked;
   await vi.waitFor(() => expect(link.asked).toBeGreaterThan(before + 2), WAIT);
-  expect(copy.ageMs).toBeGreaterThan(100);
+  expect(readReplica.ageMs).toBeGreaterThan(100);
   const request = JobListRequest.create({ Query: { AllowStale: true } });
-  const reader = copy.serving && createReader(copy.serving.replica, createClock(), () => 0);
+  const reader = readReplica.serving && createReader(readReplica.serving.replica, createClock(), () => 0);
   const asked = { region: "eu", method: "jobs.list", request, rights: undefined, ageMaxMs: 0, timeoutMs: 5_000 };
   const bytes = reader && (await serveFromReplica(reader, asked, call.signal));
-  const answer = bytes && JobListResponse.decode(bytes);
-  expect(answer?.Jobs.map(({ ID }) => ID)).toEqual(["web"]);
-  expect(answer?.Meta?.LastContact).toBeGreaterThan(100e6);
+  const response = bytes && JobListResponse.decode(bytes);
+  expect(response?.Jobs.map(({ ID }) => ID)).toEqual(["web"]);
+  expect(response?.Meta?.LastContact).toBeGreaterThan(100e6);
 });
 
-test("the region's log was cut behind a snapshot while the link was: the copy is made again from that, and read meanwhile", async () => {
-  const { replica, snapshots, register, link, copied, follows, digests } = await openWorld();
+test("the region's log was cut behind a snapshot while the link was: the replica is rebuilt from that, and read meanwhile", async () => {
+  const { replica, snapshots, register, link, replicated, follows, digests } = await openWorld();
   await follows(await register("old"));
   link.isCut = true;
   for (let n = 0; n < 10; n++) await register(`job-${n}`);
   const index = await snapshots.take();
   await replica.log.truncate(index);
-  expect(copied()?.jobs.byKey.size).toBe(1);
+  expect(replicated()?.jobs.byKey.size).toBe(1);
   link.isCut = false;
   await follows(index);
-  expect(copied()?.digest.value).toBe(digests.get(copied()?.index ?? 0));
+  expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
 });
 
-test("megabytes were written while the link was cut: more than the log reads, and one answer carries, at once", async () => {
-  const { register, link, copied, follows, digests } = await openWorld();
+test("megabytes were written while the link was cut: more than the log reads, and one response carries, at once", async () => {
+  const { register, link, replicated, follows, digests } = await openWorld();
   await follows(await register("first"));
   link.isCut = true;
   for (let n = 0; n < 50; n++) await register(`job-${n}`, { filling: String(n).repeat(60_000) });
   link.isCut = false;
   await follows(await register("last"));
-  expect(copied()?.digest.value).toBe(digests.get(copied()?.index ?? 0));
+  expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
 });

@@ -1,7 +1,7 @@
-// The copy of one region, in the process of copies.
+// The read replica of one region. It runs in the read-replica process.
 //
-// 1. A copy is read only once it has had all that the region showed at some moment, and no less than was read before.
-// 2. When the region's log no longer leads on from it, it is made again; the old one is read until then.
+// 1. It serves reads only after it has caught up with the region once, and never from an earlier index than before.
+// 2. When the region no longer has the entries that follow it, it is rebuilt. The old state serves reads until then.
 import { createLocalBus, orAborted } from "@steppe/log";
 import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
@@ -10,17 +10,17 @@ import { type Compression, DEFLATE } from "./compression.ts";
 import type { Feed } from "./feed.ts";
 import { isTransient, RemoteLog } from "./remote-log.ts";
 
-/** A snapshot that is larger is copied only where the configuration names the region: some 300,000 allocations. */
+/** About 300,000 allocations. A larger region is replicated only if `federation.follow` is set. */
 const SMALL_BYTES = 64 * 2 ** 20;
-/** After a failure that the next moment may mend. */
+/** The pause after a transient failure. */
 const SOON_MS = 250;
-/** After any other: the region has servers of an older version, does not know the token yet, or is too large. */
+/** The pause after any other: the region has servers of an older version, does not know the token yet, or is too large. */
 const LATE_MS = 5_000;
 
 export interface ReadReplicaDeps {
   readonly config: ServerSettings;
   readonly region: string;
-  /** Of whichever server of the region answers. */
+  /** Calls whichever server of the region responds. */
   readonly federation: Feed;
   readonly compression?: Compression;
   readonly clock: Clock;
@@ -31,46 +31,46 @@ export interface ReadReplicaDeps {
 interface Serving {
   readonly replica: Replica;
   readonly log: RemoteLog;
-  /** Why it no longer moves on. */
+  /** Resolves with the reason when it stops following the region. */
   readonly ended: Promise<Error>;
 }
 
 export class ReadReplica {
-  readonly #parts: ReadReplicaDeps;
+  readonly #deps: ReadReplicaDeps;
   #serving: Serving | undefined;
 
-  constructor(parts: ReadReplicaDeps) {
-    this.#parts = parts;
+  constructor(deps: ReadReplicaDeps) {
+    this.#deps = deps;
   }
 
-  /** Undefined while there is none. */
+  /** Undefined until the replica is built. */
   get serving(): Pick<Serving, "replica"> | undefined {
     return this.#serving;
   }
 
-  /** How old it is at most; infinite while there is none. */
+  /** An upper bound on its age; infinite until it is built. */
   get ageMs(): number {
     return this.#serving?.log.silenceMs() ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Until the signal aborts. */
+  /** Follows the region until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger, region } = this.#parts;
-    let told = "";
+    const { clock, logger, region } = this.#deps;
+    let logged = "";
     while (!signal.aborted) {
       try {
         const next = await this.#open();
         await this.#serving?.replica.close();
         this.#serving = next;
-        told = "";
+        logged = "";
         logger.info({ region, index: next.replica.view.index }, "read replica ready");
         const why = await orAborted(next.ended, signal);
         logger.info({ region, err: why }, "rebuilding the read replica");
       } catch (err) {
         if (signal.aborted) break;
         const text = err instanceof Error ? err.message : String(err);
-        if (text !== told) logger.info({ region, err }, "cannot build the read replica yet");
-        told = text;
+        if (text !== logged) logger.info({ region, err }, "cannot build the read replica yet");
+        logged = text;
         await pause(clock, isTransient(err) ? SOON_MS : LATE_MS, signal);
       }
     }
@@ -78,7 +78,7 @@ export class ReadReplica {
   }
 
   async #open(): Promise<Serving> {
-    const { config, region, federation, clock, random, logger, compression = DEFLATE } = this.#parts;
+    const { config, region, federation, clock, random, logger, compression = DEFLATE } = this.#deps;
     const token = config.acl.replicationToken;
     const atLeast = this.#serving?.replica.view.index ?? 0;
     const log = new RemoteLog({
@@ -119,7 +119,7 @@ export class ReadReplica {
   }
 
   #admit(bytes: number): void {
-    const { follow } = this.#parts.config.federation;
+    const { follow } = this.#deps.config.federation;
     if (bytes <= SMALL_BYTES || follow !== undefined) return;
     const text = `its snapshot has ${bytes} bytes; add the region to federation.follow to keep a read replica of it`;
     throw new SteppeError("refused", text);

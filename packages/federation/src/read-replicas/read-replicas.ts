@@ -1,4 +1,4 @@
-// The copies that a server keeps of other regions, as the serving process sees them: in a process of their own.
+// A server's read replicas of other regions. They live in a child process, which this file starts and sends reads to.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { type Call, type Clock, isErrorCode, type Logger, pause, SteppeError } from "@steppe/model";
@@ -8,7 +8,7 @@ import type { ServerSettings } from "@steppe/server";
 import type { FromReplicaProcess, ReplicaRead, ToReplicaProcess } from "./messages.ts";
 
 export interface ReadReplicas {
-  /** The encoded answer; undefined where there is no copy, or none as young as asked for. Rejects as the read does. */
+  /** The encoded response; undefined if there is no replica, or it is too old. Rejects as the read does. */
   read(read: Omit<ReplicaRead, "timeoutMs">, call: Call): Promise<Uint8Array | undefined>;
   /** Reads certificates again. */
   reload(): void;
@@ -21,20 +21,20 @@ export interface ReadReplicasDeps {
   readonly config: ServerSettings;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of all regions; empty while they are not known. */
+  /** The servers of all regions; empty until they are known. */
   members(): readonly Member[];
 }
 
-/** How soon its process hears of a server that came up. */
+/** How soon the child process learns of a new server. */
 const LOOK_MS = 500;
-/** Doubled with each end of the process within `STEADY_MS`. */
+/** Doubles each time that the process exits within `STEADY_MS` of its start. */
 const RESTART_MS = 1_000;
 const RESTART_MAX_MS = 600_000;
 const STEADY_MS = 600_000;
 
-/** No process runs before another region that is to be followed is known. */
-export function keepReadReplicas(parts: ReadReplicasDeps): ReadReplicas {
-  return new ReadReplicaProcess(parts);
+/** The process starts only once there is a region to follow. */
+export function keepReadReplicas(deps: ReadReplicasDeps): ReadReplicas {
+  return new ReadReplicaProcess(deps);
 }
 
 interface OpenRead {
@@ -43,14 +43,14 @@ interface OpenRead {
 }
 
 class ReadReplicaProcess implements ReadReplicas {
-  readonly #parts: ReadReplicasDeps;
+  readonly #deps: ReadReplicasDeps;
   readonly #closing = new AbortController();
   readonly #reads = new Map<number, OpenRead>();
   #child: ChildProcess | undefined;
   #lastId = 0;
 
-  constructor(parts: ReadReplicasDeps) {
-    this.#parts = parts;
+  constructor(deps: ReadReplicasDeps) {
+    this.#deps = deps;
     void this.#run();
   }
 
@@ -86,7 +86,7 @@ class ReadReplicaProcess implements ReadReplicas {
   }
 
   async #run(): Promise<void> {
-    const { clock, logger, config } = this.#parts;
+    const { clock, logger, config } = this.#deps;
     const { signal } = this.#closing;
     let pauseMs = RESTART_MS;
     while (!signal.aborted) {
@@ -103,12 +103,12 @@ class ReadReplicaProcess implements ReadReplicas {
     }
   }
 
-  /** Resolves with how it ended. */
+  /** Resolves with the exit code, the signal or the error. */
   async #runProcess(): Promise<string> {
-    const { config, clock } = this.#parts;
+    const { config, clock } = this.#deps;
     const heap = `--max-old-space-size=${Math.floor(config.federation.memoryBytes / 2 ** 20)}`;
-    // A list of processes tells by the folder whose it is.
-    const child = fork(fileURLToPath(this.#parts.entry), [config.dataDir], {
+    // The argument only shows in `ps` which server the process belongs to.
+    const child = fork(fileURLToPath(this.#deps.entry), [config.dataDir], {
       execArgv: ["--disable-warning=ExperimentalWarning", "--single-threaded-gc", heap],
       serialization: "advanced",
       stdio: ["ignore", "ignore", "inherit", "ipc"],
@@ -122,12 +122,12 @@ class ReadReplicaProcess implements ReadReplicas {
     const over = new AbortController();
     void ended.then(() => over.abort());
     this.#send({ kind: "begin", config });
-    for (let told = ""; !over.signal.aborted; ) {
+    for (let sent = ""; !over.signal.aborted; ) {
       const regions = this.#regions();
       const text = JSON.stringify([...regions]);
       // None are known for a moment when the server starts again.
-      if (text !== told && regions.size > 0) this.#send({ kind: "regions", regions });
-      told = text;
+      if (text !== sent && regions.size > 0) this.#send({ kind: "regions", regions });
+      sent = text;
       await pause(clock, LOOK_MS, over.signal);
     }
     this.#child = undefined;
@@ -136,9 +136,9 @@ class ReadReplicaProcess implements ReadReplicas {
     return await ended;
   }
 
-  /** gRPC addresses of the servers of each region that is followed, those that seem dead too: they may be back. */
+  /** gRPC addresses of the servers of each followed region. Failed ones are included, since they may be back. */
   #regions(): Map<string, string[]> {
-    const { config, members } = this.#parts;
+    const { config, members } = this.#deps;
     const { follow } = config.federation;
     const regions = new Map<string, string[]>();
     for (const { Region, Status, Address, GrpcPort } of members()) {
@@ -150,13 +150,13 @@ class ReadReplicaProcess implements ReadReplicas {
   }
 
   #send(message: ToReplicaProcess): void {
-    // Should it have ended, its end is heard of.
+    // A failure to send is ignored: the process has exited, which `#runProcess` handles.
     this.#child?.send(message, () => undefined);
   }
 
   #take(message: FromReplicaProcess): void {
     if (message.kind === "log") {
-      this.#parts.logger[message.level](message.fields, message.message);
+      this.#deps.logger[message.level](message.fields, message.message);
       return;
     }
     const read = this.#reads.get(message.id);

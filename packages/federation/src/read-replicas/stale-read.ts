@@ -3,6 +3,7 @@ import { MILLISECOND, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
 import { isUnreachable, type RemoteCall } from "../remote-call.ts";
 import type { ReadReplicas } from "./read-replicas.ts";
+
 export interface StaleReadDeps {
   readonly readReplicas: ReadReplicas;
   /** By this region's own rules; undefined where access control is off. Rejects for a token that is unknown here. */
@@ -10,26 +11,26 @@ export interface StaleReadDeps {
 }
 
 /**
- * A stale read of another region. The copy kept here answers if the region is unreachable, and without asking the
- * region if it is as young as the read's `MaxStale` demands.
+ * A stale read of another region. The read replica serves it if the region is unreachable. With `MaxStale`, a replica
+ * that is recent enough serves it without a call to the region.
  */
 export async function readFromRegionOrReplica<Request extends object, Response>(
-  parts: StaleReadDeps,
+  deps: StaleReadDeps,
   read: RemoteCall<Request, Response>,
   query: QueryOptions,
 ): Promise<Response> {
-  // A token that is unknown here may be one of that region's own.
-  const young = query.MaxStale > 0 ? await readFromReplica(parts, read, query).catch(undefinedIfDenied) : undefined;
+  // A token that is unknown here may be a local token of that region.
+  const recent = query.MaxStale > 0 ? await readFromReplica(deps, read, query).catch(undefinedIfDenied) : undefined;
   try {
-    return young ?? (await read.send(read.request));
+    return recent ?? (await read.send(read.request));
   } catch (error) {
-    const copied = isUnreachable(error) ? await readFromReplica(parts, read, query) : undefined;
-    if (copied === undefined) throw error;
-    return copied;
+    const stale = isUnreachable(error) ? await readFromReplica(deps, read, query) : undefined;
+    if (stale === undefined) throw error;
+    return stale;
   }
 }
 
-/** Undefined without a copy that is as young as `MaxStale` demands. */
+/** Undefined if there is no replica, or it is older than `MaxStale`. */
 export async function readFromReplica<Request extends object, Response>(
   { readReplicas, callerAccess }: StaleReadDeps,
   { region, method, request, call }: Omit<RemoteCall<Request, Response>, "send">,

@@ -1,10 +1,11 @@
-// Namespaces and node pools ("places") under access control. Policies name them, so they are written where policies are,
-// in the authoritative region, and copied from there.
+// Replicates namespaces and node pools when access control is on. Policies refer to them, so they too are written in the
+// authoritative region.
 //
-// 1. A shared place is known by its `Hash`, which covers its content and the name of the region that was
-//    authoritative when it was written or copied.
-// 2. What a region had before stays its own: no copy replaces it until that name is written again, and none removes it.
-// 3. A copy that is in use outlives its original until it is empty.
+// 1. A shared object is recognised by its `Hash`, which covers its content and the name of the region that was
+//    authoritative when it was written or replicated.
+// 2. An object that a region had before stays local. Replication never deletes it, and replaces it only once that name is
+//    written again in the authoritative region.
+// 3. A replicated object that is in use outlives its original until it is empty.
 
 import { createHash } from "node:crypto";
 import { type AclRevision, type AclSharedResponse, type Command, Namespace, NodePool } from "@steppe/proto";
@@ -12,10 +13,10 @@ import type { ServerSettings } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { Codec } from "../remote-call.ts";
 
-type Place = Namespace | NodePool;
+type NamespaceOrPool = Namespace | NodePool;
 
-/** The namespaces or the node pools of this region, seen against those of the authoritative one. */
-class Places<T extends Place> {
+/** This region's namespaces or node pools, to compare with those of the authoritative region. */
+class SharedTable<T extends NamespaceOrPool> {
   readonly #codec: Codec<T>;
   readonly #here: ReadonlyMap<string, T>;
   readonly #authoritative: string;
@@ -33,14 +34,14 @@ class Places<T extends Place> {
     this.#formerRegions = formerRegions;
   }
 
-  asShared(place: T, region: string = this.#authoritative): T {
-    const content = this.#codec.encode({ ...place, Hash: new Uint8Array(0), CreateIndex: 0, ModifyIndex: 0 }).finish();
-    return { ...place, Hash: createHash("sha256").update(`${region}\0`).update(content).digest() };
+  asShared(object: T, region: string = this.#authoritative): T {
+    const content = this.#codec.encode({ ...object, Hash: new Uint8Array(0), CreateIndex: 0, ModifyIndex: 0 }).finish();
+    return { ...object, Hash: createHash("sha256").update(`${region}\0`).update(content).digest() };
   }
 
   isOwn(name: string): boolean {
-    const place = this.#here.get(name);
-    return place !== undefined && !this.#isShared(place);
+    const object = this.#here.get(name);
+    return object !== undefined && !this.#isShared(object);
   }
 
   toPut(there: readonly T[]): T[] {
@@ -55,8 +56,8 @@ class Places<T extends Place> {
     return [...this.#here.keys()].filter((name) => !names.has(name) && !this.isOwn(name));
   }
 
-  #isShared(place: T): boolean {
-    const isOf = (region: string) => haveSameHash(place, this.asShared(place, region));
+  #isShared(object: T): boolean {
+    const isOf = (region: string) => haveSameHash(object, this.asShared(object, region));
     return isOf(this.#authoritative) || [...this.#formerRegions()].some(isOf);
   }
 }
@@ -65,30 +66,30 @@ export function haveSameHash<T extends { readonly Hash: Uint8Array }>(one: T, ot
   return other !== undefined && Buffer.compare(one.Hash, other.Hash) === 0;
 }
 
-interface SharedPlaces {
-  readonly namespaces: Places<Namespace>;
-  readonly pools: Places<NodePool>;
+interface SharedTables {
+  readonly namespaces: SharedTable<Namespace>;
+  readonly pools: SharedTable<NodePool>;
 }
 
-export function sharedPlaces({ view, config }: { view: StateView; config: ServerSettings }): SharedPlaces {
-  return placesOf(view, config.acl.authoritativeRegion);
+export function sharedTables({ view, config }: { view: StateView; config: ServerSettings }): SharedTables {
+  return tablesOf(view, config.acl.authoritativeRegion);
 }
 
-function placesOf(view: StateView, authoritative: string, incoming: readonly AclRevision[] = []): SharedPlaces {
+function tablesOf(view: StateView, authoritative: string, incoming: readonly AclRevision[] = []): SharedTables {
   const former = () => new Set([...view.acl.revisions.values(), ...incoming].map(({ Region }) => Region));
   return {
-    namespaces: new Places<Namespace>(Namespace, view.namespaces.byName, authoritative, former),
-    pools: new Places<NodePool>(NodePool, view.nodePools.byName, authoritative, former),
+    namespaces: new SharedTable<Namespace>(Namespace, view.namespaces.byName, authoritative, former),
+    pools: new SharedTable<NodePool>(NodePool, view.nodePools.byName, authoritative, former),
   };
 }
 
-/** Commands that make the copies here what they are there. Each removal is one of its own, as it may be refused. */
-export function* placeCommands(
+/** Commands that bring this region up to date. Each deletion is a separate command, since it may be rejected. */
+export function* namespaceAndPoolCommands(
   view: StateView,
   there: AclSharedResponse,
   regions: { readonly own: string; readonly authoritative: string },
 ): Generator<NonNullable<Command["Kind"]>> {
-  const { namespaces, pools } = placesOf(view, regions.authoritative, there.Objects?.Revisions);
+  const { namespaces, pools } = tablesOf(view, regions.authoritative, there.Objects?.Revisions);
   const NodePools = pools.toPut(there.NodePools);
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
   const Namespaces = namespaces.toPut(there.Namespaces);
