@@ -1,10 +1,10 @@
 // The way to one server, over grpc-js. Owns the connection and the calls on it; does not choose servers.
 //
 // 1. A connection is a grpc-js client of its own: it shows the newest certificate and is given up when it breaks, or
-// when
-//    the server asks to leave (GOAWAY); calls on it are still answered then.
+//    when the server asks to leave (GOAWAY); calls on it are still answered then.
 // 2. A server that refuses fails its callers at once, and those who come a moment later without a new attempt.
-// 3. A server that has hung is found by pings within 3 s; all its calls fail then.
+// 3. A server that has hung is found by pings within 3 s; all its calls fail then. A slow link is not taken for
+//    one: see `keepalive.ts`.
 import { isIP, type Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import {
@@ -23,6 +23,7 @@ import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
 import { type CertificateName, certificateNames } from "./certificate-names.ts";
 import { asBuffer, type GrpcMethod } from "./grpc-definition.ts";
 import { CODE_TRAILER, decodeError } from "./grpc-errors.ts";
+import { Keepalive } from "./keepalive.ts";
 import { SharedStream, type UnaryOptions } from "./shared-stream.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 import { refused, type TransportFailure } from "./transport-failure.ts";
@@ -38,10 +39,6 @@ const CONNECT_TIMEOUT_MS = 1_500;
 const REST_MS = 250;
 
 const OPTIONS: ClientOptions = {
-  // Together at most 3 s until a server that has hung is found.
-  "grpc.keepalive_time_ms": 1_000,
-  "grpc.keepalive_timeout_ms": 1_900,
-  "grpc.keepalive_permit_without_calls": 1,
   // grpc-js would send a call again that may have reached the server.
   "grpc.enable_retries": 0,
   "grpc.use_local_subchannel_pool": 1,
@@ -87,10 +84,14 @@ export interface Destination {
 interface Connection {
   readonly client: Client;
   readonly calls: SharedStream;
+  readonly streams: Set<ClientReadableStream<unknown>>;
+  /** As of the last tick. */
+  isCongested: boolean;
   /** When the attempt to connect began. */
   sinceMs: number;
-  /** Known once TCP is connected. */
-  socket: Socket | undefined;
+  /** Both are known once TCP is connected. */
+  socket?: Socket;
+  keepalive?: Keepalive;
 }
 
 export class Channel implements ServerChannel {
@@ -100,9 +101,8 @@ export class Channel implements ServerChannel {
   readonly #tls: TlsIdentity | undefined;
   /** Takes the new calls. */
   #current: Connection | undefined;
-  /** Also those that are left, while calls are open on them. */
+  /** Also those that are left, while calls or streams are open on them. */
   readonly #connections: Set<Connection> = new Set();
-  readonly #streams: Set<ClientReadableStream<unknown>> = new Set();
   #failed: { readonly untilMs: number; readonly cause: unknown } | undefined;
   #isClosed = false;
 
@@ -141,7 +141,9 @@ export class Channel implements ServerChannel {
     signal: AbortSignal,
   ): AsyncGenerator<Response, void> {
     signal.throwIfAborted();
-    const { client, calls } = this.#connected(this.#clock.monotonicMs());
+    // What is on its way may take half a minute to arrive, even if its stream was cancelled.
+    if (this.#current?.isCongested) this.#current = undefined;
+    const { client, calls, streams } = this.#connected(this.#clock.monotonicMs());
     await calls.up;
     signal.throwIfAborted();
     const encode = (message: Request) => asBuffer(method.encodeRequest(message));
@@ -150,14 +152,14 @@ export class Channel implements ServerChannel {
     signal.addEventListener("abort", cancel);
     // Also told when nobody reads any more.
     stream.on("error", () => {});
-    this.#streams.add(stream);
+    streams.add(stream);
     try {
       yield* stream as AsyncIterable<Response>;
     } catch (error) {
       signal.throwIfAborted();
       throw failureOf(error as ServiceError);
     } finally {
-      this.#streams.delete(stream);
+      streams.delete(stream);
       signal.removeEventListener("abort", cancel);
       stream.cancel();
     }
@@ -172,20 +174,24 @@ export class Channel implements ServerChannel {
   /** Called about ten times a second. `lateMs`: how much later than planned, for which no server is to blame. */
   tick(nowMs: number, lateMs: number): void {
     for (const connection of this.#connections) {
-      const { calls, socket } = connection;
+      const { calls, streams, keepalive } = connection;
       connection.sinceMs += lateMs;
-      if (calls.isConnected || nowMs - connection.sinceMs <= CONNECT_TIMEOUT_MS) calls.expire(nowMs);
-      else {
-        calls.cancel(new Error("connection timed out"));
-        socket?.destroy();
-      }
+      const link = calls.isConnected ? keepalive?.tick(nowMs, lateMs) : undefined;
+      connection.isCongested = link?.kind === "congested";
+      if (link?.kind === "congested") calls.delay(link.delayMs, nowMs);
+      if (link?.kind === "silent") this.#drop(connection, "no response to a ping");
+      else if (connection !== this.#current && calls.isIdle && streams.size === 0) this.#drop(connection, "unused");
+      else if (calls.isConnected || nowMs - connection.sinceMs <= CONNECT_TIMEOUT_MS) calls.expire(nowMs);
+      else this.#drop(connection, "connection timed out");
     }
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const { calls } of this.#connections) calls.cancel(new Error("closed"));
-    for (const stream of this.#streams) stream.cancel();
+    for (const { calls, streams } of this.#connections) {
+      calls.cancel(new Error("closed"));
+      for (const stream of streams) stream.cancel();
+    }
   }
 
   /** The connection that takes new calls, perhaps not up yet. */
@@ -206,12 +212,16 @@ export class Channel implements ServerChannel {
     const { host } = splitAddress(this.address);
     const credentials = credentialsOf(this.#region, this.#tls, (socket) => {
       connection.socket = socket;
+      connection.keepalive = new Keepalive(socket, (responded) => calls.probe(responded));
     });
     // An address is not allowed as the name that TLS asks for.
     const name = isIP(host) === 0 ? {} : { "grpc.ssl_target_name_override": "server.steppe" };
     const client = new Client(this.address, credentials, { ...OPTIONS, ...name });
-    const calls = new SharedStream(client, this.address, (cause) => this.#ended(connection, cause));
-    const connection: Connection = { client, calls, sinceMs: nowMs, socket: undefined };
+    const calls = new SharedStream(client, this.address, {
+      onEnd: (cause) => this.#ended(connection, cause),
+      onUploadAdvanced: () => connection.keepalive?.uploadAdvanced(),
+    });
+    const connection: Connection = { client, calls, streams: new Set(), isCongested: false, sinceMs: nowMs };
     this.#connections.add(connection);
     this.#watch(connection);
     return connection;
@@ -235,8 +245,13 @@ export class Channel implements ServerChannel {
     connection.client.close();
   }
 
-  #ended(connection: Connection, cause: unknown): void {
+  #drop(connection: Connection, reason: string): void {
     this.#connections.delete(connection);
+    connection.calls.cancel(new Error(reason));
+    connection.socket?.destroy();
+  }
+
+  #ended(connection: Connection, cause: unknown): void {
     this.#leave(connection);
     this.#failed = connection.calls.isConnected ? undefined : { untilMs: this.#clock.monotonicMs() + REST_MS, cause };
   }

@@ -9,9 +9,10 @@ const TICK_MS = 100;
 export interface Channels {
   /**
    * The channel to `host:port`; connects when first used. With TLS, only a server of `region`
-   * (undefined: of any region) is talked to there.
+   * (undefined: of any region) is talked to there. The lane `streams` is a second connection, so that calls do not wait
+   * behind a download.
    */
-  to(address: string, region: string | undefined): ServerChannel;
+  to(address: string, region: string | undefined, lane?: "calls" | "streams"): ServerChannel;
   /** Fails all calls. No channel may be used afterwards. */
   close(): void;
 }
@@ -39,10 +40,10 @@ export function createChannels(options: {
   });
 
   return {
-    to(address, anyOrRegion) {
+    to(address, anyOrRegion, lane = "calls") {
       // Without TLS nothing is checked, so that one connection will do.
       const region = tls === undefined ? undefined : anyOrRegion;
-      const key = `${region ?? ""} ${address}`;
+      const key = `${region ?? ""} ${address} ${lane}`;
       let channel = channels.get(key);
       if (channel === undefined) {
         channel = new Channel({ address, region }, clock, tls);

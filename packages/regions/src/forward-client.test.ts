@@ -11,7 +11,7 @@ import {
   StatusRequest,
 } from "@steppe/proto";
 import { createStepClock } from "@steppe/runtime/internal";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it } from "vitest";
 import {
   Cleanup,
   call,
@@ -190,10 +190,8 @@ describe("region forward, time", () => {
     await failed;
   });
 
-  it("server that hangs under a call, is found by pings within 3 s", async ({ onTestFinished }) => {
-    // The pings are timed by grpc-js, which takes no clock.
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-    onTestFinished(() => void vi.useRealTimers());
+  it("server that hangs under a call, is found by pings within 3 s", async () => {
+    const clock = createStepClock();
     const entered = deferred();
     const get = () => {
       entered.resolve();
@@ -201,14 +199,12 @@ describe("region forward, time", () => {
     };
     const hanging = await serve(cleanup, { region: services({ "jobs.get": get }) });
     const proxy = await freezableProxy(cleanup, hanging.port);
-    const { forward } = caller(cleanup, [proxy.port, (await answering(9)).port], { time: createStepClock() });
+    const { forward } = caller(cleanup, [proxy.port, (await answering(9)).port], { time: clock });
     const held = forward("eu").jobs.get(blocking, call());
     await entered.promise;
     proxy.freeze();
 
-    vi.advanceTimersByTime(3_000);
-    // Timers that are not due yet never fire.
-    vi.useRealTimers();
+    await pass(clock, 3_000);
 
     expect(await held).toMatchObject({ Meta: { Index: 9 } });
   });

@@ -6,7 +6,7 @@
 //    off from its region's log, did nothing, and its neighbours may be in touch. Any other answer, with an
 //    error too, is the last word.
 // 3. A request takes at most `timeoutMs`, and never more than 5 s, beyond the time that a blocking
-//    read asks for.
+//    read asks for and the time that it waits behind a transfer on a slow link.
 // 4. The server that last answered is asked first: its connection is warm.
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions, WriteOptions } from "@steppe/proto";
@@ -107,7 +107,7 @@ class Forwarder {
   #stream(method: GrpcMethod<object, object>, request: object, { signal }: Call): AsyncIterable<object> {
     return firstThatStreams(
       this.#candidates(),
-      (server) => this.#options.channels.to(server.address, this.#region).stream(method, request, signal),
+      (server) => this.#options.channels.to(server.address, this.#region, "streams").stream(method, request, signal),
       (cause) => (isCutOff(cause) ? noLeader(cause) : noPathToRegion(cause)),
     );
   }

@@ -19,6 +19,7 @@ import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
 import type { CertificateName } from "./certificate-names.ts";
 import { type GrpcMethod, grpcJsDefinition, grpcMethods } from "./grpc-definition.ts";
 import { CODE_TRAILER, trailerText, type WireStatus } from "./grpc-errors.ts";
+import { InboundConnections, PING_CALLER_MS } from "./inbound-connections.ts";
 import { type GrpcListener, listenForGrpc } from "./listener.ts";
 import { multiplexHandler } from "./multiplex.ts";
 import { OpenCalls } from "./open-calls.ts";
@@ -37,13 +38,13 @@ import type { TlsIdentity } from "./tls-identity.ts";
 const TIMEOUT_DEFAULT_MS = 30_000;
 
 /**
- * A client that does not answer a ping is gone, and what it waits for is dropped. Clients may ping as
+ * grpc-js only sends the pings; `InboundConnections` decides when a client is gone. Clients may ping as
  * often as they like. channelz stays on, though nothing reads it: grpc-js 1.14 forgets its sessions
  * without it, and `forceShutdown` cuts none.
  */
 const SERVER_OPTIONS = {
-  "grpc.keepalive_time_ms": 10_000,
-  "grpc.keepalive_timeout_ms": 5_000,
+  "grpc.keepalive_time_ms": PING_CALLER_MS,
+  "grpc.keepalive_timeout_ms": 2 ** 31 - 1,
   "grpc.keepalive_permit_without_calls": 1,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
   "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
@@ -119,7 +120,8 @@ export function serveGrpc(
     const serving: Serving = { ...options, calls, admit: admission(group, options), callerOf };
     server.addService(grpcJsDefinition(definition), handlers(definition, implementation, serving, carried));
   }
-  const multiplex = multiplexHandler({ ...options, methods: carried, calls, callerOf });
+  const connections = new InboundConnections(options.clock);
+  const multiplex = multiplexHandler({ ...options, methods: carried, calls, connections, callerOf });
   server.addService(grpcJsDefinition(CallsDefinition), { multiplex });
   // Open to whoever may connect: it tells the contract, and nothing of the region.
   const definitions = [...served(implementations)].map(([, definition]) => definition);
@@ -129,13 +131,17 @@ export function serveGrpc(
   );
   const { injectConnection } = server.createConnectionInjector(ServerCredentials.createInsecure());
   subscribe(STREAM_BEGINS, widen);
-  listener.handTo(injectConnection);
+  listener.handTo((socket) => {
+    connections.add(socket);
+    injectConnection(socket);
+  });
   let closing: Promise<void> | undefined;
   return {
     port: listener.port,
     close(graceMs) {
       if (closing === undefined) {
         closing = closeServer(server, calls, options.clock, graceMs);
+        connections.close(graceMs);
         listener.handTo(undefined);
         unsubscribe(STREAM_BEGINS, widen);
       }

@@ -100,6 +100,6 @@ function listening(server: Server, host: string, port: number): Promise<void> {
 }
 
 /** As grpc-js tells a call's peer. */
-function peerOf({ remoteAddress, remotePort }: TLSSocket): string {
+export function peerOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress}:${remotePort}`;
 }

@@ -7,7 +7,7 @@
 //
 // Two regions a round, in turn, exchange all that they know; the others tell only of themselves. So a server's traffic
 // grows with the number of regions and not with its square, and news of a region still gets round a broken link.
-import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { type Member, type MemberList, MembershipDefinition } from "@steppe/proto";
 import { withPort } from "./address.ts";
 import { type CertificateName, hasRole } from "./certificate-names.ts";
@@ -148,7 +148,10 @@ class Rounds {
         .slice(0, 1)
         .map((server) => ({ address: server.address, region, server })),
     );
-    await Promise.all(targets.map((target) => this.#exchange(target, timeoutMs)));
+    // The calls' own timeouts would wait for a transfer to end.
+    const told = new AbortController();
+    void Promise.all(targets.map((target) => this.#exchange(target, timeoutMs))).then(() => told.abort());
+    await pause(this.#options.clock, timeoutMs, told.signal);
   }
 
   #otherRegions(): string[] {
@@ -203,7 +206,8 @@ class Rounds {
     const request = listOf(this.#options, brief);
     try {
       const channel = channels.to(address, region);
-      const { Members } = await channel.unary(EXCHANGE, request, { signal: NEVER, timeoutMs });
+      const onDelayed = () => server && directory.heard(server.name, clock.monotonicMs());
+      const { Members } = await channel.unary(EXCHANGE, request, { signal: NEVER, timeoutMs, onDelayed });
       if (region !== undefined) this.roundTrips.record(region, clock.monotonicMs() - nowMs);
       this.#learn(address, server, credible(Members, channel.names, directory.self()));
       return true;

@@ -7,6 +7,7 @@ import { BATCH_BYTES, batches, CALL_BYTES_MAX } from "./call-batches.ts";
 import type { CertificateName } from "./certificate-names.ts";
 import { grpcMethods } from "./grpc-definition.ts";
 import { encodeError, UNIMPLEMENTED, type WireStatus } from "./grpc-errors.ts";
+import type { InboundConnections } from "./inbound-connections.ts";
 import type { OpenCalls } from "./open-calls.ts";
 
 const { multiplex: MULTIPLEX } = grpcMethods(CallsDefinition);
@@ -15,6 +16,7 @@ export interface MultiplexOptions {
   /** By path, `/steppe.v1.Jobs/Get`. */
   readonly methods: ReadonlyMap<string, ServedMethod>;
   readonly calls: OpenCalls;
+  readonly connections: Pick<InboundConnections, "onTransfer">;
   readonly logger: Logger;
   /** Names of the caller at `address:port`; undefined without TLS. */
   callerOf(peer: string): readonly CertificateName[] | undefined;
@@ -47,6 +49,7 @@ class Carrier {
     this.#call = call;
     this.#options = options;
     this.#names = options.callerOf(call.getPeer());
+    options.connections.onTransfer(call.getPeer(), () => this.#acknowledge());
     this.#forget = options.calls.onClose(() => this.endWhenDone());
     if (options.calls.closing) this.endWhenDone();
   }
@@ -111,6 +114,11 @@ class Carrier {
       if (More) this.#long.push({ ...reply, Message: Message.subarray(BATCH_BYTES) });
     }
     this.#endIfDone();
+  }
+
+  /** An empty batch, which callers of earlier releases ignore. */
+  #acknowledge(): void {
+    if (this.#call.writable && !this.#call.cancelled) this.#call.write(MULTIPLEX.encodeResponse({ Replies: [] }));
   }
 
   #fail(ID: number, { status, message, code = "" }: WireStatus): void {

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { Client, credentials } from "@grpc/grpc-js";
 import type { Call } from "@steppe/model";
 import {
@@ -120,6 +121,6 @@ describe("unary calls over one stream", () => {
     const [only] = (await reply).Replies;
     expect(only).toMatchObject({ ID: 1, Status: 0, More: false });
     expect(GET.decodeResponse(only?.Message ?? new Uint8Array(0)).Job?.Name).toHaveLength(1_000_000);
-    stream.end();
+    await once(stream.end().resume(), "end");
   });
 });

@@ -1,10 +1,10 @@
 // Many unary calls over one gRPC stream: what was called in one turn of the event loop is sent as one message, and
-// answers
-// come back the same way. A gRPC call of its own costs some twenty times as much.
+// responses come back the same way. A gRPC call of its own costs some twenty times as much.
 //
 // 1. Nothing is handed to grpc-js before the connection is up: a call that fails earlier was not sent.
 // 2. What was handed over may have reached the server. grpc-js does not send it again, as its retries are off.
 // 3. A call that is given up before it was handed over never is.
+// 4. A timeout limits the server's work, not the transfer: see `delay`. A response that has begun to arrive has none.
 import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 import { SteppeError } from "@steppe/model";
 import { type CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
@@ -17,16 +17,26 @@ const { multiplex: MULTIPLEX } = grpcMethods(CallsDefinition);
 
 export interface UnaryOptions {
   readonly signal: AbortSignal;
-  /** Until the answer must be there, connecting included. */
+  /** Until the answer must be there, connecting included. Time spent behind a transfer does not count. */
   readonly timeoutMs: number;
+  /** Called again and again while the call waits behind a transfer, which shows that the server is alive. */
+  onDelayed?(): void;
 }
 
 interface OpenCall {
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  readonly onDelayed: (() => void) | undefined;
   resolve(answer: Uint8Array): void;
   reject(error: unknown): void;
   /** What has come of a long answer. */
   pieces: Uint8Array[];
+}
+
+export interface SharedStreamEvents {
+  /** Called once, before the calls that are open fail. */
+  onEnd(cause: unknown): void;
+  /** The server has received another part of a large request. */
+  onUploadAdvanced(): void;
 }
 
 export class SharedStream {
@@ -40,9 +50,9 @@ export class SharedStream {
   #lastId = 0;
   #isConnected = false;
   #hasEnded = false;
+  #acknowledgedMs = Number.NEGATIVE_INFINITY;
 
-  /** `onEnd` is called once, before the calls that are open fail. */
-  constructor(client: Client, address: string, onEnd: (cause: unknown) => void) {
+  constructor(client: Client, address: string, { onEnd, onUploadAdvanced }: SharedStreamEvents) {
     this.#address = address;
     this.#onEnd = onEnd;
     // Only streams wait for it.
@@ -53,6 +63,7 @@ export class SharedStream {
       (bytes) => MULTIPLEX.decodeResponse(bytes).Replies,
     );
     this.#stream.on("data", (replies: CallReply[]) => {
+      if (replies.length === 0) onUploadAdvanced();
       for (const reply of replies) this.#take(reply);
     });
     this.#stream.on("error", (cause) => this.#end(cause));
@@ -61,6 +72,10 @@ export class SharedStream {
 
   get isConnected(): boolean {
     return this.#isConnected;
+  }
+
+  get isIdle(): boolean {
+    return this.#open.size === 0;
   }
 
   /** Resolves when the connection is up; rejects with a `TransportFailure` when it will not be. */
@@ -81,7 +96,8 @@ export class SharedStream {
   }
 
   /** The encoded answer. Rejects with the server's `SteppeError`, a `TransportFailure`, or the signal's reason. */
-  unary(path: string, Message: Uint8Array, { signal, timeoutMs }: UnaryOptions, nowMs: number): Promise<Uint8Array> {
+  unary(path: string, Message: Uint8Array, options: UnaryOptions, nowMs: number): Promise<Uint8Array> {
+    const { signal, timeoutMs, onDelayed } = options;
     if (Message.length > CALL_BYTES_MAX) {
       const text = `the request has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`;
       return Promise.reject(new SteppeError("too-large", text));
@@ -93,6 +109,7 @@ export class SharedStream {
       signal.addEventListener("abort", abort);
       this.#open.set(ID, {
         deadlineMs: nowMs + timeoutMs,
+        onDelayed,
         resolve(answer) {
           signal.removeEventListener("abort", abort);
           resolve(answer);
@@ -106,6 +123,25 @@ export class SharedStream {
       const TimeoutMs = Math.max(1, Math.ceil(Math.min(timeoutMs, TIMEOUT_MAX_MS)));
       this.#send({ ID, Method: path, TimeoutMs, Message, TakesPieces: true });
     });
+  }
+
+  /** Calls a method that no server has. Its rejection shows that the server is alive. */
+  probe(responded: () => void): void {
+    if (this.#hasEnded) return;
+    const options = { signal: new AbortController().signal, timeoutMs: Number.POSITIVE_INFINITY };
+    this.unary("ping", NOTHING, options, 0).catch((error: unknown) => error instanceof SteppeError && responded());
+  }
+
+  /** The connection has been congested for another `delayMs`. */
+  delay(delayMs: number, nowMs: number): void {
+    for (const call of this.#open.values()) {
+      call.deadlineMs += delayMs;
+      call.onDelayed?.();
+    }
+    // The server's ping waits behind the transfer too. An empty batch tells it that its caller is still there.
+    if (this.#hasEnded || nowMs - this.#acknowledgedMs < ACKNOWLEDGE_MS) return;
+    this.#acknowledgedMs = nowMs;
+    this.#stream.write([]);
   }
 
   /** Fails the calls whose time is over. */
@@ -150,6 +186,7 @@ export class SharedStream {
     if (call === undefined) return;
     if (More) {
       call.pieces.push(Message);
+      call.deadlineMs = Number.POSITIVE_INFINITY;
       return;
     }
     this.#open.delete(ID);
@@ -175,6 +212,7 @@ export class SharedStream {
   }
 }
 
+const ACKNOWLEDGE_MS = 1_000;
 /** What the field holds: 49 days. */
 const TIMEOUT_MAX_MS = 2 ** 32 - 1;
 const NOTHING = new Uint8Array(0);

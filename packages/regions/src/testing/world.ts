@@ -157,6 +157,34 @@ export async function longLine(
   return { port: linePort, mute: (end) => void muted.add(end) };
 }
 
+/** A line to `port` that carries `rate` bytes a second each way, and reads no faster. What a muted end sends is dropped. */
+export async function slowLine(
+  cleanup: Cleanup,
+  port: number,
+  rate: number,
+): Promise<{ port: number; mute(end: "near" | "far"): void }> {
+  const muted = new Set<string>();
+  const linePort = await listenTcp(cleanup, (near) => {
+    const far = createConnection({ host: "127.0.0.1", port, noDelay: true });
+    far.on("error", () => {});
+    cleanup.add(() => void far.destroy());
+    const pass = (end: string, from: Socket, to: Socket) =>
+      from.on("data", (bytes: Buffer) => {
+        from.pause();
+        setTimeout(
+          () => {
+            if (!muted.has(end) && to.writable) to.write(bytes);
+            from.resume();
+          },
+          (1000 * bytes.length) / rate,
+        );
+      });
+    pass("near", near, far);
+    pass("far", far, near);
+  });
+  return { port: linePort, mute: (end) => void muted.add(end) };
+}
+
 /** Resolves when `resolve` is called; for what a test waits for. */
 export function deferred<T = void>() {
   return Promise.withResolvers<T>();

@@ -1,0 +1,76 @@
+// Tells a slow link from a dead one, on the serving side: `keepalive.ts` is the other end.
+//
+// 1. A caller from which nothing arrives is dropped, with what it waits for. A late response to a ping is not enough.
+// 2. A caller is told while its large request arrives, since its own ping waits behind that request.
+import type { Socket } from "node:net";
+import { type Clock, pause } from "@steppe/model";
+import { peerOf } from "./listener.ts";
+import { SocketProgress } from "./socket-progress.ts";
+
+/** An idle caller is pinged this often, and responds. */
+export const PING_CALLER_MS = 10_000;
+const TICK_MS = 250;
+/** Counted in ticks, so that a pause of this process is not taken for the silence of all callers. */
+const SILENT_TICKS = (PING_CALLER_MS + 5_000) / TICK_MS;
+
+interface Inbound {
+  readonly socket: Socket;
+  readonly progress: SocketProgress;
+  silentTicks: number;
+  onTransfer?: () => void;
+}
+
+export class InboundConnections {
+  readonly #byPeer = new Map<string, Inbound>();
+  readonly #clock: Clock;
+  readonly #closed = new AbortController();
+  #isClosing = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    void this.#watch();
+  }
+
+  add(socket: Socket): void {
+    const peer = peerOf(socket);
+    const inbound = { socket, progress: new SocketProgress(socket), silentTicks: 0 };
+    this.#byPeer.set(peer, inbound);
+    socket.once("close", () => {
+      // The port may already be another connection's.
+      if (this.#byPeer.get(peer) === inbound) this.#byPeer.delete(peer);
+      this.#endIfClosed();
+    });
+  }
+
+  /** Calls `listener` a few times a second while a transfer advances on the connection from `address:port`. */
+  onTransfer(peer: string, listener: () => void): void {
+    const inbound = this.#byPeer.get(peer);
+    if (inbound !== undefined) inbound.onTransfer = listener;
+  }
+
+  /** Cuts those still open after `graceMs`. grpc-js does not: it takes a session that has begun to close for closed. */
+  close(graceMs: number): void {
+    this.#isClosing = true;
+    void pause(this.#clock, graceMs, this.#closed.signal).then(() => {
+      for (const { socket } of this.#byPeer.values()) socket.destroy();
+    });
+    this.#endIfClosed();
+  }
+
+  #endIfClosed(): void {
+    if (this.#isClosing && this.#byPeer.size === 0) this.#closed.abort();
+  }
+
+  async #watch(): Promise<void> {
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      for (const inbound of this.#byPeer.values()) {
+        const progress = inbound.progress.sample();
+        inbound.silentTicks = progress === "none" ? inbound.silentTicks + 1 : 0;
+        if (progress === "transfer") inbound.onTransfer?.();
+        else if (inbound.silentTicks >= SILENT_TICKS) inbound.socket.destroy();
+      }
+      await pause(this.#clock, TICK_MS, signal);
+    }
+  }
+}
