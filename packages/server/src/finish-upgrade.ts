@@ -1,4 +1,4 @@
-// The leader's part in an upgrade: it raises the region's log version once nothing that runs would stop at that.
+// The leader's part in an upgrade: it raises the region's log version to the highest that all its readers know.
 import { type Clock, type Logger, pause } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { LEFT } from "@steppe/regions";
@@ -8,12 +8,14 @@ import type { OpenedReplica } from "./replica/open-replica.ts";
 import type { SnapshotKeeper } from "./snapshots/snapshots.ts";
 
 const PERIOD_MS = 250;
-/** Servers keep copies of other regions from this log version on. */
-const COPIES_VERSION = 4;
+/** Servers keep read replicas of other regions from this log version on. */
+const READ_REPLICAS_VERSION = 4;
+/** Earlier versions stop at the command `RaiseLogVersion`, whatever it names. */
+const FIRST_RAISED_VERSION = 5;
 
 export interface UpgradeNeeds {
   readonly opened: OpenedReplica;
-  readonly membership: Pick<Membership, "self" | "all" | "known" | "logVersion">;
+  readonly membership: Pick<Membership, "self" | "all" | "known" | "logVersion" | "greetPeers">;
   readonly snapshots: SnapshotKeeper;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -26,22 +28,22 @@ export async function finishUpgrade(needs: UpgradeNeeds, term: number, signal: A
   if (view.logVersion === 0 && view.rootKeys.byId.size + view.variables.byKey.size > 0) {
     snapshots.take().catch((err: unknown) => logger.warn({ err }, "cannot replace the log's snapshot"));
   }
+  // A new embedded log has no other server or worker to wait for, but the regions that it joins will replicate it.
   const isNewAndAlone = opened.settings.kind === "embedded" && term === 1;
+  if (isNewAndAlone) await membership.greetPeers();
   let logged = "";
   while (!signal.aborted && view.logVersion < LOG_VERSION) {
-    const waitsFor = notUpgraded(needs);
-    if (waitsFor !== undefined) {
-      const worker = opened.oldWorkers.running;
-      if (waitsFor !== logged)
-        logger.info(
-          { waitsFor, worker },
-          "waiting for all servers and workers to be upgraded before raising the log version",
-        );
+    const { version, waitsFor } = commonVersion(needs);
+    if (waitsFor !== "" && waitsFor !== logged) {
+      const text = "waiting for all servers and workers to be upgraded before raising the log version";
+      logger.info({ waitsFor, worker: opened.oldWorkers.running }, text);
       logged = waitsFor;
-    } else if (isNewAndAlone || (opened.oldWorkers.allHeard && !membership.known().mayBeMore)) {
+    }
+    const knowsReaders = isNewAndAlone || (opened.oldWorkers.allHeard && !membership.known().mayBeMore);
+    if (knowsReaders && version >= FIRST_RAISED_VERSION && version > view.logVersion) {
       try {
-        await proposer.propose({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } }, { signal });
-        logger.info({ version: LOG_VERSION }, "raised the log version");
+        await proposer.propose({ $case: "RaiseLogVersion", value: { Version: version } }, { signal });
+        logger.info({ version }, "raised the log version");
       } catch (err) {
         if (!signal.aborted) logger.warn({ err }, "cannot raise the log version; trying again");
       }
@@ -50,16 +52,27 @@ export async function finishUpgrade(needs: UpgradeNeeds, term: number, signal: A
   }
 }
 
-function notUpgraded({ membership, opened }: UpgradeNeeds): string | undefined {
+/** The highest log version that all readers know, and who keeps it below this build's; empty if nobody does. */
+function commonVersion({ membership, opened }: UpgradeNeeds): { version: number; waitsFor: string } {
   const servers = membership.all().filter((it) => holdsBack(it, membership.self.Region));
-  if (servers.length > 0) return servers.map(({ Name }) => Name).join(", ");
-  if (membership.logVersion() < LOG_VERSION) return "a server that has not been seen on this region's NATS";
-  return opened.oldWorkers.running === undefined ? undefined : "workers";
+  const hasOldWorker = opened.oldWorkers.running !== undefined;
+  // Which version an old worker reads is not recorded, so it prevents any raise.
+  const version = hasOldWorker ? 0 : Math.min(membership.logVersion(), ...servers.map(logVersionOf));
+  if (servers.length > 0) return { version, waitsFor: servers.map(({ Name }) => Name).join(", ") };
+  if (membership.logVersion() < LOG_VERSION)
+    return { version, waitsFor: "a server that has not been seen on this region's NATS" };
+  return { version, waitsFor: hasOldWorker ? "workers" : "" };
 }
 
-/** A failed server of this region may come back. One of another region only loses its copy, so it counts while alive. */
-export function holdsBack({ Region, Status, Tags }: Member, region: string): boolean {
-  const version = Number(Tags.log_version ?? 1);
+/** A failed server of this region may come back. One of another region only loses its replica, so it counts while alive. */
+export function holdsBack(member: Member, region: string): boolean {
+  const version = logVersionOf(member);
   if (version >= LOG_VERSION) return false;
-  return Region === region ? Status !== LEFT : Status === "alive" && version >= COPIES_VERSION;
+  return member.Region === region
+    ? member.Status !== LEFT
+    : member.Status === "alive" && version >= READ_REPLICAS_VERSION;
+}
+
+function logVersionOf({ Tags }: Member): number {
+  return Number(Tags.log_version ?? 1);
 }

@@ -193,6 +193,11 @@ export class Membership implements OtherServers {
     return [...others.filter(({ Tags }) => Tags.log !== undefined), ...older];
   }
 
+  /** Exchanges members with the servers of `server.join` now. Resolves when each has responded or failed. */
+  async greetPeers(): Promise<void> {
+    await this.gossip.join(this.#parts.config.server.join);
+  }
+
   /** Shows this server to the others, of its region over `bus`, and hears of them, until the signal aborts. */
   async run(bus: RegionBus, signal: AbortSignal): Promise<void> {
     await Promise.all([this.#keepPresence(bus, signal), this.gossip.run(signal)]);
