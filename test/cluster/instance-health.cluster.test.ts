@@ -135,6 +135,27 @@ test("a rolling restart changes no health and no lookup (3 servers)", {
   }
 });
 
+test("an outage of the log takes no instance out of lookups", { tags: ["slow"], timeout: 180_000 }, async () => {
+  const server = { min_heartbeat_ttl: "2s", heartbeat_grace: "8s" };
+  await using cluster = await Cluster.start({
+    regions: [{ name: "us", servers: 1, natsNodes: 1 }],
+    config: ({ role }) => (role === "server" ? { server } : {}),
+  });
+  const at = (path: string) => `${cluster.region("us").http}/v1/${path}`;
+  const untilHealthy = (count: number) =>
+    watchUntil<Json>(at("job/web/regions?stale"), ({ Healthy }) => Healthy === count, WAIT_MS);
+  await call("PUT", at("jobs"), { Job: service("web", { us: 2 }) });
+  await untilHealthy(2);
+  const { body, index } = await call("GET", at("service/web?nearest&stale"));
+
+  await cluster.apply("kill us/nats-1");
+  await untilHealthy(0);
+  expect(await call("GET", at("service/web?nearest&stale"))).toMatchObject({ body, index });
+  await cluster.restart("us/nats-1");
+  await untilHealthy(2);
+  expect(await call("GET", at("service/web?nearest&stale"))).toMatchObject({ body, index });
+});
+
 test("a crashed region whose address returns errors is not healthy", { tags: ["slow"], timeout: 180_000 }, async () => {
   await using site = new Site();
   await using cleanup = new AsyncDisposableStack();

@@ -17,7 +17,7 @@ export type Health = "healthy" | "starting" | "unhealthy";
 
 export function healthOf(view: StateView, allocation: AllocationView, { now, nodes }: Observation): Health {
   if (!nodes.isHeard(allocation.NodeID)) return "unhealthy";
-  const from = healthyFrom(view, allocation);
+  const from = healthyFrom(view, allocation, now);
   if (from === undefined) return "unhealthy";
   if (from <= now) return "healthy";
   return isFirstStart(allocation) ? "starting" : "unhealthy";
@@ -27,7 +27,7 @@ export function healthOf(view: StateView, allocation: AllocationView, { now, nod
 export function nextHealthChange(view: StateView, allocations: Iterable<AllocationView>, now: number): number {
   let next = Infinity;
   for (const allocation of allocations) {
-    const from = healthyFrom(view, allocation) ?? 0;
+    const from = healthyFrom(view, allocation, now) ?? 0;
     if (from > now) next = Math.min(next, from);
   }
   return next;
@@ -50,7 +50,7 @@ export function mayGetTraffic(nodes: NodeLiveness, nodeId: string, onlyHeard: bo
  * From when the allocation is healthy if its node is heard and the state stays as it is. Infinite while a verdict is
  * awaited, and undefined if it does not run well.
  */
-function healthyFrom(view: StateView, allocation: AllocationView): number | undefined {
+function healthyFrom(view: StateView, allocation: AllocationView, now: number): number | undefined {
   const { Job, ClientStatus, FailingChecks, DeploymentID } = allocation;
   const group = groupOf(Job, allocation.TaskGroup);
   if (group === undefined || ClientStatus !== "running" || FailingChecks?.Unhealthy) return undefined;
@@ -64,12 +64,15 @@ function healthyFrom(view: StateView, allocation: AllocationView): number | unde
   if (verdict === false && (isJudged || group.Update?.HealthCheck === "manual")) return undefined;
   if (verdict === undefined && isJudged) return Infinity;
   if (!isService || (verdict && !hasRestarted(allocation))) return 0;
+  const minHealthyTime = group.Update?.MinHealthyTime ?? 0;
+  // Most have not changed for long, and their tasks' times need not be unpacked.
+  if (allocation.ModifyTime + minHealthyTime <= now) return 0;
 
   const startedAt = lastStartOf(allocation, group);
   if (verdict && startedAt <= (allocation.DeploymentStatus?.Timestamp ?? 0)) return 0;
   // The node's clock may be wrong. The log's times say between which moments the start must have been.
   const bounded = Math.min(Math.max(startedAt, allocation.CreateTime), allocation.ModifyTime);
-  return bounded + (group.Update?.MinHealthyTime ?? 0);
+  return bounded + minHealthyTime;
 }
 
 /** An allocation is `running` as long as any of its tasks is. */
