@@ -2,7 +2,7 @@
 //
 // 1. No region is left out silently: one that does not respond, or rejects the caller, is named with its reason.
 // 2. The index is the sum of the regions' own. None of these goes back, so while the same regions respond, it grows
-//    exactly when something changed. Any other index than today's is answered at once: also when a region came or went.
+//    exactly when something changed. Any other index than today's returns at once: also when a region came or went.
 import { hash } from "node:crypto";
 import { type Call, type Clock, MILLISECOND, MINUTE, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
@@ -43,7 +43,7 @@ const LOOK_MS = 1_000;
 /** The longest that a region which has just become unreachable delays a response that can do without it. */
 const BRIEF_MS = 2_000;
 
-/** What a region says that another one may still answer: anything else is wrong with the request itself. */
+/** Errors that concern one region only. Any other means that the request itself is wrong. */
 const ABSENT = new Set(["no-path-to-region", "no-leader", "no-quorum", "timeout", "permission-denied"]);
 
 /** Responses at once, or with MinQueryIndex as soon as the state of all regions is another one than that stands for. */

@@ -1,8 +1,8 @@
-// A read of all regions, in which this server's read replica answers for a region that does not.
+// A read of all regions, in which this server's read replica stands in for a region that does not respond.
 //
 // 1. No region is left out silently: it responds, or is named as served by its replica, or is named as missing.
 // 2. The index is a hash of the response, as the regions' own indexes may differ between a region and its read replica.
-//    Any other index than today's is answered at once.
+//    Any other index than today's returns at once.
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import {

@@ -1,7 +1,7 @@
-// A read that the nearest region with something to show answers: this one, or else the others by round-trip time.
+// A read from the nearest region that has something to show: this one, or else the others by round-trip time.
 //
 // 1. While this region has something, no other is asked.
-// 2. The index stands for the responseing region and its own index. Any other index than today's is answered at once.
+// 2. The index stands for the chosen region and its own index. Any other index than today's returns at once.
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { MissingRegion, QueryMeta, QueryOptions } from "@steppe/proto";
 import {

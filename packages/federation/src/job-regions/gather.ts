@@ -1,7 +1,7 @@
 // Collects every known region's status of its multiregion jobs.
 //
 // 1. Only a region's own response counts as observed. Whatever the error, a read replica only says what was last known.
-// 2. The index is a hash of how each region responded, and of its own index. Any other index is answered at once.
+// 2. The index is a hash of how each region responded, and of its own index. Any other index returns at once.
 
 import { type Call, type Clock, SteppeError } from "@steppe/model";
 import type { JobPartsResponse, QueryMeta, QueryOptions } from "@steppe/proto";
