@@ -21,7 +21,7 @@ traffic)
   for region in $regions; do
     instances=$(get "$region/v1/service/shop?nearest") || continue
     is_any_up=true
-    for address in $(echo "$instances" | grep -o '"Address":"[^"]*","Port":[0-9]*' | sed 's/.*:"\(.*\)".*:/\1:/'); do
+    for address in $(echo "$instances" | grep -o '"Address":"[^"]*","Port":[0-9]*' | sed 's/.*:"\([^"]*\)".*:/\1:/'); do
       get "http://$address/health" && exit 0
     done
   done

@@ -273,12 +273,9 @@ test("an authoritative region that returns empty, and rejects the replication to
   await using _ = cluster;
   await deploy({ meta: { steppe_failover_after: "15s" } });
   await cluster.crash("us");
-  // A cluster that knows its token would bootstrap the region again.
-  const { token } = cluster;
-  cluster.token = undefined;
-  await cluster.wipe("us");
-  await cluster.restart("us");
-  cluster.token = token;
+  // Not through the cluster's operations, which would bootstrap ACLs again.
+  await cluster.process("us/server-1").wipe();
+  await cluster.process("us/server-1").start();
   await untilLive({ eu: 3, ap: 3 });
   expect(await api("eu", "GET", "operator/region/us")).toMatchObject({
     Status: "lost",
