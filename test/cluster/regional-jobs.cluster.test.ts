@@ -179,7 +179,10 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     await put("eu", "jobs", { Job: file, Submission });
     await expectOwnValues("web", [2, 5, 3]);
 
-    expect((await put("us", "jobs", { Job: file })).Warnings).toContain('"eu" has scaled group "group" to 5');
+    await scale("ap", "web", 6);
+    const { Warnings } = await put("us", "jobs", { Job: file });
+    expect(Warnings).toContain('"eu" had scaled group "group" to 5, and this job lowers it to 1');
+    expect(Warnings).toContain('"ap" had scaled group "group" to 6, and this job lowers it to 1');
     await expectOwnValues("web", [1, 1, 1]);
     await put("us", "jobs", { Job: shop("web", { counts: [3, 4, 2], count: 3 }) });
     await send("DELETE", "us", "job/web?global=true");
@@ -188,6 +191,16 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     await edit("eu", "web", (job) => (job.TaskGroups[0].Count = 2));
     await expectOwnValues("web", [2, 2, 2]);
     await purge("web");
+  });
+
+  test("a regional job that no region has, as in an import, keeps its region's values there", async () => {
+    await put("us", "jobs", { Job: shop("saved") });
+    const Job = await get("us", "job/saved");
+    await purge("saved");
+    expect((await put("eu", "jobs", { Job })).Warnings).toContain('what the others have for the meta key "db"');
+    expect(await countsOf("saved")).toEqual([1, 4, 2]);
+    expect((await inAll("saved")).map(({ Meta }) => Meta.db)).toEqual(["us-db", undefined, undefined]);
+    await purge("saved");
   });
 
   test("a standby passes on neither its count nor its scaling minimum", async () => {
@@ -234,6 +247,9 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
   test("a job that is sent to a region that it does not name says where it went", async () => {
     const Job = mockTaskJob("away", { job: { Multiregion: { Regions: [{ Name: "eu" }, { Name: "ap" }] } } });
     expect((await put("us", "jobs", { Job })).Warnings).toContain('registered through region "eu"');
+    const again = JSON.stringify({ ...Job, Meta: { release: "2" }, Update: UPDATE });
+    const NOMAD_ADDR = cluster.region("us").http;
+    expect(await runSteppe(["job", "run", "-json", "-"], { NOMAD_ADDR }, again)).toMatchObject({ code: 0 });
     await purge("away");
   });
 

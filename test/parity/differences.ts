@@ -362,7 +362,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`multiregion`",
-      steppe: "[included](regions.md#a-job-in-several-regions)",
+      steppe: "[included](regions.md#a-job-in-several-regions); see [changing such a job](regional-jobs.md)",
       nomad: "Enterprise only",
       reason: "Steppe is designed for multiple regions.",
       evidence: [

@@ -1,7 +1,7 @@
 // Registers a multiregion job: in the region that takes the request, and in those that it is delivered to.
 
-import { applyCounts, asReceived } from "@steppe/federation";
-import { SteppeError, specChanged } from "@steppe/model";
+import { applyCounts, asReceived, loweredCounts } from "@steppe/federation";
+import { regionsOf, SteppeError, specChanged } from "@steppe/model";
 import {
   type Job,
   type JobRegisterRequest,
@@ -50,13 +50,16 @@ export async function registerMultiregion(
     Register.Job.Rollout = entry.job.Rollout;
     return { ...(await call.write("RegisterJob", Register)), Warnings: warnings };
   }
+  const lowered = new Map(regionsOf(job).map((name) => [name, loweredCounts(view, submission, name)]));
   const submitted = { ...submission.Job, Region: config.region, SubmittedBy: "", Rollout: 0 };
-  const { outcome, warnings: undelivered } = await globalWrites.register(call.options, call, Register, {
+  const { outcome, warnings: elsewhere } = await globalWrites.register(call.options, call, Register, {
     Job: PreserveResources && entry !== undefined ? withResourcesOf(entry.job, submitted) : submitted,
     Counts: submission.Counts,
     Submission: keptSource(Submission, DELIVERED_SOURCE_BYTES_MAX, []),
   });
-  return { ...outcome, Warnings: [...warnings, ...submission.warnings, ...undelivered] };
+  // The regions that have received the job have said this themselves.
+  const unsaid = (view.owed.get(job.Namespace, job.ID)?.Regions ?? []).flatMap((name) => lowered.get(name) ?? []);
+  return { ...outcome, Warnings: [...warnings, ...submission.warnings, ...elsewhere, ...unsaid] };
 }
 
 function undoesLocalStop({ registrations }: StateView, { job: stopped, key }: JobView, job: Job): boolean {
@@ -87,6 +90,7 @@ export async function receiveRegistration(
   const Submission = keptSource(delivered.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EvalPriority, PreserveCounts, PreserveResources, Submission, CheckPlace: true };
   const Register = { ...RegisterJob.create(), ...fields, Job: job };
+  const lowered = loweredCounts(view, delivered, config.region);
   const Owed = asReceived(view, delivered, config.region);
   // A promotion comes under the request ID of its registration, which this region may have applied already.
   const { options } = call;
@@ -94,7 +98,7 @@ export async function receiveRegistration(
     Owed?.Promoted && options?.RequestID ? { ...options, RequestID: `${options.RequestID}/promoted` } : options;
   const outcome = await call.write("RegisterCopy", { Register, Rollout, First: false, Owed }, write);
   if (Promoted && !Owed?.Promoted) throw new SteppeError("refused", GLOBAL_PROMOTION_NEEDS);
-  return { ...outcome, Warnings: warnings };
+  return { ...outcome, Warnings: [...warnings, ...lowered] };
 }
 
 export const GLOBAL_PROMOTION_NEEDS = `a global promotion requires log version ${REGIONAL_JOBS_LOG_VERSION}, which is raised once all regions are upgraded`;

@@ -4,7 +4,6 @@
 import {
   groupCounts,
   inferSubmitted,
-  loweredCounts,
   newestRegistration,
   preservedCounts,
   type Registration,
@@ -77,11 +76,9 @@ export async function multiregionSubmission(
   // Nomad's web UI starts a stopped job by parsing its source again.
   const source = entry?.job.Stop ? entry.submissions.find(({ Version }) => Version === entry.job.Version) : undefined;
   const isStart = source !== undefined && source.Source !== "" && source.Source === Submission?.Source;
-  if (PreserveCounts || isStart) {
-    const Counts = preservedCounts(view, entry, given, PreserveCounts ? "all" : "unchanged", undefined);
-    return { Job: given, Counts, warnings: [] };
-  }
-  return { Job: given, Counts: [], warnings: entry === undefined ? [] : loweredCounts(view, entry, given) };
+  if (!PreserveCounts && !isStart) return { Job: given, Counts: [], warnings: [] };
+  const Counts = preservedCounts(view, entry, given, PreserveCounts ? "all" : "unchanged", undefined);
+  return { Job: given, Counts, warnings: [] };
 }
 
 /** An earlier version for all regions. Each keeps its counts, except those that the two job files differ in. */

@@ -1,6 +1,6 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
 
-import { wasStored } from "@steppe/federation";
+import { loweredCounts, wasStored } from "@steppe/federation";
 import { giveWay } from "@steppe/log";
 import {
   canonicalizing,
@@ -110,7 +110,8 @@ export const jobRegistration = {
       const response = Diff ? await withDiff(planned, clock) : planned.response;
       if (submission === undefined) return { ...response, Warnings: warnings };
       const { Failover, Warnings } = await failoverPlan(submission, call, region);
-      return { ...response, Failover, Warnings: [...warnings, ...submission.warnings, ...Warnings] };
+      const lowered = regionsOf(job).flatMap((name) => loweredCounts(view, submission, name));
+      return { ...response, Failover, Warnings: [...warnings, ...submission.warnings, ...lowered, ...Warnings] };
     },
   },
 

@@ -98,17 +98,20 @@ export function applyCounts(
   return isAllPreserved;
 }
 
-/** Warns of the counts that were scaled or preserved in other regions, and that a job file lowers. */
-export function loweredCounts(view: StateView, entry: JobView, submitted: Job): string[] {
-  const before = newestRegistration(view, entry.key)?.Job;
-  return regionsOf(submitted).flatMap((region) => {
-    if (region === entry.job.Region) return [];
-    const [was, is] = [before, submitted].map((Job) => registeredCounts({ Job, Counts: [] }, region));
-    return [...ownCounts(view, entry, region)].flatMap(([group, count]) => {
-      const [declared = count, next = count] = [was?.get(group)?.Count, is?.get(group)?.Count];
-      if (count === declared || next >= count) return [];
-      return `region "${region}" has scaled group "${group}" to ${count}, and this job lowers it to ${next}; -preserve-counts keeps scaled counts`;
-    });
+/** Warns of the counts that a region has scaled or preserved, as far as is known here, and that a registration lowers. */
+export function loweredCounts(
+  view: StateView,
+  registration: Pick<Registration, "Job" | "Counts">,
+  region: string,
+): string[] {
+  const entry = view.jobs.get(registration.Job.Namespace, registration.Job.ID);
+  if (entry === undefined) return [];
+  const before = registeredCounts({ Job: newestRegistration(view, entry.key)?.Job, Counts: [] }, region);
+  const after = registeredCounts(registration, region);
+  return [...ownCounts(view, entry, region)].flatMap(([group, count]) => {
+    const [declared, next] = [before.get(group)?.Count ?? count, after.get(group)];
+    if (count === declared || next === undefined || next.Since !== undefined || next.Count >= count) return [];
+    return `region "${region}" had scaled group "${group}" to ${count}, and this job lowers it to ${next.Count}`;
   });
 }
 

@@ -20,7 +20,10 @@ function localChange(entry: JobView): "stopped" | "scaled" | "changed" | "revert
   if (job.Stop) return "stopped";
   const registered = entry.version(rolloutVersion);
   // Many changes, such as an autoscaler's, have pushed it out of the history.
-  if (registered === undefined) return "changed";
+  if (registered === undefined) {
+    if (job.Rollout === 0) return "changed";
+    return job.Rollout === entry.rollout ? "scaled" : "reverted or changed";
+  }
   if (!specChanged(registered, job)) return undefined;
   const uncounted = (it: Job) => ({ ...it, TaskGroups: it.TaskGroups.map((group) => ({ ...group, Count: 0 })) });
   return specChanged(uncounted(registered), uncounted(job)) ? "reverted or changed" : "scaled";

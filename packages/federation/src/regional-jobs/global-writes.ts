@@ -7,7 +7,7 @@ import {
   type Outcome,
   OwedCopies,
   type RegisterJob,
-  type WriteOptions,
+  WriteOptions,
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
 import {
@@ -19,7 +19,7 @@ import {
 import type { RouteTo } from "../context.ts";
 import { isBehindQueuedWrite } from "../outbox/order.ts";
 import { isRejection } from "../outbox/rejections.ts";
-import { sendJob } from "../outbox/send-job.ts";
+import { requestIdOf } from "../outbox/send-job.ts";
 import type { Registration } from "./registrations.ts";
 
 /** How long the response to a global write may wait for another region. */
@@ -62,15 +62,22 @@ export function createGlobalWrites(
   route: RouteTo,
   isKnown: (region: string) => boolean,
 ): GlobalWrites {
-  /** Resolves with a warning for each region that did not take it. */
+  /** Resolves with a warning for each region that did not take it, and with what the others say about themselves. */
   async function deliverAll(entry: OwedCopies, call: Call): Promise<string[]> {
     const timeoutMs = Math.min(call.timeoutMs, DELIVERY_MS);
+    const { Namespace, JobID, Rollout } = entry;
     const [verb, later] = wordsFor(entry);
-    const deliver = async (name: string): Promise<string | undefined> => {
+    const delivered = new Set<string>();
+    const deliver = async (name: string): Promise<string | string[]> => {
       const notYet = `region "${name}" did not ${verb} the job yet; ${later} will be delivered`;
       if (isBehindQueuedWrite(view, entry, name)) return `${notYet} after the writes that are queued for it`;
       try {
-        return void (await sendJob(entry, name, route, timeoutMs));
+        const Write = WriteOptions.create({ Region: name, Namespace, RequestID: requestIdOf(entry) });
+        const brief = { signal: new AbortController().signal, timeoutMs };
+        const { Warnings } = await route(name).jobs.takeCopy({ Write, Owed: entry }, brief);
+        delivered.add(name);
+        // The rest is about the job, and has been said here.
+        return Warnings.filter((it) => it.startsWith(`region "${name}"`));
       } catch (error) {
         const when = isKnown(name)
           ? "when the region is reachable"
@@ -80,13 +87,12 @@ export function createGlobalWrites(
       }
     };
     const warnings = await Promise.all(entry.Regions.map(deliver));
-    const Regions = entry.Regions.filter((_, at) => warnings[at] === undefined);
-    const { Namespace, JobID, Rollout } = entry;
+    const Regions = entry.Regions.filter((name) => delivered.has(name));
     if (Regions.length > 0) {
       const value = { Term: 0, Namespace, JobID, Rollout, Regions };
       await writer.write(undefined, call, { $case: "SettleCopies", value });
     }
-    return warnings.flatMap((it) => it ?? []);
+    return warnings.flat();
   }
 
   /** The outbox has no entry for a write that was delivered or superseded. `unstored`: what the entry cannot hold. */

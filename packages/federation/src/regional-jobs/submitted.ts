@@ -49,6 +49,7 @@ export interface Recovered {
 export function recoverSubmitted(given: Job, source: Source): Recovered {
   const { regional } = source;
   const edited = { ...structuredClone(given), ...UNSTORED };
+  for (const group of edited.TaskGroups) group.Scaling &&= { ...group.Scaling, ID: "", CreateIndex: 0, ModifyIndex: 0 };
   const regionalEdits = moveEditsToBlock(edited, regional);
   const merged = restore(edited, { ...regional, ...UNSTORED }, withCommonDefaults(source.submitted)) as Job;
   const counts: RegionCount[] = [];

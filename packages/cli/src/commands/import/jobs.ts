@@ -75,7 +75,7 @@ async function planOf(job: Job, target: Api): Promise<{ readonly plan: JobPlan; 
     ? await ask({ ID: `${job.ID}-run`, Periodic: null, ParameterizedJob: null }).catch(() => plan)
     : plan;
   const obstacles = pool === undefined ? [`No node is in node pool "${job.NodePool}"`] : failuresByGroup(run);
-  const lacks = (plan.Warnings ?? "").split("\n").filter((line) => line.includes("Not done by"));
+  const lacks = (plan.Warnings ?? "").split("\n").filter((line) => /Not done by|run its job file/.test(line));
   const verdict =
     obstacles.length > 0 ? "will not run here yet:" : lacks.length > 0 ? "will run here, but:" : "will run here";
   return { plan, notes: [verdict, ...obstacles, ...lacks] };

@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from "node:fs";
-import type { Job, JobPlan } from "@steppe/api-client";
+import { ignoreApiError, type Job, type JobPlan } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
 import { monitorEvaluation } from "../../api/monitor.ts";
@@ -7,7 +7,7 @@ import { queueableCommand } from "../../api/queue.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
-import { JOB_FILE_FLAGS, readJobFile } from "../../job-file/read-job-file.ts";
+import { JOB_FILE_FLAGS, type ReadJob, readJobFile } from "../../job-file/read-job-file.ts";
 import { jobDiff } from "../../output/diff.ts";
 import { printFormatted } from "../../output/formatted.ts";
 import { regionsWithHealth } from "../../output/job-regions.ts";
@@ -62,11 +62,20 @@ export const run = queueableCommand({
       if (EvalID !== "") print(`Evaluation ID: ${EvalID}`);
       return 0;
     }
-    const code = await monitorEvaluation(target, EvalID, flags.verbose);
+    const code = await monitorEvaluation(await regionOfEvaluation(target, Job, EvalID), EvalID, flags.verbose);
     await printRegions(target, Job);
     return code;
   },
 });
+
+/** A multiregion job that does not name the agent's region is registered through one that it names. */
+async function regionOfEvaluation(api: Api, { Multiregion }: ReadJob["Job"], id: string): Promise<Api> {
+  const named = (Multiregion?.Regions ?? []).map(({ Name }) => api.with({ region: Name }));
+  for (const it of named.length === 0 ? [] : [api, ...named]) {
+    if (await it.call("GET /v1/evaluation/{id}", { id }).catch(ignoreApiError)) return it;
+  }
+  return api;
+}
 
 async function printRegions(api: Api, job: Pick<Job, "ID"> & { readonly Multiregion?: unknown }): Promise<void> {
   const regions = job.Multiregion ? await regionsOfJob(api, job.ID) : undefined;
