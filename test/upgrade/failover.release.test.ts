@@ -56,6 +56,9 @@ test("failover waits for a cb24cca region, says so, and works after its upgrade"
   await eventually("the old region's copy follows", WAIT_MS, () =>
     api(site.http("ap"), "job/old?region=us&max_stale=5s"),
   );
+  await expect
+    .poll(() => api(us, "job/old/regions"), { timeout: WAIT_MS })
+    .toMatchObject({ Status: "healthy", Regions: [{}, {}, { Contact: "reachable", CopyAge: expect.any(Number) }] });
   const Services = [{ Name: "shop", Provider: "nomad" }];
   await api(site.http("ap"), "jobs", { Job: mockTaskJob("shop", { group: { Services } }) });
   await expect.poll(() => api(us, "service/shop?nearest"), { timeout: WAIT_MS }).toMatchObject([{ Region: "ap" }]);

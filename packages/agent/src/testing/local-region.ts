@@ -90,7 +90,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
-    nodes: options.nodes ?? { isHeard: () => true, isSilent: () => false, revision: 0 },
+    nodes: options.nodes ?? { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0, revision: 0 },
     keepsWrites: () => true,
     forward: (name, token) => withToken(others.get(name) ?? services, token),
     peers: () => ["127.0.0.1:4647"],

@@ -15,6 +15,7 @@ async function openRegion(name: string, MinHealthyTime = 0, other?: HttpRegion) 
   const liveness = new Map<string, Liveness>();
   const nodes = {
     revision: 0,
+    heardAgoMs: () => 0,
     isHeard: (id: string) => (liveness.get(id) ?? "heard") === "heard",
     isSilent: (id: string) => liveness.get(id) === "silent",
   };

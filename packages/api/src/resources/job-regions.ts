@@ -11,9 +11,15 @@ import {
   type StatusSources,
 } from "@steppe/federation";
 import { MILLISECOND } from "@steppe/model";
-import { JobGetRequest, JobPartsResponse, type JobRegionsListResponse, type QueryOptions } from "@steppe/proto";
+import {
+  JobGetRequest,
+  JobPartsResponse,
+  type JobRegionsListResponse,
+  type QueryOptions,
+  StatusRequest,
+} from "@steppe/proto";
 import { foundIn } from "@steppe/server";
-import { jobKey, type StateView } from "@steppe/state";
+import { FAILOVER_LOG_VERSION, jobKey, type StateView } from "@steppe/state";
 import { hashedIndex, LIVENESS } from "@steppe/watch";
 import { may } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
@@ -26,8 +32,8 @@ const JOB_KEYS = ["job", "job-allocations", "job-evaluations", "job-deployments"
 const JOB_TABLES = ["jobs", "allocations", "evaluations", "deployments"] as const;
 /** What a job's status depends on, beside what has a watch key for each job. */
 const SHARED_TABLES = ["failover", "queued-writes"] as const;
-/** A read replica hears no node, so nothing in it is healthy. */
-const UNOBSERVED: NodeLiveness = { isHeard: () => false, isSilent: () => false };
+/** A read replica gets no heartbeats. Its health is shown only for an older release, which goes by the nodes' status too. */
+const BY_NODE_STATUS: NodeLiveness = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
 export const jobRegions = {
   regions: {
@@ -77,6 +83,11 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
   const sources: StatusSources = {
     ...allRegions,
     isUnreachable: isDark,
+    async isOlder(name) {
+      const { Members } = await here.serverCalls.members(StatusRequest.create(), call);
+      const live = Members.filter(({ Region, Status }) => Region === name && Status === "alive");
+      return live.length > 0 && live.every(({ Tags }) => Number(Tags.log_version ?? 1) < FAILOVER_LOG_VERSION);
+    },
     ask(name, query, held) {
       const { jobs } = name === config.region ? allRegions.services : here.forward(name);
       return jobs.parts(requestFor(name, query), held);
@@ -94,7 +105,7 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
 }
 
 /** Health changes without a write, so the index is a hash of the response. An empty `ID` means all jobs. */
-function readLocal(ID: string, call: ReadCall, nodes: NodeLiveness = UNOBSERVED): Promise<JobPartsResponse> {
+function readLocal(ID: string, call: ReadCall, nodes: NodeLiveness = BY_NODE_STATUS): Promise<JobPartsResponse> {
   const { namespace: Namespace } = call;
   const tables = ID === "" ? [...JOB_TABLES, ...SHARED_TABLES] : SHARED_TABLES;
   const keys = [
@@ -107,7 +118,7 @@ function readLocal(ID: string, call: ReadCall, nodes: NodeLiveness = UNOBSERVED)
     const names = ID === "" ? multiregionJobNames(view).filter(call.isAsked("read-job")) : [{ Namespace, ID }];
     const value = { Parts: localStatuses(view, names, { now, nodes }), Draining: isDraining(view) };
     const allocations = names.flatMap((it) => [...(view.jobs.get(it.Namespace, it.ID)?.allocations ?? [])]);
-    const validForMs = Math.ceil((nextHealthChange(view, allocations, now) - now) / MILLISECOND);
+    const validForMs = Math.ceil((nextHealthChange(view, allocations, { now, nodes }) - now) / MILLISECOND);
     const found = foundIn(view, [...JOB_TABLES, ...SHARED_TABLES], value);
     // Like any list, that of all jobs follows its tables: it is too costly to make again after every write, in vain.
     return { ...found, hashed: hashedIndex([value, ID === "" && found.index]), validForMs };

@@ -17,6 +17,8 @@ export interface NodeLiveness {
   isHeard(nodeId: string): boolean;
   /** The node has had its whole heartbeat time, and was not heard. */
   isSilent(nodeId: string): boolean;
+  /** The age of its last heartbeat; infinite if none was seen. */
+  heardAgoMs(nodeId: string): number;
 }
 
 export interface WatchedNodes extends NodeLiveness {
@@ -107,6 +109,10 @@ class LivenessTracker implements WatchedNodes {
 
   isSilent(id: string): boolean {
     return this.#nodes.get(id)?.status === "silent";
+  }
+
+  heardAgoMs(id: string): number {
+    return this.#needs.clock.monotonicMs() - (this.#nodes.get(id)?.heardAtMs ?? -Infinity);
   }
 
   hear(ids: readonly string[]): void {

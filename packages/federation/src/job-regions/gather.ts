@@ -1,19 +1,25 @@
 // Collects every known region's status of its multiregion jobs.
 //
-// 1. Only a region's own response counts as observed. Whatever the error, a read replica only says what was last known.
+// 1. Only a region's own response counts as observed. A read replica only says what was last known, except for a
+//    region whose servers say that they are too old for this query.
 // 2. The index is a hash of how each region responded, and of its own index. Any other index returns at once.
 
-import { type Call, type Clock, SteppeError } from "@steppe/model";
+import { type Call, type Clock, SECOND, SteppeError } from "@steppe/model";
 import type { JobPartsResponse, QueryMeta, QueryOptions } from "@steppe/proto";
 import { type Ask, blockOn, briefly, firstChange, hashIndex, metaOf } from "../fan-out/ask-regions.ts";
 import { isUnreachable } from "../remote-call.ts";
 import type { RegionJobs } from "./join.ts";
+
+/** The read replica of a reachable region on an older release stands in for it up to this age. */
+const CURRENT_REPLICA_AGE = 30 * SECOND;
 
 export interface StatusSources {
   /** All known regions, this one included, in the order of their names. */
   known(): readonly string[];
   /** Such a region is not waited for. */
   isUnreachable(region: string): boolean;
+  /** Whether all of its live servers run a release without this query. */
+  isOlder(region: string): Promise<boolean>;
   readonly clock: Clock;
   readonly ask: Ask<JobPartsResponse>;
   /** Undefined without a read replica that the caller may read. */
@@ -56,7 +62,7 @@ async function askAll(sources: StatusSources, query: QueryOptions, call: Call): 
 
 async function askOne(sources: StatusSources, region: string, query: QueryOptions, call: Call): Promise<Outcome> {
   try {
-    const response = await briefly(sources.isUnreachable, sources.ask)(region, query, call);
+    const response = await askerOf(sources)(region, query, call);
     return { region, Contact: "reachable", response };
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
@@ -64,29 +70,35 @@ async function askOne(sources: StatusSources, region: string, query: QueryOption
   }
 }
 
+function askerOf({ isUnreachable, isOlder, ask, askReplica }: StatusSources): Ask<JobPartsResponse> {
+  return briefly(isUnreachable, async (region, query, call) => {
+    try {
+      return await ask(region, query, call);
+    } catch (error) {
+      const lacksQuery = error instanceof SteppeError && error.code === "internal" && (await isOlder(region));
+      const replicated = lacksQuery && (await askReplica(region, { ...query, MaxStale: CURRENT_REPLICA_AGE }, call));
+      if (!replicated) throw error;
+      return replicated;
+    }
+  });
+}
+
 /** Resolves when a response changes, when a region fails in another way than before or no longer, or one comes or goes. */
 function changed(sources: StatusSources, last: readonly Outcome[], query: QueryOptions, call: Call): Promise<void> {
   const responses = last.filter((it) => "response" in it);
   const failures = last.filter((it) => "error" in it);
   const regions = last.map(({ region }) => region).join();
-  return firstChange(
-    sources.clock,
-    responses,
-    query,
-    call,
-    briefly(sources.isUnreachable, sources.ask),
-    (pause, held) => {
-      const contactChanges = async ({ region, Contact }: Outcome) => {
-        do await pause();
-        while ((await askOne(sources, region, { ...query, MinQueryIndex: 0 }, held)).Contact === Contact);
-      };
-      const regionsChange = async () => {
-        do await pause();
-        while (sources.known().join() === regions && !responses.some(({ region }) => sources.isUnreachable(region)));
-      };
-      return [...failures.map(contactChanges), regionsChange()];
-    },
-  );
+  return firstChange(sources.clock, responses, query, call, askerOf(sources), (pause, held) => {
+    const contactChanges = async ({ region, Contact }: Outcome) => {
+      do await pause();
+      while ((await askOne(sources, region, { ...query, MinQueryIndex: 0 }, held)).Contact === Contact);
+    };
+    const regionsChange = async () => {
+      do await pause();
+      while (sources.known().join() === regions && !responses.some(({ region }) => sources.isUnreachable(region)));
+    };
+    return [...failures.map(contactChanges), regionsChange()];
+  });
 }
 
 async function regionJobsOf(
@@ -97,8 +109,9 @@ async function regionJobsOf(
 ): Promise<RegionJobs> {
   const { region: Region, Contact } = outcome;
   if ("response" in outcome) {
-    const { Draining, Parts: jobs } = outcome.response;
-    return { Region, Contact, ContactDescription: "", Draining, jobs };
+    const { Draining, Parts: jobs, Meta } = outcome.response;
+    const CopyAge = Meta?.Regions?.Copied.includes(Region) ? Meta.LastContact : undefined;
+    return { Region, Contact, ContactDescription: "", CopyAge, Draining, jobs };
   }
   const { code, message } = outcome.error;
   // A read replica does not overrule a region that rejects the caller.

@@ -26,6 +26,7 @@ async function viewOf(responses: Record<string, JobPart | Error>, replica?: JobP
     known: () => Object.keys(responses),
     clock: { monotonicMs: () => 0 } as Clock,
     isUnreachable: (region) => region === unreachable,
+    isOlder: async (region) => responses[region] === OLD,
     async ask(region) {
       const response = responses[region];
       if (response === undefined || response instanceof Error) throw response;
@@ -50,7 +51,7 @@ test.each([
     "degraded",
     { CopyAge: undefined, Own: 2, Differences: [] },
   ],
-  ["is older", OLD, status(), "unknown", { Contact: "unreadable", CopyAge: 7, Running: 0, Healthy: 0, LastRunning: 2 }],
+  ["is older", OLD, status(), "healthy", { Contact: "reachable", CopyAge: 7, Running: 2 }],
   ["fails as it crashes", BROKEN, status(), "unknown", { Contact: "unreadable", Running: 0, Healthy: 0 }],
   ["is older, without a read replica", OLD, undefined, "unknown", { Contact: "unreadable" }],
   ["rejects the token", DENIED, status(), "unknown", { Contact: "unreadable", Job: undefined }],

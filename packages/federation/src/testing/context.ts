@@ -2,7 +2,7 @@ import type { Member } from "@steppe/control/internal";
 import { decideFailover } from "../failover/decide.ts";
 import type { LoopContext } from "../loop.ts";
 
-export const ALL_HEARD: LoopContext["nodes"] = { isHeard: () => true, isSilent: () => false };
+export const ALL_HEARD: LoopContext["nodes"] = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
 /** For a test server that leads: all regions are known, and all its nodes are heard. */
 export function contextOf(

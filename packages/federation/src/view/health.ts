@@ -1,9 +1,12 @@
 // The one definition of a healthy instance. Failover reports, job status and lookups all decide from it. Pure.
 
 import type { NodeLiveness } from "@steppe/control";
-import { own } from "@steppe/model";
+import { MILLISECOND, own, SECOND } from "@steppe/model";
 import type { ServiceRegistration, Task, TaskGroup } from "@steppe/proto";
 import { type AllocationView, failingServicesOf, groupOf, type StateView } from "@steppe/state";
+
+/** A heartbeat wakes no blocking query, so one that waits for it looks this often. */
+const HEARTBEAT_POLL = SECOND;
 
 /** What health depends on that is not in the state. Make one for all the jobs that are judged at one moment. */
 export interface Observation {
@@ -15,22 +18,36 @@ export interface Observation {
 /** `starting`: on its first start, and healthy but for `min_healthy_time` or its deployment's verdict. */
 export type Health = "healthy" | "starting" | "unhealthy";
 
-export function healthOf(view: StateView, allocation: AllocationView, { now, nodes }: Observation): Health {
-  if (!nodes.isHeard(allocation.NodeID)) return "unhealthy";
-  const from = healthyFrom(view, allocation, now);
+export function healthOf(view: StateView, allocation: AllocationView, observation: Observation): Health {
+  if (!observation.nodes.isHeard(allocation.NodeID)) return "unhealthy";
+  const until = observedUntil(allocation, observation);
+  const from = healthyFrom(view, allocation, until);
   if (from === undefined) return "unhealthy";
-  if (from <= now) return "healthy";
-  return isFirstStart(allocation) ? "starting" : "unhealthy";
+  if (from <= until) return "healthy";
+  return restartsOf(allocation) === 0 ? "starting" : "unhealthy";
 }
 
-/** When the first of the allocations becomes healthy by time alone, in Unix nanoseconds; infinite if none will. */
-export function nextHealthChange(view: StateView, allocations: Iterable<AllocationView>, now: number): number {
+/** When the first of the allocations may become healthy without a write, in Unix nanoseconds; infinite if none will. */
+export function nextHealthChange(
+  view: StateView,
+  allocations: Iterable<AllocationView>,
+  observation: Observation,
+): number {
   let next = Infinity;
   for (const allocation of allocations) {
-    const from = healthyFrom(view, allocation, now) ?? 0;
-    if (from > now) next = Math.min(next, from);
+    const until = observedUntil(allocation, observation);
+    const from = healthyFrom(view, allocation, until) ?? -Infinity;
+    if (from > until) next = Math.min(next, from > observation.now ? from : observation.now + HEARTBEAT_POLL);
   }
   return next;
+}
+
+/**
+ * Until when the allocation is taken to have run. No news is good news, except from one that keeps failing: if its node
+ * dies between two crashes, the silence would pass for health.
+ */
+function observedUntil(allocation: AllocationView, { now, nodes }: Observation): number {
+  return restartsOf(allocation) > 1 ? now - nodes.heardAgoMs(allocation.NodeID) * MILLISECOND : now;
 }
 
 /** Whether the service's own checks pass. Traffic does not wait for `min_healthy_time`: an instance proves itself by serving. */
@@ -93,6 +110,8 @@ function hasRestarted({ TaskForms }: AllocationView): boolean {
   return Object.values(TaskForms).some(({ Restarts }) => Restarts > 0);
 }
 
-function isFirstStart(allocation: AllocationView): boolean {
-  return !hasRestarted(allocation) && !allocation.RescheduleTracker?.Events.length;
+/** Of any of its tasks, and of the allocations that it replaces. */
+function restartsOf({ TaskForms, RescheduleTracker }: AllocationView): number {
+  const restarts = Object.values(TaskForms).map(({ Restarts }) => Restarts);
+  return Math.max(0, ...restarts) + (RescheduleTracker?.Events.length ?? 0);
 }

@@ -29,8 +29,12 @@ function region(fields: Partial<Job> = {}, datacenterOfB = "dc1") {
     const Updates = [AllocationUpdate.create({ ID, ClientStatus: "running", TaskStates })];
     ledger.run({ $case: "UpdateAllocations", value: { Updates } });
   };
-  const report = (seconds: number, heard = "ab", silent = "") => {
-    const nodes = { isHeard: (id: string) => heard.includes(id), isSilent: (id: string) => silent.includes(id) };
+  const report = (seconds: number, heard = "ab", silent = "", heardAgoMs = 0) => {
+    const nodes = {
+      isHeard: (id: string) => heard.includes(id),
+      isSilent: (id: string) => silent.includes(id),
+      heardAgoMs: () => heardAgoMs,
+    };
     const entry = state.jobs.get("default", "web") as JobView;
     const { Groups, NoNodes } = jobReportOf(state, entry, { now: at(seconds), nodes });
     return { ...Groups[0], NoNodes };
@@ -48,6 +52,12 @@ test("an instance is starting until min_healthy_time, and after a restart it is 
   reportTask(41, { Restarts: 1 });
   expect(report(50)).toMatchObject({ Running: 1, Starting: 0, Healthy: 0 });
   expect(report(51)).toMatchObject({ Healthy: 1 });
+});
+
+test("an instance that keeps restarting is healthy only once its node is heard after min_healthy_time", () => {
+  const { reportTask, report } = region();
+  reportTask(1, { Restarts: 2 });
+  expect([report(20, "ab", "", 15_000).Healthy, report(20, "ab", "", 5_000).Healthy]).toEqual([0, 1]);
 });
 
 test.each([-3_600, 3_600])("a node's clock that is off by %i s neither skips nor prolongs the wait", (skew) => {
