@@ -62,7 +62,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     for (const update of voteChanges(context, peers))
       await write({ $case: "UpdateRegion", value: UpdateRegion.create({ ...update, Term }) });
     // A new leader would take a region that it has not polled yet for one that runs nothing.
-    if (peers.size + state.failovers.size === 0 || [...peers.values()].some(({ contact }) => !contact)) return;
+    if (peers.size + state.failovers.size === 0 || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
     const changed = failover.changes(viewNow(), clock.monotonicMs());
     if (changed.length > 0) logger.info({ jobs: changed.length }, "failover decisions changed");
     while (changed.length > 0)

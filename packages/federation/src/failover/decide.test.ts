@@ -79,6 +79,7 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
     report: seen.silent ? undefined : RegionReport.create({ Now: NOW, Regions: records(name, seen) }),
     silentForMs: seen.silent && 10_000,
     isRelayed: false,
+    isPolled: true,
     registrations: undefined,
     progress: () => undefined,
     job: () => ({

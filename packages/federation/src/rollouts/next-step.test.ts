@@ -61,6 +61,12 @@ test("a hold outlasts the leader, and ends when the region answers", () => {
   });
 });
 
+test("the first region does not start before it knows the progress of the others", () => {
+  const awaited = { ...heard("us", "pending"), last: undefined, isSilent: true, isAwaited: true };
+  expect(nextStep(situation({ after: [awaited] }))).toMatchObject({ status: "pending" });
+  expect(nextStep(situation({ after: [heard("us", "pending")] }))).toMatchObject({ status: "running" });
+});
+
 test("a lost region keeps only its own slot of max_parallel", () => {
   const strategy = { MaxParallel: 2, OnFailure: "" };
   expect(nextStep(situation({ strategy, before: [inTurn] }))).toMatchObject({ status: "running" });

@@ -32,6 +32,8 @@ export interface OtherRegion {
   readonly unreachableSince?: number | undefined;
   /** It is not heard, but no majority has lost it: it may be taking its turn unseen. */
   readonly mayBeRunning?: boolean;
+  /** Its progress is not known yet, but is about to arrive. */
+  readonly isAwaited?: boolean;
   /** Set if it is heard, and other regions run instances for it. */
   readonly cover?: "draining" | "no-nodes" | "unhealthy" | undefined;
 }
@@ -83,7 +85,8 @@ export function nextStep(situation: Situation): RolloutStep {
     const reasons = [...(step.kind === "wait" ? holders.values() : []), ...objections(situation, isProved)];
     const remedy = `${release} the deployment to continue, or register another version`;
     if (reasons.length > 0) return stay("pending", `${held}: ${reasons.join(", ")}`, remedy);
-    return step.kind === "wait" ? stay("pending", pendingForPeer) : step;
+    // A region that was skipped, or has a new leader, must first learn what the later ones have made of the version.
+    return step.kind === "wait" || others.some((it) => it.isAwaited) ? stay("pending", pendingForPeer) : step;
   }
   if (step.kind === "wait") return deployment.Status === "blocked" ? stay("blocked", blocked, ...rejections) : step;
   if (step.status === "unblocking" && awaitsProof(deployment, others)) {

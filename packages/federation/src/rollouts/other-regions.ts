@@ -84,10 +84,12 @@ function otherRegionOf(
   if (peer?.silentForMs !== undefined) {
     const isLost = isFailed(view, name) || lostForMs(view, name) !== undefined;
     const isReached = !isLost && witnessesOf(view, name).length > 0;
+    const isAway = isFailed(view, name) || peer.silentForMs >= AWAY_AFTER_MS;
     const record = view.records.get(name);
     return {
       ...known,
-      phase: isFailed(view, name) || peer.silentForMs >= AWAY_AFTER_MS ? "away" : "waiting",
+      phase: isAway ? "away" : "waiting",
+      isAwaited: !isAway && (!peer.isPolled || isReached),
       unreachableSince: record?.Unreachable && !isReached ? record.Since : undefined,
       // A region works on its own: what was submitted to it does not wait for a majority.
       mayBeRunning: !isLost && (isReached || !isOrigin),
@@ -96,7 +98,8 @@ function otherRegionOf(
   const cover = isCovered && peer ? coverOf(peer.job(key)?.report.NoNodes, isDraining(peer.report)) : undefined;
   if (!isSilent) return { ...known, cover, phase: there.Rollout > Rollout ? "over" : phaseOf(there.Status) };
   const lackingForMs = (view.now - (lackingSince.get(name) ?? view.now)) / MILLISECOND;
-  return { ...known, cover, phase: membership === "removed" || lackingForMs >= AWAY_AFTER_MS ? "away" : "waiting" };
+  const phase = membership === "removed" || lackingForMs >= AWAY_AFTER_MS ? "away" : "waiting";
+  return { ...known, cover, phase, isAwaited: !isLacking };
 }
 
 function coverOf(hasNoNodes: boolean | undefined, isDrained: boolean): OtherRegion["cover"] {

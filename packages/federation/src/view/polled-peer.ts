@@ -59,6 +59,10 @@ export class PolledPeer implements Peer {
     this.#lastHeardMs = options.clock.monotonicMs();
   }
 
+  get isPolled(): boolean {
+    return this.contact !== undefined;
+  }
+
   get silentForMs(): number | undefined {
     return this.#heard === undefined ? this.#options.clock.monotonicMs() - this.#lastHeardMs : undefined;
   }

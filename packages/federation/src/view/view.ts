@@ -37,6 +37,8 @@ export interface FederationView {
 }
 
 export interface Peer {
+  /** Whether the first request of this term has ended. Until then, silence means nothing. */
+  readonly isPolled: boolean;
   /** For how long it has not been heard, counted from the start of the term at most. Undefined while it is heard. */
   readonly silentForMs: number | undefined;
   readonly isRelayed: boolean;
