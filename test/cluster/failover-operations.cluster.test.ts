@@ -198,6 +198,17 @@ describe("three regions", SLOW, () => {
     await expect.poll(total, WAIT).toBe(10);
   });
 
+  test("a job that is started while a scaled region is down runs that region's scaled count", async () => {
+    await deploy();
+    await api("eu", "PUT", "job/web/scale", { Target: { Group: "group" }, Count: 4 });
+    await untilDeployment("eu", 1, "successful");
+    await api("us", "DELETE", "job/web?global=true");
+    await untilLive({ us: 0, eu: 0, ap: 0 });
+    await cluster.crash("eu");
+    await api("us", "PUT", "jobs", { Job: { ...(await api("us", "GET", "job/web")), Stop: false } });
+    await untilLive({ us: 4, ap: 4 });
+  });
+
   test("counts that move between regions stop only after their replacements are healthy", async () => {
     await deploy({ counts: { us: 1, ap: 6 } });
     await register("us", { counts: { us: 6, ap: 1 } });

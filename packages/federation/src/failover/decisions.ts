@@ -4,6 +4,7 @@ import { failoverPolicyOf, regionsOf, sameMessage } from "@steppe/model";
 import { JobFailover, type ScaledRegion } from "@steppe/proto";
 import { DRAIN_ID_LOG_VERSION, type JobKey, type JobView, type StateView } from "@steppe/state";
 import { declaredCounts, ownCounts } from "../regional-jobs/counts.ts";
+import { isReverted } from "../regional-jobs/differences.ts";
 import { jobReportOf } from "../view/job-report.ts";
 import { ObservedJobs } from "../view/observed-jobs.ts";
 import { failoverJobs } from "../view/report.ts";
@@ -41,7 +42,10 @@ export class FailoverDecisions {
       const none = JobFailover.create({ Namespace: job.Namespace, JobID: job.ID });
       const recorded = state.failovers.get(key) ?? none;
       const [policy, here] = [failoverPolicyOf(job), this.#here.get(key)];
-      if (policy === undefined || here === undefined) return none;
+      if (policy === undefined) return none;
+      // A stopped job keeps the other regions' counts for its next start.
+      if (here === undefined)
+        return recorded.Covers.length + recorded.Extra.length === 0 ? [] : { ...none, Scaled: recorded.Scaled };
       const { Covers, Extra, lagging } = this.#decide(view, {
         job,
         policy,
@@ -61,11 +65,17 @@ export class FailoverDecisions {
 /** The regions that report other counts than the job gives them. */
 function scaledRegions(state: StateView, entry: JobView, view: FederationView, recorded: JobFailover): ScaledRegion[] {
   const { key, rollout: Rollout } = entry;
+  // A region that lacks a reverted registration will not get it from here, and keeps the counts that it has.
+  const isWithdrawn = isReverted(entry);
   return regionsOf(entry.job).flatMap((Region) => {
     const report = view.peers.get(Region)?.job(key)?.report;
-    if (report === undefined || report.Rollout < Rollout) {
-      return recorded.Scaled.filter((it) => it.Region === Region && it.Rollout === Rollout);
-    }
+    // `ownCounts` knows whether an earlier report still holds. A later stop is a global one, which keeps the counts.
+    if (
+      report === undefined ||
+      (report.Rollout < Rollout && !isWithdrawn) ||
+      (report.Stopped && report.Rollout > Rollout)
+    )
+      return recorded.Scaled.filter((it) => it.Region === Region);
     const declared = declaredCounts(state, entry, Region);
     const Counts = report.Groups.map(({ Name, Own }) => ({ Name, Count: Own }));
     return Counts.every(({ Name, Count }) => declared.get(Name) === Count) ? [] : { Region, Rollout, Counts };

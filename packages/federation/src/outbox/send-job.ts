@@ -1,4 +1,4 @@
-import { type OwedCopies, WriteOptions } from "@steppe/proto";
+import { type JobRegisterResponse, type OwedCopies, WriteOptions } from "@steppe/proto";
 import type { RouteTo } from "../context.ts";
 
 /** Identifies one registration or global stop of a multiregion job. */
@@ -12,8 +12,13 @@ export function requestIdOf({ Namespace, JobID, Rollout }: RegistrationKey): str
  * Sends a registration or global stop to a region. It is idempotent: the request ID names the registration and not the
  * attempt, and a region that has this registration or a later one changes nothing.
  */
-export async function sendJob(job: OwedCopies, region: string, route: RouteTo, timeoutMs: number): Promise<void> {
+export async function sendJob(
+  job: OwedCopies,
+  region: string,
+  route: RouteTo,
+  timeoutMs: number,
+): Promise<JobRegisterResponse> {
   const Write = WriteOptions.create({ Region: region, Namespace: job.Namespace, RequestID: requestIdOf(job) });
   const call = { signal: new AbortController().signal, timeoutMs };
-  await route(region).jobs.takeCopy({ Write, Owed: job }, call);
+  return await route(region).jobs.takeCopy({ Write, Owed: job }, call);
 }

@@ -7,7 +7,7 @@ import {
   type Outcome,
   OwedCopies,
   type RegisterJob,
-  WriteOptions,
+  type WriteOptions,
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
 import {
@@ -19,7 +19,7 @@ import {
 import type { RouteTo } from "../context.ts";
 import { isBehindQueuedWrite } from "../outbox/order.ts";
 import { isRejection } from "../outbox/rejections.ts";
-import { requestIdOf } from "../outbox/send-job.ts";
+import { sendJob } from "../outbox/send-job.ts";
 import type { Registration } from "./registrations.ts";
 
 /** How long the response to a global write may wait for another region. */
@@ -72,9 +72,7 @@ export function createGlobalWrites(
       const notYet = `region "${name}" did not ${verb} the job yet; ${later} will be delivered`;
       if (isBehindQueuedWrite(view, entry, name)) return `${notYet} after the writes that are queued for it`;
       try {
-        const Write = WriteOptions.create({ Region: name, Namespace, RequestID: requestIdOf(entry) });
-        const brief = { signal: new AbortController().signal, timeoutMs };
-        const { Warnings } = await route(name).jobs.takeCopy({ Write, Owed: entry }, brief);
+        const { Warnings } = await sendJob(entry, name, route, timeoutMs);
         delivered.add(name);
         // The rest is about the job, and has been said here.
         return Warnings.filter((it) => it.startsWith(`region "${name}"`));

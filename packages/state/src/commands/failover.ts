@@ -1,6 +1,14 @@
 // What a region's leader and its operators record about other regions, and the counts that follow from it.
-import { countIn, regionsOf } from "@steppe/model";
-import { type Job, JobFailover, type Outcome, RegionRecord, type SetFailovers, type UpdateRegion } from "@steppe/proto";
+import { regionsOf, registeredCounts } from "@steppe/model";
+import {
+  type Job,
+  JobFailover,
+  type Outcome,
+  type OwedCopies,
+  RegionRecord,
+  type SetFailovers,
+  type UpdateRegion,
+} from "@steppe/proto";
 import { COUNT_MOVE_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
@@ -51,29 +59,24 @@ export function setFailovers(state: State, step: Step, { Term, Jobs }: SetFailov
  * A registration may move counts from this region to others. The instances here are then kept as extras, which the leader
  * stops once the others are healthy. Call it before the new registration is recorded.
  */
-export function keepMovedCounts(state: State, step: Step, job: JobState, before: Job, submitted: Job): void {
-  const previous = state.registrations.get(job.key)?.Write?.Job;
+export function keepMovedCounts(state: State, step: Step, job: JobState, before: Job, registration: OwedCopies): void {
+  const previous = state.registrations.get(job.key)?.Write;
   if (state.logVersion < COUNT_MOVE_LOG_VERSION || !previous || before.Stop || !failsOver(state, job.job)) return;
   const decision =
     state.failovers.get(job.key) ?? JobFailover.create({ Namespace: before.Namespace, JobID: before.ID });
-  const countBefore = (region: string, name: string) => {
-    const scaled = decision.Scaled.find((it) => it.Region === region)?.Counts.find(({ Name }) => Name === name);
-    const group = regionsOf(previous).includes(region) ? groupOf(previous, name) : undefined;
-    return scaled?.Count ?? (group ? countIn(previous, region, group) : 0);
+  const raisedIn = (region: string, group: string) => {
+    const [was, is] = [previous, registration].map((it) => registeredCounts(it, region).get(group));
+    if (is === undefined || is.Since !== undefined) return 0;
+    const scaled = decision.Scaled.find((it) => it.Region === region && it.Rollout >= (was?.Since ?? previous.Rollout));
+    return Math.max(0, is.Count - (scaled?.Counts.find(({ Name }) => Name === group) ?? was ?? { Count: 0 }).Count);
   };
+  const moves = job.job.TaskGroups.flatMap(({ Name, Count = 1 }) => {
+    const raised = regionsOf(job.job).reduce((sum, region) => sum + raisedIn(region, Name), 0);
+    const moved = Math.min((groupOf(before, Name)?.Count ?? 0) - Count, raised);
+    return moved > 0 ? { Name, moved } : [];
+  });
+  if (moves.length === 0) return;
   const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
-  let hasMoved = false;
-  for (const group of submitted.TaskGroups) {
-    const { Name } = group;
-    const lowered = (groupOf(before, Name)?.Count ?? 0) - (groupOf(job.job, Name)?.Count ?? 1);
-    const raised = regionsOf(submitted).map((it) => Math.max(0, countIn(submitted, it, group) - countBefore(it, Name)));
-    const moved = Math.min(
-      lowered,
-      raised.reduce((sum, it) => sum + it, 0),
-    );
-    if (moved > 0) extras.set(Name, (extras.get(Name) ?? 0) + moved);
-    hasMoved ||= moved > 0;
-  }
-  if (hasMoved)
-    state.putFailover(step, job.key, { ...decision, Extra: [...extras].map(([Name, Count]) => ({ Name, Count })) });
+  for (const { Name, moved } of moves) extras.set(Name, (extras.get(Name) ?? 0) + moved);
+  state.putFailover(step, job.key, { ...decision, Extra: [...extras].map(([Name, Count]) => ({ Name, Count })) });
 }

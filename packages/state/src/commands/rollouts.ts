@@ -33,7 +33,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   const outcome = registerJob(state, step, Register);
   const job = state.jobs.get(Namespace, ID);
   if (outcome.Refusal !== undefined || job === undefined) return outcome;
-  if (replaced && command.Owed?.Job) keepMovedCounts(state, step, job, replaced, command.Owed.Job);
+  if (replaced && command.Owed) keepMovedCounts(state, step, job, replaced, command.Owed);
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
   if (state.logVersion >= REGIONAL_JOBS_LOG_VERSION) job.amend({ Rollout });
