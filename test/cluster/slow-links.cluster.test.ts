@@ -68,6 +68,7 @@ async function download(): Promise<(bytes: number) => Promise<void>> {
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const response = await fetch(`${us}/v1/client/fs/cat/${file}`, { signal: stop.signal });
+  if (!response.ok) throw new Error(await response.text());
   const reader = (response.body as ReadableStream<Uint8Array>).getReader();
   return async (bytes) => {
     for (let left = bytes; left > 0; ) {

@@ -11,6 +11,7 @@
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions, WriteOptions } from "@steppe/proto";
 import { blockingMs, queryOf } from "./blocking.ts";
+import type { ServerChannel } from "./channel.ts";
 import type { Channels } from "./channels.ts";
 import type { Directory, RegionServer } from "./directory.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
@@ -107,9 +108,24 @@ class Forwarder {
   #stream(method: GrpcMethod<object, object>, request: object, { signal }: Call): AsyncIterable<object> {
     return firstThatStreams(
       this.#candidates(),
-      (server) => this.#options.channels.to(server.address, this.#region, "streams").stream(method, request, signal),
+      (server) => this.#streamFrom(server, (channel) => channel.stream(method, request, signal)),
       (cause) => (isCutOff(cause) ? noLeader(cause) : noPathToRegion(cause)),
     );
+  }
+
+  /** A saturated link may drop the handshake of the streams' own connection. The calls' one serves then, if it is up. */
+  async *#streamFrom(
+    { address }: RegionServer,
+    open: (channel: ServerChannel) => AsyncIterable<object>,
+  ): AsyncGenerator<object, void> {
+    const { channels } = this.#options;
+    try {
+      yield* open(channels.to(address, this.#region, "streams"));
+    } catch (error) {
+      const calls = channels.to(address, this.#region);
+      if (!(error instanceof TransportFailure && error.kind === "refused" && calls.state === "ready")) throw error;
+      yield* open(calls);
+    }
   }
 
   /** A request without options, as those of the status service, has the mark's fields itself. */

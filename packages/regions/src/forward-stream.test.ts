@@ -1,8 +1,9 @@
 // Streams of another region, over real connections.
+import { connect } from "node:net";
 import { SteppeError } from "@steppe/model";
-import { EventBatch, EventStreamRequest } from "@steppe/proto";
+import { EventBatch, EventStreamRequest, JobGetRequest, JobGetResponse } from "@steppe/proto";
 import { afterEach, describe, expect, it } from "vitest";
-import { Cleanup, call, caller, deferred, REFUSING_PORT, serve, services } from "./testing/world.ts";
+import { Cleanup, call, caller, deferred, listenTcp, REFUSING_PORT, serve, services } from "./testing/world.ts";
 
 const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
@@ -31,6 +32,26 @@ describe("region forward, stream", () => {
 
     expect(await indexes(forward("eu").events.stream(request, call()))).toEqual([1, 2, 3]);
     expect(await seen.promise).toMatchObject({ Index: 7, Query: { Namespace: "prod", Region: "eu", Forwarded: true } });
+  });
+
+  it("second connection cannot be made, uses that of the calls", async () => {
+    const region = services({
+      "jobs.get": async () => JobGetResponse.create(),
+      async *"events.stream"() {
+        yield batch(1);
+      },
+    });
+    const { port } = await serve(cleanup, { region });
+    let connections = 0;
+    const onlyOnce = await listenTcp(cleanup, (near) => {
+      if (connections++ > 0) return void near.destroy();
+      near.pipe(connect(port, "127.0.0.1").on("error", () => {})).pipe(near);
+    });
+    const eu = caller(cleanup, [onlyOnce]).forward("eu");
+    await eu.jobs.get(JobGetRequest.create(), call());
+
+    expect(await indexes(eu.events.stream(request, call()))).toEqual([1]);
+    expect(connections).toBeGreaterThan(1);
   });
 
   it("the reader gone, ends at the other end", async () => {
