@@ -103,3 +103,12 @@ test("a deployment says why it skipped a covered region", () => {
     description: expect.stringContaining('region "us" has no nodes, and was skipped'),
   });
 });
+
+test("a version that another region has replaced starts only if it was proved", () => {
+  const ahead = (Status: string): OtherRegion => ({ ...heard("us", Status), phase: "over", isAhead: true });
+  expect(nextStep(situation({ before: [ahead("running")] }))).toMatchObject({
+    status: "pending",
+    description: expect.stringContaining('region "us" has a later version'),
+  });
+  expect(nextStep(situation({ before: [ahead("blocked")] }))).toMatchObject({ status: "running" });
+});

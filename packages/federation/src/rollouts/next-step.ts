@@ -34,6 +34,8 @@ export interface OtherRegion {
   readonly mayBeRunning?: boolean;
   /** Its progress is not known yet, but is about to arrive. */
   readonly isAwaited?: boolean;
+  /** It has a later registration or global stop, and so no longer tells how this version fared. */
+  readonly isAhead?: boolean;
   /** Set if it is heard, and other regions run instances for it. */
   readonly cover?: "draining" | "no-nodes" | "unhealthy" | undefined;
 }
@@ -138,14 +140,15 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
 
 /**
  * Why the version must not start here even if it is this region's turn. A region that was skipped meets versions that
- * have failed, or been reverted, in the regions after it.
+ * have failed, or been reverted or replaced, in the regions after it.
  */
 function objections({ deployment, strategy, before, after }: Situation, isProved: boolean): string[] {
-  return [...before, ...after].flatMap(({ name, membership, isSilent, last }) => {
+  return [...before, ...after].flatMap(({ name, membership, isSilent, isAhead, last }) => {
     const [failed, reverted] = [`it has failed in region "${name}"`, `region "${name}" has reverted it`];
     if (membership === "removed") return [];
     if (last?.Status === "failed") return isProved || strategy?.OnFailure === "fail_local" ? [] : failed;
     if (last?.Reverted) return reverted;
+    if (isAhead && !isProved) return `region "${name}" has a later version`;
     return isSilent ? [failed, reverted].filter((it) => deployment.StatusDescription.includes(it)) : [];
   });
 }

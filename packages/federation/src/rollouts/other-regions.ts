@@ -96,7 +96,8 @@ function otherRegionOf(
     };
   }
   const cover = isCovered && peer ? coverOf(peer.job(key)?.report.NoNodes, isDraining(peer.report)) : undefined;
-  if (!isSilent) return { ...known, cover, phase: there.Rollout > Rollout ? "over" : phaseOf(there.Status) };
+  if (!isSilent && there.Rollout > Rollout) return { ...known, cover, phase: "over", isAhead: true };
+  if (!isSilent) return { ...known, cover, phase: phaseOf(there.Status) };
   const lackingForMs = (view.now - (lackingSince.get(name) ?? view.now)) / MILLISECOND;
   const phase = membership === "removed" || lackingForMs >= AWAY_AFTER_MS ? "away" : "waiting";
   return { ...known, cover, phase, isAwaited: !isLacking };
