@@ -7,6 +7,8 @@ import { type AllocationView, failingServicesOf, groupOf, type StateView } from 
 
 /** A heartbeat wakes no blocking query, so one that waits for it looks this often. */
 const HEARTBEAT_POLL = SECOND;
+/** The log has no lower bound for a restart, so a node's clock is assumed to lag by up to this much. */
+const CLOCK_LAG_MAX = 60 * SECOND;
 
 /** What health depends on that is not in the state. Make one for all the jobs that are judged at one moment. */
 export interface Observation {
@@ -88,7 +90,8 @@ function healthyFrom(view: StateView, allocation: AllocationView, now: number): 
   const startedAt = lastStartOf(allocation, group);
   if (verdict && startedAt <= (allocation.DeploymentStatus?.Timestamp ?? 0)) return 0;
   // The node's clock may be wrong. The log's times say between which moments the start must have been.
-  const bounded = Math.min(Math.max(startedAt, allocation.CreateTime), allocation.ModifyTime);
+  const earliest = hasRestarted(allocation) ? startedAt + CLOCK_LAG_MAX : allocation.CreateTime;
+  const bounded = Math.min(Math.max(startedAt, earliest), allocation.ModifyTime);
   return bounded + minHealthyTime;
 }
 

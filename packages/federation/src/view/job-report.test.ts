@@ -66,6 +66,12 @@ test.each([-3_600, 3_600])("a node's clock that is off by %i s neither skips nor
   expect([report(9).Healthy, report(11).Healthy]).toEqual([0, 1]);
 });
 
+test("a node's clock that is behind does not shorten the wait after a restart", () => {
+  const { reportTask, report } = region();
+  reportTask(100, { Restarts: 1 }, -30);
+  expect([report(109).Healthy, report(110).Healthy]).toEqual([0, 1]);
+});
+
 test("only a service waits", () => {
   const { reportTask, report } = region({ Type: "batch" });
   reportTask(1);
