@@ -112,3 +112,14 @@ test("a version that another region has replaced starts only if it was proved", 
   });
   expect(nextStep(situation({ before: [ahead("blocked")] }))).toMatchObject({ status: "running" });
 });
+
+test("an unproved version does not go on from a region that stopped the job in its turn", () => {
+  const idle = heard("us", "cancelled");
+  const stopped = { ...idle, last: RolloutProgress.create({ ...idle.last, Placed: true }) };
+  expect(nextStep(situation({ before: [stopped] }))).toMatchObject({
+    status: "pending",
+    description: expect.stringContaining('region "us" has stopped it'),
+  });
+  expect(nextStep(situation({ before: [idle] }))).toMatchObject({ status: "running" });
+  expect(nextStep(situation({ before: [heard("ap", "blocked"), stopped] }))).toMatchObject({ status: "running" });
+});

@@ -149,6 +149,7 @@ function objections({ deployment, strategy, before, after }: Situation, isProved
     if (last?.Status === "failed") return isProved || strategy?.OnFailure === "fail_local" ? [] : failed;
     if (last?.Reverted) return reverted;
     if (isAhead && !isProved) return `region "${name}" has a later version`;
+    if (last?.Status === "cancelled" && last.Placed && !isProved) return `region "${name}" has stopped it`;
     return isSilent ? [failed, reverted].filter((it) => deployment.StatusDescription.includes(it)) : [];
   });
 }
