@@ -2,6 +2,7 @@
 
 export { fetchArtifact } from "./artifacts/fetch-artifact.ts";
 export { fetchApart } from "./artifacts/run-fetch.ts";
+export { decideChanges } from "./assignments.ts";
 export { probeNetwork } from "./checks/probe.ts";
 export { ConsulApi } from "./consul/consul-api.ts";
 export { ConsulRegistry } from "./consul/registry.ts";
@@ -11,7 +12,15 @@ export { compileDockerOptions } from "./drivers/docker/plugin-options.ts";
 export { pullImage } from "./drivers/docker/pull.ts";
 export type { ExecProcess, TaskContext, TaskHandle } from "./drivers/driver.ts";
 export { watchNeighbours } from "./fingerprint/neighbours.ts";
+export { JobCache } from "./job-cache.ts";
+export { NodeSession } from "./node-session.ts";
+export { clientStatus } from "./runner/client-status.ts";
+export { decideHealth, healthRules } from "./runner/health.ts";
+export { ServerPool } from "./server-pool.ts";
+export { simulatedNode } from "./simulated/node.ts";
+export { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
 export type { RunningTask } from "./task/prestart.ts";
+export { decideRestart, restartRules } from "./task/restart.ts";
 export { Answers } from "./template/answers.ts";
 export { startConsulDouble } from "./testing/consul-double.ts";
 export { contextOf, seededRandom, silent, startRequest } from "./testing/fixtures.ts";

@@ -16,7 +16,7 @@ Options:
   --seeds N     run N seeds (default 100)
   --first N     the first of them (default 1)
   --seed N      run this seed alone, twice, and show that both runs are the same
-  --failover    simulate regional failover, in three or five regions
+  --failover    simulate regional failover, and its operator, in three to five regions
   --trace       with --seed: print all that happened
   --threads N   seeds at one time (default: one a processor)
   --help        this text

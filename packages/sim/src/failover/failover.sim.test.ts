@@ -1,26 +1,39 @@
 import { expect, test } from "vitest";
-import { run } from "../run.ts";
-import { failoverPlanOf } from "./plan.ts";
+import { type Plan, run } from "../run.ts";
+import { EPISODE_NAMES, type EpisodeName } from "./episodes.ts";
+import { BEGIN_MS, failoverPlanOf } from "./plan.ts";
 
-const TITLE = "simulator: regional failover keeps its promises in seed %i";
+const OPTIONS = { timeout: 300_000 };
 
-async function keepsPromises(seed: number): Promise<void> {
-  const { failures } = await run(failoverPlanOf(seed));
-  expect(failures).toEqual([]);
+async function expectNoFailure(plan: Plan): Promise<void> {
+  expect((await run(plan)).failures).toEqual([]);
 }
 
-// In the last, a region returns while another one drains. `npm run sim -- --failover` runs any seed.
-test.each([1, 5, 10, 20_261_318])(TITLE, { timeout: 300_000 }, keepsPromises);
-test.each([2, 8, 9])(TITLE, { tags: ["slow"], timeout: 300_000 }, keepsPromises);
+// `npm run sim -- --failover` runs any seed.
+const TITLE = "simulator: regional failover keeps its promises in seed %i";
+const keepsPromises = (seed: number) => expectNoFailure(failoverPlanOf(seed));
+test.each([1])(TITLE, OPTIONS, keepsPromises);
+test.each(EPISODE_NAMES.map((_, n) => 100 + n))(TITLE, { ...OPTIONS, tags: ["slow"] }, keepsPromises);
+
+test.each<EpisodeName>([
+  "drain into bad tasks",
+  "loss beside bad tasks",
+  "return without nodes",
+  "stop and start",
+  "update over a bad link",
+  "revert during a loss",
+])("simulator: regional failover keeps its promises in the episode %s", OPTIONS, (episode) =>
+  expectNoFailure(failoverPlanOf(3, { episode })),
+);
 
 // The others decide to fail back about 2.5 s after the first drain has ended, by reports that are older than the second.
-test.each([2250, 2500])("simulator: a drain %i ms after the last one keeps the total", async (pauseMs) => {
-  const plan = failoverPlanOf(3, "drain");
-  const region = plan.failover?.commands[0]?.region ?? "";
-  const commands = [20_000, 25_000, 25_000 + pauseMs, 33_000].map(
-    (atMs, n) => ({ kind: n % 2 === 0 ? "drain" : "undrain", region, atMs }) as const,
+test.each([2250, 2500])("simulator: a drain %i ms after the last one keeps the total", OPTIONS, async (pauseMs) => {
+  const { failover, ...plan } = failoverPlanOf(3, { episode: "drain" });
+  if (failover === undefined) return expect.unreachable();
+  const region = failover.commands[0]?.region ?? "";
+  const commands = [0, 5000, 5000 + pauseMs, 13_000].map(
+    (ms, n) => ({ kind: n % 2 === 0 ? "drain" : "undrain", region, atMs: BEGIN_MS + ms }) as const,
   );
-  const failover = plan.failover && { ...plan.failover, failbackMs: 1000, commands };
-  const { failures } = await run({ ...plan, calmMs: 33_000, ...(failover && { failover }) });
-  expect(failures).toEqual([]);
+  const quick = { ...failover, minHealthyMs: 100, spec: { ...failover.spec, failbackMs: 1000 }, commands };
+  await expectNoFailure({ ...plan, calmMs: BEGIN_MS + 13_000, failover: quick });
 });

@@ -1,98 +1,167 @@
-// The user of a failover run: registers the job, updates it, and drains regions.
-import { Job, JobRegisterRequest } from "@steppe/proto";
-import { Client, type Result } from "../workload/client.ts";
+// The user of a failover run. Commands about the job go one at a time, and so do those about each region.
+import { SteppeError } from "@steppe/model";
+import { AclBootstrapRequest, type Job, JobRegisterRequest, JobVersionsRequest } from "@steppe/proto";
+import type { RegionServices } from "@steppe/regions";
+import type { SeededRandom } from "../kernel/random.ts";
+import { Client, type Request, type ServiceName } from "../workload/client.ts";
 import { setUpAccess } from "../workload/tokens.ts";
+import { MANAGEMENT } from "../world/machine.ts";
 import type { Region, World } from "../world/world.ts";
-import { BEGIN_MS, type Command, type Scenario, TASK_CPU } from "./plan.ts";
+import { JOB_COMMANDS } from "./commands.ts";
+import { JOB_ID, jobOf, type Spec } from "./job.ts";
+import type { Asked, Effect, Model } from "./model.ts";
+import type { Scenario } from "./plan.ts";
 
-export const JOB_ID = "web";
+export type JobCommandName = keyof typeof JOB_COMMANDS;
+
+export type Command = { readonly region: string; readonly atMs: number } & (
+  | { readonly kind: JobCommandName | "drain" | "undrain" | "bootstrap" }
+  | { readonly kind: "fail"; readonly other: string }
+);
+
 const RETRY_MS = 500;
+/** By then every region knows the management token, and has raised its log version. */
+const FIRST_RUN_MS = 8000;
 
 export class Operator {
   /** From when a drain is sent until its end is acknowledged. */
   readonly draining: Set<string> = new Set();
-  /** Sent so far. Each job carries its number. */
-  registrations = 0;
-  /** Commands that were sent and not yet acknowledged. */
+  /** The regions that `region fail` was sent for. */
+  readonly failed: Set<string> = new Set();
+  /** Commands that are due and not yet done. */
   pending = 0;
+  revisions = 0;
+  readonly model: Model;
+  readonly scenario: Scenario;
   readonly #world: World;
-  readonly #scenario: Scenario;
+  readonly #sessions: ReadonlyMap<string, Session>;
+  readonly #queues: Map<string, Promise<void>> = new Map();
 
-  constructor(world: World, scenario: Scenario) {
+  constructor(world: World, scenario: Scenario, model: Model) {
     this.#world = world;
-    this.#scenario = scenario;
-    const first: Command = { kind: "update", region: world.authoritative.name, atMs: BEGIN_MS - 8000 };
-    for (const region of world.regions) {
-      const client = new Client(world, `${region.name}-operator`);
-      const commands = [first, ...scenario.commands].filter((it) => it.region === region.name);
-      client.life.post(500, "begins", () => void this.#work(client, region, commands));
-    }
+    this.scenario = scenario;
+    this.model = model;
+    this.#sessions = new Map(world.regions.map((it) => [it.name, new Session(this, it, world)]));
+    const { name: region } = world.authoritative;
+    const { client } = this.#sessions.get(region) as Session;
+    world.kernel.at(500, "operator begins", () => this.#queues.set("job", setUpAccess(client, world)));
+    for (const command of [{ kind: "update", region, atMs: FIRST_RUN_MS } as const, ...scenario.commands])
+      world.kernel.at(command.atMs, `operator ${command.kind}`, () => this.give(command));
   }
 
-  async #work(client: Client, region: Region, commands: readonly Command[]): Promise<void> {
-    const world = this.#world;
-    if (region === world.authoritative) await setUpAccess(client, world);
-    for (const { kind, atMs } of commands) {
-      await client.life.clock.after(Math.max(0, atMs - world.kernel.nowMs));
-      world.tell(`operator: ${kind} in ${region.name}`);
-      if (kind === "drain") this.draining.add(region.name);
+  give(command: Command): void {
+    const queue = command.kind in JOB_COMMANDS ? "job" : `${command.region} ${command.kind === "bootstrap"}`;
+    const before = this.#queues.get(queue);
+    const run = async () => {
       this.pending += 1;
-      const send = this.#sender(client, region, kind);
-      for (let got = await send(); got.kind !== "ok"; got = await send()) {
-        if (got.kind === "refused") world.fail("workload", `${kind} was refused: ${got.error.message}`);
-        await client.life.clock.after(RETRY_MS);
-      }
+      await before;
+      await this.#run(command, this.#sessions.get(command.region) as Session);
       this.pending -= 1;
-      if (kind === "undrain") this.draining.delete(region.name);
+    };
+    this.#queues.set(queue, run());
+  }
+
+  async #run(command: Command, at: Session): Promise<void> {
+    const { kind, region } = command;
+    const isUp = at.region.servers.some(({ serves }) => serves);
+    // To wait for this region would keep the operator from the others.
+    if (kind in JOB_COMMANDS && (!isUp || (this.revisions > 0 && at.asked.write === 0))) return;
+    this.#world.tell(`operator: ${describeCommand(command)}`);
+    switch (command.kind) {
+      case "drain":
+        this.draining.add(region);
+        if (!(await at.write("operator", "drainRegion", { Draining: true }))) this.draining.delete(region);
+        return;
+      case "undrain":
+        await at.write("operator", "drainRegion", { Draining: false });
+        return void this.draining.delete(region);
+      case "fail":
+        this.failed.add(command.other);
+        return void (await at.write("operator", "failRegion", { Name: command.other }));
+      case "bootstrap":
+        return void (await at.write(
+          "acl",
+          "bootstrap",
+          AclBootstrapRequest.create({ BootstrapSecret: MANAGEMENT }),
+          "",
+        ));
+      default:
+        return await JOB_COMMANDS[command.kind](at);
+    }
+  }
+}
+
+/** The operator at the servers of one region. */
+export class Session {
+  readonly region: Region;
+  readonly client: Client;
+  readonly random: SeededRandom;
+  readonly model: Model;
+  readonly #operator: Operator;
+  readonly #world: World;
+
+  constructor(operator: Operator, region: Region, world: World) {
+    this.#operator = operator;
+    this.#world = world;
+    this.region = region;
+    this.model = operator.model;
+    this.client = new Client(world, `${region.name}-operator`);
+    this.random = this.client.random.child("choices");
+  }
+
+  get asked(): Asked {
+    this.model.observe();
+    return this.model.askedOf(this.region.name);
+  }
+
+  nextRevision(): number {
+    this.#operator.revisions += 1;
+    return this.#operator.revisions;
+  }
+
+  jobOf(spec: Spec): Job {
+    return { ...jobOf(this.#operator.scenario, spec), Region: this.region.name };
+  }
+
+  ask(effect: Effect, send: () => Promise<boolean>): Promise<void> {
+    return this.model.ask(this.region, effect, send);
+  }
+
+  /** Newest first. None if the region gives no response. */
+  async versions(): Promise<Job[]> {
+    const request = JobVersionsRequest.create({ Query: this.client.query(this.region), JobID: JOB_ID });
+    const got = await this.client.call("jobs", "versions", request, this.#local());
+    return got.kind === "ok" ? got.value.Versions : [];
+  }
+
+  register(fields: Partial<JobRegisterRequest>): Promise<boolean> {
+    return this.write("jobs", "register", { ...JobRegisterRequest.create(), ...fields });
+  }
+
+  /** Tries with one request ID until the write is accepted or rejected, and resolves with whether it was accepted. */
+  async write<S extends ServiceName, M extends keyof RegionServices[S] & string>(
+    service: S,
+    method: M,
+    fields: Omit<Request<S, M>, "Write">,
+    AuthToken: string = MANAGEMENT,
+  ): Promise<boolean> {
+    const request = { ...fields, Write: { ...this.client.write(this.region), AuthToken } } as Request<S, M>;
+    for (;;) {
+      const got = await this.client.call(service, method, request, { ...this.#local(), tries: 1 });
+      if (got.kind === "ok") return true;
+      if (got.kind === "refused" || (got.error instanceof SteppeError && got.error.code === "invalid")) {
+        this.#world.tell(`operator: rejected: ${got.error.message}`);
+        return false;
+      }
+      await this.client.life.clock.after(RETRY_MS);
     }
   }
 
-  /** Every try has the same request ID. */
-  #sender(client: Client, region: Region, kind: Command["kind"]): () => Promise<Result<unknown>> {
-    const Write = client.write(region);
-    const local = () => ({ address: client.random.pick(region.servers).address });
-    if (kind !== "update")
-      return () => client.call("operator", "drainRegion", { Write, Draining: kind === "drain" }, local());
-    this.registrations += 1;
-    const job = jobOf(this.#scenario, region.name, this.registrations);
-    return () => client.call("jobs", "register", { ...JobRegisterRequest.create(), Write, Job: job }, local());
+  #local(): { readonly address: string } {
+    return { address: this.client.random.pick(this.region.servers).address };
   }
 }
 
-/** Which of the operator's registrations this is. */
-export function revisionOf(job: Job | undefined): number {
-  return Number(job?.TaskGroups[0]?.Tasks[0]?.Env.REVISION ?? 0);
-}
-
-function jobOf({ regions, afterMs, failbackMs, isRolling }: Scenario, Region: string, revision: number): Job {
-  const standbys = regions.filter((it) => it.isStandby).map((it) => it.name);
-  return Job.create({
-    Region,
-    ID: JOB_ID,
-    Name: JOB_ID,
-    Type: "service",
-    Datacenters: ["dc1"],
-    Meta: {
-      steppe_failover_after: `${afterMs}ms`,
-      steppe_failback_after: `${failbackMs}ms`,
-      ...(standbys.length > 0 && { steppe_failover_standby: standbys.join() }),
-    },
-    Multiregion: { Regions: regions.map(({ name, count }) => ({ Name: name, Count: count })) },
-    TaskGroups: [
-      {
-        Name: "web",
-        Count: 0,
-        Update: { MaxParallel: isRolling ? 1 : 0, MinHealthyTime: 1e8, HealthCheck: "task_states" },
-        Tasks: [
-          {
-            Name: "main",
-            Driver: "exec",
-            Config: { command: "/bin/sleep" },
-            Env: { REVISION: String(revision) },
-            Resources: { CPU: TASK_CPU, MemoryMB: 64 },
-          },
-        ],
-      },
-    ],
-  });
+export function describeCommand(command: Command): string {
+  return `${command.kind}${"other" in command ? ` ${command.other}` : ""} in ${command.region}`;
 }

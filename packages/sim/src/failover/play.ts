@@ -1,43 +1,104 @@
-// A failover run: the job starts, faults come and go, and every region must return to its own count.
+// A failover run: the job starts, faults and commands come and go, and every region must end with what is asked of it.
 import type { Faults } from "../faults/faults.ts";
 import type { Played } from "../run.ts";
 import type { World } from "../world/world.ts";
+import { alone, failback, takeover } from "./checks/covers.ts";
+import { regionalJob, restart, version } from "./checks/regional.ts";
+import { watchStatus } from "./checks/status.ts";
+import { stop, total } from "./checks/total.ts";
+import { multiply, rollout, spread } from "./checks/versions.ts";
 import { describeFacts, type Facts, factsOf } from "./facts.ts";
-import { FailoverJudge } from "./judge.ts";
+import { History, outdated, SAMPLE_MS } from "./history.ts";
+import { Model } from "./model.ts";
 import { Operator } from "./operator.ts";
 import { BEGIN_MS, type Scenario } from "./plan.ts";
 
-const SAMPLE_MS = 50;
+/** Each yields what is wrong with the newest sample. */
+const CHECKS = {
+  "regional job": regionalJob,
+  version,
+  restart,
+  takeover,
+  failback,
+  alone,
+  spread,
+  multiply,
+  rollout,
+  stop,
+  total,
+};
+
 /** After healing. Stale votes could still start a failover during the least time. */
 const CALM_LEAST_MS = 10_000;
-const CALM_MOST_MS = 90_000;
+const CALM_MOST_MS = 180_000;
+const TEND_MS = 2000;
+const REPAIRS_MAX = 2;
 
 export async function playFailover(world: World, faults: Faults, scenario: Scenario, calmMs: number): Promise<Played> {
   const { kernel } = world;
-  const operator = new Operator(world, scenario);
-  const judge = new FailoverJudge(world, scenario);
-  const facts = () => factsOf(world, scenario, operator);
+  const model = new Model(world, scenario);
+  const operator = new Operator(world, scenario, model);
+  const history = new History(scenario, model);
   const hasFailed = () => world.failures.length > 0;
-  const isSettled = () => operator.pending === 0 && facts().every((it) => runsOwnCount(it, operator.registrations));
+  const isSettled = () => operator.pending === 0 && isAsAsked(history);
   const expectSettled = (when: string) => {
-    if (!hasFailed() && !isSettled()) world.fail("own count", `${when}: ${describeFacts(facts())}`);
+    if (!hasFailed() && !isSettled()) world.fail("own count", `${when}: ${describeFacts(history.now)}`);
   };
-  const watchUntil = async (untilMs: number, isDone = () => false) => {
-    while (kernel.nowMs < untilMs && !hasFailed() && !isDone()) {
+  let shown = "";
+  const watchUntil = async (untilMs: number, checks: Partial<typeof CHECKS> = CHECKS) => {
+    while (kernel.nowMs < untilMs && !hasFailed()) {
       await kernel.runUntil(kernel.nowMs + SAMPLE_MS, hasFailed);
-      judge.judge(facts());
+      history.add(factsOf(world, operator, history.now));
+      const text = describeFacts(history.now);
+      if (text !== shown) world.tell(text);
+      shown = text;
+      for (const [name, check] of Object.entries(checks)) for (const wrong of check(history)) world.fail(name, wrong);
     }
   };
-  await kernel.runUntil(BEGIN_MS - 1, hasFailed);
+  watchStatus(world, history, BEGIN_MS);
+  await watchUntil(BEGIN_MS - SAMPLE_MS, {});
   expectSettled("before any fault");
   await watchUntil(calmMs);
   if (!hasFailed()) faults.heal();
   await watchUntil(calmMs + CALM_LEAST_MS);
-  await watchUntil(calmMs + CALM_MOST_MS, isSettled);
+  const revisionsMax = operator.revisions + REPAIRS_MAX;
+  while (!hasFailed() && !isSettled() && kernel.nowMs < calmMs + CALM_MOST_MS) {
+    const give = (kind: "promote" | "update", { name }: Facts) =>
+      operator.give({ kind, region: name, atMs: kernel.nowMs });
+    for (const region of history.now.filter(awaitsPromotion)) give("promote", region);
+    const broken = history.now.find((it) => needsRepair(it, history.now));
+    if (broken && operator.pending === 0 && operator.revisions < revisionsMax && history.stableForMs > TEND_MS)
+      give("update", broken);
+    await watchUntil(kernel.nowMs + TEND_MS);
+  }
   expectSettled("after healing");
-  return { operations: operator.registrations, copiesBehindAtMs: [] };
+  return { operations: model.commands, copiesBehindAtMs: [] };
 }
 
-function runsOwnCount({ own, placed, covers }: Facts, revision: number): boolean {
-  return covers.length === 0 && placed.length === own && placed.every((it) => it.runs && it.revision === revision);
+function isAsAsked({ now }: History): boolean {
+  const newest = Math.max(...now.map(({ asked }) => asked.write));
+  // A region does not pass on a registration that it has stopped or reverted.
+  const isPassedOn = now.some(
+    ({ asked }) => asked.write === newest && !asked.isStopped && asked.revertedFrom === undefined,
+  );
+  return (
+    newest > 0 &&
+    now.every((it) => it.covers.length === 0 && runsOwnCount(it) && (it.asked.write === newest || !isPassedOn))
+  );
+}
+
+function awaitsPromotion({ instances }: Facts): boolean {
+  return instances.some((it) => it.isCanary && it.isPlaced && it.isHealthy);
+}
+
+/** Only a new revision ends these. */
+function needsRepair(region: Facts, all: readonly Facts[]): boolean {
+  const { spec, isStopped } = region.asked;
+  const isReverted = all.some(({ asked }) => asked.revertedFrom === spec.revision);
+  const isHeld = !region.hasLeftRollout && all.some(({ hasLeftRollout }) => hasLeftRollout) && outdated(region) > 0;
+  return region.hasFailedDeployment || (!isStopped && (spec.flaw !== "" || isReverted || isHeld));
+}
+
+function runsOwnCount(region: Facts): boolean {
+  return region.placed.length === region.own && region.healthy === region.own && outdated(region) === 0;
 }

@@ -8,6 +8,7 @@ import type { SeededRandom } from "../kernel/random.ts";
 import type { LogFault } from "../log/store.ts";
 import type { Disturbance } from "../network/network.ts";
 import { type Machine, ServerMachine } from "../world/machine.ts";
+import type { Flaw } from "../world/task-node.ts";
 import { type Region, type RegionShape, regionOf, type World } from "../world/world.ts";
 import { type LogLoss, loseLog, mayLoseDisk, scheduleBackups } from "./log-loss.ts";
 import { cutOffNatsNode, drawNatsNodeCutOff, type NatsNodeCutOff } from "./nats-node.ts";
@@ -32,6 +33,9 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: "power-loss"; readonly machine: string }
   /** All servers of a region at once. */
   | { readonly kind: "blackout"; readonly region: string }
+  /** All its machines return empty. */
+  | { readonly kind: "wipe"; readonly region: string }
+  | { readonly kind: "bad-tasks"; readonly region: string; readonly flaw: Flaw }
   /** It comes back with an empty one. */
   | { readonly kind: "disk-loss"; readonly machine: string }
   | { readonly kind: "bad-disk"; readonly machine: string; readonly failsWith: FileErrorCode }
@@ -302,6 +306,13 @@ export class Faults {
       case "blackout":
         for (const server of this.#region(fault.region).servers) server.losePower(fault.forMs);
         return undefined;
+      case "wipe":
+        return void this.#region(fault.region).wipe(fault.forMs);
+      case "bad-tasks": {
+        const { flaws } = this.#region(fault.region);
+        flaws.push(fault.flaw);
+        return () => flaws.splice(flaws.indexOf(fault.flaw), 1);
+      }
       case "disk-loss": {
         const server = this.#server(fault.machine);
         return void server.losePower(fault.forMs, mayLoseDisk(server.region));

@@ -1,5 +1,6 @@
 /** Deliberate bugs, each in the place of a real part, and the check that is to find it. */
 import type { Clock } from "@steppe/model";
+import type { EpisodeName } from "../failover/episodes.ts";
 import { failoverPlanOf } from "../failover/plan.ts";
 import type { Fault } from "../faults/faults.ts";
 import type { Life } from "../kernel/life.ts";
@@ -17,6 +18,14 @@ import {
 import { boast, neverSync, overlookLoss } from "./disks.ts";
 import { drainAtOnce, failBackAtOnce, needNoMajority, neverFailBack, takeOverNothing } from "./failover.ts";
 import { admitOldVersions, believeAnyNode, blankRecords, forgetEvaluations, renameRetries } from "./log.ts";
+import {
+  keepShare,
+  multiplyBadVersion,
+  relayNothing,
+  reportRunningAsHealthy,
+  showRunningAsHealthy,
+  takeRegionalForSubmitted,
+} from "./regions.ts";
 import { acknowledgeEarly, loseAssignments, serveStale } from "./services.ts";
 
 export interface Mutant {
@@ -111,7 +120,13 @@ function slowLease(real: Clock, life: Life): Clock {
   return { ...real, monotonicMs: () => real.monotonicMs() * 0.4 };
 }
 
-const only = (episode: Parameters<typeof failoverPlanOf>[1]) => (seed: number) => failoverPlanOf(seed, episode);
+const only = (episode: EpisodeName) => (seed: number) => failoverPlanOf(seed, { episode });
+
+function inEachSize(name: string, check: string, parts: Partial<Parts>, episode: EpisodeName): Mutant[] {
+  return [3, 4, 5].map((regions) =>
+    mutant(`${name} in ${regions} regions`, [check], parts, (seed) => failoverPlanOf(seed, { episode, regions })),
+  );
+}
 
 /** Begins at the seed that last caught a mutant. Later ones are still tried once a change has moved it. */
 function from(first: number, plan = planOf): (seed: number) => Plan {
@@ -176,4 +191,30 @@ export const MUTANTS: readonly Mutant[] = [
   mutant("failback never comes", ["own count"], { decideFailover: neverFailBack }, only("isolate")),
   mutant("failover starts no instance", ["total"], { decideFailover: takeOverNothing }, only("crash")),
   mutant("a region drain stops instances first", ["stop"], { decideFailover: drainAtOnce }, only("drain")),
+  ...inEachSize(
+    "reports count running instances as healthy",
+    "stop",
+    { serve: reportRunningAsHealthy },
+    "drain into bad tasks",
+  ),
+  ...inEachSize(
+    "the status counts running instances as healthy",
+    "status",
+    { serve: showRunningAsHealthy },
+    "bad tasks",
+  ),
+  ...inEachSize("rollouts trust only their own link", "rollout", { serve: relayNothing }, "update over a bad link"),
+  ...inEachSize(
+    "a regional job is taken for the submitted one",
+    "regional job",
+    { serve: takeRegionalForSubmitted },
+    "GET and PUT",
+  ),
+  ...inEachSize("a taker never passes its share on", "total", { decideFailover: keepShare }, "loss beside bad tasks"),
+  ...inEachSize(
+    "a version that is healthy nowhere multiplies",
+    "multiply",
+    { decideFailover: multiplyBadVersion },
+    "bad update everywhere",
+  ),
 ];

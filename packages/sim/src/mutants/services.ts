@@ -5,7 +5,7 @@ import type { Life } from "../kernel/life.ts";
 
 type Jobs = NonNullable<Implementations["region"]>["jobs"];
 
-function withJobs(real: Implementations, change: (jobs: Jobs) => Partial<Jobs>): Implementations {
+export function withJobs(real: Implementations, change: (jobs: Jobs) => Partial<Jobs>): Implementations {
   if (real.region === undefined) return real;
   const { jobs } = real.region;
   return { ...real, region: { ...real.region, jobs: { ...jobs, ...change(jobs) } } };

@@ -26,13 +26,13 @@ const TRIES = 3;
 const NO_EFFECT = new Set(["no-quorum", "no-path-to-region", "too-large", "invalid", "no-leader"]);
 const REFUSED = new Set(["refused", "not-found", "stale-term", "permission-denied"]);
 
-type ServiceName = keyof RegionServices;
+export type ServiceName = keyof RegionServices;
 type Answer<S extends ServiceName, M extends keyof RegionServices[S]> = RegionServices[S][M] extends (
   ...args: never[]
 ) => Promise<infer T>
   ? T
   : never;
-type Request<S extends ServiceName, M extends keyof RegionServices[S]> = RegionServices[S][M] extends (
+export type Request<S extends ServiceName, M extends keyof RegionServices[S]> = RegionServices[S][M] extends (
   request: infer T,
   ...rest: never[]
 ) => unknown

@@ -158,6 +158,12 @@ export class Witness implements LogJudge {
     }
   }
 
+  /** The region was wiped. */
+  forget(): void {
+    this.show({ index: 0, before: undefined, step: { snapshot: undefined }, effects: [], launches: [] });
+    this.#served = 0;
+  }
+
   /** A server's replica has applied and kept that entry. */
   served(index: number): void {
     this.#served = Math.max(this.#served, index);

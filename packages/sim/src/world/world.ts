@@ -14,6 +14,7 @@ import { Network } from "../network/network.ts";
 import { isAstray, type Machine, NodeMachine, ServerMachine, WorkerMachine } from "./machine.ts";
 import { applyAs } from "./old-version.ts";
 import type { Parts } from "./parts.ts";
+import { type Flaw, TaskNode } from "./task-node.ts";
 import { Witness } from "./witness.ts";
 
 export interface RegionShape {
@@ -32,7 +33,10 @@ export interface WorldOptions {
     readonly numSchedulers: number;
     /** "journal": servers have disks. */
     readonly durability: Durability;
+    readonly failoverHeartbeatTtlMs?: number;
   };
+  /** Whether nodes play their tasks through, or only say that they run. */
+  readonly playsTasks?: boolean;
   /** MHz a node. */
   readonly nodeCpu: number;
   /** Largest difference of a machine's wall clock, milliseconds, and of its rate. */
@@ -154,6 +158,8 @@ export class Region {
   readonly servers: readonly ServerMachine[];
   readonly workers: readonly WorkerMachine[];
   readonly nodes: readonly NodeMachine[];
+  /** Of all tasks that run here. The last one counts. */
+  readonly flaws: Flaw[] = [];
   readonly #world: World;
 
   constructor(world: World, { name, servers, workers, nodes }: RegionShape) {
@@ -186,11 +192,20 @@ export class Region {
       Array.from({ length: count }, (_, n) => of(`${name}-${kind}${n}`, skew(`${name}-${kind}${n}`)));
     this.servers = make(servers, "server", (it, its) => new ServerMachine(world, this, it, its));
     this.workers = make(workers, "worker", (it, its) => new WorkerMachine(world, this, it, its));
-    this.nodes = make(nodes, "node", (it, its) => new NodeMachine(world, this, it, its));
+    const Node = world.options.playsTasks ? TaskNode : NodeMachine;
+    this.nodes = make(nodes, "node", (it, its) => new Node(world, this, it, its));
   }
 
   get machines(): Machine[] {
     return [...this.servers, ...this.workers, ...this.nodes];
+  }
+
+  /** All its machines go down, and return with nothing of what they had. */
+  wipe(forMs: number): void {
+    for (const machine of this.machines) machine.crash(forMs);
+    for (const node of this.nodes) if (node instanceof TaskNode) node.tasks.clear();
+    this.logs.restore({ streams: [], snapshots: new Map() });
+    this.witness.forget();
   }
 
   /** `apply` for that machine's replica, with every step compared. */

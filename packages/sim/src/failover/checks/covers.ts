@@ -1,0 +1,56 @@
+// Counts move only for a reason, and only where a majority can see it.
+import type { Facts } from "../facts.ts";
+import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
+
+/** One bad link or a short cut moves nothing. */
+export function* takeover(history: History): Iterable<string> {
+  const { afterMs, movesUnhealthy } = history.scenario;
+  const isDown = (it: Facts) => history.isLost(it) || (movesUnhealthy && (it.healthy < it.own || !it.isIntact));
+  for (const [before, { name, covers, placed }] of history.steps) {
+    for (const other of covers.filter((it) => !before.covers.includes(it))) {
+      const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
+      if (!isOrdered && !history.hasLasted(other, afterMs, isDown))
+        yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
+    }
+    if (placed.length <= before.placed.length) continue;
+    const hasReason = (it: Facts) => it.covers.length > 0 || it.instances.some((one) => one.isCanary && one.isPlaced);
+    if (!history.of(name, NOTICE_MS).some((it) => hasReason(it) || it.own >= placed.length))
+      yield `${name} starts extra instances, and covers no region`;
+  }
+}
+
+/** A region that flaps, is unhealthy, is behind or runs a reverted revision gets nothing back. */
+export function* failback(history: History): Iterable<string> {
+  for (const [before, { name, covers, asked }] of history.steps) {
+    if (asked.isStopped) continue;
+    const failbackMs = Math.min(asked.spec.failbackMs, before.asked.spec.failbackMs);
+    const isWell = (it: Facts) => {
+      const good = it.placed.filter(
+        ({ seemsHealthy, revision }) => seemsHealthy && revision === it.asked.spec.revision,
+      );
+      return good.length >= it.own && it.hears.includes(name);
+    };
+    for (const other of before.covers.filter((it) => it !== name && !covers.includes(it))) {
+      const lately = history.of(other, NOTICE_MS).map((it) => it.asked);
+      if (!history.hasLasted(other, failbackMs, isWell))
+        yield `${name} fails back to ${other}, which has not been healthy for ${failbackMs} ms`;
+      else if (lately.every((it) => !it.isStopped && it.spec.revision === before.asked.revertedFrom))
+        yield `${name} fails back to ${other}, which runs the revision that ${name} has reverted`;
+      else if (before.asked.revertedFrom === undefined && lately.every(({ write }) => write < before.asked.write))
+        yield `${name} fails back to ${other}, which has an older registration`;
+    }
+  }
+}
+
+/** Without a majority a region changes nothing. It may end its own drain, and so return to its own count. */
+export function* alone(history: History): Iterable<string> {
+  for (const [before, region] of history.steps) {
+    const { name, own, placed } = region;
+    const hasChanged = placed.length < before.placed.length || placed.length > Math.max(own, before.placed.length);
+    if (!hasChanged || history.of(name, NOTICE_MS).some(({ reaches }) => reaches.length >= history.majority)) continue;
+    const isBusy = (it: Facts) =>
+      !it.isIntact || !it.isAble || it.job?.Version !== region.job?.Version || outdated(it) > 0;
+    if (history.of(name, RECOVER_MS).some(isBusy) || history.now.some(({ isFailed }) => isFailed)) continue;
+    yield `${name} went from ${before.placed.length} to ${placed.length} instances without a majority`;
+  }
+}

@@ -1,0 +1,35 @@
+// A region runs what was asked of it, and nothing but a new revision restarts an instance.
+import type { Facts } from "../facts.ts";
+import { type History, NOTICE_MS, RECOVER_MS } from "../history.ts";
+import { dbOf, revisionOf } from "../job.ts";
+
+/** Each region's job has its own count and meta. */
+export function* regionalJob({ now, model }: History): Iterable<string> {
+  for (const { name, job, asked, own } of model.open === undefined ? now : []) {
+    if (job === undefined) continue;
+    const has = job.Stop ? "stopped" : `${job.TaskGroups[0]?.Count} of revision ${revisionOf(job)}, db ${job.Meta.db}`;
+    const wish = asked.isStopped ? "stopped" : `${own} of revision ${asked.spec.revision}, db ${dbOf(name)}`;
+    if (has !== wish) yield `${name} has the job as: ${has}; asked for: ${wish}`;
+  }
+}
+
+/** Only commands make job versions. */
+export function* version({ now, model }: History): Iterable<string> {
+  for (const { name, job } of now) if ((job?.Version ?? 0) >= model.commands) yield `${name} made a job version`;
+}
+
+/** An up-to-date instance stops only to lower the count. */
+export function* restart(history: History): Iterable<string> {
+  for (const [before, { name, placed, asked }] of history.steps) {
+    const kept = new Set(placed.map(({ id }) => id));
+    const gone = before.placed.filter((it) => it.isHealthy && it.revision === asked.spec.revision && !kept.has(it.id));
+    if (gone.length <= Math.max(0, before.placed.length - placed.length)) continue;
+    const isOther = (it: Facts) => it.asked.isStopped || it.asked.spec.revision !== asked.spec.revision;
+    if (
+      history.of(name, RECOVER_MS).some((it) => !it.isIntact) ||
+      history.of(name, NOTICE_MS).some((it) => isOther(it) || !it.isAble)
+    )
+      continue;
+    yield `${name} replaced a healthy allocation`;
+  }
+}

@@ -1,0 +1,73 @@
+// What users are told never claims more than runs. A client keeps asking, in one region after another.
+import { type JobRegions, type RegionStatus, ServiceGetRequest, type ServiceRegistration } from "@steppe/proto";
+import { Client } from "../../workload/client.ts";
+import type { World } from "../../world/world.ts";
+import { type Facts, SILENCE_MS, sum, totalOf } from "../facts.ts";
+import type { History } from "../history.ts";
+import { JOB_ID } from "../job.ts";
+
+const EVERY_MS = 1500;
+/** A response may wait for a region that has just gone, and is then that old. */
+const TIMEOUT_MS = 3000;
+
+export function watchStatus(world: World, history: History, fromMs: number): void {
+  const clients = world.regions.map((region) => ({ region, client: new Client(world, `${region.name}-viewer`) }));
+  const look = async () => {
+    const { region, client } = world.random.child(`viewer ${world.kernel.nowMs}`).pick(clients);
+    const Query = client.query(region);
+    const once = { address: client.random.pick(region.servers).address, tries: 1, timeoutMs: TIMEOUT_MS };
+    const fail = (check: string, claims: Iterable<string>) => {
+      for (const claim of claims) world.fail(check, `${region.name} ${claim}`);
+    };
+    const job = await client.call("jobs", "regions", { Query, JobID: JOB_ID }, once);
+    if (job.kind === "ok" && job.value.Job !== undefined) fail("status", ofJob(history, job.value.Job));
+    const regions = await client.call("operator", "regions", { Query, Name: "" }, once);
+    if (regions.kind === "ok") fail("status", ofRegions(history, regions.value.Regions));
+    const found = await client.call(
+      "services",
+      "nearest",
+      ServiceGetRequest.create({ Query, ServiceName: JOB_ID }),
+      once,
+    );
+    if (found.kind === "ok") fail("traffic", ofLookup(history, found.value.Registrations));
+  };
+  const tick = () => {
+    void look();
+    world.kernel.after(EVERY_MS, "viewer", tick);
+  };
+  world.kernel.at(fromMs, "viewer", tick);
+}
+
+function* ofJob(history: History, { Status, Regions }: JobRegions): Iterable<string> {
+  const mostOf = (name: string) =>
+    Math.max(
+      ...history
+        .of(name, TIMEOUT_MS)
+        .map(({ instances }) => instances.filter((it) => it.isPlaced && it.seemsHealthy).length),
+    );
+  for (const { Region, Healthy } of Regions)
+    if (Healthy > mostOf(Region))
+      yield `says that ${Region} has ${Healthy} healthy instances, and it has ${mostOf(Region)}`;
+  const healthy = sum(history.now, ({ name }) => mostOf(name));
+  const total = Math.min(...history.now.flatMap(({ name }) => history.of(name, TIMEOUT_MS).map(totalOf)));
+  if (Status === "healthy" && healthy < total) yield `calls the job healthy at ${healthy} of ${total}`;
+}
+
+function* ofRegions(history: History, regions: readonly RegionStatus[]): Iterable<string> {
+  const isInUse = ({ placed, isDraining }: Facts) => !isDraining || placed.some(({ runs }) => runs);
+  for (const { Name, Status } of regions)
+    if (Status === "drained" && history.of(Name, TIMEOUT_MS).every(isInUse))
+      yield `calls ${Name} drained, which it is not`;
+}
+
+/** A region whose servers have all just started lists every instance, until its nodes have had time for a heartbeat. */
+function* ofLookup(history: History, found: readonly ServiceRegistration[]): Iterable<string> {
+  const listable = history.now.flatMap(({ name }) => {
+    const hasJustStarted = history.of(name, SILENCE_MS + TIMEOUT_MS).some(({ reaches }) => reaches.length === 0);
+    return history
+      .of(name, TIMEOUT_MS)
+      .flatMap((it) => it.instances.filter((one) => one.seemsPassing || hasJustStarted));
+  });
+  for (const { AllocID } of found)
+    if (!listable.some(({ id }) => id === AllocID)) yield `sends traffic to ${AllocID}, which is dead or failing`;
+}

@@ -1,0 +1,90 @@
+// A revision goes further only once it has proved itself, and then it does.
+import { type Facts, sum } from "../facts.ts";
+import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
+
+/** A rollout waits so long for a region that it does not hear. */
+const SKIP_MS = 15_000;
+
+/** One region at a time tries an unproved revision, and none starts a revision that it knows to be reverted. */
+export function* spread(history: History): Iterable<string> {
+  const { rollout } = history.scenario;
+  for (const [before, region] of history.steps) {
+    const { name, asked } = region;
+    const { revision } = asked.spec;
+    if (revision === 1 || has(before, revision) || !has(region, revision)) continue;
+    const lately = history.of(name, NOTICE_MS);
+    const others = history.now.filter((it) => it !== region);
+    const reverters = others.filter((it) => history.of(it.name, NOTICE_MS).every(hasReverted(revision)));
+    const isHeld =
+      rollout !== "at once" && reverters.some((it) => lately.every(({ hears }) => hears.includes(it.name)));
+    const isWithdrawn = reverters.length > 0 && others.every((it) => it.asked.spec.revision !== revision);
+    const origin = history.model.writes.get(asked.write)?.origin.name;
+    const isDelivered = origin !== name && lately.some((it) => it.asked.write < asked.write);
+    if (isHeld || (isWithdrawn && isDelivered)) yield `${name} starts revision ${revision}, which was reverted`;
+
+    if (rollout === "at once" || rollout === "rolling" || isProved(history, revision)) continue;
+    // The region that took the registration cannot wait for ever for those that it does not hear.
+    const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
+    const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
+    const first = others.find((it) => has(it, revision) && !isOutOfSight(it) && !isCovered(it));
+    if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
+  }
+}
+
+/** A revision that is healthy nowhere does not multiply: only a lost or draining region's count is taken over with it. */
+export function* multiply(history: History): Iterable<string> {
+  for (const [before, { name, placed, asked }] of history.steps) {
+    const { revision, flaw } = asked.spec;
+    const count = placed.filter((it) => it.revision === revision).length;
+    if (flaw === "" || placed.length <= before.placed.length) continue;
+    const wasDown = (it: Facts) =>
+      history.of(it.name).some((was) => history.isLost(was) || was.isDraining || was.isFailed);
+    const mostOf = (it: Facts) => Math.max(...history.of(it.name).map(({ own }) => own));
+    const allowed = sum(
+      history.now.filter((it) => it.name === name || wasDown(it)),
+      mostOf,
+    );
+    // Extra instances from before the update are replaced like any others.
+    const had = Math.max(
+      0,
+      ...history.of(name).map((it) => (it.asked.spec.revision === revision ? 0 : it.placed.length)),
+    );
+    if (count > Math.max(allowed, had))
+      yield `${name} has ${count} instances of revision ${revision}, which is healthy nowhere`;
+  }
+}
+
+/** A good revision reaches every member of a majority, whatever is lost or cut off. */
+export function* rollout(history: History): Iterable<string> {
+  const { now, scenario, model, stableForMs } = history;
+  if (stableForMs < Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS) return;
+  const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
+  const waitsForOperator = (it: Facts) =>
+    it.hasFailedDeployment ||
+    it.hasLeftRollout ||
+    it.asked.revertedFrom !== undefined ||
+    it.instances.some((one) => one.isCanary && one.isPlaced);
+  if (now.some((it) => isAtFault(it) || waitsForOperator(it))) return;
+  for (const region of new Set(history.majorities().flat())) {
+    const { name, asked, room, hears } = region;
+    if (room === 0 || outdated(region) === 0) continue;
+    const ageMs = model.ageOf(asked.write) + NOTICE_MS;
+    const isLostInTurn = (it: Facts) =>
+      !hears.includes(it.name) && history.of(it.name, ageMs).some((was) => !history.isLost(was));
+    if (isProved(history, asked.spec.revision) || !now.some(isLostInTurn))
+      yield `${name} has waited for ${stableForMs} ms to run revision ${asked.spec.revision}`;
+  }
+}
+
+function has({ instances }: Facts, revision: number): boolean {
+  return instances.some((it) => it.revision === revision);
+}
+
+function hasReverted(revision: number): (region: Facts) => boolean {
+  return ({ asked }) => asked.revertedFrom === revision;
+}
+
+function isProved(history: History, revision: number): boolean {
+  const proves = ({ placed }: Facts) => placed.some((it) => it.revision === revision && it.isHealthy);
+  return history.now.some(({ name }) => history.of(name).some(proves));
+}

@@ -1,0 +1,145 @@
+// What can happen in a failover run: faults, the operator's commands, and the two together.
+import type { Fault } from "../faults/faults.ts";
+import type { SeededRandom } from "../kernel/random.ts";
+import { FLAWS } from "../world/task-node.ts";
+import type { RegionShape } from "../world/world.ts";
+import type { Settings } from "./job.ts";
+import type { Command, JobCommandName } from "./operator.ts";
+
+/** In random order. The first is the victim. */
+export type Regions = readonly [RegionShape, RegionShape, RegionShape, ...RegionShape[]];
+type When = Pick<Fault, "atMs" | "forMs">;
+export type Episode = (regions: Regions, when: When, random: SeededRandom) => (Fault | Command)[];
+
+export const REGION_NAMES = ["eu", "us", "ap", "sa", "af"] as const;
+const AUTHORITATIVE = REGION_NAMES[0];
+const WAYS = ["out", "in", "both"] as const;
+
+const crash: Episode = ([region], when) => [...down(region, "server", when), ...down(region, "node", when)];
+const noNodes: Episode = ([region], when) => down(region, "node", when);
+const isolate: Episode = ([{ name }], when, random) => [
+  { kind: "regions-apart", region: name, way: random.pick(WAYS), ...when },
+];
+const cutLink: Episode = ([one, other], when, random) => [cut(one, other, when, random)];
+/** Between the first two regions of a rollout, where no third can have proved the version. */
+const cutFirstLink: Episode = (_, when, random) => [
+  { kind: "link-cut", region: REGION_NAMES[0], other: REGION_NAMES[1], way: random.pick(WAYS), ...when },
+];
+const badTasks: Episode = ([{ name }], when, random) => [
+  { kind: "bad-tasks", region: name, flaw: random.pick(FLAWS), ...when },
+];
+const drain: Episode = ([{ name: region }], { atMs, forMs }) => [
+  { kind: "drain", region, atMs },
+  { kind: "undrain", region, atMs: atMs + forMs },
+];
+const fail: Episode = ([victim, { name }], { atMs }) => [{ kind: "fail", region: name, other: victim.name, atMs }];
+
+export const EPISODES = {
+  crash,
+  isolate,
+  "bad link": cutLink,
+  "partial cut": ([one, ...others], when, random) => others.slice(1).map((other) => cut(one, other, when, random)),
+  split: (regions, when, random) =>
+    regions.slice(0, 2).flatMap((one) => regions.slice(2).map((other) => cut(one, other, when, random))),
+  "flapping region": flapping(isolate),
+  "flapping link": flapping(cutLink),
+  "no nodes": noNodes,
+  "lost node": ([{ name }], when) => [{ kind: "crash", machine: `${name}-node0`, ...when }],
+  "return without nodes": ([region], when) => [
+    ...down(region, "server", { ...when, forMs: Math.round(when.forMs * 0.3) }),
+    ...down(region, "node", when),
+  ],
+  "two losses": all(crash, later(12_000, next(crash))),
+  wipe: (_, when, random) => wipe(random.pick(REGION_NAMES.slice(0, 3)), when, random),
+  "wipe of the authoritative region": (_, when, random) => wipe(AUTHORITATIVE, when, random),
+  "region fail": all(crash, later(3000, fail)),
+  "bad tasks": badTasks,
+  "loss beside bad tasks": all(crash, next(badTasks)),
+  drain,
+  "drain into bad tasks": all(later(1000, drain), others(badTasks)),
+  "loss beside drains": all(others(drain), later(5000, crash), later(8000, fail)),
+  "stop and start": (regions, when, random) =>
+    all(give(random.pick(["stop", "stop -global"])), later(8000, give("start")))(regions, when, random),
+  "GET and PUT": all(next(give("scale")), later(10_000, give("GET and PUT")), later(20_000, give("GET, edit and PUT"))),
+  "preserved counts": all(next(give("scale")), later(10_000, give("update with PreserveCounts"))),
+  "moved counts": give("move counts"),
+  "changed setting": all(crash, later(15_000, next(give("change failback")))),
+  "loss after scaling": all(give("scale"), later(8000, crash)),
+  "scaling behind a bad link": all(cutLink, later(5000, give("scale")), later(12_000, crash)),
+  "bad update": all(give("bad update"), later(35_000, give("revert -global"))),
+  "bad update everywhere": all(give("bad update"), later(35_000, give("update"))),
+  "reverted bad update": all(give("bad update"), later(10_000, give("revert"))),
+  "stopped bad update": all(give("bad update"), later(10_000, give("stop"))),
+  "bad update over a bad link": all(cutFirstLink, later(2000, give("bad update"))),
+  "update over a bad link": all(cutFirstLink, later(2000, give("update"))),
+  "update without nodes": all(noNodes, later(20_000, next(give("update")))),
+  "revert during a loss": all(crash, later(15_000, next(give("update"))), later(35_000, others(give("revert")))),
+  promotion: all(give("update"), later(8000, others(give("promote"))), later(16_000, give("promote -global"))),
+} satisfies Record<string, Episode>;
+
+export type EpisodeName = keyof typeof EPISODES;
+export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
+
+/** What an episode needs of the job to be of interest. */
+export const NEEDS: Partial<Record<EpisodeName, Partial<Settings>>> = {
+  "bad tasks": { movesUnhealthy: true },
+  "bad update": { movesUnhealthy: true },
+  "bad update everywhere": { movesUnhealthy: true, rollout: "at once" },
+  "stopped bad update": { rollout: "in turn" },
+  "reverted bad update": { rollout: "in turn" },
+  "bad update over a bad link": { rollout: "in turn" },
+  "update over a bad link": { rollout: "in turn" },
+  "update without nodes": { rollout: "in turn" },
+  promotion: { rollout: "canary" },
+};
+
+function give(kind: JobCommandName): Episode {
+  return ([{ name: region }], { atMs }) => [{ kind, region, atMs }];
+}
+
+function all(...episodes: Episode[]): Episode {
+  return (...given) => episodes.flatMap((episode) => episode(...given));
+}
+
+/** It begins later, and ends at the same time. */
+function later(ms: number, episode: Episode): Episode {
+  return (regions, { atMs, forMs }, random) => episode(regions, { atMs: atMs + ms, forMs: forMs - ms }, random);
+}
+
+/** It happens to the next region. */
+function next(episode: Episode): Episode {
+  return ([first, second, third, ...rest], ...given) => episode([second, third, first, ...rest], ...given);
+}
+
+/** It happens to every region but the victim. */
+function others(episode: Episode): Episode {
+  return (regions, ...given) => regions.slice(1).flatMap((region) => episode([region, ...regions], ...given));
+}
+
+/** Some cuts outlast the failover time; no pause between them lasts the failback time. */
+function flapping(episode: Episode): Episode {
+  return (regions, when, random) => {
+    const events: ReturnType<Episode> = [];
+    for (let { atMs } = when; atMs < when.atMs + when.forMs; ) {
+      const forMs = random.pick([500, 2000, 6000, 14_000]);
+      events.push(...episode(regions, { atMs, forMs }, random));
+      atMs += forMs + 1000 + random.below(7000);
+    }
+    return events;
+  };
+}
+
+function down(region: RegionShape, kind: "server" | "node", when: When): Fault[] {
+  const length = region[`${kind}s`];
+  return Array.from({ length }, (_, n) => ({ kind: "crash", machine: `${region.name}-${kind}${n}`, ...when }));
+}
+
+function cut(one: RegionShape, other: RegionShape, when: When, random: SeededRandom): Fault {
+  return { kind: "link-cut", region: one.name, other: other.name, way: random.pick(WAYS), ...when };
+}
+
+/** The other regions get their tokens back by replication. The authoritative one rejects all until its bootstrap. */
+function wipe(region: string, { atMs, forMs }: When, random: SeededRandom): (Fault | Command)[] {
+  const fault: Fault = { kind: "wipe", region, atMs, forMs: random.pick([2000, 15_000]) };
+  return region === AUTHORITATIVE ? [fault, { kind: "bootstrap", region, atMs: atMs + forMs }] : [fault];
+}

@@ -1,0 +1,85 @@
+// The samples of the facts so far, which the checks ask about.
+import type { Facts } from "./facts.ts";
+import type { Model } from "./model.ts";
+import { BEGIN_MS, type Scenario } from "./plan.ts";
+
+export const SAMPLE_MS = 100;
+/** A change may go unnoticed for so long: a call's timeout, and a round of the leader. */
+export const NOTICE_MS = 5000;
+/** Enough to elect a leader, mark dead nodes down, and pass on what a region has no room for. */
+export const RECOVER_MS = 15_000;
+/** For sampling, and messages in flight. */
+export const SLACK_MS = 500;
+
+type Holds = (region: Facts) => boolean;
+
+export class History {
+  readonly scenario: Scenario;
+  readonly model: Model;
+  readonly majority: number;
+  /** For how long nothing has changed that the regions must react to, and no rollout has made progress. */
+  stableForMs = 0;
+  readonly #samples: (readonly Facts[])[] = [];
+  #conditions = "";
+
+  constructor(scenario: Scenario, model: Model) {
+    this.scenario = scenario;
+    this.model = model;
+    this.majority = Math.floor(Object.keys(scenario.spec.counts).length / 2) + 1;
+  }
+
+  get now(): readonly Facts[] {
+    return this.#samples.at(-1) ?? [];
+  }
+
+  /** Each region in the last sample but one, and in the last. */
+  get steps(): (readonly [before: Facts, now: Facts])[] {
+    return this.now.map((region, n) => [this.#samples.at(-2)?.[n] ?? region, region]);
+  }
+
+  add(all: readonly Facts[]): void {
+    this.#samples.push(all);
+    const conditions = JSON.stringify(
+      all.map((it) => [it.reaches, it.room, it.isAble, it.isDraining, it.isFailed, it.asked, outdated(it)]),
+    );
+    this.stableForMs = conditions === this.#conditions ? this.stableForMs + SAMPLE_MS : 0;
+    this.#conditions = conditions;
+  }
+
+  /** A region's samples of the last so long, oldest first. By default, since just before the first fault. */
+  of(name: string, forMs: number = this.#samples.length * SAMPLE_MS - BEGIN_MS + NOTICE_MS): Facts[] {
+    const n = this.now.findIndex((it) => it.name === name);
+    return this.#samples.slice(-1 - Math.ceil(forMs / SAMPLE_MS)).map((all) => all[n] as Facts);
+  }
+
+  /** Whether it has held for so long, as far as anybody need have noticed: a short break, or its end, does not count. */
+  hasLasted(name: string, forMs: number, holds: Holds): boolean {
+    let brokenMs = 0;
+    for (const [n, region] of this.of(name).reverse().entries()) {
+      brokenMs = holds(region) ? 0 : brokenMs + SAMPLE_MS;
+      if (brokenMs > NOTICE_MS) return false;
+      if (brokenMs === 0 && n * SAMPLE_MS >= forMs - SLACK_MS) return true;
+    }
+    return false;
+  }
+
+  /** A majority cannot reach it, or it has no node. */
+  isLost({ reaches, room }: Facts): boolean {
+    return this.now.length - reaches.length >= this.majority || room === 0;
+  }
+
+  /** Every majority of regions that all reach each other. */
+  majorities(): Facts[][] {
+    const found: Facts[][] = [[]];
+    for (const region of this.now) {
+      const joinable = found.filter((members) => members.every(({ name }) => region.reaches.includes(name)));
+      found.push(...joinable.map((members) => [...members, region]));
+    }
+    return found.filter(({ length }) => length >= this.majority);
+  }
+}
+
+/** How many of its instances are of another revision than is asked for. */
+export function outdated({ placed, asked }: Facts): number {
+  return placed.filter(({ revision }) => revision !== asked.spec.revision).length;
+}

@@ -1,0 +1,101 @@
+// The job of a failover run: the operator's file as a job, and back.
+import { MILLISECOND, parseDuration } from "@steppe/model";
+import { Job, TaskGroup } from "@steppe/proto";
+import type { Flaw } from "../world/task-node.ts";
+
+export const JOB_ID = "web";
+export const TASK_CPU = 250;
+
+/** What stays the same in all versions of the job. */
+export interface Settings {
+  readonly standby: string | undefined;
+  readonly afterMs: number;
+  readonly movesUnhealthy: boolean;
+  /** `at once`: without deployments. `in turn`: one region at a time. `canary`: the same, with canaries. */
+  readonly rollout: "at once" | "rolling" | "in turn" | "canary";
+  readonly minHealthyMs: number;
+  /** Whether a task that keeps crashing fails its allocation, which is then rescheduled. */
+  readonly givesUp: boolean;
+}
+
+/** What the operator edits. */
+export interface Spec {
+  /** Of the task. Each new one has a higher number. */
+  readonly revision: number;
+  readonly flaw: Flaw | "";
+  /** In the order of rollouts. A standby's count is only its weight. */
+  readonly counts: Readonly<Record<string, number>>;
+  readonly failbackMs: number;
+}
+
+const SHARED_DB = "shared";
+
+/** The `db` in a region's meta. Some regions override the job's. */
+export function dbOf(region: string): string {
+  return ["eu", "ap"].includes(region) ? region : SHARED_DB;
+}
+
+export function jobOf(settings: Settings, spec: Spec): Job {
+  const { standby, afterMs, movesUnhealthy, rollout } = settings;
+  const Regions = Object.entries(spec.counts).map(([Name, Count]) => ({
+    Name,
+    Count,
+    Meta: dbOf(Name) === SHARED_DB ? {} : { db: dbOf(Name) },
+  }));
+  return Job.create({
+    ID: JOB_ID,
+    Name: JOB_ID,
+    Type: "service",
+    Datacenters: ["dc1"],
+    Meta: {
+      db: SHARED_DB,
+      steppe_failover_after: `${afterMs}ms`,
+      steppe_failback_after: `${spec.failbackMs}ms`,
+      ...(standby !== undefined && { steppe_failover_standby: standby }),
+      ...(movesUnhealthy && { steppe_failover_unhealthy: "true" }),
+    },
+    Multiregion: { Regions, Strategy: { MaxParallel: rollout === "in turn" || rollout === "canary" ? 1 : 0 } },
+    TaskGroups: [groupOf(settings, spec)],
+  });
+}
+
+function groupOf({ rollout, minHealthyMs, givesUp }: Settings, { revision, flaw }: Spec): TaskGroup {
+  const check = { Type: "tcp", Interval: 1e9, Timeout: 1e9 };
+  return TaskGroup.create({
+    Name: JOB_ID,
+    Count: 0,
+    Update: {
+      MaxParallel: rollout === "at once" ? 0 : 1,
+      Canary: rollout === "canary" ? 1 : 0,
+      MinHealthyTime: minHealthyMs * MILLISECOND,
+      HealthyDeadline: 15e9,
+      ProgressDeadline: 60e9,
+    },
+    RestartPolicy: { Attempts: givesUp ? 1 : 20, Interval: 60e9, Delay: 1e9, Mode: givesUp ? "fail" : "delay" },
+    ReschedulePolicy: { Unlimited: true, Delay: 5e9, DelayFunction: "constant" },
+    Networks: [{ DynamicPorts: [{ Label: "http" }] }],
+    Services: [{ Name: JOB_ID, Provider: "nomad", PortLabel: "http", Checks: [check] }],
+    Tasks: [
+      {
+        Name: "main",
+        Driver: "exec",
+        Config: { command: "/bin/sleep" },
+        Env: { REVISION: String(revision), FLAW: flaw },
+        Resources: { CPU: TASK_CPU, MemoryMB: 64 },
+      },
+    ],
+  });
+}
+
+export function specOf(job: Job): Spec {
+  return {
+    revision: revisionOf(job),
+    flaw: (job.TaskGroups[0]?.Tasks[0]?.Env.FLAW ?? "") as Spec["flaw"],
+    counts: Object.fromEntries(job.Multiregion?.Regions.map(({ Name, Count }) => [Name, Count ?? 1]) ?? []),
+    failbackMs: (parseDuration(job.Meta.steppe_failback_after ?? "") ?? 0) / MILLISECOND,
+  };
+}
+
+export function revisionOf(job: Job): number {
+  return Number(job.TaskGroups[0]?.Tasks[0]?.Env.REVISION);
+}

@@ -1,0 +1,69 @@
+// Regions that disagree on what is healthy, lost or submitted, and broken rules for partial outages.
+import { decideFailover } from "@steppe/federation";
+import { SteppeError } from "@steppe/model";
+import type { Implementations, RegionServices } from "@steppe/regions";
+import { withJobs } from "./services.ts";
+
+type Decide = typeof decideFailover;
+type Report = RegionServices["federation"]["report"];
+
+function withReport(real: Implementations, change: (report: Report) => Report): Implementations {
+  if (real.region === undefined) return real;
+  const { federation } = real.region;
+  return { ...real, region: { ...real.region, federation: { ...federation, report: change(federation.report) } } };
+}
+
+export function reportRunningAsHealthy(real: Implementations): Implementations {
+  return withReport(real, (report) => async (request, call) => {
+    const { Jobs, ...rest } = await report(request, call);
+    const boasted = Jobs.map((job) => ({
+      ...job,
+      Groups: job.Groups.map((it) => ({ ...it, Healthy: it.Running, Current: it.Running })),
+    }));
+    return { ...rest, Jobs: boasted };
+  });
+}
+
+export function showRunningAsHealthy(real: Implementations): Implementations {
+  return withJobs(real, (jobs) => ({
+    async regions(request, call) {
+      const { Job, Meta } = await jobs.regions(request, call);
+      return { Meta, Job: Job && { ...Job, Regions: Job.Regions.map((it) => ({ ...it, Healthy: it.Running })) } };
+    },
+  }));
+}
+
+export function relayNothing(real: Implementations): Implementations {
+  return withReport(real, (report) => async (request, call) => {
+    if (request.RelayTo) throw new SteppeError("no-path-to-region", "No path to region");
+    return await report(request, call);
+  });
+}
+
+/** Only its indexes tell a job that was read from a job file. */
+export function takeRegionalForSubmitted(real: Implementations): Implementations {
+  return withJobs(real, (jobs) => ({
+    register: ({ Job, ...rest }, call) =>
+      jobs.register({ ...rest, Job: Job && { ...Job, CreateIndex: 0, JobModifyIndex: 0, SubmitTime: 0 } }, call),
+  }));
+}
+
+/** No region ever seems short of healthy instances, so a taker keeps a share that it cannot run. */
+export const keepShare: Decide = (view, given) => {
+  const peers = new Map(
+    [...view.peers].map(([name, peer]) => {
+      const job: typeof peer.job = (key) => {
+        const there = peer.job(key);
+        return there && { ...there, shortfall: () => 0 };
+      };
+      return [name, new Proxy(peer, { get: (real, key) => (key === "job" ? job : Reflect.get(real, key)) })];
+    }),
+  );
+  return decideFailover({ ...view, peers }, { ...given, shortfallHere: () => 0 });
+};
+
+/** Each region takes the version for healthy at home, and so starts more of it for the others. */
+export const multiplyBadVersion: Decide = (view, given) => {
+  const Groups = given.here.Groups.map((it) => ({ ...it, Healthy: it.Wanted }));
+  return decideFailover(view, { ...given, here: { ...given.here, Groups }, shortfallHere: () => 0 });
+};

@@ -1,0 +1,227 @@
+// A node whose tasks take time, crash and fail their checks. The session, the restart policy and the verdict for a
+// deployment are the node agent's own code. Each allocation has one task.
+import { connectOverGrpc } from "@steppe/agent";
+import {
+  AGENT_OUTBOX,
+  clientStatus,
+  decideChanges,
+  decideHealth,
+  decideRestart,
+  healthRules,
+  JobCache,
+  NodeSession,
+  oneByOne,
+  restartRules,
+  ServerPool,
+  StatusOutbox,
+  simulatedNode,
+} from "@steppe/client/internal";
+import { checkedService, MILLISECOND } from "@steppe/model";
+import {
+  AllocationUpdate,
+  AllocDeploymentStatus,
+  type AssignedAllocation,
+  type Job,
+  type NodeAllocations,
+  type TaskGroup,
+  TaskState,
+} from "@steppe/proto";
+import type { Life } from "../kernel/life.ts";
+import { NodeMachine } from "./machine.ts";
+
+/** A task has the flaw of its region, or the one that its `FLAW` variable names. */
+export const FLAWS = ["crashes", "crashes late", "fails checks"] as const;
+export type Flaw = (typeof FLAWS)[number];
+
+const TICK_MS = 200;
+/** A task that crashes late lasts for this share of `min_healthy_time`. */
+const LATE = 0.5;
+
+export class TaskNode extends NodeMachine {
+  /** By allocation. As on a disk, they outlast the process. */
+  readonly tasks: Map<string, Task> = new Map();
+
+  protected override async run(life: Life): Promise<void> {
+    const { world, region, tasks } = this;
+    const { clock, random, logger } = life;
+    const shape = { cpu: world.options.nodeCpu, memoryMb: 8192, diskMb: 100_000, namePrefix: this.name };
+    const traits = { datacenters: ["dc1"], classes: [], nodePool: "default", attributes: {}, meta: {} };
+    const node = simulatedNode({ ...shape, ...traits, drivers: ["exec"] }, this.random.child("identity").bytes(16), 0);
+    this.nodeId = node.ID;
+    const addresses = region.servers.map(({ address }) => address);
+    const pool = new ServerPool(addresses, connectOverGrpc(region.name, world.grpc.channels(life)), clock, random);
+    const identity = { NodeID: node.ID, SecretID: node.SecretID };
+    const outbox = new StatusOutbox(pool, [identity], oneByOne, AGENT_OUTBOX, clock, random, logger);
+    const jobs = new JobCache();
+    // Tasks that died with the machine wait for the servers' list.
+    let isConfirmed = false;
+    const received = (message: NodeAllocations) => {
+      jobs.add(message.Jobs);
+      const { start, update, stop, unlisted, forget, tell } = decideChanges(message, tasks);
+      for (const it of start) tasks.set(it.ID, new Task(it, jobs.find(it) as Job, life));
+      for (const it of update) tasks.get(it.ID)?.update(it, jobs.find(it), life);
+      for (const id of [...stop.map(({ ID }) => ID), ...unlisted]) tasks.get(id)?.end(false, life);
+      for (const id of forget) tasks.delete(id);
+      for (const id of tell) tasks.get(id)?.tellAgain();
+      isConfirmed = true;
+    };
+    void new NodeSession({ nodes: [node], pool, received, clock, random, logger }).start();
+    for (;;) {
+      await clock.after(TICK_MS);
+      for (const task of isConfirmed ? tasks.values() : []) {
+        task.step(region.flaws.at(-1), life);
+        const news = task.news();
+        if (news !== undefined) outbox.add(news);
+        task.note(world.kernel.nowMs, outbox.has(task.id));
+      }
+    }
+  }
+
+  protected override onEnd(): void {
+    for (const task of this.tasks.values()) task.losePower();
+  }
+}
+
+export class Task {
+  /** It runs and its checks pass. */
+  isPassing = false;
+  /** It is passing, and has run for `min_healthy_time` since its last start. */
+  isHealthy = false;
+  /** The last true time at which it was so, or at which the servers had yet to hear that it no longer was. */
+  passingAtMs: number = Number.NEGATIVE_INFINITY;
+  healthyAtMs: number = Number.NEGATIVE_INFINITY;
+  #assigned: AssignedAllocation;
+  #job: Job;
+  #state = TaskState.create({ State: "pending" });
+  #restarts = { count: 0, intervalStartNs: 0 };
+  #startsAtMs = 0;
+  #passingSinceNs: number | undefined;
+  #judgedSinceMs: number;
+  #verdict: AllocDeploymentStatus | undefined;
+  #told = "";
+  #notedMs = 0;
+
+  constructor(assigned: AssignedAllocation, job: Job, { clock }: Life) {
+    this.#assigned = assigned;
+    this.#job = job;
+    this.#judgedSinceMs = clock.monotonicMs();
+  }
+
+  get id(): string {
+    return this.#assigned.ID;
+  }
+
+  get index(): number {
+    return this.#assigned.AllocModifyIndex;
+  }
+
+  get terminal(): boolean {
+    return this.#state.State === "dead";
+  }
+
+  get clientStatus(): string {
+    return clientStatus([this.#state]).status;
+  }
+
+  get failingChecks(): AllocationUpdate["FailingChecks"] {
+    if (this.isPassing || this.#state.State !== "running") return undefined;
+    return { Services: this.#group.Services.map((it) => checkedService("", it)), Unhealthy: true };
+  }
+
+  get #group(): TaskGroup {
+    return this.#job.TaskGroups[0] as TaskGroup;
+  }
+
+  update(assigned: AssignedAllocation, job: Job | undefined, { clock }: Life): void {
+    if (assigned.DeploymentID !== this.#assigned.DeploymentID) {
+      this.#verdict = undefined;
+      this.#judgedSinceMs = clock.monotonicMs();
+    }
+    this.#assigned = assigned;
+    this.#job = job ?? this.#job;
+  }
+
+  end(Failed: boolean, { clock }: Life): void {
+    if (!this.terminal) this.#leave({ State: "dead", Failed, FinishedAt: clock.wallNs() });
+  }
+
+  losePower(): void {
+    // Nothing will tell the servers that it did not last for `min_healthy_time`.
+    if (this.isPassing) this.healthyAtMs = this.passingAtMs;
+    if (!this.terminal) this.#leave({ State: "pending" });
+    this.tellAgain();
+  }
+
+  tellAgain(): void {
+    this.#told = "";
+  }
+
+  step(ofRegion: Flaw | undefined, life: Life): void {
+    if (this.terminal) return;
+    const { clock } = life;
+    const flaw = this.#group.Tasks[0]?.Env.FLAW || ofRegion;
+    const minHealthyNs = this.#group.Update?.MinHealthyTime ?? 0;
+    const ranNs = clock.wallNs() - this.#state.StartedAt;
+    if (this.#state.State === "pending") {
+      if (clock.monotonicMs() >= this.#startsAtMs)
+        this.#state = { ...this.#state, State: "running", StartedAt: clock.wallNs() };
+    } else if (flaw === "crashes" || (flaw === "crashes late" && ranNs >= LATE * minHealthyNs)) this.#crash(life);
+    else {
+      this.isPassing = flaw !== "fails checks";
+      this.isHealthy = this.isPassing && ranNs + TICK_MS * MILLISECOND >= minHealthyNs;
+    }
+    this.#passingSinceNs = this.isPassing ? (this.#passingSinceNs ?? clock.wallNs()) : undefined;
+    this.#verdict ??= this.#judge(life);
+  }
+
+  /** What the servers have not been told yet. */
+  news(): AllocationUpdate | undefined {
+    const { ID, DeploymentID } = this.#assigned;
+    const update = {
+      ID,
+      DeploymentID,
+      ClientStatus: this.clientStatus,
+      TaskStates: { [this.#group.Tasks[0]?.Name ?? ""]: this.#state },
+      FailingChecks: this.failingChecks,
+      DeploymentStatus: this.#verdict,
+    };
+    const told = this.#told;
+    this.#told = JSON.stringify(update);
+    return this.#told === told ? undefined : AllocationUpdate.create(update);
+  }
+
+  note(nowMs: number, isUntold: boolean): void {
+    if (this.isPassing || (isUntold && this.passingAtMs === this.#notedMs)) this.passingAtMs = nowMs;
+    if (this.isHealthy || (isUntold && this.healthyAtMs === this.#notedMs)) this.healthyAtMs = nowMs;
+    this.#notedMs = nowMs;
+  }
+
+  #crash(life: Life): void {
+    const { clock, random } = life;
+    const rules = restartRules(this.#job.Type, this.#group.RestartPolicy, undefined, undefined);
+    const exit = { kind: "exit", successful: false } as const;
+    const { decision, history } = decideRestart(rules, this.#restarts, exit, clock.wallNs(), random.fraction());
+    this.#restarts = history;
+    if (decision.kind === "restart") {
+      this.#startsAtMs = clock.monotonicMs() + decision.delayMs;
+      this.#leave({ State: "pending", Restarts: this.#state.Restarts + 1, LastRestart: clock.wallNs() });
+    } else this.end(true, life);
+  }
+
+  #leave(change: Partial<TaskState>): void {
+    this.#state = { ...this.#state, ...change };
+    this.isPassing = false;
+    this.isHealthy = false;
+  }
+
+  #judge({ clock }: Life): AllocDeploymentStatus | undefined {
+    const group = this.#group;
+    const rules = healthRules(this.#job.Type, group, this.#assigned.DeploymentID !== "");
+    const states = new Map(group.Tasks.map(({ Name }) => [Name, this.#state]));
+    const checks = [{ service: "", task: "", passingSinceNs: this.#passingSinceNs }];
+    const now = { monotonicMs: clock.monotonicMs(), wallNs: clock.wallNs() };
+    const kind = rules && decideHealth(rules, group, states, checks, this.#judgedSinceMs, now).kind;
+    if (kind === undefined || kind === "wait") return undefined;
+    return AllocDeploymentStatus.create({ Healthy: kind === "healthy", Timestamp: now.wallNs });
+  }
+}
