@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster, describeResult, runChaos, type Workload } from "steppe/testing";
+import { Cluster, describeResult, runChaos, type Workload } from "@steppe/library";
 import { type Cell, median, type Scenario } from "./scenario.ts";
 
 const ROUNDS = 3;
