@@ -82,12 +82,13 @@ function healthyFrom(view: StateView, allocation: AllocationView, now: number): 
   // An instance that missed its deadline may recover, but an operator's verdict stands.
   if (verdict === false && (isJudged || group.Update?.HealthCheck === "manual")) return undefined;
   if (verdict === undefined && isJudged) return Infinity;
-  if (!isService || (verdict && !hasRestarted(allocation))) return 0;
+  if (!isService) return 0;
   const minHealthyTime = group.Update?.MinHealthyTime ?? 0;
   // Most have not changed for long, and their tasks' times need not be unpacked.
   if (allocation.ModifyTime + minHealthyTime <= now) return 0;
 
   const startedAt = lastStartOf(allocation, group);
+  // A verdict is about one run. A start after the node's reboot is a new run, although it counts as no restart.
   if (verdict && startedAt <= (allocation.DeploymentStatus?.Timestamp ?? 0)) return 0;
   // The node's clock may be wrong. The log's times say between which moments the start must have been.
   const earliest = hasRestarted(allocation) ? startedAt + CLOCK_LAG_MAX : allocation.CreateTime;

@@ -1,13 +1,21 @@
 import { SECOND } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
-import { AllocationUpdate, type Job, RegisterJob, type TaskState, UpdateStrategy } from "@steppe/proto";
+import {
+  AllocationUpdate,
+  Deployment,
+  type Job,
+  type Plan,
+  RegisterJob,
+  type TaskState,
+  UpdateStrategy,
+} from "@steppe/proto";
 import type { JobView } from "@steppe/state";
 import { Ledger, planFor } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { jobReportOf } from "./job-report.ts";
 
 /** One instance on the node "a", placed at second 0, with a `min_healthy_time` of 10 s. The node "b" is idle. */
-function region(fields: Partial<Job> = {}, datacenterOfB = "dc1") {
+function region(fields: Partial<Job> = {}, datacenterOfB = "dc1", plan: Partial<Plan> = {}) {
   const ledger = new Ledger();
   const { state, now: zero } = ledger;
   const at = (seconds: number) => zero + seconds * SECOND;
@@ -21,12 +29,17 @@ function region(fields: Partial<Job> = {}, datacenterOfB = "dc1") {
     }
     return ledger.run({ $case: "RegisterJob", value: RegisterJob.create({ Job }) });
   };
-  ledger.run({ $case: "ApplyPlan", value: planFor(ledger, register().EvalID, "web", "web", [[0, "a"]]) });
+  const placement = planFor(ledger, register().EvalID, "web", "web", [[0, "a"]]);
+  ledger.run({ $case: "ApplyPlan", value: { ...placement, ...plan } });
   const [ID = ""] = state.allocations.byId.keys();
-  const reportTask = (seconds: number, task: Partial<TaskState> = {}, skew = 0) => {
+  const reportTask = (seconds: number, task: Partial<TaskState> = {}, skew = 0, Healthy?: boolean) => {
     ledger.now = at(seconds);
     const TaskStates = { web: { State: "running", StartedAt: at(seconds + skew), ...task } };
-    const Updates = [AllocationUpdate.create({ ID, ClientStatus: "running", TaskStates })];
+    const verdict = Healthy && {
+      DeploymentID: plan.DeploymentID,
+      DeploymentStatus: { Healthy, Timestamp: at(seconds) },
+    };
+    const Updates = [AllocationUpdate.create({ ID, ClientStatus: "running", TaskStates, ...verdict })];
     ledger.run({ $case: "UpdateAllocations", value: { Updates } });
   };
   const report = (seconds: number, heard = "ab", silent = "", heardAgoMs = 0) => {
@@ -69,6 +82,18 @@ test.each([-3_600, 3_600])("a node's clock that is off by %i s neither skips nor
 test("a node's clock that is behind does not shorten the wait after a restart", () => {
   const { reportTask, report } = region();
   reportTask(100, { Restarts: 1 }, -30);
+  expect([report(109).Healthy, report(110).Healthy]).toEqual([0, 1]);
+});
+
+test("a deployment's verdict does not cover the run after a reboot, which counts as no restart", () => {
+  const TaskGroups = { web: { DesiredTotal: 1 } };
+  const deployment = Deployment.create({ ID: "d", Namespace: "default", JobID: "web", Status: "running", TaskGroups });
+  const { reportTask, report } = region({}, "dc1", { Deployment: deployment, DeploymentID: "d" });
+  reportTask(1);
+  expect(report(20).Healthy).toBe(0);
+  reportTask(11, {}, -10, true);
+  expect(report(20).Healthy).toBe(1);
+  reportTask(100);
   expect([report(109).Healthy, report(110).Healthy]).toEqual([0, 1]);
 });
 
