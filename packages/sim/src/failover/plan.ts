@@ -71,7 +71,8 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       server: {
         snapshotEntries: random.pick([40, 100_000]),
         numSchedulers: 1,
-        durability: "log",
+        // Only with a journal does a simulated server have a disk, on which it remembers the known regions.
+        durability: "journal",
         // The default: after a change of leader, a dead node stays `ready` for longer than any run lasts.
         failoverHeartbeatTtlMs: 300_000,
       },

@@ -202,7 +202,9 @@ export class Region {
 
   /** All its machines go down, and return with nothing of what they had. */
   wipe(forMs: number): void {
-    for (const machine of this.machines) machine.crash(forMs);
+    for (const machine of this.machines)
+      if (machine instanceof ServerMachine) machine.losePower(forMs, true);
+      else machine.crash(forMs);
     for (const node of this.nodes) if (node instanceof TaskNode) node.tasks.clear();
     this.logs.restore({ streams: [], snapshots: new Map() });
     this.witness.forget();
