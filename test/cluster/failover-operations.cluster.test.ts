@@ -243,6 +243,29 @@ describe("three regions", SLOW, () => {
       await untilLive({ us: 2, eu: 2, ap: 2 });
     });
 
+    test("tries a second bad version where the first one failed, and then the fix", async () => {
+      await deploy({ meta, maxParallel: 1 });
+      await register("us", { meta, maxParallel: 1, version: "bad" });
+      await untilLive({ eu: 3, ap: 3 });
+      await register("us", { meta, maxParallel: 1, version: "bad", update: { HealthyDeadline: 100e9 } });
+      await untilDeployment("us", 2, "running");
+      await untilRestarts("us", 6);
+      expect(await Promise.all(["eu", "ap"].map(versions))).toEqual(["000", "000"]);
+      await register("us", { meta, maxParallel: 1, version: "2" });
+      for (const name of REGIONS) await untilDeployment(name, 3, "successful");
+      await untilLive({ us: 2, eu: 2, ap: 2 });
+    });
+
+    test("is updated round a region whose tasks crash in every version", async () => {
+      await deploy({ meta, maxParallel: 1 });
+      await breakIn("us");
+      await untilLive({ eu: 3, ap: 3 });
+      for (const version of [1, 2]) {
+        await register("us", { meta, maxParallel: 1, version: `good-${version}` });
+        await untilDeployment("ap", version, "successful", 'region "us" is covered by other regions');
+      }
+    });
+
     test("does not multiply a version that is healthy nowhere", async () => {
       const web = {
         counts: { us: 2, eu: 2, ap: 2 },

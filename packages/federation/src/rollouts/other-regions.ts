@@ -1,9 +1,10 @@
 // What the view says about the other regions of one rollout, and the order of their turns.
 import { MILLISECOND, regionsOf } from "@steppe/model";
 import type { RolloutProgress } from "@steppe/proto";
-import type { JobView, StateView } from "@steppe/state";
+import type { JobKey, JobView, StateView } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
+import { progressOf } from "../view/progress.ts";
 import { type FederationView, isDraining, isFailed, isOlderRelease, lostForMs, witnessesOf } from "../view/view.ts";
 import type { OtherRegion, Situation } from "./next-step.ts";
 import { phaseOf } from "./turns.ts";
@@ -44,11 +45,24 @@ export function otherRegionsOf(
 }
 
 /** Those whose work runs elsewhere. None beside an older release, which would wait for them while they wait for it. */
-function coveredRegions({ peers }: FederationView, { failovers }: StateView, { job, key }: JobView): Set<string> {
+function coveredRegions(view: FederationView, state: StateView, entry: JobView): Set<string> {
+  const [{ peers }, { job, key }] = [view, entry];
   const heard = regionsOf(job).flatMap((name) => (peers.get(name)?.report ? (peers.get(name) ?? []) : []));
   if (heard.some(({ report }) => isOlderRelease(report))) return new Set();
-  const here = failovers.get(key)?.Covers.map(({ Region }) => Region) ?? [];
-  return new Set([...here, ...heard.flatMap((peer) => peer.job(key)?.report.Covers ?? [])]);
+  const here = state.failovers.get(key)?.Covers.map(({ Region }) => Region) ?? [];
+  const covered = [...here, ...heard.flatMap((peer) => peer.job(key)?.report.Covers ?? [])];
+  return new Set(covered.filter((name) => !hasBadVersion(view, state, entry, name)));
+}
+
+/**
+ * Whether the region last ran an earlier version that became stable nowhere. That version may be why it is covered, so
+ * it keeps its turn: otherwise each attempt at a fix would take down one more region.
+ */
+function hasBadVersion(view: FederationView, state: StateView, { job, key, rollout }: JobView, name: string): boolean {
+  const progressIn = (it: string) => (it === view.region ? progressOf(state, key) : view.peers.get(it)?.progress(key));
+  const lastStable = Math.max(...regionsOf(job).map((it) => progressIn(it)?.LastStable ?? 0));
+  const lastPlaced = progressIn(name)?.LastPlaced ?? 0;
+  return lastStable < lastPlaced && lastPlaced < rollout && coverOf(view, key, name) === "unhealthy";
 }
 
 function otherRegionOf(
@@ -95,7 +109,7 @@ function otherRegionOf(
       mayBeRunning: !isLost && (isReached || !isOrigin),
     };
   }
-  const cover = isCovered && peer ? coverOf(peer.job(key)?.report.NoNodes, isDraining(peer.report)) : undefined;
+  const cover = isCovered && peer ? coverOf(view, key, name) : undefined;
   if (!isSilent && there.Rollout > Rollout) return { ...known, cover, phase: "over", isAhead: true };
   if (!isSilent) return { ...known, cover, phase: phaseOf(there.Status) };
   const lackingForMs = (view.now - (lackingSince.get(name) ?? view.now)) / MILLISECOND;
@@ -103,7 +117,8 @@ function otherRegionOf(
   return { ...known, cover, phase, isAwaited: !isLacking };
 }
 
-function coverOf(hasNoNodes: boolean | undefined, isDrained: boolean): OtherRegion["cover"] {
-  if (isDrained) return "draining";
-  return hasNoNodes ? "no-nodes" : "unhealthy";
+function coverOf({ peers, records }: FederationView, key: JobKey, name: string): OtherRegion["cover"] {
+  const peer = peers.get(name);
+  if (records.get(name)?.Draining || isDraining(peer?.report)) return "draining";
+  return peer?.job(key)?.report.NoNodes ? "no-nodes" : "unhealthy";
 }

@@ -1,7 +1,7 @@
 // What a region reports of its multiregion registrations, and of their rollouts.
 import { hash } from "node:crypto";
 import { own } from "@steppe/model";
-import type { Deployment, RolloutProgress, RolloutsResponse } from "@steppe/proto";
+import { type Deployment, RolloutProgress, type RolloutsResponse } from "@steppe/proto";
 import type { JobKey, JobView, StateView } from "@steppe/state";
 import { isReverted } from "../regional-jobs/differences.ts";
 
@@ -18,9 +18,9 @@ export function registrationsOf(state: StateView, knownDigest: string): Rollouts
 /** How far this region is with the job's newest multiregion registration. */
 export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const entry = state.jobs.byKey.get(Key);
-  if (entry === undefined) return { Key, Rollout: 0, Status: "none", Idle: true, Placed: false, Reverted: false };
+  if (entry === undefined) return RolloutProgress.create({ Key, Status: "none", Idle: true });
   const { job, rollout: Rollout, rolloutVersion } = entry;
-  const registration = { Key, Rollout, Reverted: isReverted(entry), Placed: false };
+  const registration = { Key, Rollout, Reverted: isReverted(entry), Placed: false, ...lastRegistrations(entry) };
   const deployments = [...(state.deployments.ofJob(job.Namespace, job.ID)?.entries ?? [])];
   const own = deployments.findLast(
     ({ deployment: it }) => it.JobVersion === rolloutVersion && it.JobCreateIndex === job.CreateIndex,
@@ -32,6 +32,13 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const isCurrent = job.Version === rolloutVersion;
   if (isCurrent && hasPendingEvaluation(state, entry)) return { ...registration, Status: "initializing", Idle: false };
   return { ...registration, Status: "none", Idle: !isCurrent || entry.liveAllocations === 0 };
+}
+
+function lastRegistrations({ allocations, versions }: JobView): Pick<RolloutProgress, "LastPlaced" | "LastStable"> {
+  return {
+    LastPlaced: [...allocations].reduce((last, { Job }) => Math.max(last, Job.Rollout), 0),
+    LastStable: Math.max(0, ...versions.map(({ Stable, Rollout }) => (Stable ? Rollout : 0))),
+  };
 }
 
 function hasPendingEvaluation({ evaluations }: StateView, { job }: JobView): boolean {
