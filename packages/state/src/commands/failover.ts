@@ -45,8 +45,7 @@ export function setFailovers(state: State, step: Step, { Term, Jobs }: SetFailov
     if (job === undefined) continue;
     const counts = () => job.job.TaskGroups.map((group) => wantedCount(state, job.job, group)).join();
     const before = counts();
-    const isEmpty = decision.Covers.length + decision.Extra.length + decision.Scaled.length === 0;
-    state.putFailover(step, job.key, isEmpty ? undefined : decision);
+    record(state, step, job, decision);
     if (job.job.Stop || counts() === before) continue;
     followCounts(state, step, job);
     createEvaluation(state, step, job.job, "region-failover");
@@ -70,13 +69,21 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
     const scaled = decision.Scaled.find((it) => it.Region === region && it.Rollout >= (was?.Since ?? previous.Rollout));
     return Math.max(0, is.Count - (scaled?.Counts.find(({ Name }) => Name === group) ?? was ?? { Count: 0 }).Count);
   };
+  const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
   const moves = job.job.TaskGroups.flatMap(({ Name, Count = 1 }) => {
     const raised = regionsOf(job.job).reduce((sum, region) => sum + raisedIn(region, Name), 0);
-    const moved = Math.min((groupOf(before, Name)?.Count ?? 0) - Count, raised);
-    return moved > 0 ? { Name, moved } : [];
+    // Counts that move back take the place of the extras that were kept. Extras that cover a region stay on top.
+    const kept = decision.Covers.length === 0 ? (extras.get(Name) ?? 0) : 0;
+    const moved = Math.max(-kept, Math.min((groupOf(before, Name)?.Count ?? 0) - Count, raised));
+    return moved === 0 ? [] : { Name, moved };
   });
   if (moves.length === 0) return;
-  const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
   for (const { Name, moved } of moves) extras.set(Name, (extras.get(Name) ?? 0) + moved);
-  state.putFailover(step, job.key, { ...decision, Extra: [...extras].map(([Name, Count]) => ({ Name, Count })) });
+  const Extra = [...extras].flatMap(([Name, Count]) => (Count === 0 ? [] : { Name, Count }));
+  record(state, step, job, { ...decision, Extra });
+}
+
+function record(state: State, step: Step, { key }: JobState, decision: JobFailover): void {
+  const isEmpty = decision.Covers.length + decision.Extra.length + decision.Scaled.length === 0;
+  state.putFailover(step, key, isEmpty ? undefined : decision);
 }

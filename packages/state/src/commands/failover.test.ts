@@ -1,0 +1,49 @@
+import { MINUTE, regionalJob } from "@steppe/model";
+import { mockJob } from "@steppe/model/internal";
+import { ClaimLease, JobFailover, MultiregionRegion, RegisterCopy } from "@steppe/proto";
+import { expect, test } from "vitest";
+import { LOG_VERSION } from "../log-version.ts";
+import { Ledger } from "../testing/ledger.ts";
+import { wantedCount } from "../wanted-count.ts";
+
+/** The region us. `register` returns how many instances it wants then. */
+function region() {
+  const ledger = new Ledger();
+  ledger.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
+  const register = (us: number, eu: number) => {
+    const Regions = Object.entries({ us, eu }).map(([Name, Count]) => MultiregionRegion.create({ Name, Count }));
+    const Job = mockJob({
+      ID: "web",
+      Meta: { steppe_failover_after: "5s" },
+      Multiregion: { Strategy: undefined, Regions },
+    });
+    for (const group of Job.TaskGroups) group.Count = 0;
+    const Register = { Job: regionalJob(Job, "us") };
+    const Owed = { Namespace: "default", JobID: "web", Job };
+    ledger.run({ $case: "RegisterCopy", value: RegisterCopy.create({ Register, Owed, First: true, Rollout: 1 }) });
+    const { job } = ledger.state.jobs.get("default", "web") ?? expect.unreachable();
+    return wantedCount(ledger.state, job, job.TaskGroups[0] ?? expect.unreachable());
+  };
+  return { ledger, register };
+}
+
+test("counts that move away are kept, and are not added again when they move back", () => {
+  const { ledger, register } = region();
+  expect([register(6, 1), register(1, 6), register(4, 3), register(7, 1)]).toEqual([6, 6, 6, 7]);
+  expect(ledger.state.failovers.size).toBe(0);
+});
+
+test("of a lowered count, only what another region gains is kept", () => {
+  const { register } = region();
+  expect([register(6, 1), register(1, 3)]).toEqual([6, 3]);
+});
+
+test("extras that cover a region stay on top of a raised count", () => {
+  const { ledger, register } = region();
+  register(2, 2);
+  const cover = { Covers: [{ Region: "eu" }], Extra: [{ Name: "web", Count: 2 }] };
+  const Jobs = [JobFailover.create({ Namespace: "default", JobID: "web", ...cover })];
+  const { Term } = ledger.run({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: MINUTE }) });
+  ledger.run({ $case: "SetFailovers", value: { Term, Jobs } });
+  expect(register(3, 2)).toBe(5);
+});
