@@ -14,6 +14,7 @@ export class ServerPool {
   #known: readonly string[] = [];
   #current: string;
   #moved = new AbortController();
+  #heard = new AbortController();
 
   constructor(configured: readonly string[], connect: Connect, clock: Clock, random: Random) {
     if (configured.length === 0) throw new Error("a node agent needs the address of at least one server");
@@ -34,6 +35,11 @@ export class ServerPool {
     return this.#moved.signal;
   }
 
+  /** Aborts when a server next responds to a heartbeat or registration. */
+  get heard(): AbortSignal {
+    return this.#heard.signal;
+  }
+
   server(): NodeAgentServer {
     const known = this.#connections.get(this.#current);
     if (known !== undefined) return known;
@@ -45,6 +51,8 @@ export class ServerPool {
   /** The servers as one of them tells them. Those of the configuration stay as a last resort. */
   learn(addresses: readonly string[]): void {
     if (addresses.length > 0) this.#known = addresses;
+    this.#heard.abort();
+    this.#heard = new AbortController();
   }
 
   get addresses(): readonly string[] {

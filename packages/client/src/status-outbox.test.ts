@@ -9,6 +9,7 @@ import { createStepClock, type StepClock, settle } from "./testing/step-clock.ts
 
 let clock: StepClock;
 let server: ServerDouble;
+let pool: ServerPool;
 let outbox: StatusOutbox<AllocationUpdate>;
 
 beforeEach(() => {
@@ -16,15 +17,8 @@ beforeEach(() => {
   server = createServerDouble();
   server.nodes.set("n", "s");
   const random = seededRandom();
-  outbox = new StatusOutbox(
-    new ServerPool(["a", "b"], server.connect, clock, random),
-    [{ NodeID: "n", SecretID: "s" }],
-    oneByOne,
-    AGENT_OUTBOX,
-    clock,
-    random,
-    silent,
-  );
+  pool = new ServerPool(["a", "b"], server.connect, clock, random);
+  outbox = new StatusOutbox(pool, [{ NodeID: "n", SecretID: "s" }], oneByOne, AGENT_OUTBOX, clock, random, silent);
 });
 
 const update = (ID: string, ClientStatus: string) => AllocationUpdate.create({ ID, ClientStatus });
@@ -70,6 +64,16 @@ test("outbox: unknown outcome, the same request ID again, by another server, unt
   expect(last?.RequestID).not.toBe(first?.RequestID);
   expect(server.updates.get("x")?.ClientStatus).toBe("complete");
   expect(outbox.size).toBe(0);
+});
+
+test("outbox: after an outage, updates follow the first heartbeat at once", async () => {
+  failFirst(Infinity, new Error("connection refused"));
+  outbox.add(update("x", "failed"));
+  await clock.advance(60_000);
+  server.intercept = () => undefined;
+  pool.learn(["a", "b"]);
+  await settle();
+  expect(server.updates.get("x")?.ClientStatus).toBe("failed");
 });
 
 test("outbox: one update is refused, the others of its batch still arrive", async () => {

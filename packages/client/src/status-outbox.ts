@@ -183,7 +183,9 @@ export class StatusOutbox<T extends { readonly ID: string }> {
       await this.#pool.call(this.#closing.signal, (server, signal) => this.#deliverTo(server, request, signal));
       this.#acknowledged += batch.length;
     };
-    await retry(this.#clock, this.#closing.signal, send, (err, failures) => {
+    // The servers believe what they know of a node that they hear, so a heartbeat ends the backoff.
+    const after = (ms: number) => this.#clock.after(ms, AbortSignal.any([this.#closing.signal, this.#pool.heard]));
+    await retry({ after }, this.#closing.signal, send, (err, failures) => {
       if (isRefusedForGood(err)) throw err;
       this.#logger.warn({ err, updates: batch.length }, "allocation updates were not acknowledged; retrying");
       return backoffMs(RETRY, failures, this.#random);
