@@ -17,6 +17,8 @@ export interface Instance {
   readonly isPlaced: boolean;
   /** Its servers have ended it, and not because they lost its node. */
   readonly isStopped: boolean;
+  /** Its deployment waits for the progress deadline, also if it has recovered since. */
+  readonly missedDeadline: boolean;
   readonly runs: boolean;
   readonly isHealthy: boolean;
   /** It is so, or its servers cannot know yet that it no longer is. */
@@ -123,6 +125,7 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
     isCanary,
     isPlaced: !terminal,
     isStopped: DesiredStatus !== "run" && ClientStatus !== "lost",
+    missedDeadline: allocation.isHealthy === false,
     runs: task?.clientStatus === "running",
     isHealthy: task?.isHealthy ?? false,
     seemsHealthy: task !== undefined && nowMs - task.healthyAtMs < SILENCE_MS,

@@ -95,6 +95,8 @@ function awaitsPromotion({ instances }: Facts): boolean {
 function needsRepair(region: Facts, all: readonly Facts[]): boolean {
   const { spec, isStopped } = region.asked;
   const isReverted = all.some(({ asked }) => asked.revertedFrom === spec.revision);
+  // A wiped region is not given a registration that the others have reverted.
+  if (region.asked.revertedFrom !== undefined && all.some(({ asked }) => asked.write === 0)) return true;
   const isHeld = !region.hasLeftRollout && all.some(({ hasLeftRollout }) => hasLeftRollout) && outdated(region) > 0;
   return region.hasFailedDeployment || (!isStopped && (spec.flaw !== "" || isReverted || isHeld));
 }

@@ -36,6 +36,8 @@ export type Flaw = (typeof FLAWS)[number];
 const TICK_MS = 200;
 /** A task that crashes late lasts for this share of `min_healthy_time`. */
 const LATE = 0.5;
+/** By then a node that has started runs the tasks that waited for it, and they are healthy. */
+const FIRST_STARTS_MS = 10_000;
 
 export class TaskNode extends NodeMachine {
   /** By allocation. As on a disk, they outlast the process. */
@@ -66,13 +68,15 @@ export class TaskNode extends NodeMachine {
       isConfirmed = true;
     };
     void new NodeSession({ nodes: [node], pool, received, clock, random, logger }).start();
+    // A task that waited for its node is dated by that node's clock alone, which may be behind.
+    const lookOlderUntilMs = world.options.skewMs > TICK_MS ? world.kernel.nowMs + FIRST_STARTS_MS : 0;
     for (;;) {
       await clock.after(TICK_MS);
       for (const task of isConfirmed ? tasks.values() : []) {
         task.step(region.flaws.at(-1), life);
         const news = task.news();
         if (news !== undefined) outbox.add(news);
-        task.note(world.kernel.nowMs, outbox.has(task.id));
+        task.note(world.kernel.nowMs, outbox.has(task.id), world.kernel.nowMs < lookOlderUntilMs);
       }
     }
   }
@@ -190,9 +194,10 @@ export class Task {
     return this.#told === told ? undefined : AllocationUpdate.create(update);
   }
 
-  note(nowMs: number, isUntold: boolean): void {
+  note(nowMs: number, isUntold: boolean, mayLookOlder: boolean): void {
     if (this.isPassing || (isUntold && this.passingAtMs === this.#notedMs)) this.passingAtMs = nowMs;
-    if (this.isHealthy || (isUntold && this.healthyAtMs === this.#notedMs)) this.healthyAtMs = nowMs;
+    const looksHealthy = mayLookOlder && this.#state.Restarts === 0 ? this.isPassing : this.isHealthy;
+    if (looksHealthy || (isUntold && this.healthyAtMs === this.#notedMs)) this.healthyAtMs = nowMs;
     this.#notedMs = nowMs;
   }
 

@@ -13,6 +13,9 @@ export function* takeover(history: History): Iterable<string> {
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
     if (placed.length <= before.placed.length) continue;
+    // An instance that is kept for a move of counts is rescheduled like any other.
+    const earlier = history.of(name, RECOVER_MS).slice(0, -1);
+    if (earlier.some((it) => it.covers.length === 0 && it.placed.length >= placed.length)) continue;
     const hasReason = (it: Facts) => it.covers.length > 0 || it.instances.some((one) => one.isCanary && one.isPlaced);
     if (!history.of(name, NOTICE_MS).some((it) => hasReason(it) || it.own >= placed.length))
       yield `${name} starts extra instances, and covers no region`;

@@ -1,6 +1,6 @@
 // The job keeps its total of healthy instances while there is a way to.
 import { type Facts, sum, totalOf } from "../facts.ts";
-import { type History, NOTICE_MS, RECOVER_MS } from "../history.ts";
+import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 
 /** No failback, drain or move of counts stops a healthy instance that the total needs. */
 export function* stop(history: History): Iterable<string> {
@@ -14,7 +14,10 @@ export function* stop(history: History): Iterable<string> {
     const isAskedHere = asked.isStopped || lately.some((it) => it.asked.write === asked.write && it.own > own);
     const isPromotion = lately.some((it) => it.instances.some(({ isPlaced, isCanary }) => isPlaced && isCanary));
     if (isAskedHere || isPromotion) continue;
-    const replaced = placed.filter(({ id }) => !before.instances.some((was) => was.id === id)).length;
+    // A rolling update may have one instance down.
+    const isUpdating =
+      outdated(region) > 0 && placed.some((it) => !it.isHealthy && it.revision === asked.spec.revision);
+    const replaced = placed.filter(({ id }) => !before.instances.some((was) => was.id === id)).length || +isUpdating;
     const left = replaced + sum(history.now, (it) => reliedOn(history, it, it === region));
     const total = Math.min(...lately.map(totalOf));
     if (left < total) yield `${name} stopped healthy instances, which leaves ${left} of ${total}`;
@@ -36,6 +39,7 @@ export function* total(history: History): Iterable<string> {
   // Each region that cannot start its share keeps it for the failover time.
   const turns = 1 + history.now.filter((it) => !it.isAble && !history.isLost(it)).length;
   if (history.stableForMs < turns * (afterMs + minHealthyMs) + RECOVER_MS) return;
+  if (awaitsPromotedFix(history) || awaitsRaisedCount(history)) return;
   for (const members of history.majorities()) {
     const reached = history.now.filter(({ name }) => members.some(({ reaches }) => reaches.includes(name)));
     const ownOf = ({ name }: Facts) => Math.min(...members.map(({ known }) => known.get(name)?.own ?? 0));
@@ -49,6 +53,21 @@ export function* total(history: History): Iterable<string> {
     const expected = sum(reached, kept) + Math.min(moved, spare);
     if (healthy < expected) yield `${reached.map((it) => it.name)} run ${healthy} healthy, and could run ${expected}`;
   }
+}
+
+/** The instances of a bad revision stay until the operator promotes the canary that mends them. */
+function awaitsPromotedFix(history: History): boolean {
+  const runsBadRevision = (it: Facts) =>
+    !history.isLost(it) &&
+    it.placed.some(({ revision, isHealthy }) => !isHealthy && revision !== it.asked.spec.revision);
+  const hasCanary = ({ instances }: Facts) => instances.some(({ isCanary, isPlaced }) => isCanary && isPlaced);
+  return history.now.some(runsBadRevision) && history.now.some(hasCanary);
+}
+
+/** The instances that an update adds to a region wait for that region's turn. */
+function awaitsRaisedCount(history: History): boolean {
+  const waits = (it: Facts) => outdated(it) > 0 && history.of(it.name).some((was) => was.own < it.own);
+  return history.now.some((it) => waits(it) && !history.isLost(it));
 }
 
 /** A deployment that has failed replaces nothing. */

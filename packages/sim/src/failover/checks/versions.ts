@@ -23,11 +23,16 @@ export function* spread(history: History): Iterable<string> {
     if (isHeld || (isWithdrawn && isDelivered)) yield `${name} starts revision ${revision}, which was reverted`;
 
     if (rollout === "at once" || rollout === "rolling" || isProved(history, revision)) continue;
+    // A local revert takes no turn.
+    if (asked.revertedFrom !== undefined) continue;
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
     const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
-    const first = others.find((it) => has(it, revision) && !isOutOfSight(it) && !isCovered(it));
-    if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
+    // After a stop there is no earlier revision, so a takeover starts this one out of turn.
+    const hasNoChoice = (it: Facts) => it.covers.length > 0 && history.of(it.name).some((was) => was.asked.isStopped);
+    const first = others.find((it) => has(it, revision) && !isOutOfSight(it) && !isCovered(it) && !hasNoChoice(it));
+    if (first !== undefined && !hasNoChoice(region))
+      yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
   }
 }
 
@@ -63,7 +68,7 @@ export function* rollout(history: History): Iterable<string> {
     it.hasFailedDeployment ||
     it.hasLeftRollout ||
     it.asked.revertedFrom !== undefined ||
-    it.instances.some((one) => one.isCanary && one.isPlaced);
+    it.instances.some((one) => one.isPlaced && (one.isCanary || one.missedDeadline));
   if (now.some((it) => isAtFault(it) || waitsForOperator(it))) return;
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
