@@ -70,7 +70,7 @@ export interface Region extends ApiParts, GuardParts, QueueParts {
   readonly jobLimits: JobLimits;
   readonly allRegions: RegionsAsked;
   /** Whether another region is known not to answer, so that nobody need wait for it. */
-  isDark(region: string): boolean;
+  isUnreachable(region: string): boolean;
   /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
   runQueued(method: string, request: Uint8Array, options: WriteOptions, call: Call): Promise<unknown>;
 }
@@ -96,7 +96,7 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
     allRegions: { ...regions, clock, services },
     queuesFor: (name) => parts.keepsWrites() && regions.knows(name),
     isReachable,
-    isDark: (name) => name !== config.region && (!isReachable(name) || !!view.regions.get(name)?.Unreachable),
+    isUnreachable: (name) => name !== config.region && (!isReachable(name) || !!view.regions.get(name)?.Unreachable),
     catchUp: upToDate,
     asServer,
     runQueued,

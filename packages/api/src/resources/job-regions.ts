@@ -76,13 +76,13 @@ export const jobRegions = {
 
 /** Each region is asked with the caller's token. An empty `JobID` means all jobs. */
 async function readAll(JobID: string, call: ReadCall, here: Region): Promise<JobRegionsListResponse> {
-  const { config, readReplicas, callers, allRegions, isDark } = here;
+  const { config, readReplicas, callers, allRegions, isUnreachable } = here;
   const requestFor = (Region: string, query: QueryOptions) => ({ JobID, Query: { ...query, Region } });
   const callerAccess = async () =>
     config.acl.enabled ? (await callers.identify(call.query.AuthToken)).access : undefined;
   const sources: StatusSources = {
     ...allRegions,
-    isUnreachable: isDark,
+    isUnreachable,
     async isOlder(name) {
       const { Members } = await here.serverCalls.members(StatusRequest.create(), call);
       const live = Members.filter(({ Region, Status }) => Region === name && Status === "alive");

@@ -80,7 +80,7 @@ export async function failoverPlan(submission: Submission, call: WriteCall, here
   // Short enough for a plan that was forwarded to name a silent region in time.
   const brief = { signal: call.signal, timeoutMs: 3_000 };
   const known = here.regions.known();
-  const voters = { known, unreachable: known.filter((name) => here.isDark(name)) };
+  const voters = { known, unreachable: known.filter((name) => here.isUnreachable(name)) };
   const { Failover, Warnings } = await planFailover(submission, voters, (region, Extra) => {
     const Query = QueryOptions.create({
       Region: region,

@@ -19,7 +19,7 @@ import { resolveRegion, writeOptions } from "../http/target.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
 
-/** The longest that a region which has just gone dark delays an answer. */
+/** The longest that a region which has just become unreachable delays an answer. */
 const REPORT_TIMEOUT_MS = 2_000;
 const missingId = "missing region name";
 

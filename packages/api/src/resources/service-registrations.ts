@@ -138,7 +138,7 @@ export const services: Methods<"services"> = {
           ...here.allRegions,
           region: here.config.region,
           nearestFirst: here.nearestFirst,
-          isUnreachable: here.isDark,
+          isUnreachable: here.isUnreachable,
           ask: (Region, query, held) =>
             servicesFor(Region, call, here).get(
               { ...requestFor(Region, request, query), Passing: true, OnlyHeard: Region !== here.config.region },
@@ -181,7 +181,7 @@ export const services: Methods<"services"> = {
         {
           ...here.allRegions,
           region: here.config.region,
-          isUnreachable: here.isDark,
+          isUnreachable: here.isUnreachable,
           ask: (region, query, held) => servicesFor(region, call, here).get(requestFor(region, request, query), held),
           askReplica: (region, query, held) => getFromReplica(requestFor(region, request, query), held, call, here),
           contentOf: ({ Registrations }) => Registrations.map((it) => [it.ID, it.ModifyIndex, it.Address, it.Port]),
