@@ -1,3 +1,4 @@
+import { SECOND } from "@steppe/model";
 import { describe, expect, it } from "vitest";
 import { FailoverWorld } from "../testing/failover-world.ts";
 
@@ -82,6 +83,19 @@ describe("a deployment", () => {
   it("follows the count", () => {
     const world = stable(2).submit().takeTurn();
     expect([3, 1, -1, -2].map((extra) => groupOf(world.extra(extra))?.DesiredTotal)).toEqual([5, 3, 1, 0]);
+  });
+
+  it.each([
+    ["keeps its progress deadline at a new count while it is behind", false, 0],
+    ["gets a new progress deadline at a new count if all that it placed is healthy", true, SECOND],
+  ])("%s", (_, isHealthy, later) => {
+    const world = stable(2, 1);
+    world.raiseLogVersion();
+    world.submit().takeTurn();
+    if (isHealthy) world.turnHealthy();
+    const RequireProgressBy = (groupOf(world)?.RequireProgressBy ?? 0) + later;
+    world.now += SECOND;
+    expect(groupOf(world.extra(1))).toMatchObject({ DesiredTotal: 3, RequireProgressBy });
   });
 
   it("does not wait for extra instances that have no room", () => {

@@ -43,12 +43,18 @@ function adjustTargets(state: State, step: Step, job: JobState): Deployment | un
   if (changed.size === 0) return undefined;
   amendGroups(state, step, entry, changed, (group, targets) => ({
     ...targets,
-    RequireProgressBy: group.RequireProgressBy === 0 ? 0 : deadlineFrom(group, step.time),
+    RequireProgressBy: keepsDeadline(state, group) ? group.RequireProgressBy : deadlineFrom(group, step.time),
   }));
   if (entry.deployment.Status === "running") {
     state.putDeployment(step, { ...entry.deployment, StatusDescription: runningDescription(entry.deployment) });
   }
   return entry.deployment;
+}
+
+/** A bad version changes the counts itself, by making its region short. That must not put off its failure. */
+function keepsDeadline({ logVersion }: State, group: DeploymentState): boolean {
+  const isBehind = group.HealthyAllocs < Math.min(group.PlacedAllocs, group.DesiredTotal);
+  return group.RequireProgressBy === 0 || (isBehind && logVersion >= REGIONAL_JOBS_LOG_VERSION);
 }
 
 function targetsOf(
