@@ -266,6 +266,16 @@ describe("three regions", SLOW, () => {
       }
     });
 
+    test("rolls a bad version back at its deadline in a region that covers another", async () => {
+      const update = { MaxParallel: 1, AutoRevert: true, HealthyDeadline: 15e9, ProgressDeadline: 20e9 };
+      await deploy({ meta, maxParallel: 1, update });
+      await breakIn("ap");
+      await untilLive({ us: 3, eu: 3 });
+      await register("us", { meta, maxParallel: 1, update, version: "bad" });
+      await untilDeployment("us", 2, "successful");
+      await untilLive({ us: 3, eu: 3 });
+    });
+
     test("does not multiply a version that is healthy nowhere", async () => {
       const web = {
         counts: { us: 2, eu: 2, ap: 2 },

@@ -221,6 +221,11 @@ test.each<[string, World, number]>([
   ["ap and eu are short", optedIn({ ap: { short: 2 }, eu: { short: 1 } }), 5],
   ["ap and this region are short", optedIn({ ap: { short: 2 } }, { short: 1 }), 2],
   [
+    "ap is short, and eu runs the share that this region keeps failing to",
+    { ...optedIn({ ap: { short: 2 }, eu: { runs: 4 } }, { covers: ["ap"], runs: 3, short: 1 }), reason: "unhealthy" },
+    3,
+  ],
+  [
     "a standby, and the version is healthy nowhere",
     { ...optedIn({ ap: { short: 2 }, eu: { short: 2 } }), standby: "us" },
     0,

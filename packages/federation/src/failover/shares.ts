@@ -54,16 +54,22 @@ function targetsOf(
   distrusted: readonly GroupRegion[],
 ): Map<string, number> {
   const room = (it: GroupRegion) => roomOf(view, it, regions, distrusted.includes(it));
-  const healthyRoom = (it: GroupRegion) => {
-    const missing = it.group ? it.shortfall(it.group.Name, given.policy.afterMs) : 0;
-    return Math.min(room(it), it.group && missing > 0 ? it.group.Wanted - missing : Infinity);
-  };
+  const missingIn = ({ group, shortfall }: GroupRegion) => (group ? shortfall(group.Name, given.policy.afterMs) : 0);
+  const healthyRoom = (it: GroupRegion) =>
+    Math.min(room(it), it.group && missingIn(it) > 0 ? it.group.Wanted - missingIn(it) : Infinity);
   const shortOf = (it: GroupRegion) =>
     it.cover && !it.isDown && it.group ? movableShortfall(view, given, it, it.group) : 0;
   const lost = sum(regions.map((it) => (it.isDown ? it.own : 0)));
+  const moved = lost + sum(regions.map(shortOf));
+  const targets = divide(given, regions, moved, healthyRoom);
   const ofLost = divide(given, regions, lost, room);
-  const ofAll = divide(given, regions, lost + sum(regions.map(shortOf)), healthyRoom);
-  return new Map([...ofAll].map(([name, target]) => [name, Math.max(target, ofLost.get(name) ?? 0)]));
+  const ifNoneFailed = moved === lost ? ofLost : divide(given, regions, moved, room);
+  for (const it of regions.filter(({ name }) => targets.has(name))) {
+    // Were it to drop what it fails to run, it would no longer be short, and would be given the same share again.
+    const kept = missingIn(it) > 0 ? Math.min(it.group?.Wanted ?? 0, ifNoneFailed.get(it.name) ?? 0) : 0;
+    targets.set(it.name, Math.max(targets.get(it.name) ?? 0, ofLost.get(it.name) ?? 0, kept));
+  }
+  return targets;
 }
 
 /** Draining regions get only what no other region can take. */
