@@ -47,11 +47,15 @@ export function otherRegionsOf(
 /** Those whose work runs elsewhere. None beside an older release, which would wait for them while they wait for it. */
 function coveredRegions(view: FederationView, state: StateView, entry: JobView): Set<string> {
   const [{ peers }, { job, key }] = [view, entry];
-  const heard = regionsOf(job).flatMap((name) => (peers.get(name)?.report ? (peers.get(name) ?? []) : []));
-  if (heard.some(({ report }) => isOlderRelease(report))) return new Set();
+  const heard = regionsOf(job).filter((name) => peers.get(name)?.report);
+  if (heard.some((name) => isOlderRelease(peers.get(name)?.report))) return new Set();
   const here = state.failovers.get(key)?.Covers.map(({ Region }) => Region) ?? [];
-  const covered = [...here, ...heard.flatMap((peer) => peer.job(key)?.report.Covers ?? [])];
-  return new Set(covered.filter((name) => !hasBadVersion(view, state, entry, name)));
+  const covered = [...here, ...heard.flatMap((name) => peers.get(name)?.job(key)?.report.Covers ?? [])];
+  // If all went last, all would start at once.
+  const areAllCovered = [view.region, ...heard].every((name) => covered.includes(name));
+  const keepsTurn = (name: string) =>
+    coverOf(view, key, name) === "unhealthy" && (areAllCovered || hasBadVersion(view, state, entry, name));
+  return new Set(covered.filter((name) => !keepsTurn(name)));
 }
 
 /**
@@ -62,7 +66,7 @@ function hasBadVersion(view: FederationView, state: StateView, { job, key, rollo
   const progressIn = (it: string) => (it === view.region ? progressOf(state, key) : view.peers.get(it)?.progress(key));
   const lastStable = Math.max(...regionsOf(job).map((it) => progressIn(it)?.LastStable ?? 0));
   const lastPlaced = progressIn(name)?.LastPlaced ?? 0;
-  return lastStable < lastPlaced && lastPlaced < rollout && coverOf(view, key, name) === "unhealthy";
+  return lastStable < lastPlaced && lastPlaced < rollout;
 }
 
 function otherRegionOf(

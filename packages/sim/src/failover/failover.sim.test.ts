@@ -37,3 +37,11 @@ test.each([2250, 2500])("simulator: a drain %i ms after the last one keeps the t
   const quick = { ...failover, minHealthyMs: 100, spec: { ...failover.spec, failbackMs: 1000 }, commands };
   await expectNoFailure({ ...plan, calmMs: BEGIN_MS + 13_000, failover: quick });
 });
+
+test("simulator: regions take turns when all of them are covered", { ...OPTIONS, tags: ["slow"] }, async () => {
+  const { failover, ...plan } = failoverPlanOf(3, { episode: "drain into bad tasks" });
+  if (failover === undefined) return expect.unreachable();
+  const update = { kind: "bad update", region: "eu", atMs: BEGIN_MS + 25_000 } as const;
+  const commands = [...failover.commands, update];
+  await expectNoFailure({ ...plan, failover: { ...failover, movesUnhealthy: true, rollout: "in turn", commands } });
+});
