@@ -24,7 +24,12 @@ function region() {
     const { job } = ledger.state.jobs.get("default", "web") ?? expect.unreachable();
     return wantedCount(ledger.state, job, job.TaskGroups[0] ?? expect.unreachable());
   };
-  return { ledger, register };
+  const decide = (decision: Parameters<typeof JobFailover.create>[0]) => {
+    const { Term } = ledger.run({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: MINUTE }) });
+    const Jobs = [JobFailover.create({ Namespace: "default", JobID: "web", ...decision })];
+    ledger.run({ $case: "SetFailovers", value: { Term, Jobs } });
+  };
+  return { ledger, register, decide };
 }
 
 test("counts that move away are kept, and are not added again when they move back", () => {
@@ -38,12 +43,17 @@ test("of a lowered count, only what another region gains is kept", () => {
   expect([register(6, 1), register(1, 3)]).toEqual([6, 3]);
 });
 
+test("counts are kept for a region that has reported its new count already", () => {
+  const { ledger, register, decide } = region();
+  register(6, 1);
+  const Rollout = ledger.state.jobs.get("default", "web")?.rollout ?? 0;
+  decide({ Scaled: [{ Region: "eu", Rollout, Counts: [{ Name: "web", Count: 6 }] }] });
+  expect(register(1, 6)).toBe(6);
+});
+
 test("extras that cover a region stay on top of a raised count", () => {
-  const { ledger, register } = region();
+  const { register, decide } = region();
   register(2, 2);
-  const cover = { Covers: [{ Region: "eu" }], Extra: [{ Name: "web", Count: 2 }] };
-  const Jobs = [JobFailover.create({ Namespace: "default", JobID: "web", ...cover })];
-  const { Term } = ledger.run({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: MINUTE }) });
-  ledger.run({ $case: "SetFailovers", value: { Term, Jobs } });
+  decide({ Covers: [{ Region: "eu" }], Extra: [{ Name: "web", Count: 2 }] });
   expect(register(3, 2)).toBe(5);
 });

@@ -67,7 +67,9 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
     const [was, is] = [previous, registration].map((it) => registeredCounts(it, region).get(group));
     if (is === undefined || is.Since !== undefined) return 0;
     const scaled = decision.Scaled.find((it) => it.Region === region && it.Rollout >= (was?.Since ?? previous.Rollout));
-    return Math.max(0, is.Count - (scaled?.Counts.find(({ Name }) => Name === group) ?? was ?? { Count: 0 }).Count);
+    const reported = scaled?.Counts.find(({ Name }) => Name === group)?.Count ?? Infinity;
+    // A region that got this registration first has reported its new count already, but need not run it yet.
+    return Math.max(0, is.Count - Math.min(reported, was?.Count ?? 0));
   };
   const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
   const moves = job.job.TaskGroups.flatMap(({ Name, Count = 1 }) => {
