@@ -82,7 +82,7 @@ function whyLost(
 function acceptsFailback(here: JobReport, there: JobReport): boolean {
   if (there.Rollout !== here.Rollout) return there.Rollout > here.Rollout || here.Reverted === true;
   // Older releases do not report a revert.
-  return !here.Reverted || there.Reverted !== false;
+  return !here.Reverted || there.Stopped || there.Reverted !== false;
 }
 
 /** How much of a reachable region's own count has to run elsewhere, for a job that opts in. */
