@@ -3,7 +3,7 @@ import { type Clock, type Logger, pause } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { LEFT } from "@steppe/regions";
 import { LOG_VERSION } from "@steppe/state";
-import type { Membership } from "./membership/membership.ts";
+import { logVersionOf, type Membership } from "./membership/membership.ts";
 import type { OpenedReplica } from "./replica/open-replica.ts";
 import type { SnapshotKeeper } from "./snapshots/snapshots.ts";
 
@@ -71,8 +71,4 @@ export function holdsBack(member: Member, region: string): boolean {
   return member.Region === region
     ? member.Status !== LEFT
     : member.Status === "alive" && version >= READ_REPLICAS_VERSION;
-}
-
-function logVersionOf({ Tags }: Member): number {
-  return Number(Tags.log_version ?? 1);
 }

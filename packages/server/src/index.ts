@@ -18,7 +18,7 @@ export {
   proposeTo,
   type ServerDuties,
 } from "./leader.ts";
-export { Membership, ownMember } from "./membership/membership.ts";
+export { logVersionOf, Membership, ownMember } from "./membership/membership.ts";
 export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.ts";
 export { requestTimes } from "./metrics/metered.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";

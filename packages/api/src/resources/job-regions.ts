@@ -18,7 +18,7 @@ import {
   type QueryOptions,
   StatusRequest,
 } from "@steppe/proto";
-import { foundIn } from "@steppe/server";
+import { foundIn, logVersionOf } from "@steppe/server";
 import { FAILOVER_LOG_VERSION, jobKey, type StateView } from "@steppe/state";
 import { hashedIndex, LIVENESS } from "@steppe/watch";
 import { may } from "../access/rules.ts";
@@ -86,7 +86,7 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
     async isOlder(name) {
       const { Members } = await here.serverCalls.members(StatusRequest.create(), call);
       const live = Members.filter(({ Region, Status }) => Region === name && Status === "alive");
-      return live.length > 0 && live.every(({ Tags }) => Number(Tags.log_version ?? 1) < FAILOVER_LOG_VERSION);
+      return live.length > 0 && live.every((it) => logVersionOf(it) < FAILOVER_LOG_VERSION);
     },
     ask(name, query, held) {
       const { jobs } = name === config.region ? allRegions.services : here.forward(name);

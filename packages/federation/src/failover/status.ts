@@ -9,6 +9,7 @@ import {
   type RegionReport,
   type RegionStatus,
 } from "@steppe/proto";
+import { logVersionOf } from "@steppe/server";
 import { FAILOVER_LOG_VERSION, jobKey, type StateView } from "@steppe/state";
 import { isDraining, isVote, majorityOf, PROBLEMS } from "../view/view.ts";
 
@@ -81,7 +82,7 @@ function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): Regio
 /** Why a job's failover would not work as it asks, from what this server knows without asking anybody. */
 export function failoverWarnings(job: Job, view: StateView, members: readonly Member[]): string[] {
   const known = knownRegions(members);
-  const isOlder = (it: Member) => it.Status === "alive" && Number(it.Tags.log_version ?? 1) < FAILOVER_LOG_VERSION;
+  const isOlder = (it: Member) => it.Status === "alive" && logVersionOf(it) < FAILOVER_LOG_VERSION;
   const older = [...new Set(members.filter(isOlder).map(({ Region }) => Region))];
   const whyNot = (name: string) => {
     if (!known.includes(name)) return "no region of this name is known";

@@ -177,7 +177,7 @@ export class Membership implements OtherServers {
    * back.
    */
   logVersion(): number {
-    return Math.min(LOG_VERSION, ...this.#possibleReaders().map(({ Tags }) => Number(Tags.log_version ?? 1)));
+    return Math.min(LOG_VERSION, ...this.#possibleReaders().map(logVersionOf));
   }
 
   /**
@@ -294,4 +294,9 @@ export function ownMember(
     Status: "alive",
     Tags: { steppe: STEPPE_VERSION, log_version: String(LOG_VERSION), health: "1" },
   };
+}
+
+/** The highest log version that the server reads. The first release has no such tag. */
+export function logVersionOf({ Tags }: Pick<Member, "Tags">): number {
+  return Number(Tags.log_version ?? 1);
 }
