@@ -5,6 +5,7 @@ import { countsOf, weightOf } from "../regional-jobs/counts.ts";
 import type { Registration } from "../regional-jobs/registrations.ts";
 import { majorityOf } from "../view/view.ts";
 import { apportion } from "./apportion.ts";
+import { sum } from "./shares.ts";
 
 /** A dry run in one region, with so many instances beyond its own. */
 export type AskRoom = (region: string, extra: GroupCount[]) => Promise<JobRoomResponse>;
@@ -78,10 +79,6 @@ export async function planFailover(
     if (short > 0 || (!hasMajority && voters.known.length > 2)) Warnings.push(line);
   }
   return { Failover, Warnings };
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 /** How many instances each taker would place. As in a real failover, what does not fit in one goes to the others. */

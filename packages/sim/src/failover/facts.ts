@@ -133,6 +133,10 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
   };
 }
 
+export function hasCanary({ instances }: Facts): boolean {
+  return instances.some(({ isCanary, isPlaced }) => isCanary && isPlaced);
+}
+
 export function totalOf({ known }: Facts): number {
   return sum([...known.values()], ({ own }) => own);
 }

@@ -1,5 +1,5 @@
 // Counts move only for a reason, and only where a majority can see it.
-import type { Facts } from "../facts.ts";
+import { type Facts, hasCanary } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 
 /** One bad link or a short cut moves nothing. */
@@ -16,7 +16,7 @@ export function* takeover(history: History): Iterable<string> {
     // An instance that is kept for a move of counts is rescheduled like any other.
     const earlier = history.of(name, RECOVER_MS).slice(0, -1);
     if (earlier.some((it) => it.covers.length === 0 && it.placed.length >= placed.length)) continue;
-    const hasReason = (it: Facts) => it.covers.length > 0 || it.instances.some((one) => one.isCanary && one.isPlaced);
+    const hasReason = (it: Facts) => it.covers.length > 0 || hasCanary(it);
     if (!history.of(name, NOTICE_MS).some((it) => hasReason(it) || it.own >= placed.length))
       yield `${name} starts extra instances, and covers no region`;
   }

@@ -1,5 +1,5 @@
 // The job keeps its total of healthy instances while there is a way to.
-import { type Facts, sum, totalOf } from "../facts.ts";
+import { type Facts, hasCanary, sum, totalOf } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 
 /** No failback, drain or move of counts stops a healthy instance that the total needs. */
@@ -12,7 +12,7 @@ export function* stop(history: History): Iterable<string> {
     if (stopped.length === 0 || placed.length >= before.placed.length) continue;
     const lately = history.of(name, NOTICE_MS);
     const isAskedHere = asked.isStopped || lately.some((it) => it.asked.write === asked.write && it.own > own);
-    const isPromotion = lately.some((it) => it.instances.some(({ isPlaced, isCanary }) => isPlaced && isCanary));
+    const isPromotion = lately.some(hasCanary);
     if (isAskedHere || isPromotion) continue;
     // A rolling update may have one instance down.
     const isUpdating =
@@ -60,7 +60,6 @@ function awaitsPromotedFix(history: History): boolean {
   const runsBadRevision = (it: Facts) =>
     !history.isLost(it) &&
     it.placed.some(({ revision, isHealthy }) => !isHealthy && revision !== it.asked.spec.revision);
-  const hasCanary = ({ instances }: Facts) => instances.some(({ isCanary, isPlaced }) => isCanary && isPlaced);
   return history.now.some(runsBadRevision) && history.now.some(hasCanary);
 }
 
