@@ -6,7 +6,7 @@ import { done, type Step } from "./step.ts";
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/upgrades.md lists the versions.
  */
-export const LOG_VERSION = 9;
+export const LOG_VERSION = 10;
 
 /** Added queued writes. */
 export const QUEUED_WRITES_LOG_VERSION = 4;
