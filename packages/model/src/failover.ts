@@ -2,15 +2,16 @@
 
 import { type Job, own } from "@steppe/proto";
 import { quote } from "./go-text.ts";
+import { FAILOVER_AFTER, SINGLETON, singletonProblems, VOTERS } from "./singleton.ts";
 import { MILLISECOND, parseDuration, SECOND } from "./time.ts";
 
-const FAILOVER_AFTER = "steppe_failover_after";
 const FAILBACK_AFTER = "steppe_failback_after";
 const STANDBY = "steppe_failover_standby";
 const UNHEALTHY = "steppe_failover_unhealthy";
 const KEYS: readonly string[] = [FAILOVER_AFTER, FAILBACK_AFTER, STANDBY, UNHEALTHY];
+const SINGLETON_KEYS: readonly string[] = [SINGLETON, VOTERS, FAILOVER_AFTER];
 /** Wide enough to catch a misspelt key, which would otherwise turn failover off without a word. */
-const RESERVED = /^steppe[-_.]?fail[-_.]?(over|back)/i;
+const RESERVED = /^steppe[-_.]?(fail[-_.]?(over|back)|singleton)/i;
 const FAILBACK_DEFAULT = "30s";
 
 export interface FailoverPolicy {
@@ -22,9 +23,10 @@ export interface FailoverPolicy {
   readonly movesUnhealthy: boolean;
 }
 
-/** Undefined for a job that does not ask for failover, or was stored with values that are refused today. */
+/** Undefined for a singleton, for a job that does not ask for failover, and for one that was stored with values that are refused today. */
 export function failoverPolicyOf({ Type, Meta, Multiregion }: Job): FailoverPolicy | undefined {
-  if (Multiregion === undefined || (Type || "service") !== "service") return undefined;
+  if (Multiregion === undefined || (Type || "service") !== "service" || own(Meta, SINGLETON) === "true")
+    return undefined;
   const afterMs = durationMs(own(Meta, FAILOVER_AFTER) ?? "");
   const failbackMs = durationMs(own(Meta, FAILBACK_AFTER) ?? FAILBACK_DEFAULT);
   if (afterMs === undefined || failbackMs === undefined) return undefined;
@@ -33,8 +35,14 @@ export function failoverPolicyOf({ Type, Meta, Multiregion }: Job): FailoverPoli
 
 export function failoverProblems(job: Job): string[] {
   const misplaced = misplacedKeys(job);
-  const keys = reservedKeys(job.Meta);
+  const isSingleton = own(job.Meta, SINGLETON) === "true";
+  const keys = reservedKeys(job.Meta).filter((key) => key !== SINGLETON || own(job.Meta, key) !== "false");
   if (misplaced.length > 0 || keys.length === 0) return misplaced;
+  if (isSingleton) {
+    const allowed = `a singleton's keys are ${SINGLETON_KEYS.join(", ")}`;
+    const others = keys.filter((key) => !SINGLETON_KEYS.includes(key));
+    return [...others.map((key) => `Meta key ${quote(key)} does not apply: ${allowed}`), ...singletonProblems(job)];
+  }
   const regions = job.Multiregion?.Regions.map(({ Name }) => Name) ?? [];
   const problems = keys.flatMap((key) => valueProblem(key, job.Meta, regions) ?? []);
   if (problems.length === 0 && !keys.includes(FAILOVER_AFTER))
@@ -45,9 +53,11 @@ export function failoverProblems(job: Job): string[] {
 }
 
 function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]): string | undefined {
-  if (!KEYS.includes(key)) return `Unknown meta key ${quote(key)}: the failover keys are ${KEYS.join(", ")}`;
+  if (key === VOTERS) return `Meta ${key} requires ${SINGLETON} = "true"`;
+  if (!KEYS.includes(key) && key !== SINGLETON)
+    return `Unknown meta key ${quote(key)}: the failover keys are ${[...KEYS, SINGLETON, VOTERS].join(", ")}`;
   const value = own(meta, key) ?? "";
-  if (key === UNHEALTHY)
+  if (key === UNHEALTHY || key === SINGLETON)
     return ["true", "false"].includes(value) ? undefined : `Meta ${key} must be "true" or "false", not ${quote(value)}`;
   if (key !== STANDBY) {
     if (durationMs(value) !== undefined) return undefined;

@@ -74,6 +74,13 @@ export { backoffMs, retry } from "./retry.ts";
 export { sameMessage } from "./same.ts";
 export type { Call, CallerAccess, Service, ServiceDefinition } from "./service.ts";
 export {
+  FENCING_DRIVERS,
+  type SingletonPolicy,
+  type SingletonTiming,
+  singletonPolicyOf,
+  singletonTimingOf,
+} from "./singleton.ts";
+export {
   CLIENT_STATUSES,
   type ClientStatus,
   DESIRED_STATUSES,

@@ -19,6 +19,7 @@ async function agentOf(methods: Partial<NodeAgentsService>) {
     watchAllocations: async function* () {},
     answer: unexpected,
     signIdentity: unexpected,
+    renewLease: unexpected,
     takeRequests: async function* () {},
     ...methods,
   };

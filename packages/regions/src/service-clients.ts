@@ -46,6 +46,7 @@ export function connectNodeAgents(address: string, region: string, channels: Cha
     reportAllocations: unary(NODE_AGENTS.reportAllocations),
     answer: unary(NODE_AGENTS.answer),
     signIdentity: unary(NODE_AGENTS.signIdentity),
+    renewLease: unary(NODE_AGENTS.renewLease),
     takeRequests: (request, { signal }) => channel.stream(NODE_AGENTS.takeRequests, request, signal),
     watchAllocations: (request, { signal }) => channel.stream(NODE_AGENTS.watchAllocations, request, signal),
   };

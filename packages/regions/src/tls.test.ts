@@ -59,6 +59,7 @@ async function serveTls(tls: TlsIdentity): Promise<GrpcServer> {
         watchAllocations: async function* () {},
         answer: unasked,
         signIdentity: unasked,
+        renewLease: unasked,
         takeRequests: async function* () {},
       },
     },

@@ -19,6 +19,7 @@ export {
   QUEUED_WRITES_LOG_VERSION,
   REGIONAL_JOBS_LOG_VERSION,
   SCALING_INDEX_LOG_VERSION,
+  SINGLETON_LOG_VERSION,
   STOP_REGIONS_LOG_VERSION,
 } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
@@ -42,4 +43,4 @@ export { capacityOf, isUsable } from "./tables/nodes.ts";
 export { failingServicesOf } from "./tables/registrations.ts";
 export { type ServiceKey, serviceKey } from "./tables/services.ts";
 export type { AllocationView, DeploymentView, JobDeploymentsView, JobView, NodeColumns, StateView } from "./view.ts";
-export { wantedCount } from "./wanted-count.ts";
+export { isSingleton, wantedCount } from "./wanted-count.ts";

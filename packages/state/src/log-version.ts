@@ -28,6 +28,8 @@ export const NODE_EVALUATIONS_LOG_VERSION = 8;
 export const COUNT_MOVE_LOG_VERSION = 9;
 /** Added the registration of each job version, preserved counts and global promotion; failover settings change in place. */
 export const REGIONAL_JOBS_LOG_VERSION = 9;
+/** Added the votes and leases of singletons. */
+export const SINGLETON_LOG_VERSION = 10;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

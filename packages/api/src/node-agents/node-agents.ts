@@ -106,6 +106,10 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
       return await needs.identities.sign(allocation, TaskName, IdentityName);
     },
 
+    async renewLease() {
+      return { Status: "waiting", Reason: "the region does not hold the lease", Epoch: 0, TTL: 0, Age: 0 };
+    },
+
     async updateAllocations(request, call) {
       checkOwners(
         request.Nodes,

@@ -1,6 +1,6 @@
 import { giveWay } from "@steppe/log";
 import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
-import { type AllocationView, type Changes, groupOf, type StateView } from "@steppe/state";
+import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
 import { isWide } from "../wide-job.ts";
 
 /** Allocations a message: keeps one message well under the size limit of gRPC. */
@@ -78,7 +78,8 @@ export class NodeStream {
     const message = this.#message(live, new Map(), true);
     this.#jobsLeft = JOBS_SENT_MAX + live.length;
     // One that was given up for lost may still run on its node.
-    for (const it of ended.slice(0, BATCH_MAX)) message.Allocations.push({ ...assigned(it), DesiredStatus: "stop" });
+    for (const it of ended.slice(0, BATCH_MAX))
+      message.Allocations.push({ ...assigned(this.#view, it), DesiredStatus: "stop" });
     return { ...message, ListsEnded: ended.length <= BATCH_MAX };
   }
 
@@ -110,7 +111,7 @@ export class NodeStream {
       Index: this.#view.index,
       Full: full,
       ListsEnded: undefined,
-      Allocations: allocations.map(assigned),
+      Allocations: allocations.map((it) => assigned(this.#view, it)),
       Jobs: jobs,
       RemovedIDs: [...removed.keys()],
       HurriedIDs: [...removed].filter(([, hurried]) => hurried).map(([id]) => id),
@@ -126,7 +127,7 @@ function afterOthers(message: NodeAllocations): NodeAllocations | Promise<NodeAl
   return message.Jobs.some(isWide) ? giveWay().then(() => message) : message;
 }
 
-function assigned(allocation: AllocationView): AssignedAllocation {
+function assigned(view: StateView, allocation: AllocationView): AssignedAllocation {
   return {
     ID: allocation.ID,
     NodeID: allocation.NodeID,
@@ -147,6 +148,7 @@ function assigned(allocation: AllocationView): AssignedAllocation {
     Claims: allocation.Claims,
     NoShutdownDelay: allocation.NoShutdownDelay,
     FailingChecks: allocation.FailingChecks,
+    Singleton: isSingleton(view, allocation.Job),
   };
 }
 

@@ -54,7 +54,7 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   );
   const Regions = rows.map(({ region }) => region);
   const counts = { Total: sum(Regions, "Own"), Running: sum(Regions, "Running"), Healthy: sum(Regions, "Healthy") };
-  return { Namespace, ID, Status: statusOf(rows, job), ...counts, Failover, Regions };
+  return { Namespace, ID, Status: statusOf(rows, job), ...counts, Failover, Regions, Singleton: undefined };
 }
 
 function rowOf(source: RegionJobs, job: JobStatuses): Row {
