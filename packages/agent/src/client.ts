@@ -19,6 +19,7 @@ export function connectOverGrpc(region: string, channels: Channels): (address: s
       updateAllocations: (request, signal) => client.updateAllocations(request, call(signal)),
       reportAllocations: (request, signal) => client.reportAllocations(request, call(signal)),
       signIdentity: (request, signal) => client.signIdentity(request, call(signal)),
+      renewLease: (request, signal) => client.renewLease(request, call(signal)),
       takeRequests: (request, signal) => client.takeRequests(request, { signal }),
       answer: (answer, timeoutMs, signal) => client.answer(answer, { signal, timeoutMs }),
       watchAllocations: (request, signal) => client.watchAllocations(request, { signal }),

@@ -11,5 +11,6 @@ export { chooseDrivers, type DriverChoice } from "./drivers/choose-drivers.ts";
 export { excerpt, readBody } from "./http-reply.ts";
 export { requestOutside } from "./http-request.ts";
 export type { Connect, NodeAgentServer } from "./needs.ts";
+export { AllocationLease, type AllocationLeaseParts, type LeaseGrant } from "./runner/allocation-lease.ts";
 export { type SimulatedNodes, type SimulatedStats, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";
 export { renderAddressTemplate } from "./template/functions/sockaddr.ts";

@@ -6,6 +6,8 @@ import type {
   NodeAnswerResponse,
   NodeHeartbeatRequest,
   NodeHeartbeatResponse,
+  NodeLeaseRequest,
+  NodeLeaseResponse,
   NodeRegisterRequest,
   NodeRegisterResponse,
   NodeReportAllocationsRequest,
@@ -29,6 +31,8 @@ export interface NodeAgentServer {
   /** The same for many nodes that say the same of many allocations. */
   reportAllocations(request: NodeReportAllocationsRequest, signal: AbortSignal): Promise<NodeUpdateAllocationsResponse>;
   signIdentity(request: NodeSignIdentityRequest, signal: AbortSignal): Promise<NodeSignIdentityResponse>;
+  /** Without it, no allocation of a singleton starts. */
+  renewLease?(request: NodeLeaseRequest, signal: AbortSignal): Promise<NodeLeaseResponse>;
   /** Requests to the node, until the signal aborts. Ends or throws when the connection does. */
   takeRequests(request: TakeRequestsRequest, signal: AbortSignal): AsyncIterable<NodeRequest>;
   /** Resolves when the piece was taken in. */

@@ -1,5 +1,6 @@
 // The servers of the region, one of which is talked to until it fails.
 import type { Clock, Random } from "@steppe/model";
+import type { NodeLeaseRequest, NodeLeaseResponse } from "@steppe/proto";
 import type { Connect, NodeAgentServer } from "./needs.ts";
 
 /** A unary call that has no answer by then counts as failed. */
@@ -41,10 +42,22 @@ export class ServerPool {
   }
 
   server(): NodeAgentServer {
-    const known = this.#connections.get(this.#current);
+    return this.#connection(this.#current);
+  }
+
+  /** Asks the server `n` places after the one in use, cyclically. The pool does not move on. */
+  async renewLease(request: NodeLeaseRequest, n: number, signal: AbortSignal): Promise<NodeLeaseResponse> {
+    const addresses = [...new Set([this.#current, ...this.#addresses()])];
+    const server = this.#connection(addresses[n % addresses.length] as string);
+    if (server.renewLease === undefined) throw new Error("the connection to the servers does not support leases");
+    return server.renewLease(request, signal);
+  }
+
+  #connection(address: string): NodeAgentServer {
+    const known = this.#connections.get(address);
     if (known !== undefined) return known;
-    const made = this.#connect(this.#current);
-    this.#connections.set(this.#current, made);
+    const made = this.#connect(address);
+    this.#connections.set(address, made);
     return made;
   }
 

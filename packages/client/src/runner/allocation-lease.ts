@@ -1,0 +1,161 @@
+// One allocation's share of a singleton's lease. It has no I/O of its own, so the simulator runs it too.
+//
+// 1. A grant counts from before its request was sent, so a slow response can only shorten the lease.
+// 2. The epoch never changes.
+// 3. `stop` is called at most once. No grant counts after it, or after the time at which it was due.
+// 4. A grant from an earlier life of the agent lets tasks run on, but lets none start.
+import { type Clock, MILLISECOND, pause, singletonTimingOf, within } from "@steppe/model";
+import type { NodeLeaseResponse } from "@steppe/proto";
+
+/** Times are on the lease's monotonic clock. */
+export interface LeaseGrant {
+  readonly epoch: number;
+  readonly signalAtMs: number;
+  readonly killAtMs: number;
+}
+
+export interface AllocationLeaseParts {
+  readonly clock: Clock;
+  /**
+   * Calls `RenewLease`; calls may overlap. `server` counts up from 0 whenever another server is to be tried, as
+   * `ServerPool.renewLease` takes it. `epoch` is 0 before the first grant.
+   */
+  readonly renew: (epoch: number, server: number, signal: AbortSignal) => Promise<NodeLeaseResponse>;
+  /** The first grant, and each renewal. */
+  readonly granted: (grant: LeaseGrant) => void;
+  /** A request was not granted, and another will be sent. */
+  readonly waiting?: (reason: string) => void;
+  /** The lease was revoked, or is about to expire: the tasks are to get their kill signal. */
+  readonly stop: (reason: string) => void;
+  /** After `stop`, if there ever was a grant: the tasks are to get SIGKILL. */
+  readonly kill: () => void;
+}
+
+/** By then the next server is tried too, so a hung one costs no more than this. */
+const PATIENCE_MS = 1_000;
+/** A server gives the voters 2 s, and may first have to admit the allocation in its region's log. */
+const REQUEST_TIMEOUT_MS = 5_000;
+/** The first retries are quick, because a handover waits for them. */
+const RETRY_MIN_MS = 50;
+const RETRY_MAX_MS = 500;
+
+export class AllocationLease {
+  readonly #parts: AllocationLeaseParts;
+  readonly #closed = new AbortController();
+  readonly #stopped = new AbortController();
+  #grant: LeaseGrant | undefined;
+  /** Undefined until this life of the agent has had a grant. */
+  #renewAtMs: number | undefined;
+  #failure = "no server has responded";
+
+  /** `restored`: the last grant of an earlier life of the agent. */
+  constructor(parts: AllocationLeaseParts, restored?: LeaseGrant) {
+    this.#parts = parts;
+    this.#grant = restored;
+  }
+
+  /** The newest, valid or not. */
+  get grant(): LeaseGrant | undefined {
+    return this.#grant;
+  }
+
+  /** Whether a task may start now. */
+  get isHeld(): boolean {
+    return this.#renewAtMs !== undefined && !this.#stopped.signal.aborted && !this.#isOverdue();
+  }
+
+  /** Renews until it is closed or has called `stop`. */
+  start(): void {
+    if (this.#grant !== undefined) void this.#enforce();
+    void this.#keepRenewing();
+  }
+
+  /** No callback is called any more. */
+  close(): void {
+    this.#closed.abort();
+    this.#stopped.abort();
+  }
+
+  async #keepRenewing(): Promise<void> {
+    const { clock } = this.#parts;
+    const { signal } = this.#stopped;
+    let server = 0;
+    let failures = 0;
+    while (!signal.aborted) {
+      const responded = new AbortController();
+      void this.#request(server).finally(() => responded.abort());
+      await pause(clock, PATIENCE_MS, responded.signal);
+      const leftMs = (this.#renewAtMs ?? 0) - clock.monotonicMs();
+      failures = this.#renewAtMs !== undefined && leftMs > 0 ? 0 : failures + 1;
+      if (failures > 0) server += 1;
+      await pause(clock, failures === 0 ? leftMs : Math.min(RETRY_MIN_MS * 2 ** (failures - 1), RETRY_MAX_MS), signal);
+    }
+  }
+
+  async #request(server: number): Promise<void> {
+    const { clock, renew } = this.#parts;
+    const sentMs = clock.monotonicMs();
+    const late = () => new Error("the server did not respond in time");
+    const response = await within(clock, REQUEST_TIMEOUT_MS, late, async (timeout) =>
+      renew(this.#grant?.epoch ?? 0, server, AbortSignal.any([timeout, this.#stopped.signal])),
+    ).catch((error: Error) => ({ Status: "waiting", Reason: error.message, Epoch: 0, TTL: 0, Age: 0 }));
+    if (this.#isOverdue()) this.#expire();
+    if (this.#stopped.signal.aborted) return;
+    if (response.Status === "granted") this.#accept(response, sentMs);
+    else if (response.Status === "revoked") this.#stop(`The singleton's lease was revoked: ${response.Reason}`);
+    else this.#wait(response.Reason);
+  }
+
+  #accept({ Epoch: epoch, TTL, Age }: NodeLeaseResponse, sentMs: number): void {
+    const before = this.#grant;
+    const { renewEveryMs, signalAfterMs, killAfterMs } = singletonTimingOf(TTL);
+    const sinceMs = sentMs - Age / MILLISECOND;
+    const grant = { epoch, signalAtMs: sinceMs + signalAfterMs, killAtMs: sinceMs + killAfterMs };
+    if (before !== undefined && before.epoch !== epoch) {
+      this.#stop(`The singleton's lease of epoch ${before.epoch} has ended`);
+    } else if (grant.signalAtMs <= this.#parts.clock.monotonicMs()) {
+      this.#wait("the grant arrived too late");
+    } else {
+      // Responses can overtake each other.
+      this.#grant = before !== undefined && before.killAtMs > grant.killAtMs ? before : grant;
+      this.#renewAtMs = Math.max(this.#renewAtMs ?? 0, sentMs + renewEveryMs);
+      this.#failure = "no server has responded";
+      if (before === undefined) void this.#enforce();
+      this.#parts.granted(this.#grant);
+    }
+  }
+
+  #wait(reason: string): void {
+    this.#failure = reason;
+    this.#parts.waiting?.(reason);
+  }
+
+  async #enforce(): Promise<void> {
+    await this.#until("signalAtMs", this.#stopped.signal);
+    this.#expire();
+    await this.#until("killAtMs", this.#closed.signal);
+    if (!this.#closed.signal.aborted) this.#parts.kill();
+  }
+
+  /** Renewals move the deadline meanwhile. */
+  async #until(deadline: "signalAtMs" | "killAtMs", signal: AbortSignal): Promise<void> {
+    const { clock } = this.#parts;
+    const leftMs = () => (this.#grant?.[deadline] ?? 0) - clock.monotonicMs();
+    // Rounded up: a clock that runs at another rate may never cover the last fraction.
+    while (leftMs() > 0 && !signal.aborted) await pause(clock, Math.ceil(leftMs()), signal);
+  }
+
+  #isOverdue(): boolean {
+    return this.#grant !== undefined && this.#parts.clock.monotonicMs() >= this.#grant.signalAtMs;
+  }
+
+  #expire(): void {
+    this.#stop(`The singleton's lease was not renewed in time: ${this.#failure}`);
+  }
+
+  #stop(reason: string): void {
+    if (this.#stopped.signal.aborted) return;
+    this.#stopped.abort();
+    this.#parts.stop(reason);
+  }
+}
