@@ -3,6 +3,7 @@ export * from "./exactly-once.ts";
 export * from "./history.ts";
 export * from "./job-register.ts";
 export * from "./linearizable.ts";
+export { countHolderChanges } from "./models/exclusive.ts";
 export type { Anomaly, Judgement, Limits } from "./models/judgement.ts";
 export * from "./models/models.ts";
 export * from "./recovery.ts";

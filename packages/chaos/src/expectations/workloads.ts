@@ -2,6 +2,7 @@
 import {
   type Anomaly,
   checkModel,
+  countHolderChanges,
   gapsBetween,
   type Limits,
   lengthOf,
@@ -75,7 +76,8 @@ export function workloadResult({ name, model, operations }: WorkloadHistory, int
   const byClient = new Map<string, Operation[]>();
   for (const it of operations) byClient.get(it.client)?.push(it) ?? byClient.set(it.client, [it]);
   const clients = [...byClient].map(([client, own]) => activityOf(client, own, Math.max(PAUSE_MIN_MS, 3 * intervalMs)));
-  return { name, model, clients: clients.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })) };
+  clients.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+  return { name, model, clients, ...(model === "exclusive" && { holderChanges: countHolderChanges(operations) }) };
 }
 
 function activityOf(name: string, all: readonly Operation[], pauseMinMs: number): ClientActivity {

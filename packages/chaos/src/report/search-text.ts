@@ -50,6 +50,11 @@ function describePassed(passed: readonly Trial[]): string[] {
   const hits = faults.filter(({ hasHit }) => hasHit).map(({ text }) => text);
   const operations = passed.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
   const checked = operations === 0 ? "" : ` checked ${counted(operations, "acknowledged operation")}, and`;
+  const changes = passed.flatMap(({ holderChanges }) => holderChanges ?? []);
+  const changed = counted(
+    changes.reduce((sum, it) => sum + it, 0),
+    "time",
+  );
   const misses = faults.length - hits.length;
   return [
     `Those trials${checked} covered:`,
@@ -57,6 +62,9 @@ function describePassed(passed: readonly Trial[]): string[] {
       .sort()
       .map((text) => `${String(hits.filter((it) => it === text).length).padStart(5)} × ${text}`),
     ...(misses === 0 ? [] : [`${counted(misses, "more step")} hit no task.`]),
+    ...(changes.length === 0
+      ? []
+      : [`The role changed hands ${changed}, in ${changes.filter(Boolean).length} of these trials.`]),
   ];
 }
 

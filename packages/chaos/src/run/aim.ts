@@ -1,7 +1,7 @@
 // From jobs and services to the nodes that they run on, and from an operation to the tasks that it hits.
 
 import { OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
-import { CONTAINER_DRIVERS, isOfJob, mayDeclare } from "../schema/job.ts";
+import { CONTAINER_DRIVERS, isOfJob, isSingleton, mayDeclare } from "../schema/job.ts";
 import type { AllocationRecord } from "../schema/result.ts";
 import { endsOf, type Selector, selectorsOf, withEnds } from "../schema/selector.ts";
 import { readRegion } from "../target/api.ts";
@@ -11,8 +11,8 @@ import type { RunContext } from "./context.ts";
 
 export class Aim {
   readonly #context: RunContext;
-  /** The nodes that each selector last stood for. */
-  readonly #nodes = new Map<string, readonly string[]>();
+  /** The processes or regions that each selector last stood for. */
+  readonly #names = new Map<string, readonly string[]>();
 
   constructor(context: RunContext) {
     this.#context = context;
@@ -25,12 +25,12 @@ export class Aim {
     const { fault, scope } = OPERATIONS[operation.kind];
     for (const selector of selectors) {
       // After `crash job:shop`, `restart job:shop` means the crashed nodes, where the job no longer runs.
-      const isFollowUp = fault === undefined && this.#nodes.get(selector.text)?.some((it) => this.#isFaulted(it));
-      if (!isFollowUp) this.#nodes.set(selector.text, await this.#select(selector));
+      const isFollowUp = fault === undefined && this.#names.get(selector.text)?.some((it) => this.#isFaulted(it));
+      if (!isFollowUp) this.#names.set(selector.text, await this.#select(selector));
     }
     const namesOf = (name: string): string[] => {
-      const nodes = this.#nodes.get(name) ?? [name];
-      return [...new Set(scope === "region" ? nodes.map(regionOf) : nodes)];
+      const names = this.#names.get(name) ?? [name];
+      return [...new Set(scope === "region" ? names.map(regionOf) : names)];
     };
     // No network fault separates tasks that share a node.
     return withEnds(operation, namesOf).filter((it) => new Set(endsOf(it)).size === endsOf(it).length);
@@ -56,21 +56,28 @@ export class Aim {
     }
     const nodes = processesTargeted(parts, operation).flatMap((it) => (agents.includes(it) ? it.id : []));
     if (reachesTasks) return { nodes };
-    if (scope === "region") return { nodes, spares: ({ spec }) => spec?.Meta?.steppe_failover_after === undefined };
+    if (scope === "region")
+      return {
+        nodes,
+        spares: ({ spec }) => spec?.Meta?.steppe_failover_after === undefined && !isSingleton(spec ?? {}),
+      };
     if (scope !== "processes" || containers === undefined) return { nodes: [] };
     // A node agent shares its container with its tasks, except for those that have their own.
     return { nodes, spares: ({ drivers }) => drivers.every((it) => CONTAINER_DRIVERS.includes(it)) };
   }
 
-  #isFaulted(node: string): boolean {
-    return this.#context.target.faults.some(({ parts }) => parts.includes(node));
+  #isFaulted(name: string): boolean {
+    return this.#context.target.faults.some(({ parts }) => parts.some((id) => id === name || regionOf(id) === name));
   }
 
   async #select(selector: Selector): Promise<string[]> {
-    const { region, position } = selector;
+    const { extent, region, position } = selector;
     const regions = region === undefined ? this.#context.regions : [region];
     const all = (await Promise.all(regions.map((it) => this.#matches(selector, it)))).flat();
-    return (position === undefined ? all : all.slice(position - 1, position)).map(({ node }) => node);
+    const servers = this.#context.target.parts.filter(({ role }) => role === "server");
+    return (position === undefined ? all : all.slice(position - 1, position)).flatMap((it) =>
+      extent === "servers" ? servers.flatMap(({ id, region }) => (region === it.region ? id : [])) : it[extent],
+    );
   }
 
   async #matches({ type, name, isPassing }: Selector, region: string): Promise<Allocation[]> {

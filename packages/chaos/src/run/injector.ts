@@ -54,7 +54,8 @@ export class Injector {
       // Only a region that is up again can end its drain.
       if (operation !== undefined && OPERATIONS[operation.kind].scope === "region") return -2;
       if (operation === undefined || !takesDown(operation.kind) || !("target" in operation)) return STOP_ORDER.length;
-      if (selectorsOf(operation).length > 0) return STOP_ORDER.indexOf("client");
+      const extent = selectorsOf(operation)[0]?.extent ?? "region";
+      if (extent !== "region") return STOP_ORDER.indexOf(extent === "node" ? "client" : "server");
       const targeted = this.#context.target.parts.find(({ id }) => id === operation.target);
       // A region comes after its processes, so that they all start together.
       return targeted === undefined ? -1 : STOP_ORDER.indexOf(targeted.role);

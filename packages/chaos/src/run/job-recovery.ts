@@ -2,10 +2,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "@steppe/checkers";
 import { formatDuration, OPERATIONS } from "@steppe/cluster";
-import { type JobSpec, regionsOf } from "../schema/job.ts";
+import { isSingleton, type JobSpec, regionsOf } from "../schema/job.ts";
 import { type ExpectationResult, unchecked } from "../schema/result.ts";
 import type { RunContext } from "./context.ts";
-import { jobProblem, type Problem } from "./jobs.ts";
+import { liveJobProblem, type Problem } from "./jobs.ts";
+import { singletonProblem } from "./singleton.ts";
 
 /** Covers a task's default delays before a restart and before rescheduling. */
 export const JOB_RECOVERY_MS = 60_000;
@@ -24,7 +25,8 @@ export function judgeJobs(context: RunContext, startedWith?: readonly Problem[])
   return Promise.all(
     judged.map(async (job) => {
       const all = regionsOf(job, context.regions);
-      const name = `job ${job.ID} in ${all.join(", ")}: all allocations run within ${formatDuration(limitMs)} of the end`;
+      const where = `${isSingleton(job) ? "one of " : ""}${all.join(", ")}`;
+      const name = `job ${job.ID} in ${where}: all allocations run within ${formatDuration(limitMs)} of the end`;
       if (startedWith === undefined) return unchecked(name, "not reached");
       const excuseFor = (region: string): string | undefined => {
         if (startedWith.some((it) => it.job === job && it.region === region)) return "incomplete from the start";
@@ -32,6 +34,8 @@ export function judgeJobs(context: RunContext, startedWith?: readonly Problem[])
       };
       const regions = all.filter((it) => excuseFor(it) === undefined);
       const excused = all.filter((it) => !regions.includes(it)).map((it) => `not checked in ${it}: ${excuseFor(it)}`);
+      // With a region out, a singleton may rightly run nowhere.
+      if (isSingleton(job) && excused.length > 0) return unchecked(name, excused.join("; "));
       const outcome = await watch(context, job, regions, limitMs);
       if (outcome.status === "held" && excused.length > 0) return unchecked(name, excused.join("; "));
       return { name, ...outcome };
@@ -51,7 +55,7 @@ async function watch(
   let wholeSinceMs: number | undefined;
   for (let polls = 1; ; polls++) {
     const polledMs = now();
-    const problems = (await Promise.all(regions.map((it) => problemIn(context, job, it)))).flat();
+    const problems = await problemsIn(context, job, regions);
     wholeSinceMs = problems.length > 0 ? undefined : (wholeSinceMs ?? polledMs);
     if (wholeSinceMs !== undefined && now() - wholeSinceMs >= stableMs)
       return { status: "held", observed: `after ${seconds(wholeSinceMs - atMs)}`, violations: [] };
@@ -64,11 +68,11 @@ async function watch(
   }
 }
 
-async function problemIn({ target, inventory }: RunContext, job: JobSpec, region: string): Promise<string[]> {
-  await inventory.refresh([region]);
-  const running = new Set((await inventory.running(region)).map(({ id }) => id));
-  const problem = await jobProblem(target, job, region, running);
-  return problem === undefined ? [] : [problem.text];
+async function problemsIn(context: RunContext, job: JobSpec, regions: readonly string[]): Promise<string[]> {
+  const problems = await Promise.all(
+    isSingleton(job) ? [singletonProblem(context, job)] : regions.map((it) => liveJobProblem(context, job, it)),
+  );
+  return problems.flatMap((it) => it?.text ?? []);
 }
 
 function isFaulted({ target }: RunContext, region: string): boolean {

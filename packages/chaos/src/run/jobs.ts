@@ -98,6 +98,16 @@ export async function jobProblem(
   return found && { ...found, job, region, text: `job ${job.ID} in ${region}: ${found.text}` };
 }
 
+/** Like `jobProblem`, with the tasks that really run. */
+export async function liveJobProblem(
+  { target, inventory }: RunContext,
+  job: JobSpec,
+  region: string,
+): Promise<Problem | undefined> {
+  await inventory.refresh([region]);
+  return await jobProblem(target, job, region, new Set((await inventory.running(region)).map(({ id }) => id)));
+}
+
 async function inspect(
   read: Read,
   live: ReadonlySet<string> | undefined,

@@ -1,13 +1,14 @@
 // A passing probe is not enough to begin: a fault that hits eu before the job in us is up would fail a sound service.
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration, OPERATIONS } from "@steppe/cluster";
-import { regionsOf } from "../schema/job.ts";
+import { isSingleton, regionsOf } from "../schema/job.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
 import type { WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { RunContext } from "./context.ts";
 import { JOB_RECOVERY_MS } from "./job-recovery.ts";
 import { jobProblem, type Problem } from "./jobs.ts";
+import { singletonProblem } from "./singleton.ts";
 import { workloadProblem } from "./workloads.ts";
 
 const POLL_MS = 200;
@@ -83,9 +84,11 @@ export class SteadyState {
       );
     const ofJobs = await Promise.all(
       plan.jobs.flatMap((job) =>
-        regionsOf(job, regions)
-          .filter(isInService)
-          .map((region) => jobProblem(target, job, region)),
+        isSingleton(job)
+          ? singletonProblem(this.#context, job)
+          : regionsOf(job, regions)
+              .filter(isInService)
+              .map((region) => jobProblem(target, job, region)),
       ),
     );
     const ofClients = await Promise.all([...probers.map(probeProblem), ...workloads.map(workloadProblem)]);

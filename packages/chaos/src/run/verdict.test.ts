@@ -71,6 +71,9 @@ test.each([
   ["freeze service:shop#1", ["freeze us/client-1"]],
   ["freeze service:shop@eu#2", ["freeze eu/client-2"]],
   ["crash service:shop|passing@eu", ["crash eu/client-2"]],
+  ["crash job:shop|region", ["crash us", "crash eu"]],
+  ["kill job:shop|servers#2", ["kill eu/server-1"]],
+  ["partition service:shop|passing|region@eu", ["partition eu"]],
   ["drain job:shop", ["drain us", "drain eu"]],
   ["partition job:shop#2 -from job:shop@eu", ["partition eu/client-1 -from eu/client-2"]],
 ])("%s stands for %j, all of which are undone", async (step, operations) => {
@@ -83,10 +86,31 @@ test.each([
   expect(cluster.applied).toEqual([...operations, ...operations.map((_, n) => `undo ${n + 1}`)]);
 });
 
-test("a restart of a job finds the nodes that the job was crashed on", async () => {
+test.each([
+  ["job:shop", "eu/client-2"],
+  ["job:shop|region", "eu"],
+])("a restart of %s finds what was crashed", async (target, crashed) => {
   const cluster = await ShopCluster.start("eu/client-2");
-  await cluster.run({ steps: ["crash job:shop", "restart job:shop"] });
-  expect(cluster.applied).toEqual(["crash eu/client-2", "restart eu/client-2"]);
+  await cluster.run({ steps: [`crash ${target}`, `restart ${target}`] });
+  expect(cluster.applied).toEqual([`crash ${crashed}`, `restart ${crashed}`]);
+});
+
+test.each([
+  ["held", "eu", "held", undefined],
+  ["held", "us", "violated", "job shop in us: 0 of 1 allocations are running"],
+  ["free", "eu", "violated", "job shop: no region holds its lease: no majority"],
+])("a singleton whose lease ends up %s by %s, while only eu runs it, is %s", async (Status, Holder, status, text) => {
+  const cluster = await ShopCluster.start("us/client-1", "eu/client-1");
+  cluster.singleton = { Status: "held", Holder: "us" };
+  cluster.dead.add("eu/client-1");
+  const move = () => {
+    cluster.singleton = { Status, Holder, Reason: "no majority" };
+    cluster.dead.add("us/client-1").delete("eu/client-1");
+  };
+  const Multiregion = { Regions: [{ Name: "us" }, { Name: "eu" }] };
+  const jobs = [{ job: { ID: "shop", Meta: { steppe_singleton: "true" }, Multiregion } }];
+  const { expectations } = await cluster.run({ jobs, steps: [{ run: move }] });
+  expect(expectations[0]).toMatchObject({ status, violations: text ? [{ text }] : [] });
 });
 
 test.each(["job:shop@us", "job:shop#2", "job:other", "service:other"])("a step on %s fails the run", async (target) => {

@@ -73,7 +73,8 @@ export function withStandIns(operation: Operation, { processes }: Layout): Opera
     requireKnown("region", selector.region, regionNames(processes));
     const node = processes.find(({ role, region }) => role === "client" && region === (selector.region ?? region));
     if (node === undefined) throw new Error(`${name} cannot match anything, because there is no node`);
-    return [OPERATIONS[operation.kind].scope === "processes" ? node.id : node.region];
+    if (OPERATIONS[operation.kind].scope !== "processes" || selector.extent === "region") return [node.region];
+    return [selector.extent === "node" ? node.id : `${node.region}/server-1`];
   });
   return checkable;
 }

@@ -9,7 +9,7 @@ import {
   readOperation,
 } from "@steppe/cluster";
 import { requireKnown } from "../errors.ts";
-import { countIn, type JobSpec, regionsOf } from "../schema/job.ts";
+import { countIn, isSingleton, type JobSpec, leaseMsOf, regionsOf } from "../schema/job.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { type Layout, regionNames } from "../target/target.ts";
 import { LEAD_IN_MS, leadIn, type PlannedStep } from "./steps.ts";
@@ -26,6 +26,9 @@ type Choose = <T>(items: readonly T[]) => T;
 const FAULT_SECONDS: readonly number[] = [6, 8, 10, 12, 15, 20, 30];
 /** Long enough for most systems to fail over. */
 const SWEEP_SECONDS: readonly number[] = [10, 12, 15];
+/** With a singleton, faults are measured in leases. They end before its tasks do, around its expiry, or well after. */
+const FAULT_LEASES: readonly number[] = [0.6, 0.8, 1, 1.2, 1.6, 1.6, 2];
+const SWEEP_LEASES = 1.6;
 const CALM_SECONDS: readonly number[] = [4, 6, 8];
 /** Values of parameters, by their field or else by their type. Other parameters keep their defaults. */
 const VALUES = new Map<string, readonly unknown[]>([
@@ -44,10 +47,14 @@ export function randomSteps(options: RandomOptions, layout: Layout): PlannedStep
   return lanes.flatMap((lane) => drawLane(options, layout, lane, choose)).sort((a, b) => a.atMs - b.atMs);
 }
 
-/** One fault of the kind on each region in turn or, if the jobs run in only one, on that and on each of their allocations. */
+/**
+ * One fault of the kind on each region in turn or, if the jobs run in only one, on that and on each of their allocations.
+ * A singleton is hit wherever it runs at the time.
+ */
 export function sweepSteps(kind: OperationKind, options: RandomOptions, layout: Layout): PlannedStep[] {
   const choose = chooser(options.seed);
-  const regions = regionsToHit(options, layout);
+  const all = regionsToHit(options, layout);
+  const regions = all.filter((it) => instancesIn(it, options, layout).length > 0);
   const hasInstances = regions.length === 1 && OPERATIONS[kind].scope !== "region";
   const targets = regions.flatMap((region) => {
     const instances = hasInstances ? instancesIn(region, options, layout) : [];
@@ -55,20 +62,49 @@ export function sweepSteps(kind: OperationKind, options: RandomOptions, layout: 
     const isPointless = OPERATIONS[kind].scope === "links" && regionNames(layout.processes).length === 1;
     return [...(isPointless ? [] : [region]), ...instances].map((target) => ({ region, target }));
   });
+  targets.push(...holderTargets(kind, options).map((target) => ({ region: all[0] ?? "", target })));
+  const leaseMs = longestLeaseMs(options);
   const next = dealer(targets, choose);
   let atMs = LEAD_IN_MS;
   return targets.flatMap((_, n) => {
     const { region, target } = next();
     const drawn = drawOperation(kind, region, { ...options, overlap: true }, layout, choose);
-    const timing = { atMs, forMs: choose(SWEEP_SECONDS) * 1000, ...(n > 0 && { settle: true }) };
+    const forMs = Math.max(choose(SWEEP_SECONDS) * 1000, Math.round(leaseMs * SWEEP_LEASES));
+    const timing = { atMs, forMs, ...(n > 0 && { settle: true }) };
     atMs += timing.forMs + choose(CALM_SECONDS) * 1000;
-    return stepsOf({ ...drawn, target, ...("oneWay" in drawn && { oneWay: false }) } as Operation, timing);
+    return stepsOf({ ...aimedAt(target, drawn, options), ...("oneWay" in drawn && { oneWay: false }) }, timing);
   });
+}
+
+/** 0 without a singleton. */
+export function longestLeaseMs(options: Pick<RandomOptions, "jobs">): number {
+  return Math.max(0, ...singletonsOf(options).map(leaseMsOf));
+}
+
+/** Those that keep allocations running. */
+function singletonsOf({ jobs = [] }: Pick<RandomOptions, "jobs">): JobSpec[] {
+  return jobs.filter((job) => isSingleton(job) && regionsOf(job, []).some((region) => countIn(job, region) > 0));
+}
+
+/** Selectors for the region that holds each singleton when the fault begins, for its node, and for its servers. */
+function holderTargets(kind: OperationKind, options: RandomOptions): string[] {
+  const { scope } = OPERATIONS[kind];
+  const extents = scope === "processes" || scope === "links" ? ["|region", "#1", "|servers"] : ["|region"];
+  return singletonsOf(options).flatMap(({ ID }) => extents.map((it) => `job:${ID}${it}`));
+}
+
+function aimedAt(target: string, drawn: Operation, options: RandomOptions): Operation {
+  // The region that was drawn as the other end may be the holder by then.
+  const needsPeer = "from" in drawn && drawn.from !== undefined && holderTargets(drawn.kind, options).includes(target);
+  return { ...drawn, target, ...(needsPeer && { from: "*" }) } as Operation;
 }
 
 function regionsToHit(options: RandomOptions, layout: Layout): string[] {
   const all = regionNames(layout.processes);
-  const regions = options.aim ? all.filter((it) => instancesIn(it, options, layout).length > 0) : all;
+  const candidates = singletonsOf(options).flatMap((job) => regionsOf(job, all));
+  const regions = all.filter(
+    (it) => !options.aim || candidates.includes(it) || instancesIn(it, options, layout).length > 0,
+  );
   if (regions.length === 0) throw new Error("aim requires a service or system job, at whose tasks to aim the faults");
   return regions;
 }
@@ -90,10 +126,17 @@ function drawLane(options: RandomOptions, layout: Layout, regions: readonly stri
   // Runs below 30 s get shorter faults rather than none.
   const secondMs = Math.min(1_000, Math.ceil(durationMs / 30));
   const endMs = durationMs - 4 * secondMs;
+  const leaseMs = longestLeaseMs(options);
+  const lengthsMs =
+    leaseMs > 0 ? FAULT_LEASES.map((it) => Math.round(it * leaseMs)) : FAULT_SECONDS.map((it) => it * secondMs);
   const steps: PlannedStep[] = [];
   for (let atMs = leadIn(durationMs); atMs + 6 * secondMs <= endMs; ) {
-    const forMs = Math.min(choose(FAULT_SECONDS) * secondMs, endMs - atMs);
-    const operation = drawOperation(nextKind(), nextRegion(), options, layout, choose);
+    const forMs = Math.min(choose(lengthsMs), endMs - atMs);
+    const drawn = drawOperation(nextKind(), nextRegion(), options, layout, choose);
+    // While faults overlap, a singleton may run nowhere. The faults that are not aimed at it hit its voters.
+    const holders = options.aim && !overlap ? holderTargets(drawn.kind, options) : [];
+    const hitsHolder = holders.length > 0 && choose([true, true, false]);
+    const operation = hitsHolder ? aimedAt(choose(holders), drawn, options) : drawn;
     const timing = { atMs, forMs, ...(!overlap && steps.length > 0 && { settle: true }) };
     steps.push(...stepsOf(operation, timing));
     atMs += forMs + choose(CALM_SECONDS) * secondMs;
@@ -110,10 +153,10 @@ export function kindsOf({ kinds, aim }: Pick<RandomOptions, "kinds" | "aim">, { 
   return possible.filter((kind) => OPERATIONS[kind].isRandomByDefault && (!aim || OPERATIONS[kind].reachesTasks));
 }
 
-/** A selector for each allocation that the jobs keep running in the region. */
+/** A selector for each allocation that the jobs keep running in the region. A singleton may be elsewhere. */
 function instancesIn(region: string, { jobs = [] }: RandomOptions, { processes }: Layout): string[] {
   return jobs
-    .filter((job) => regionsOf(job, regionNames(processes)).includes(region))
+    .filter((job) => !isSingleton(job) && regionsOf(job, regionNames(processes)).includes(region))
     .flatMap((job) => Array.from({ length: countIn(job, region) }, (_, n) => `job:${job.ID}@${region}#${n + 1}`));
 }
 

@@ -1,4 +1,5 @@
 // What the runner needs to know of a job before the servers have filled in its defaults.
+import { parseDuration } from "@steppe/cluster";
 
 interface HasServices {
   readonly Services?: readonly { readonly Name?: string }[] | null;
@@ -16,6 +17,7 @@ export interface JobSpec {
   readonly ParameterizedJob?: unknown;
   readonly Region?: string | null;
   readonly Namespace?: string | null;
+  readonly Meta?: Readonly<Record<string, string>> | null;
   readonly Multiregion?: {
     readonly Regions?: readonly { readonly Name: string; readonly Count?: number | null }[] | null;
   } | null;
@@ -24,6 +26,16 @@ export interface JobSpec {
 
 /** Their tasks run in containers of their own. */
 export const CONTAINER_DRIVERS: readonly string[] = ["docker", "podman"];
+
+/** Whether it runs in one of its regions at a time. */
+export function isSingleton({ Meta }: Pick<JobSpec, "Meta">): boolean {
+  return Meta?.steppe_singleton === "true";
+}
+
+/** Of a singleton. The servers reject a value that is no duration. */
+export function leaseMsOf({ Meta }: JobSpec): number {
+  return parseDuration(Meta?.steppe_failover_after ?? "30s") ?? 0;
+}
 
 export function namespaceOf(job: JobSpec): string {
   return job.Namespace || "default";
@@ -42,7 +54,7 @@ export function driversOf({ TaskGroups }: JobSpec): string[] {
   return (TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).flatMap(({ Driver }) => Driver ?? []);
 }
 
-/** How many allocations the job keeps running in one of its regions, at least. */
+/** How many allocations the job keeps running in one of its regions, at least. For a singleton: if it holds the lease. */
 export function countIn({ Type, TaskGroups, Multiregion }: JobSpec, region: string): number {
   if (Type?.endsWith("batch")) return 0;
   if (Type === "system") return 1;

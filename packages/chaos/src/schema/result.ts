@@ -77,6 +77,8 @@ export interface WorkloadResult {
   readonly name: string;
   readonly model: string;
   readonly clients: readonly ClientActivity[];
+  /** For `exclusive`: how often the role went from one instance to another. */
+  readonly holderChanges?: number;
 }
 
 /** The operations of one client, counted by their outcome. Its final read is left out. */

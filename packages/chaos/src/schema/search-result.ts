@@ -20,6 +20,8 @@ export interface Trial {
   readonly faults: readonly { readonly text: string; readonly hasHit: boolean }[];
   /** How many operations of its workloads were. */
   readonly acknowledged: number;
+  /** How often the roles of its `exclusive` workloads changed hands; undefined without one. */
+  readonly holderChanges: number | undefined;
   /** Whether the test began, but a workload could not be checked. */
   readonly isUnchecked: boolean;
 }

@@ -1,28 +1,39 @@
 // Where an operation takes the name of a region or process, a step may name a job or a service instead.
 import type { Operation } from "@steppe/cluster";
 
-/** `job:NAME` or `service:NAME`, optionally followed by `|passing`, `@REGION` and `#N`. */
+/** `job:NAME` or `service:NAME`, optionally followed by `|passing`, `|region` or `|servers`, `@REGION` and `#N`. */
 export interface Selector {
   readonly text: string;
   readonly type: "job" | "service";
   readonly name: string;
   /** Only the instances whose checks all pass. */
   readonly isPassing: boolean;
+  /** What each matching allocation stands for: its node, its whole region, or that region's servers. */
+  readonly extent: "node" | "region" | "servers";
   readonly region: string | undefined;
   /** Only this one of the matching allocations, counted from 1. */
   readonly position: number | undefined;
 }
 
-const SELECTOR = /^(job|service):([^|@#]+)(\|passing)?(?:@([^|@#]+))?(?:#([1-9]\d*))?$/;
+const SELECTOR = /^(job|service):([^|@#]+)(\|passing)?(?:\|(region|servers))?(?:@([^|@#]+))?(?:#([1-9]\d*))?$/;
 
 /** Undefined for a region or process. Throws if it is malformed. */
 export function parseSelector(text: string): Selector | undefined {
   if (!/^(job|service):/.test(text)) return undefined;
-  const [, type, name = "", passing, region, position] = SELECTOR.exec(text) ?? [];
+  const [, type, name = "", passing, extent = "node", region, position] = SELECTOR.exec(text) ?? [];
   if (type !== "service" && (type !== "job" || passing !== undefined)) {
-    throw new Error(`invalid target ${text}: expected job:NAME[@REGION][#N] or service:NAME[|passing][@REGION][#N]`);
+    const rest = "[|region or |servers][@REGION][#N]";
+    throw new Error(`invalid target ${text}: expected job:NAME${rest} or service:NAME[|passing]${rest}`);
   }
-  return { text, type, name, isPassing: Boolean(passing), region, position: position ? Number(position) : undefined };
+  return {
+    text,
+    type,
+    name,
+    isPassing: Boolean(passing),
+    extent: extent as Selector["extent"],
+    region,
+    position: position ? Number(position) : undefined,
+  };
 }
 
 /** The operation's target, and the other end of a network fault. */

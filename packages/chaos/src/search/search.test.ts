@@ -132,3 +132,25 @@ test("a seed always gives the same trials, and in one region they separate its n
   expect(stepsOf(7)).not.toEqual(stepsOf(8));
   expect(planTrials(plan, 7)(0).steps.map(nameOf).sort()).toEqual(["partition job:db@eu#1", "partition job:db@eu#2"]);
 });
+
+const SINGLETON = { ID: "db", Meta: { steppe_singleton: "true" }, Multiregion: { Regions }, TaskGroups: [{}] };
+
+test("a singleton is hit wherever it runs, for longer than its lease", async () => {
+  const kinds = ["crash", "drain", "degrade", "wipe"];
+  const planOf = planTrials(await planScenario({ ...SCENARIO, jobs: [{ job: SINGLETON }] }), 7, kinds);
+  expect(planOf(0).steps.map(nameOf).sort()).toEqual(["crash job:db#1", "crash job:db|region", "crash job:db|servers"]);
+  expect(planOf(0).steps.map(({ forMs }) => forMs)).toEqual([48_000, 48_000, 48_000]);
+  expect(planOf(1).steps.map(nameOf)).toEqual(["drain job:db|region"]);
+  const random = Array.from({ length: 30 }, (_, n) => planOf(kinds.length + n));
+  for (const plan of random) fitPlan(plan, expectedLayout(plan.cluster));
+  const names = random.flatMap(({ steps }) => steps.map(nameOf));
+  expect(names).toEqual(expect.arrayContaining(["crash job:db|region", "crash ap"]));
+  expect(names.filter((it) => /@|^degrade job:\S+ (us|eu|ap)/.test(it))).toEqual([]);
+});
+
+test("a search says how often a role changed hands", async () => {
+  const { text } = await search((_, trial) => ({
+    workloads: [{ name: "primary", model: "exclusive", clients: [], holderChanges: trial < 2 ? 3 : 0 }],
+  }));
+  expect(text).toContain("The role changed hands 6 times, in 2 of these trials.");
+});

@@ -1,5 +1,5 @@
 // `steppe chaos search`: trials until one is violated, then shrinking, then trials that only count how often it recurs.
-import { formatDuration } from "@steppe/cluster";
+import { counted, formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import { printable } from "../report/markup.ts";
 import { emptyResult } from "../run/experiment.ts";
@@ -123,7 +123,11 @@ function gravityOf(result: ChaosResult | undefined): number {
   return summarize(result).isUnchecked ? 2 : 1;
 }
 
-function outcomeOf({ verdict, error, expectations }: ChaosResult): string {
+function outcomeOf(result: ChaosResult): string {
+  const { verdict, error, expectations } = result;
+  const { holderChanges } = summarize(result);
+  if (verdict === "passed" && holderChanges !== undefined)
+    return `passed, with ${counted(holderChanges, "change")} of holder`;
   if (verdict === "error") return `inconclusive: ${error?.split("\n", 1)}`;
   const violated = expectations.filter(({ status }) => status === "violated");
   return verdict === "violated"
@@ -133,11 +137,13 @@ function outcomeOf({ verdict, error, expectations }: ChaosResult): string {
 
 function summarize({ verdict, error, faults, workloads = [], expectations, durationMs }: ChaosResult): Trial {
   const clients = workloads.flatMap((it) => it.clients);
+  const changes = workloads.flatMap((it) => it.holderChanges ?? []);
   return {
     verdict,
     error,
     faults: faults.map(({ text, allocations }) => ({ text, hasHit: allocations?.length !== 0 })),
     acknowledged: clients.reduce((sum, { ok }) => sum + ok, 0),
+    holderChanges: changes.length === 0 ? undefined : changes.reduce((sum, it) => sum + it),
     // The expectations of the workloads come first.
     isUnchecked: durationMs > 0 && expectations.slice(0, workloads.length).some(({ status }) => status === "unchecked"),
   };

@@ -3,7 +3,7 @@
 // After the scenario's own steps comes a sweep for each kind of fault, which hits every region of the jobs once. Most
 // violations need only one fault in the right place, which random faults would take many trials to try.
 import { fitPlan, withNetwork } from "../scenario/fit.ts";
-import { kindsOf, randomSteps, sweepSteps } from "../scenario/generate.ts";
+import { kindsOf, longestLeaseMs, randomSteps, sweepSteps } from "../scenario/generate.ts";
 import { type Plan, TAIL_MS } from "../scenario/plan.ts";
 import { isFaultStep, type PlannedStep } from "../scenario/steps.ts";
 import { expectedLayout } from "../target/target.ts";
@@ -11,6 +11,8 @@ import { expectedLayout } from "../target/target.ts";
 /** In the order of their sweeps. */
 export const SEARCH_KINDS: readonly string[] = ["partition", "crash", "freeze"];
 const RANDOM_TRIAL_MS = 60_000;
+/** Room for some faults that outlast a singleton's lease. */
+const RANDOM_TRIAL_LEASES = 5;
 /** Every so many random trials, faults overlap. */
 const OVERLAP_EVERY = 3;
 
@@ -28,9 +30,10 @@ export function planTrials(scenario: Plan, seed: number, given: readonly string[
   const applies = ({ atMs }: { readonly atMs: number }): boolean => !hasFaults || atMs === 0 || atMs === Infinity;
   const steps = scenario.steps.filter((it) => applies(it) && !isFaultStep(it));
   const common = { ...base, steps, checks: scenario.checks.filter(applies) };
+  const durationMs = Math.max(RANDOM_TRIAL_MS, RANDOM_TRIAL_LEASES * longestLeaseMs(scenario));
   const generate = (n: number): PlannedStep[] => {
     // Far apart, so that searches with the seeds 1, 2 and 3 share no trial.
-    const options = { jobs: scenario.jobs, aim: true, seed: seed + n * 2 ** 32, durationMs: RANDOM_TRIAL_MS };
+    const options = { jobs: scenario.jobs, aim: true, seed: seed + n * 2 ** 32, durationMs };
     const kind = kinds[n];
     if (kind !== undefined) return sweepSteps(kind, options, layout);
     return randomSteps({ ...options, kinds, overlap: (n - kinds.length + 1) % OVERLAP_EVERY === 0 }, layout);

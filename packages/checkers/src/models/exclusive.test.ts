@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import type { Operation } from "../history.ts";
 import { seededRandom } from "../testing/histories.ts";
 import { ended, ok, told } from "../testing/operations.ts";
+import { countHolderChanges } from "./exclusive.ts";
 import { checkModel } from "./models.ts";
 
 type Answer = Operation<{ op: "read"; instance: string }>;
@@ -13,6 +14,10 @@ function rounds(instance: string, answers: string): Answer[] {
     it === "?" ? ended("unknown", n * 100, n * 100 + 10, call) : ok(n * 100, n * 100 + 10, call, it === "T"),
   );
 }
+
+test("exclusive: a holder that returns has changed twice, and one that misses a round has not", () => {
+  expect(countHolderChanges([...rounds("a", "TT?TffTT"), ...rounds("b", "ffffTTff")])).toBe(2);
+});
 
 test("exclusive: two holders, are named with the length of their first overlap", () => {
   const history = [...rounds("__proto__", "TTTTTTTTTT"), ...rounds("b", "ffTTTTfTTT"), ...rounds("c", "ff??")];

@@ -33,16 +33,10 @@ const RESTLESS_ANSWERS = 10;
 const LONG_OVERLAP_ANSWERS = 20;
 
 export function checkExclusive(history: readonly Answer[]): Judgement {
-  const byInstance = new Map<string, Answer[]>();
-  // At equal times, a true answer goes last, so that the order of the history does not matter.
-  for (const answer of history.toSorted((a, b) => byStart(a, b) || Number(holds(a)) - Number(holds(b)))) {
-    if (!byInstance.has(answer.call.instance)) byInstance.set(answer.call.instance, []);
-    byInstance.get(answer.call.instance)?.push(answer);
-  }
-  const instances = [...byInstance.values()];
+  const instances = byInstance(history);
   const holders = instances.filter((answers) => answers.some(holds)).length;
-  const streaks = instances.flatMap(streaksOf).sort((a, b) => a.fromMs - b.fromMs);
-  const handovers = streaks.filter(({ instance }, n) => instance !== (streaks[n - 1]?.instance ?? instance)).length;
+  const streaks = allStreaks(instances);
+  const handovers = handoversOf(streaks);
   const isRestless = handovers >= RESTLESS_HANDOVERS && history.filter(holds).length < handovers * RESTLESS_ANSWERS;
   const overlaps = [...overlapsOf(streaks.filter(({ fromMs, toMs }) => fromMs < toMs))];
   const doubt = `the role changed hands ${figure(handovers)} times, too fast to tell ${count(overlaps.length, "short overlap")} from handovers`;
@@ -55,6 +49,29 @@ export function checkExclusive(history: readonly Answer[]): Judgement {
         ? doubt
         : undefined,
   );
+}
+
+/** How often the role went from one instance to another. A run without that has tested little. */
+export function countHolderChanges(history: readonly Operation[]): number {
+  return handoversOf(allStreaks(byInstance(history as readonly Answer[])));
+}
+
+function byInstance(history: readonly Answer[]): Answer[][] {
+  const instances = new Map<string, Answer[]>();
+  // At equal times, a true answer goes last, so that the order of the history does not matter.
+  for (const answer of history.toSorted((a, b) => byStart(a, b) || Number(holds(a)) - Number(holds(b)))) {
+    if (!instances.has(answer.call.instance)) instances.set(answer.call.instance, []);
+    instances.get(answer.call.instance)?.push(answer);
+  }
+  return [...instances.values()];
+}
+
+function allStreaks(instances: readonly Answer[][]): Streak[] {
+  return instances.flatMap(streaksOf).sort((a, b) => a.fromMs - b.fromMs);
+}
+
+function handoversOf(streaks: readonly Streak[]): number {
+  return streaks.filter(({ instance }, n) => instance !== (streaks[n - 1]?.instance ?? instance)).length;
 }
 
 function holds({ outcome, result }: Answer): boolean {

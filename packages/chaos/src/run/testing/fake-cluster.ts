@@ -80,6 +80,7 @@ export class ShopCluster extends FakeCluster {
   driver = "raw_exec";
   deployments: object[] = [];
   meta: Record<string, string> = {};
+  singleton: object | undefined;
   /** The nodes whose task does not run, whatever the faults. */
   readonly dead = new Set<string>();
   /** The nodes whose instance fails its checks. */
@@ -153,6 +154,7 @@ export class ShopCluster extends FakeCluster {
       return listed.map((AllocID) => ({ AllocID, Address: "127.0.0.1", Port: this.#ports.get(AllocID) }));
     }
     if (pathname.endsWith("/deployments")) return this.deployments;
+    if (pathname.endsWith("/shop/regions")) return { Singleton: this.singleton };
     if (pathname === "/v1/status/leader") return "";
     if (pathname !== "/v1/job/shop") return [];
     const Tasks = [{ Name: "app", Driver: this.driver }];
