@@ -6,6 +6,7 @@ import { runSeeds, type SeedOutcome } from "./pool.ts";
 import { reportFailure, summary } from "./report.ts";
 import { planOf, run } from "./run.ts";
 import { shrinkPlan } from "./shrink.ts";
+import { singletonPlanOf } from "./singleton/plan.ts";
 
 const HELP = `Usage: npm run sim -- [options]
 
@@ -17,6 +18,7 @@ Options:
   --first N     the first of them (default 1)
   --seed N      run this seed alone, twice, and show that both runs are the same
   --failover    simulate regional failover, and its operator, in three to five regions
+  --singleton   simulate a singleton job, and its operator, with three to five voting regions
   --trace       with --seed: print all that happened
   --threads N   seeds at one time (default: one a processor)
   --help        this text
@@ -30,13 +32,15 @@ const { values } = parseArgs({
     first: { type: "string" },
     seed: { type: "string" },
     failover: { type: "boolean", default: false },
+    singleton: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
     threads: { type: "string" },
     help: { type: "boolean", default: false },
   },
 });
 
-const drawPlan = values.failover ? failoverPlanOf : planOf;
+if (values.failover && values.singleton) usageError("give either --failover or --singleton");
+const drawPlan = values.failover ? failoverPlanOf : values.singleton ? singletonPlanOf : planOf;
 
 if (values.help) process.stdout.write(HELP);
 else if (values.seed !== undefined) process.exitCode = await replay(whole("--seed", values.seed), values.trace);
@@ -47,8 +51,11 @@ else {
 }
 
 function whole(option: string, text: string): number {
-  if (/^\d+$/.test(text)) return Number(text);
-  process.stderr.write(`sim: ${option} needs a whole number, not "${text}"\n${HELP}`);
+  return /^\d+$/.test(text) ? Number(text) : usageError(`${option} needs a whole number, not "${text}"`);
+}
+
+function usageError(problem: string): never {
+  process.stderr.write(`sim: ${problem}\n${HELP}`);
   process.exit(2);
 }
 

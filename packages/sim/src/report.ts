@@ -22,7 +22,7 @@ export function reportFailure(seed: number, faultsBefore: number, { plan, result
     ...plan.faults.map((fault) => `  at ${(fault.atMs / 1000).toFixed(3)} s ${describeFault(fault)}`),
     "what happened last:",
     ...result.trace.slice(-TAIL).map((line) => `  ${line}`),
-    `replay it with: npm run sim -- ${plan.failover ? "--failover " : ""}--seed ${seed} --trace`,
+    `replay it with: npm run sim -- ${plan.failover ? "--failover " : ""}${plan.singleton ? "--singleton " : ""}--seed ${seed} --trace`,
   ].join("\n");
 }
 

@@ -6,6 +6,8 @@ import { playFailover } from "./failover/play.ts";
 import { drawFaults, type Fault, Faults } from "./faults/faults.ts";
 import { drawUpgrades } from "./faults/upgrades.ts";
 import { seededRandom } from "./kernel/random.ts";
+import type { Scenario as SingletonScenario } from "./singleton/plan.ts";
+import { playSingleton } from "./singleton/play.ts";
 import { Workload } from "./workload/workload.ts";
 import { startFollowers } from "./world/follower.ts";
 import { type Parts, REAL_PARTS } from "./world/parts.ts";
@@ -19,6 +21,8 @@ export interface Plan {
   readonly faults: readonly Fault[];
   /** Replaces the usual clients and their checks. */
   readonly failover?: Scenario;
+  /** So does this. */
+  readonly singleton?: SingletonScenario;
 }
 
 export interface RunResult {
@@ -95,9 +99,7 @@ export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: R
     world.fail("unhandled rejection", error instanceof Error ? (error.stack ?? "") : String(error));
   process.on("unhandledRejection", unhandled);
   world.start();
-  const played = plan.failover
-    ? await playFailover(world, faults, plan.failover, plan.calmMs)
-    : await playWorkload(world, faults, plan);
+  const played = await play(world, faults, plan);
   for (const { life } of world.machines) life?.end();
   process.off("unhandledRejection", unhandled);
   return {
@@ -113,6 +115,12 @@ export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: R
     rebuilds: world.regions.reduce((sum, { witness }) => sum + witness.rebuilds, 0),
     trace: world.trace,
   };
+}
+
+function play(world: World, faults: Faults, plan: Plan): Promise<Played> {
+  if (plan.failover) return playFailover(world, faults, plan.failover, plan.calmMs);
+  if (plan.singleton) return playSingleton(world, faults, plan.singleton, plan.calmMs);
+  return playWorkload(world, faults, plan);
 }
 
 async function playWorkload(world: World, faults: Faults, plan: Plan): Promise<Played> {

@@ -11,6 +11,8 @@ const RUNS_MAX = 60;
 
 /** The plan with as few faults as still fail the same check. */
 export async function shrinkPlan(plan: Plan, failed: RunResult): Promise<Shrunk> {
+  // What is expected of an episode fails without its faults too.
+  if (plan.singleton?.expects !== undefined) return { plan, result: failed, runs: 0 };
   let result = failed;
   const stillFails = async (faults: Plan["faults"]): Promise<boolean> => {
     const trial = await run({ ...plan, faults });

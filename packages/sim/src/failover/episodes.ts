@@ -1,26 +1,32 @@
 // What can happen in a failover run: faults, the operator's commands, and the two together.
+
+import {
+  AUTHORITATIVE,
+  all,
+  crash,
+  cutLink,
+  down,
+  type Episode as EpisodeOf,
+  flapping,
+  isolate,
+  later,
+  next,
+  noNodes,
+  others,
+  partialCut,
+  REGION_NAMES,
+  split,
+  WAYS,
+  type When,
+} from "../faults/episodes.ts";
 import type { Fault } from "../faults/faults.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 import { FLAWS } from "../world/task-node.ts";
-import type { RegionShape } from "../world/world.ts";
 import type { Settings } from "./job.ts";
 import type { Command, JobCommandName } from "./operator.ts";
 
-/** In random order. The first is the victim. */
-export type Regions = readonly [RegionShape, RegionShape, RegionShape, ...RegionShape[]];
-type When = Pick<Fault, "atMs" | "forMs">;
-export type Episode = (regions: Regions, when: When, random: SeededRandom) => (Fault | Command)[];
+export type Episode = EpisodeOf<Command>;
 
-export const REGION_NAMES = ["eu", "us", "ap", "sa", "af"] as const;
-const AUTHORITATIVE = REGION_NAMES[0];
-const WAYS = ["out", "in", "both"] as const;
-
-const crash: Episode = ([region], when) => [...down(region, "server", when), ...down(region, "node", when)];
-const noNodes: Episode = ([region], when) => down(region, "node", when);
-const isolate: Episode = ([{ name }], when, random) => [
-  { kind: "regions-apart", region: name, way: random.pick(WAYS), ...when },
-];
-const cutLink: Episode = ([one, other], when, random) => [cut(one, other, when, random)];
 /** Between the first two regions of a rollout, where no third can have proved the version. */
 const cutFirstLink: Episode = (_, when, random) => [
   { kind: "link-cut", region: REGION_NAMES[0], other: REGION_NAMES[1], way: random.pick(WAYS), ...when },
@@ -38,9 +44,8 @@ export const EPISODES = {
   crash,
   isolate,
   "bad link": cutLink,
-  "partial cut": ([one, ...others], when, random) => others.slice(1).map((other) => cut(one, other, when, random)),
-  split: (regions, when, random) =>
-    regions.slice(0, 2).flatMap((one) => regions.slice(2).map((other) => cut(one, other, when, random))),
+  "partial cut": partialCut,
+  split,
   "flapping region": flapping(isolate),
   "flapping link": flapping(cutLink),
   "no nodes": noNodes,
@@ -97,47 +102,6 @@ export const NEEDS: Partial<Record<EpisodeName, Partial<Settings>>> = {
 
 function give(kind: JobCommandName): Episode {
   return ([{ name: region }], { atMs }) => [{ kind, region, atMs }];
-}
-
-function all(...episodes: Episode[]): Episode {
-  return (...given) => episodes.flatMap((episode) => episode(...given));
-}
-
-/** It begins later, and ends at the same time. */
-function later(ms: number, episode: Episode): Episode {
-  return (regions, { atMs, forMs }, random) => episode(regions, { atMs: atMs + ms, forMs: forMs - ms }, random);
-}
-
-/** It happens to the next region. */
-function next(episode: Episode): Episode {
-  return ([first, second, third, ...rest], ...given) => episode([second, third, first, ...rest], ...given);
-}
-
-/** It happens to every region but the victim. */
-function others(episode: Episode): Episode {
-  return (regions, ...given) => regions.slice(1).flatMap((region) => episode([region, ...regions], ...given));
-}
-
-/** Some cuts outlast the failover time; no pause between them lasts the failback time. */
-function flapping(episode: Episode): Episode {
-  return (regions, when, random) => {
-    const events: ReturnType<Episode> = [];
-    for (let { atMs } = when; atMs < when.atMs + when.forMs; ) {
-      const forMs = random.pick([500, 2000, 6000, 14_000]);
-      events.push(...episode(regions, { atMs, forMs }, random));
-      atMs += forMs + 1000 + random.below(7000);
-    }
-    return events;
-  };
-}
-
-function down(region: RegionShape, kind: "server" | "node", when: When): Fault[] {
-  const length = region[`${kind}s`];
-  return Array.from({ length }, (_, n) => ({ kind: "crash", machine: `${region.name}-${kind}${n}`, ...when }));
-}
-
-function cut(one: RegionShape, other: RegionShape, when: When, random: SeededRandom): Fault {
-  return { kind: "link-cut", region: one.name, other: other.name, way: random.pick(WAYS), ...when };
 }
 
 /** The other regions get their tokens back by replication. The authoritative one rejects all until its bootstrap. */

@@ -1,5 +1,4 @@
 // The user of a failover run. Commands about the job go one at a time, and so do those about each region.
-import { SteppeError } from "@steppe/model";
 import { AclBootstrapRequest, type Job, JobRegisterRequest, JobVersionsRequest } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
 import type { SeededRandom } from "../kernel/random.ts";
@@ -19,7 +18,6 @@ export type Command = { readonly region: string; readonly atMs: number } & (
   | { readonly kind: "fail"; readonly other: string }
 );
 
-const RETRY_MS = 500;
 /** By then every region knows the management token, and has raised its log version. */
 const FIRST_RUN_MS = 8000;
 
@@ -98,11 +96,9 @@ export class Session {
   readonly random: SeededRandom;
   readonly model: Model;
   readonly #operator: Operator;
-  readonly #world: World;
 
   constructor(operator: Operator, region: Region, world: World) {
     this.#operator = operator;
-    this.#world = world;
     this.region = region;
     this.model = operator.model;
     this.client = new Client(world, `${region.name}-operator`);
@@ -138,23 +134,13 @@ export class Session {
     return this.write("jobs", "register", { ...JobRegisterRequest.create(), ...fields });
   }
 
-  /** Tries with one request ID until the write is accepted or rejected, and resolves with whether it was accepted. */
-  async write<S extends ServiceName, M extends keyof RegionServices[S] & string>(
+  write<S extends ServiceName, M extends keyof RegionServices[S] & string>(
     service: S,
     method: M,
     fields: Omit<Request<S, M>, "Write">,
-    AuthToken: string = MANAGEMENT,
+    token?: string,
   ): Promise<boolean> {
-    const request = { ...fields, Write: { ...this.client.write(this.region), AuthToken } } as Request<S, M>;
-    for (;;) {
-      const got = await this.client.call(service, method, request, { ...this.#local(), tries: 1 });
-      if (got.kind === "ok") return true;
-      if (got.kind === "refused" || (got.error instanceof SteppeError && got.error.code === "invalid")) {
-        this.#world.tell(`operator: rejected: ${got.error.message}`);
-        return false;
-      }
-      await this.client.life.clock.after(RETRY_MS);
-    }
+    return this.client.insist(this.region, service, method, fields, token);
   }
 
   #local(): { readonly address: string } {

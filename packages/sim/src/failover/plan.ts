@@ -1,17 +1,10 @@
 // The regions, job, faults and operator commands of a failover run, drawn from its seed.
+
+import { REGION_NAMES, shuffled } from "../faults/episodes.ts";
 import { type SeededRandom, seededRandom } from "../kernel/random.ts";
 import type { Plan } from "../run.ts";
-import type { RegionShape } from "../world/world.ts";
 import { JOB_COMMANDS } from "./commands.ts";
-import {
-  EPISODE_NAMES,
-  EPISODES,
-  type Episode,
-  type EpisodeName,
-  NEEDS,
-  REGION_NAMES,
-  type Regions,
-} from "./episodes.ts";
+import { EPISODE_NAMES, EPISODES, type Episode, type EpisodeName, NEEDS } from "./episodes.ts";
 import { type Settings, type Spec, TASK_CPU } from "./job.ts";
 import type { Command, JobCommandName } from "./operator.ts";
 
@@ -65,7 +58,7 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
     world: {
       seed,
       regions,
-      playsTasks: true,
+      tasks: "played",
       // With three instances a node, some regions have no room for their share. A canary needs a place of its own.
       nodeCpu: TASK_CPU * (settings.rollout === "canary" ? 16 : random.pick([3, 16])),
       server: {
@@ -94,9 +87,4 @@ function drawSettings(names: readonly string[], random: SeededRandom): Settings 
     minHealthyMs: random.pick([1000, 3000]),
     givesUp: random.chance(0.4),
   };
-}
-
-function shuffled(regions: readonly RegionShape[], random: SeededRandom): Regions {
-  const ranked = regions.map((region) => ({ region, rank: random.fraction() })).sort((a, b) => a.rank - b.rank);
-  return ranked.map(({ region }) => region) as unknown as Regions;
 }

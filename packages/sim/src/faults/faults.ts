@@ -12,6 +12,7 @@ import type { Flaw } from "../world/task-node.ts";
 import { type Region, type RegionShape, regionOf, type World } from "../world/world.ts";
 import { type LogLoss, loseLog, mayLoseDisk, scheduleBackups } from "./log-loss.ts";
 import { cutOffNatsNode, drawNatsNodeCutOff, type NatsNodeCutOff } from "./nats-node.ts";
+import { type Restore, scheduleRestore } from "./restore.ts";
 import type { Upgrade } from "./upgrades.ts";
 
 export type Fault = { readonly atMs: number; readonly forMs: number } & (
@@ -33,8 +34,8 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: "power-loss"; readonly machine: string }
   /** All servers of a region at once. */
   | { readonly kind: "blackout"; readonly region: string }
-  /** All its machines return empty. */
-  | { readonly kind: "wipe"; readonly region: string }
+  /** All its machines return empty, or only its servers. */
+  | { readonly kind: "wipe"; readonly region: string; readonly keepsNodes?: boolean }
   | { readonly kind: "bad-tasks"; readonly region: string; readonly flaw: Flaw }
   /** It comes back with an empty one. */
   | { readonly kind: "disk-loss"; readonly machine: string }
@@ -46,6 +47,7 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: "leader-change"; readonly region: string; readonly kept: number; readonly lag: number }
   | NatsNodeCutOff
   | LogLoss
+  | Restore
   | Upgrade
 );
 
@@ -233,6 +235,7 @@ export class Faults {
       faults.filter((fault) => fault.kind === "log-loss"),
     );
     for (const fault of faults) if (fault.kind === "upgrade") this.#machine(fault.machine).logVersion = fault.from;
+    for (const fault of faults) if (fault.kind === "restore") scheduleRestore(this.#region(fault.region), world, fault);
     for (const fault of faults) world.kernel.at(fault.atMs, `fault ${fault.kind}`, () => this.#begin(fault));
   }
 
@@ -302,12 +305,14 @@ export class Faults {
         return network.cut((from, to) => cut(from, to) && [from, to].some((it) => regionOf(it) === fault.other));
       }
       case "power-loss":
-        return void this.#server(fault.machine).losePower(fault.forMs);
+        return void this.#machine(fault.machine).losePower(fault.forMs);
       case "blackout":
         for (const server of this.#region(fault.region).servers) server.losePower(fault.forMs);
         return undefined;
       case "wipe":
-        return void this.#region(fault.region).wipe(fault.forMs);
+        return void this.#region(fault.region).wipe(fault.forMs, fault.keepsNodes);
+      case "restore":
+        return undefined;
       case "bad-tasks": {
         const { flaws } = this.#region(fault.region);
         flaws.push(fault.flaw);

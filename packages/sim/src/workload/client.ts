@@ -21,6 +21,7 @@ export type Result<T> =
 
 const CALL_TIMEOUT_MS = 8000;
 const TRIES = 3;
+const RETRY_MS = 500;
 
 /** Codes of errors that say for certain that a write had no effect. */
 const NO_EFFECT = new Set(["no-quorum", "no-path-to-region", "too-large", "invalid", "no-leader"]);
@@ -78,6 +79,27 @@ export class Client {
     const own = regions.find(({ name }) => name === regionOf(this.life.name)) ?? (regions[0] as Region);
     const region = this.random.chance(0.8) ? own : this.random.pick(regions);
     return this.random.pick(region.servers).address;
+  }
+
+  /** Tries with one request ID until the write is accepted or rejected, and resolves with whether it was accepted. */
+  async insist<S extends ServiceName, M extends keyof RegionServices[S] & string>(
+    region: Region,
+    service: S,
+    method: M,
+    fields: Omit<Request<S, M>, "Write">,
+    AuthToken: string = MANAGEMENT,
+  ): Promise<boolean> {
+    const request = { ...fields, Write: { ...this.write(region), AuthToken } } as Request<S, M>;
+    for (;;) {
+      const { address } = this.random.pick(region.servers);
+      const got = await this.call(service, method, request, { address, tries: 1 });
+      if (got.kind === "ok") return true;
+      if (got.kind === "refused" || (got.error instanceof SteppeError && got.error.code === "invalid")) {
+        this.#world.tell(`operator: rejected: ${got.error.message}`);
+        return false;
+      }
+      await this.life.clock.after(RETRY_MS);
+    }
   }
 
   /** One call, tried again elsewhere when no answer comes. */

@@ -105,6 +105,11 @@ export abstract class Machine {
     this.world.kernel.after(forMs, `${this.name} restart`, () => this.start());
   }
 
+  /** With `replaced`, there is a new and empty disk when the power is back. */
+  losePower(forMs: number, _replaced = false): void {
+    this.crash(forMs);
+  }
+
   upgrade(forMs: number): void {
     this.logVersion = LOG_VERSION;
     this.wasUpgraded = true;
@@ -190,8 +195,7 @@ export class ServerMachine extends Machine {
     else this.world.kernel.after(busyMs + 1, `${this.name} start`, () => this.start());
   }
 
-  /** Power is lost; with `replaced`, there is a new and empty disk when it is back. */
-  losePower(forMs: number, replaced = false): void {
+  override losePower(forMs: number, replaced = false): void {
     this.crash(forMs);
     this.disk.losePower();
     if (!replaced) return;

@@ -1,3 +1,4 @@
+import type { AllocationLeaseParts } from "@steppe/client";
 import { decideFailover } from "@steppe/federation";
 import type { RegionBus, RegionLog } from "@steppe/log";
 import type { Clock, Files } from "@steppe/model";
@@ -21,6 +22,8 @@ export interface Parts {
   bus(real: RegionBus, life: Life): RegionBus;
   /** What a server serves over gRPC. */
   serve(real: Implementations, life: Life): Implementations;
+  /** What a node gives to an allocation's lease. */
+  allocationLease(real: AllocationLeaseParts): AllocationLeaseParts;
 }
 
 export const REAL_PARTS: Parts = {
@@ -31,4 +34,5 @@ export const REAL_PARTS: Parts = {
   files: (real) => real,
   bus: (real) => real,
   serve: (real) => real,
+  allocationLease: (real) => real,
 };

@@ -23,6 +23,7 @@ import {
   type AssignedAllocation,
   type Job,
   type NodeAllocations,
+  type NodeIdentity,
   type TaskGroup,
   TaskState,
 } from "@steppe/proto";
@@ -39,21 +40,45 @@ const LATE = 0.5;
 /** By then a node that has started runs the tasks that waited for it, and they are healthy. */
 const FIRST_STARTS_MS = 10_000;
 
-export class TaskNode extends NodeMachine {
-  /** By allocation. As on a disk, they outlast the process. */
-  readonly tasks: Map<string, Task> = new Map();
-
-  protected override async run(life: Life): Promise<void> {
-    const { world, region, tasks } = this;
+/** A node that reports its allocations through the node agent's own session. */
+export abstract class ReportingNode extends NodeMachine {
+  protected connect(life: Life, attributes: Record<string, string> = {}): Connection {
+    const { world, region } = this;
     const { clock, random, logger } = life;
     const shape = { cpu: world.options.nodeCpu, memoryMb: 8192, diskMb: 100_000, namePrefix: this.name };
-    const traits = { datacenters: ["dc1"], classes: [], nodePool: "default", attributes: {}, meta: {} };
+    const traits = { datacenters: ["dc1"], classes: [], nodePool: "default", attributes, meta: {} };
     const node = simulatedNode({ ...shape, ...traits, drivers: ["exec"] }, this.random.child("identity").bytes(16), 0);
     this.nodeId = node.ID;
     const addresses = region.servers.map(({ address }) => address);
     const pool = new ServerPool(addresses, connectOverGrpc(region.name, world.grpc.channels(life)), clock, random);
     const identity = { NodeID: node.ID, SecretID: node.SecretID };
     const outbox = new StatusOutbox(pool, [identity], oneByOne, AGENT_OUTBOX, clock, random, logger);
+    const listen = (received: (message: NodeAllocations) => void) =>
+      void new NodeSession({ nodes: [node], pool, received, clock, random, logger }).start();
+    return { identity, pool, outbox, listen };
+  }
+}
+
+export interface Connection {
+  readonly identity: NodeIdentity;
+  readonly pool: ServerPool;
+  readonly outbox: StatusOutbox<AllocationUpdate>;
+  listen(received: (message: NodeAllocations) => void): void;
+}
+
+export class TaskNode extends ReportingNode {
+  /** By allocation. As on a disk, they outlast the process. */
+  readonly tasks: Map<string, Task> = new Map();
+
+  override losePower(forMs: number, replaced = false): void {
+    this.crash(forMs);
+    if (replaced) this.tasks.clear();
+  }
+
+  protected override async run(life: Life): Promise<void> {
+    const { world, region, tasks } = this;
+    const { clock } = life;
+    const { outbox, listen } = this.connect(life);
     const jobs = new JobCache();
     // Tasks that died with the machine wait for the servers' list.
     let isConfirmed = false;
@@ -67,7 +92,7 @@ export class TaskNode extends NodeMachine {
       for (const id of tell) tasks.get(id)?.tellAgain();
       isConfirmed = true;
     };
-    void new NodeSession({ nodes: [node], pool, received, clock, random, logger }).start();
+    listen(received);
     // A task that waited for its node is dated by that node's clock alone, which may be behind.
     const lookOlderUntilMs = world.options.skewMs > TICK_MS ? world.kernel.nowMs + FIRST_STARTS_MS : 0;
     for (;;) {

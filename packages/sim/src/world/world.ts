@@ -11,6 +11,7 @@ import { LogStore } from "../log/store.ts";
 import { BusHub } from "../network/bus.ts";
 import { GrpcNet } from "../network/grpc.ts";
 import { Network } from "../network/network.ts";
+import { LeaseNode, type TaskRun } from "./lease-node.ts";
 import { isAstray, type Machine, NodeMachine, ServerMachine, WorkerMachine } from "./machine.ts";
 import { applyAs } from "./old-version.ts";
 import type { Parts } from "./parts.ts";
@@ -24,6 +25,8 @@ export interface RegionShape {
   readonly nodes: number;
 }
 
+const NODES = { named: NodeMachine, played: TaskNode, leased: LeaseNode };
+
 export interface WorldOptions {
   readonly seed: number;
   readonly regions: readonly RegionShape[];
@@ -35,13 +38,15 @@ export interface WorldOptions {
     readonly durability: Durability;
     readonly failoverHeartbeatTtlMs?: number;
   };
-  /** Whether nodes play their tasks through, or only say that they run. */
-  readonly playsTasks?: boolean;
+  /** Whether nodes play their tasks through, and do so under a singleton's lease. By default they only say that they run. */
+  readonly tasks?: keyof typeof NODES;
   /** MHz a node. */
   readonly nodeCpu: number;
   /** Largest difference of a machine's wall clock, milliseconds, and of its rate. */
   readonly skewMs: number;
   readonly drift: number;
+  /** Every clock is as fast or as slow as `drift` allows. */
+  readonly driftsFully?: boolean;
   /** Also what the processes log, at warn and above. */
   readonly verbose?: boolean;
 }
@@ -66,6 +71,8 @@ export class World {
   readonly failures: Failure[] = [];
   readonly trace: string[] = [];
   readonly blocking: BlockingJudge;
+  /** Of nodes that run tasks under a lease, in the order of their starts. */
+  readonly runs: TaskRun[] = [];
   /** Errors that a process may end itself on. */
   readonly fatals: string[] = [];
 
@@ -185,14 +192,15 @@ export class Region {
     });
     const skew = (machine: string): Skew => {
       const random = world.random.child(`skew ${machine}`);
-      const { skewMs, drift } = world.options;
-      return { wallMs: random.between(-skewMs, skewMs), rate: 1 + random.between(-drift, drift) };
+      const { skewMs, drift, driftsFully } = world.options;
+      const wallMs = random.between(-skewMs, skewMs);
+      return { wallMs, rate: 1 + (driftsFully ? random.pick([-drift, drift]) : random.between(-drift, drift)) };
     };
     const make = <T>(count: number, kind: string, of: (name: string, skew: Skew) => T) =>
       Array.from({ length: count }, (_, n) => of(`${name}-${kind}${n}`, skew(`${name}-${kind}${n}`)));
     this.servers = make(servers, "server", (it, its) => new ServerMachine(world, this, it, its));
     this.workers = make(workers, "worker", (it, its) => new WorkerMachine(world, this, it, its));
-    const Node = world.options.playsTasks ? TaskNode : NodeMachine;
+    const Node = NODES[world.options.tasks ?? "named"];
     this.nodes = make(nodes, "node", (it, its) => new Node(world, this, it, its));
   }
 
@@ -200,12 +208,9 @@ export class Region {
     return [...this.servers, ...this.workers, ...this.nodes];
   }
 
-  /** All its machines go down, and return with nothing of what they had. */
-  wipe(forMs: number): void {
-    for (const machine of this.machines)
-      if (machine instanceof ServerMachine) machine.losePower(forMs, true);
-      else machine.crash(forMs);
-    for (const node of this.nodes) if (node instanceof TaskNode) node.tasks.clear();
+  /** All its machines go down, and return with nothing of what they had. Nodes that are kept go on with their tasks. */
+  wipe(forMs: number, keepsNodes = false): void {
+    for (const machine of this.machines) if (!keepsNodes || machine.kind !== "node") machine.losePower(forMs, true);
     this.logs.restore({ streams: [], snapshots: new Map() });
     this.witness.forget();
   }

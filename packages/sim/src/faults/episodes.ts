@@ -1,0 +1,70 @@
+// Episodes are faults between regions, and commands of an operator, that belong together. These are their building blocks.
+import type { SeededRandom } from "../kernel/random.ts";
+import type { RegionShape } from "../world/world.ts";
+import type { Fault } from "./faults.ts";
+
+/** The first is the victim. */
+export type Regions = readonly [RegionShape, RegionShape, RegionShape, ...RegionShape[]];
+export type When = Pick<Fault, "atMs" | "forMs">;
+export type Episode<Command = never> = (regions: Regions, when: When, random: SeededRandom) => (Fault | Command)[];
+
+export const REGION_NAMES = ["eu", "us", "ap", "sa", "af"] as const;
+export const AUTHORITATIVE = REGION_NAMES[0];
+export const WAYS = ["out", "in", "both"] as const;
+
+export const crash: Episode = ([region], when) => [...down(region, "server", when), ...down(region, "node", when)];
+export const noNodes: Episode = ([region], when) => down(region, "node", when);
+export const isolate: Episode = ([{ name }], when, random) => [
+  { kind: "regions-apart", region: name, way: random.pick(WAYS), ...when },
+];
+export const cutLink: Episode = ([one, other], when, random) => [cut(one, other, when, random)];
+export const partialCut: Episode = ([one, ...others], when, random) =>
+  others.slice(1).map((other) => cut(one, other, when, random));
+export const split: Episode = (regions, when, random) =>
+  regions.slice(0, 2).flatMap((one) => regions.slice(2).map((other) => cut(one, other, when, random)));
+
+export function all<C>(...episodes: Episode<C>[]): Episode<C> {
+  return (...given) => episodes.flatMap((episode) => episode(...given));
+}
+
+/** It begins later, and ends at the same time. */
+export function later<C>(ms: number, episode: Episode<C>): Episode<C> {
+  return (regions, { atMs, forMs }, random) => episode(regions, { atMs: atMs + ms, forMs: forMs - ms }, random);
+}
+
+/** It happens to the next region. */
+export function next<C>(episode: Episode<C>): Episode<C> {
+  return ([first, second, third, ...rest], ...given) => episode([second, third, first, ...rest], ...given);
+}
+
+/** It happens to every region but the victim. */
+export function others<C>(episode: Episode<C>): Episode<C> {
+  return (regions, ...given) => regions.slice(1).flatMap((region) => episode([region, ...regions], ...given));
+}
+
+/** Some cuts outlast the failover time; no pause between them lasts the failback time. */
+export function flapping(episode: Episode): Episode {
+  return (regions, when, random) => {
+    const events: Fault[] = [];
+    for (let { atMs } = when; atMs < when.atMs + when.forMs; ) {
+      const forMs = random.pick([500, 2000, 6000, 14_000]);
+      events.push(...episode(regions, { atMs, forMs }, random));
+      atMs += forMs + 1000 + random.below(7000);
+    }
+    return events;
+  };
+}
+
+export function down(region: RegionShape, kind: "server" | "node", when: When): Fault[] {
+  const length = region[`${kind}s`];
+  return Array.from({ length }, (_, n) => ({ kind: "crash", machine: `${region.name}-${kind}${n}`, ...when }));
+}
+
+export function cut(one: RegionShape, other: RegionShape, when: When, random: SeededRandom): Fault {
+  return { kind: "link-cut", region: one.name, other: other.name, way: random.pick(WAYS), ...when };
+}
+
+export function shuffled(regions: readonly RegionShape[], random: SeededRandom): Regions {
+  const ranked = regions.map((region) => ({ region, rank: random.fraction() })).sort((a, b) => a.rank - b.rank);
+  return ranked.map(({ region }) => region) as unknown as Regions;
+}

@@ -1,0 +1,29 @@
+// Safety. Each check compares a task that has just started with those that started before it.
+import { describeRun, type TaskRun } from "../../world/lease-node.ts";
+
+type Check = (run: TaskRun, earlier: readonly TaskRun[]) => Iterable<string>;
+
+export const oneHolder: Check = function* (run, earlier) {
+  for (const other of earlier) {
+    if (other.endMs <= run.startMs) continue;
+    if (other.region !== run.region || other.epoch !== run.epoch || other.name === run.name)
+      yield `${describeRun(run)} starts while ${describeRun(other)} runs`;
+  }
+};
+
+export const risingEpochs: Check = function* (run, earlier) {
+  if (run.epoch === 0) yield `${describeRun(run)} starts without a lease`;
+  const other = earlier.find(
+    ({ epoch, region }) => epoch > run.epoch || (epoch === run.epoch && region !== run.region),
+  );
+  if (other !== undefined) yield `${describeRun(run)} starts after ${describeRun(other)}`;
+};
+
+/** A launch is a job, whose ID names its time. Within its epoch, its region may move or replace an unfinished task. */
+export const oneLaunch: Check = function* (run, earlier) {
+  if (run.job.ParentID === "") return;
+  const isAnother = ({ job, epoch, name, hasCompleted }: TaskRun) =>
+    epoch !== run.epoch || job.CreateIndex !== run.job.CreateIndex || (name === run.name && hasCompleted);
+  const other = earlier.find((it) => it.job.ID === run.job.ID && isAnother(it));
+  if (other !== undefined) yield `${describeRun(run)} repeats ${describeRun(other)}`;
+};

@@ -1,0 +1,88 @@
+// A singleton that runs nothing is safe. These checks say when it must run, and where.
+import { MILLISECOND } from "@steppe/model";
+import type { MissedLaunch } from "@steppe/proto";
+import { START_NS } from "../../kernel/life.ts";
+import { describeRun, isRunning, type TaskRun } from "../../world/lease-node.ts";
+import type { World } from "../../world/world.ts";
+import { JOB_ID, PERIOD_MS, revisionOf } from "../job.ts";
+import type { Scenario } from "../plan.ts";
+
+/**
+ * "stays": no task is disturbed. "fails over": the next region starts after the TTL, and within 5 s more. "moves": it
+ * does so once the holder has given up. "hands over": it does so as soon as the tasks have stopped.
+ */
+export type Expectation = "stays" | "fails over" | "moves" | "hands over";
+
+const FAILOVER_MS = 5000;
+const HANDOVER_MS = 3000;
+/** A vote can be older than the loss by one renewal, and by the messages of that renewal. */
+const IN_FLIGHT_MS = 200;
+
+export function* firstHolder({ runs }: World, { spec }: Scenario): Iterable<string> {
+  const [first] = runs;
+  if (first === undefined) yield "no task has started";
+  else if (first.region !== spec.regions[0]) yield `${describeRun(first)} is not in the job's first region`;
+}
+
+/** At the end of a run with one episode. */
+export function* asExpected(world: World, scenario: Scenario): Iterable<string> {
+  const { expects, spec, beginMs } = scenario;
+  const starts = world.runs.filter((run, n) => run.epoch !== world.runs[n - 1]?.epoch);
+  const regions = starts.map(({ region }) => region).join();
+  const expected = spec.regions.slice(0, expects === "stays" ? 1 : 2).join();
+  if (regions !== expected) return yield `the holders were ${regions}, and should have been ${expected}`;
+  const last = starts.at(-1) as TaskRun;
+  const disturbed = world.runs.find(
+    (it) => it.epoch === last.epoch && !it.hasCompleted && (it.isStopping || !isRunning(it)),
+  );
+  if (disturbed !== undefined) yield `${describeRun(disturbed)} was stopped`;
+  if (expects === "stays") return;
+  const [leastMs, mostMs] = successionMs(world, scenario);
+  const tookMs = Math.round(last.startMs - beginMs);
+  if (tookMs < leastMs || tookMs > mostMs)
+    yield `${describeRun(last)} started after ${tookMs} ms, not after ${Math.round(leastMs)} to ${Math.round(mostMs)} ms`;
+}
+
+/** The bounds hold on the servers' clocks, which may be fast or slow. */
+function successionMs({ options, runs }: World, { expects, spec, beginMs, runsMs }: Scenario): [number, number] {
+  const { drift, skewMs } = options;
+  const slowTtlMs = spec.ttlMs / (1 - drift);
+  // The next time may have to come first, by a clock that is behind the last holder's.
+  const launchMs = runsMs === undefined ? 0 : PERIOD_MS + 2 * (skewMs + drift * (beginMs + 3 * spec.ttlMs));
+  if (expects === "fails over") return [spec.ttlMs * (1 - drift) - IN_FLIGHT_MS, slowTtlMs + FAILOVER_MS + launchMs];
+  if (expects === "moves") return [0, 2 * slowTtlMs + FAILOVER_MS + launchMs];
+  const stoppedMs = Math.max(
+    beginMs,
+    ...runs.filter(({ region }) => region === spec.regions[0]).map(({ endMs }) => endMs),
+  );
+  return [0, Math.min(stoppedMs - beginMs, slowTtlMs) + HANDOVER_MS + launchMs];
+}
+
+/** The newest task, if its region runs what its job asks for, and nothing is being stopped. */
+export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario): TaskRun | undefined {
+  const last = runs.at(-1);
+  const job = regions.find(({ name }) => name === last?.region)?.witness.state.jobs.get("default", JOB_ID)?.job;
+  const running = runs.filter(isRunning);
+  if (last === undefined || job === undefined || running.some(({ isStopping }) => isStopping)) return undefined;
+  if (runsMs !== undefined) return kernel.nowMs - last.startMs < 1.5 * PERIOD_MS ? last : undefined;
+  const isAsAsked =
+    running.length === job.TaskGroups[0]?.Count && running.every((it) => revisionOf(it.job) === revisionOf(job));
+  return isAsAsked ? last : undefined;
+}
+
+/** From the first launch to the last, every time ran to its end, still runs, or was reported as missed. */
+export function* unaccounted(runs: readonly TaskRun[], missed: readonly MissedLaunch[]): Iterable<string> {
+  const times = runs.map(launchMs);
+  for (let ms = Math.min(...times); ms < Math.max(...times); ms += PERIOD_MS) {
+    const ns = START_NS + ms * MILLISECOND;
+    const tasks = runs.filter((run) => launchMs(run) === ms);
+    if (tasks.some((it) => it.hasCompleted || isRunning(it)) || missed.some(({ From, To }) => From <= ns && ns <= To))
+      continue;
+    yield `the launch for ${ms / 1000} s ${tasks.length > 0 ? "was cut short" : "did not run"}, and is not reported as missed`;
+  }
+}
+
+/** Since the start of the simulation. */
+function launchMs({ job }: TaskRun): number {
+  return Number(job.ID.split("-").at(-1)) * 1000 - START_NS / MILLISECOND;
+}

@@ -1,0 +1,187 @@
+// What can happen in a singleton run. Alone, an episode happens to the first holder, and its successor is next in line.
+import {
+  AUTHORITATIVE,
+  all,
+  crash,
+  cut,
+  cutLink,
+  down,
+  type Episode as EpisodeOf,
+  flapping,
+  isolate,
+  later,
+  next,
+  noNodes,
+  partialCut,
+  split,
+  WAYS,
+} from "../faults/episodes.ts";
+import type { Fault } from "../faults/faults.ts";
+import { ELECTION_MS } from "../log/cut-off-node.ts";
+import type { RegionShape } from "../world/world.ts";
+import type { Expectation } from "./checks/liveness.ts";
+import type { Command, CommandName } from "./operator.ts";
+
+export type Episode = EpisodeOf<Command>;
+
+const powerLoss: Episode = (...given) => crash(...given).map((fault) => ({ ...fault, kind: "power-loss" }) as Fault);
+const noServers: Episode = ([region], when) => down(region, "server", when);
+const apart =
+  (...ways: (typeof WAYS)[number][]): Episode =>
+  ([{ name }], when, random) => [{ kind: "regions-apart", region: name, way: random.pick(ways), ...when }];
+const cutNodes: Episode = ([region], when, random) =>
+  nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: random.pick(WAYS), ...when }));
+const pauseAgents: Episode = ([region], when) =>
+  nodesOf(region).map((machine) => ({ kind: "pause", machine, ...when }));
+const pauseLeader: Episode = ([{ name }], when) => [{ kind: "pause", machine: `${name}-leader`, ...when }];
+const crashLeader: Episode = ([{ name }], when) => [{ kind: "crash", machine: `${name}-leader`, ...when }];
+const stallLog: Episode = ([{ name }], when, random) => [
+  { kind: "leader-change", region: name, kept: random.fraction(), lag: random.below(5), ...when },
+];
+const cutFromLog: Episode = ([{ name }], when, random) => [
+  { kind: "cut-from-nats", machine: `${name}-leader`, way: random.pick(WAYS), ...when },
+];
+const delays: Episode = (_, when, random) => [
+  { kind: "bad-network", loss: 0, late: random.between(0.02, 0.3), lateMs: random.pick([500, 2000, 6000]), ...when },
+];
+
+/** The other regions get their tokens back by replication. The authoritative one rejects all until its bootstrap. */
+const wipe: Episode = ([{ name: region }], { atMs }, random) => {
+  const fault: Fault = { kind: "wipe", region, keepsNodes: random.chance(0.7), atMs, forMs: random.pick([300, 3000]) };
+  return region === AUTHORITATIVE ? [fault, { kind: "bootstrap", region, atMs: atMs + fault.forMs + 10 }] : [fault];
+};
+/** The snapshot has the tokens, and may be older than the job. */
+const restore: Episode = ([{ name: region }], { atMs }, random) => [
+  { kind: "restore", region, savedMs: Math.round(random.between(4000, atMs - 500)), atMs, forMs: 0 },
+];
+const loseData: Episode = (regions, when, random) => random.pick([wipe, wipe, restore])(regions, when, random);
+
+/** The response to the last renewal that a majority grants takes nearly as long as the node waits for it. */
+const lateGrant: Episode = all<Command>(
+  ([region], { atMs }) =>
+    nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: "in", atMs, forMs: 1100 })),
+  later(1000, all(lasting(3600, pauseAgents), apart("both"))),
+);
+
+const drain = between("drain", "undrain");
+const brief = (episode: Episode): Episode => lasting(2000, episode);
+
+/** With what is expected of each when nothing else happens. */
+export const EPISODES = {
+  crash: [powerLoss, "fails over"],
+  "crash beside live tasks": [crash, "fails over"],
+  "no servers": [noServers, "fails over"],
+  isolate: [apart("out", "both"), "fails over"],
+  "deaf holder": [apart("in"), "moves"],
+  "dead agents": [noNodes, "moves"],
+  "paused agents": [pauseAgents, "moves"],
+  "nodes cut off": [cutNodes, "moves"],
+  "late grant": [lateGrant, "moves"],
+  "stalled log": [stallLog],
+  "bad link": [cutLink, "stays"],
+  "lost minority": [minority(oneOf(crash, isolate, loseData)), "stays"],
+  "log election": [
+    (regions, { atMs }, random) => stallLog(regions, { atMs, forMs: random.between(...ELECTION_MS) }, random),
+    "stays",
+  ],
+  "leader election": [lasting(4000, oneOf(crashLeader, pauseLeader, cutFromLog)), "stays"],
+  "agent restart": [brief(noNodes), "stays"],
+  "short partition": [lasting(6000, isolate), "stays"],
+  "partition of about the TTL": [
+    (regions, { atMs }, random) => isolate(regions, { atMs, forMs: random.between(10_000, 18_000) }, random),
+  ],
+  "partial cut": [partialCut],
+  split: [split],
+  "isolated successor": [next(isolate), "stays"],
+  "lost majority": [all(minority(crash), ([_, ...rest], ...given) => crash([...rest.reverse(), _] as never, ...given))],
+  "flapping region": [flapping(isolate)],
+  "flapping links": [all(flapping(cutLink), next(flapping(cutLink)), next(next(flapping(cutLink))))],
+  "two losses": [all(lasting(22_000, isolate), later(16_000, next(oneOf(crash, isolate))))],
+  "restarts of the voters": [
+    all(isolate, later(8000, next(brief(noServers))), later(14_000, next(next(brief(noServers))))),
+  ],
+  "long pause of a server": [pauseLeader],
+  delays: [delays],
+  "delays and isolation": [all(delays, isolate)],
+  "wiped holder": [loseData],
+  "wiped holder behind a partition": [all(isolate, later(2000, loseData))],
+  "wiped voter": [wipedBehindPartition],
+  "wiped majority": [
+    (regions, when, random) =>
+      regions.slice(0, -1).flatMap((region) => later(random.below(6000), loseData)([region, ...regions], when, random)),
+  ],
+  "wiped successor": [all(isolate, later(19_000, next(loseData)))],
+  handover: [give("hand over"), "hands over"],
+  drain: [drain, "hands over"],
+  "handover into a partition": [all(give("hand over"), soon(oneOf(isolate, next(isolate), crash, cutNodes, noNodes)))],
+  "handover and data loss": [all(give("hand over"), soon(oneOf(loseData, next(loseData))))],
+  "handover without agents": [all(oneOf(noNodes, cutNodes), soon(give("hand over")))],
+  "handovers in a row": [all(give("hand over"), later(2500, next(give("hand over"))), later(5000, give("hand over")))],
+  "drain of all": [all(drain, soon(next(drain)), soon(next(next(drain))))],
+  "node drain": [between("drain node", "undrain node")],
+  update: [give("update", "stop allocation", "scale")],
+  "update without agents": [all(oneOf(noNodes, cutNodes, pauseAgents), soon(give("update", "stop allocation")))],
+  "stop and start": [all(give("stop -global", "purge -global"), later(8000, give("start")))],
+  "local stop": [give("stop", "purge")],
+  "purge beside live tasks": [
+    all(oneOf(noNodes, cutNodes, isolate), soon(give("purge -global", "purge")), later(4000, next(give("start")))),
+  ],
+  "new TTL": [all(give("change TTL"), soon(oneOf(isolate, noNodes)))],
+  "new TTL behind a partition": [all(isolate, soon(oneOf(give("change TTL"), next(give("change TTL")))))],
+  "new voters": [all(give("change regions"), soon(oneOf(isolate, split, give("hand over"))))],
+  "new voters behind a partition": [all(oneOf(isolate, split), soon(next(next(give("change regions")))))],
+} satisfies Record<string, readonly [Episode, Expectation?]>;
+
+export type EpisodeName = keyof typeof EPISODES;
+export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
+
+/**
+ * The holder renews with the last region's vote alone, for longer than the successor waits. That region then loses its
+ * data and its link to the holder, and finds the successor.
+ */
+function wipedBehindPartition(...[regions, when, random]: Parameters<Episode>): ReturnType<Episode> {
+  const [holder, ...rest] = regions;
+  const half = Math.floor(regions.length / 2);
+  const sides = rest.flatMap((other, n) => {
+    const after = n < rest.length - half ? 0 : 17_000;
+    const times = { atMs: when.atMs + after, forMs: when.forMs + 8000 - after };
+    const fault = { ...cut(holder, other, times, random), way: "both" } as Fault;
+    return after === 0 ? [fault] : [fault, ...loseData([other, ...regions], times, random)];
+  });
+  return sides;
+}
+
+/** One of these commands. */
+function give(...kinds: CommandName[]): Episode {
+  return ([{ name: region }], { atMs }, random) => [{ kind: random.pick(kinds), region, atMs }];
+}
+
+function between(first: CommandName, last: CommandName): Episode {
+  return ([{ name: region }], { atMs, forMs }) => [
+    { kind: first, region, atMs },
+    { kind: last, region, atMs: atMs + forMs },
+  ];
+}
+
+function oneOf(...episodes: Episode[]): Episode {
+  return (regions, when, random) => random.pick(episodes)(regions, when, random);
+}
+
+/** While what was begun with it is under way. */
+function soon(episode: Episode): Episode {
+  return (regions, when, random) => later(random.below(random.pick([300, 3000])), episode)(regions, when, random);
+}
+
+function lasting(forMs: number, episode: Episode): Episode {
+  return (regions, { atMs }, random) => episode(regions, { atMs, forMs }, random);
+}
+
+/** It happens to as many of the other regions as a majority can spare. */
+function minority(episode: Episode): Episode {
+  return (regions, ...given) =>
+    regions.slice(1, Math.ceil(regions.length / 2)).flatMap((region) => episode([region, ...regions], ...given));
+}
+
+function nodesOf({ name, nodes }: RegionShape): string[] {
+  return Array.from({ length: nodes }, (_, n) => `${name}-node${n}`);
+}

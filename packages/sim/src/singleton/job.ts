@@ -1,0 +1,56 @@
+// The job of a singleton run.
+import { MILLISECOND } from "@steppe/model";
+import { Job } from "@steppe/proto";
+
+export const JOB_ID = "primary";
+export const PERIOD_MS = 4000;
+
+/** What the operator edits. */
+export interface Spec {
+  readonly revision: number;
+  /** The first holds the first lease. */
+  readonly regions: readonly string[];
+  readonly voters: readonly string[];
+  readonly count: number;
+  readonly ttlMs: number;
+}
+
+/** What stays the same in all versions of the job. */
+export interface Settings {
+  /** How long a launch runs. Undefined for a service job. */
+  readonly runsMs: number | undefined;
+  /** From its kill signal until a task exits. Undefined if it ignores the signal. */
+  readonly exitsMs: number | undefined;
+  readonly killTimeoutMs: number;
+  readonly hasDeployments: boolean;
+}
+
+export function jobOf({ runsMs, exitsMs, killTimeoutMs, hasDeployments }: Settings, spec: Spec): Job {
+  const Update = { MaxParallel: hasDeployments ? 1 : 0, MinHealthyTime: 1e9, HealthCheck: "task_states" };
+  const Periodic = { Enabled: true, Spec: `*/${PERIOD_MS / 1000} * * * * * *`, SpecType: "cron", TimeZone: "UTC" };
+  const task = {
+    Name: "main",
+    Driver: "exec",
+    Config: { command: "/bin/sleep" },
+    Env: { REVISION: String(spec.revision), RUNS_MS: String(runsMs ?? ""), EXITS_MS: String(exitsMs ?? "") },
+    KillTimeout: killTimeoutMs * MILLISECOND,
+    Resources: { CPU: 100, MemoryMB: 64 },
+  };
+  return Job.create({
+    ID: JOB_ID,
+    Name: JOB_ID,
+    Datacenters: ["dc1"],
+    ...(runsMs === undefined ? { Type: "service" } : { Type: "batch", Periodic }),
+    Meta: {
+      steppe_singleton: "true",
+      steppe_failover_after: `${spec.ttlMs}ms`,
+      steppe_failover_voters: spec.voters.join(","),
+    },
+    Multiregion: { Regions: spec.regions.map((Name) => ({ Name, Count: spec.count })) },
+    TaskGroups: [{ Name: "main", Count: 0, ...(runsMs === undefined && { Update }), Tasks: [task] }],
+  });
+}
+
+export function revisionOf(job: Job): number {
+  return Number(job.TaskGroups[0]?.Tasks[0]?.Env.REVISION);
+}

@@ -1,0 +1,158 @@
+// The user of a singleton run. Commands about the job go one at a time, and so do those about each region.
+import {
+  AclBootstrapRequest,
+  AllocationStopRequest,
+  JobDeregisterRequest,
+  JobRegisterRequest,
+  JobRevertRequest,
+  JobScaleRequest,
+  NodeDrainRequest,
+} from "@steppe/proto";
+import { shuffled } from "../faults/episodes.ts";
+import type { SeededRandom } from "../kernel/random.ts";
+import { Client } from "../workload/client.ts";
+import { setUpAccess } from "../workload/tokens.ts";
+import { isRunning } from "../world/lease-node.ts";
+import { MANAGEMENT } from "../world/machine.ts";
+import type { Region, World } from "../world/world.ts";
+import { JOB_ID, jobOf, type Spec } from "./job.ts";
+import { FIRST_RUN_MS, type Scenario, TTL_MS } from "./plan.ts";
+
+interface Session {
+  readonly operator: Operator;
+  readonly world: World;
+  readonly region: Region;
+  readonly client: Client;
+  readonly random: SeededRandom;
+}
+
+type Run = (at: Session) => Promise<unknown>;
+
+const JOB_COMMANDS = {
+  start: (at) => runFile(at, {}),
+  update: (at) => runFile(at, { revision: at.operator.spec.revision + 1 }),
+  "change TTL": (at) => runFile(at, { ttlMs: at.operator.spec.ttlMs === TTL_MS ? 2 * TTL_MS : TTL_MS }),
+
+  /** Also the voters, if there are more than three regions. */
+  "change regions"(at) {
+    const all = shuffled(at.world.options.regions, at.random).toSorted(
+      (a, b) => Math.sign(b.nodes) - Math.sign(a.nodes),
+    );
+    const voters = all.slice(0, 3 + at.random.below(all.length - 2)).map(({ name }) => name);
+    return runFile(at, { regions: voters.slice(0, 2), voters });
+  },
+
+  scale({ client, region, random }) {
+    const request = JobScaleRequest.create({ JobID: JOB_ID, Target: { Group: "main" }, Count: 1 + random.below(3) });
+    return client.insist(region, "jobs", "scale", request);
+  },
+
+  async revert({ client, region }) {
+    const JobVersion = (region.witness.state.jobs.get("default", JOB_ID)?.job.Version ?? 0) - 1;
+    if (JobVersion >= 0)
+      await client.insist(region, "jobs", "revert", JobRevertRequest.create({ JobID: JOB_ID, JobVersion }));
+  },
+
+  stop: (at) => stop(at, {}),
+  "stop -global": (at) => stop(at, { Global: true }),
+  purge: (at) => stop(at, { Purge: true }),
+  "purge -global": (at) => stop(at, { Purge: true, Global: true }),
+} satisfies Record<string, Run>;
+
+const REGION_COMMANDS = {
+  "hand over": async () => undefined,
+  drain: ({ client, region }) => client.insist(region, "operator", "drainRegion", { Draining: true }),
+  undrain: ({ client, region }) => client.insist(region, "operator", "drainRegion", { Draining: false }),
+  "drain node": (at) => drainNode(at, { DrainSpec: { Deadline: 2e9, IgnoreSystemJobs: false } }),
+  "undrain node": (at) => drainNode(at, { MarkEligible: true }),
+
+  async "stop allocation"({ client, region, world }) {
+    const AllocID = world.runs.findLast((run) => isRunning(run) && run.region === region.name)?.allocId;
+    if (AllocID) await client.insist(region, "allocations", "stop", AllocationStopRequest.create({ AllocID }));
+  },
+
+  bootstrap: ({ client, region }) =>
+    client.insist(region, "acl", "bootstrap", AclBootstrapRequest.create({ BootstrapSecret: MANAGEMENT }), ""),
+} satisfies Record<string, Run>;
+
+const COMMANDS = { ...JOB_COMMANDS, ...REGION_COMMANDS };
+export type CommandName = keyof typeof COMMANDS;
+
+/** Those that need no other to undo them. */
+export const RANDOM_COMMANDS = [
+  ...Object.keys(JOB_COMMANDS),
+  "hand over",
+  "hand over",
+  "stop allocation",
+] as CommandName[];
+
+export interface Command {
+  readonly kind: CommandName;
+  readonly region: string;
+  readonly atMs: number;
+}
+
+export class Operator {
+  readonly scenario: Scenario;
+  /** Of the last registration that was accepted. */
+  spec: Spec;
+  /** Commands that are due and not yet done. */
+  pending = 0;
+  /** When the last command was done. */
+  doneMs = 0;
+  /** It has sent a stop or a purge. */
+  hasStopped = false;
+  readonly #world: World;
+  readonly #sessions: ReadonlyMap<string, Session>;
+  readonly #queues: Map<string, Promise<void>> = new Map();
+
+  constructor(world: World, scenario: Scenario) {
+    this.#world = world;
+    this.scenario = scenario;
+    this.spec = scenario.spec;
+    this.#sessions = new Map(
+      world.regions.map((region) => {
+        const client = new Client(world, `${region.name}-operator`);
+        return [region.name, { operator: this, world, region, client, random: client.random.child("choices") }];
+      }),
+    );
+    const { client } = this.#sessions.get(world.authoritative.name) as Session;
+    world.kernel.at(500, "operator begins", () => this.#queues.set("job", setUpAccess(client, world)));
+    const first = { kind: "start", region: client.random.pick(this.spec.regions), atMs: FIRST_RUN_MS } as const;
+    for (const command of [first, ...scenario.commands])
+      world.kernel.at(command.atMs, `operator ${command.kind}`, () => this.give(command));
+  }
+
+  give({ kind, region }: Omit<Command, "atMs">): void {
+    const queue = kind in JOB_COMMANDS ? "job" : `${region} ${kind === "bootstrap"}`;
+    const before = this.#queues.get(queue);
+    const run = async () => {
+      this.pending += 1;
+      await before;
+      this.#world.tell(`operator: ${kind} in ${region}`);
+      await COMMANDS[kind](this.#sessions.get(region) as Session);
+      this.pending -= 1;
+      this.doneMs = this.#world.kernel.nowMs;
+    };
+    this.#queues.set(queue, run());
+  }
+}
+
+/** Registers the job's file, edited. That undoes what was done in single regions. */
+async function runFile({ operator, client, region, world }: Session, edit: Partial<Spec>): Promise<void> {
+  const spec = { ...operator.spec, ...edit };
+  const Job = { ...jobOf(operator.scenario, spec), Region: region.name };
+  world.tell(`operator: registers ${JSON.stringify(spec)}`);
+  if (await client.insist(region, "jobs", "register", { ...JobRegisterRequest.create(), Job })) operator.spec = spec;
+}
+
+function stop({ operator, client, region }: Session, how: Partial<JobDeregisterRequest>): Promise<boolean> {
+  const Regions = operator.spec.regions.filter((name) => how.Global && name !== region.name);
+  operator.hasStopped = true;
+  return client.insist(region, "jobs", "deregister", JobDeregisterRequest.create({ JobID: JOB_ID, Regions, ...how }));
+}
+
+async function drainNode({ client, region }: Session, how: Partial<NodeDrainRequest>): Promise<void> {
+  const NodeID = region.nodes[0]?.nodeId;
+  if (NodeID) await client.insist(region, "nodes", "drain", NodeDrainRequest.create({ NodeID, ...how }));
+}

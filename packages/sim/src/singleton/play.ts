@@ -1,0 +1,81 @@
+// A singleton run: the job starts, faults and commands come and go, and in the end exactly one region must run it.
+import type { Faults } from "../faults/faults.ts";
+import type { Played } from "../run.ts";
+import { describeRun, isRunning, type TaskRun } from "../world/lease-node.ts";
+import type { World } from "../world/world.ts";
+import { oneHolder, oneLaunch, risingEpochs } from "./checks/exclusive.ts";
+import { asExpected, firstHolder, steadyRun, unaccounted } from "./checks/liveness.ts";
+import { describeStatus, Viewer } from "./checks/status.ts";
+import { JOB_ID } from "./job.ts";
+import { Operator } from "./operator.ts";
+import { BEGIN_MS, FIRST_RUN_MS, type Scenario } from "./plan.ts";
+
+const SAFETY = { "one holder": oneHolder, epoch: risingEpochs, "one launch": oneLaunch };
+
+const STEP_MS = 500;
+/** After healing and the last command. A region that was going to take the lease back would have done so. */
+const STEADY_MS = 6000;
+/** A lease of the longer TTL may have to be waited out, and then a holder that cannot place the job. */
+const CALM_MOST_MS = 120_000;
+
+export async function playSingleton(world: World, faults: Faults, scenario: Scenario, calmMs: number): Promise<Played> {
+  const { kernel, runs } = world;
+  const operator = new Operator(world, scenario);
+  const viewer = new Viewer(world, FIRST_RUN_MS);
+  const expect = (check: string, wrongs: Iterable<string>) => {
+    if (world.failures.length === 0) for (const wrong of wrongs) world.fail(check, wrong);
+  };
+  let judged = 0;
+  const hasFailed = () => {
+    for (; judged < runs.length; judged++)
+      for (const [name, check] of Object.entries(SAFETY))
+        for (const wrong of check(runs[judged] as TaskRun, runs.slice(0, judged))) world.fail(name, wrong);
+    return world.failures.length > 0;
+  };
+  const runUntil = async (untilMs: number) => {
+    if (!hasFailed()) await kernel.runUntil(untilMs, hasFailed);
+  };
+
+  if (scenario.beginMs >= BEGIN_MS) {
+    await runUntil(BEGIN_MS - 1);
+    expect("first holder", firstHolder(world, scenario));
+  }
+  await runUntil(Math.max(calmMs, scenario.expects === undefined ? 0 : scenario.beginMs + scenario.spec.ttlMs));
+  if (!hasFailed()) faults.heal();
+
+  let steady = { epoch: 0, sinceMs: kernel.nowMs };
+  const isSettled = () => {
+    const { Status, Epoch } = viewer.status ?? {};
+    return (
+      steady.epoch > 0 && kernel.nowMs - steady.sinceMs >= STEADY_MS && Status === "held" && Epoch === steady.epoch
+    );
+  };
+  let starts = 0;
+  while (!hasFailed() && !isSettled() && kernel.nowMs < calmMs + CALM_MOST_MS) {
+    await runUntil(kernel.nowMs + STEP_MS);
+    const epoch = operator.pending > 0 ? 0 : (steadyRun(world, scenario)?.epoch ?? 0);
+    if (epoch !== steady.epoch) steady = { epoch, sinceMs: kernel.nowMs };
+    const isIdle = operator.pending === 0 && kernel.nowMs > Math.max(calmMs, operator.doneMs) + STEADY_MS / 2;
+    if (isIdle && starts < 2 && needsStart(world, operator)) {
+      starts += 1;
+      operator.give({ kind: "start", region: operator.spec.regions[0] as string });
+    }
+  }
+  const running = runs.filter(isRunning).map(describeRun).join(", ") || "nothing";
+  expect(
+    "settled",
+    isSettled() ? [] : [`after healing, ${running} runs, and the status is ${describeStatus(viewer.status)}`],
+  );
+  if (scenario.expects !== undefined) expect(scenario.expects, asExpected(world, scenario));
+  if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped)
+    expect("missed launch", unaccounted(runs, viewer.missed));
+  return { operations: runs.length, copiesBehindAtMs: [] };
+}
+
+/** The operator has stopped the job somewhere, or no region is left that has it. */
+function needsStart({ regions }: World, { spec, hasStopped }: Operator): boolean {
+  const lacking = regions.filter(
+    ({ name, witness }) => spec.regions.includes(name) && witness.state.jobs.get("default", JOB_ID)?.job.Stop !== false,
+  );
+  return lacking.length >= (hasStopped ? 1 : spec.regions.length);
+}

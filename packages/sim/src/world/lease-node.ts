@@ -1,0 +1,197 @@
+// A node that runs the tasks of a singleton, under the node agent's own `AllocationLease`.
+//
+// 1. A task is a process of its own. It outlives a crash or a pause of the agent, and may ignore its kill signal.
+// 2. A watchdog kills it at the deadline of the last grant, by the node's clock, with or without the agent.
+// 3. `TaskRun` is what really happened to it, whatever the agent or the servers believe.
+import { AllocationLease, type LeaseGrant } from "@steppe/client";
+import { decideChanges, JobCache } from "@steppe/client/internal";
+import { FENCING_DRIVERS, MILLISECOND } from "@steppe/model";
+import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
+import type { Event } from "../kernel/kernel.ts";
+import type { Life } from "../kernel/life.ts";
+import { type Connection, ReportingNode, Task } from "./task-node.ts";
+
+/** Times are true ones. */
+export interface TaskRun {
+  readonly region: string;
+  readonly node: string;
+  readonly allocId: string;
+  /** Of the allocation. */
+  readonly name: string;
+  readonly job: Job;
+  /** 0 if it was started without a lease. */
+  readonly epoch: number;
+  readonly startMs: number;
+  /** It has had its kill signal. */
+  isStopping: boolean;
+  /** Infinite while it runs. */
+  endMs: number;
+  /** A batch task that ran to its end. */
+  hasCompleted: boolean;
+}
+
+const TICK_MS = 500;
+
+export class LeaseNode extends ReportingNode {
+  /** As on a disk, they outlast the process. */
+  readonly #allocations: Map<string, Allocation> = new Map();
+
+  override losePower(forMs: number, replaced = false): void {
+    this.crash(forMs);
+    for (const allocation of this.#allocations.values()) allocation.exit("loses power");
+    if (replaced) this.#allocations.clear();
+  }
+
+  protected override async run(life: Life): Promise<void> {
+    const allocations = this.#allocations;
+    const connection = this.connect(life, { [FENCING_DRIVERS]: "exec" });
+    const jobs = new JobCache();
+    const tasks = () => new Map([...allocations].map(([id, { task }]) => [id, task]));
+    const received = (message: NodeAllocations) => {
+      jobs.add(message.Jobs);
+      const { start, update, stop, unlisted, forget, tell } = decideChanges(message, tasks());
+      for (const it of start) {
+        const allocation = new Allocation(this, it, jobs.find(it) as Job, life);
+        allocations.set(it.ID, allocation);
+        allocation.attach(life, connection);
+      }
+      for (const it of update) allocations.get(it.ID)?.task.update(it, jobs.find(it), life);
+      for (const id of [...stop.map(({ ID }) => ID), ...unlisted, ...forget]) allocations.get(id)?.stop("the servers");
+      for (const id of tell) allocations.get(id)?.task.tellAgain();
+    };
+    for (const allocation of allocations.values()) allocation.attach(life, connection);
+    connection.listen(received);
+    for (;;) {
+      await life.clock.after(TICK_MS);
+      for (const allocation of allocations.values()) allocation.reconcile();
+    }
+  }
+}
+
+class Allocation {
+  /** What the agent reports. */
+  readonly task: Task;
+  readonly #node: LeaseNode;
+  readonly #assigned: AssignedAllocation;
+  readonly #job: Job;
+  #agent: { readonly life: Life; readonly connection: Connection; readonly lease: AllocationLease } | undefined;
+  #grant: LeaseGrant | undefined;
+  #run: TaskRun | undefined;
+  #watchdog: Event | undefined;
+  #isStopped = false;
+
+  constructor(node: LeaseNode, assigned: AssignedAllocation, job: Job, life: Life) {
+    this.task = new Task(assigned, job, life);
+    this.#node = node;
+    this.#assigned = assigned;
+    this.#job = job;
+  }
+
+  /** To a new life of the agent. */
+  attach(life: Life, connection: Connection): void {
+    const { pool, identity: Node } = connection;
+    const parts = this.#node.world.parts.allocationLease({
+      clock: life.clock,
+      renew: (Epoch, server, signal) => pool.renewLease({ Node, AllocID: this.task.id, Epoch }, server, signal),
+      granted: (grant) => this.#granted(grant),
+      stop: (reason) => this.stop(`its lease (${reason})`),
+      kill: () => this.exit("is killed by its lease"),
+    });
+    const lease = new AllocationLease(parts, this.#grant);
+    this.#agent = { life, connection, lease };
+    this.task.tellAgain();
+    if (this.#isStopped) this.#signal("the new agent");
+    this.reconcile();
+    if (this.#assigned.Singleton && !this.task.terminal) lease.start();
+  }
+
+  stop(by: string): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#signal(by);
+    this.reconcile();
+  }
+
+  /** The process ends, if it runs. */
+  exit(how: string): void {
+    const run = this.#run;
+    if (run === undefined || !isRunning(run)) return;
+    const { world } = this.#node;
+    run.endMs = world.kernel.nowMs;
+    world.tell(`${describeRun(run)} ${how}`);
+    this.#agent?.life.post(run.endMs, "task ends", () => this.reconcile());
+  }
+
+  reconcile(): void {
+    if (this.#agent === undefined) return;
+    const { life, connection, lease } = this.#agent;
+    if (this.#run === undefined && !this.#isStopped && (lease.isHeld || !this.#assigned.Singleton)) this.#start();
+    const run = this.#run;
+    if (run !== undefined && isRunning(run)) this.task.step(undefined, life);
+    else if (run !== undefined || this.#isStopped) {
+      this.task.end(!run?.hasCompleted && this.#assigned.Singleton && this.#hasLapsed, life);
+      lease.close();
+    }
+    const news = this.task.news();
+    if (news !== undefined) connection.outbox.add(news);
+  }
+
+  get #hasLapsed(): boolean {
+    return true;
+  }
+
+  #granted(grant: LeaseGrant): void {
+    const { world, skew } = this.#node;
+    this.#grant = grant;
+    if (this.#watchdog !== undefined) this.#watchdog.run = undefined;
+    this.#watchdog = world.kernel.at(grant.killAtMs / skew.rate, "watchdog", () =>
+      this.exit("is killed at its deadline"),
+    );
+    this.reconcile();
+  }
+
+  #start(): void {
+    const { world, region, name: node } = this.#node;
+    const { ID: allocId, Name: name } = this.#assigned;
+    const run: TaskRun = {
+      region: region.name,
+      node,
+      allocId,
+      name,
+      job: this.#job,
+      epoch: this.#grant?.epoch ?? 0,
+      startMs: world.kernel.nowMs,
+      isStopping: false,
+      endMs: Number.POSITIVE_INFINITY,
+      hasCompleted: false,
+    };
+    this.#run = run;
+    world.runs.push(run);
+    world.tell(`${describeRun(run)} starts`);
+    const { RUNS_MS } = this.#job.TaskGroups[0]?.Tasks[0]?.Env ?? {};
+    if (!RUNS_MS) return;
+    world.kernel.after(Number(RUNS_MS), "task completes", () => {
+      run.hasCompleted = isRunning(run);
+      this.exit("completes");
+    });
+  }
+
+  #signal(by: string): void {
+    const run = this.#run;
+    if (run === undefined || !isRunning(run)) return;
+    const { world } = this.#node;
+    const { Env, KillTimeout = 0 } = this.#job.TaskGroups[0]?.Tasks[0] ?? {};
+    run.isStopping = true;
+    world.tell(`${describeRun(run)} is stopped by ${by}`);
+    if (Env?.EXITS_MS) world.kernel.after(Number(Env.EXITS_MS), "task exits", () => this.exit("exits"));
+    void this.#agent?.life.clock.after(KillTimeout / MILLISECOND).then(() => this.exit("is killed after kill_timeout"));
+  }
+}
+
+export function isRunning({ endMs }: TaskRun): boolean {
+  return endMs === Number.POSITIVE_INFINITY;
+}
+
+export function describeRun({ name, allocId, node, epoch }: TaskRun): string {
+  return `${name} (${allocId.slice(0, 8)} on ${node}, epoch ${epoch})`;
+}
