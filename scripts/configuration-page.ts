@@ -283,6 +283,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "regions with a snapshot of up to 64 MiB",
   ],
   "federation.memory": ["Heap limit of the read-replica process. At least 64MiB.", "1GiB"],
+  "federation.relay": [
+    "Send requests [round a bad link](regions.md#relaying-round-a-bad-link) through a third region, and relay those of other regions.",
+    "false",
+  ],
 
   "acl.enabled": ["Enable [access control](access-control.md).", "false"],
   "acl.replication_token": "Secret ID of a management token that this server uses in its requests to other regions.",

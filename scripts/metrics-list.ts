@@ -88,6 +88,11 @@ const LOG: Section = {
       "API calls received over gRPC. Heartbeats and this server's own HTTP requests are not counted.",
     ),
     counter("steppe.rpc.cross_region", "requests", "Those of them that came from another region."),
+    counter(
+      "steppe.rpc.relayed",
+      "requests",
+      "Requests that this server was asked to relay between two other regions.",
+    ),
     gauge("steppe.blocking_queries", "queries", "Blocking queries that are waiting on this server."),
   ],
 };

@@ -60,6 +60,8 @@ export interface ApiParts {
   peers(): string[];
   /** Orders other regions by their round-trip times from this server. */
   nearestFirst(regions: readonly string[]): string[];
+  /** Whether requests for a region can go through a third one. Absent: never. */
+  hasRelay?(region: string): boolean;
 }
 
 /** This region, as handlers and the pipeline use it. */
@@ -84,6 +86,8 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
   const writer = isAuthoritative ? recordingRevisions(admitting, view, config.region, random) : admitting;
   const asServer = (name: string) => parts.forward(name, config.acl.replicationToken);
   const isReachable = (name: string) => regions.reachable().includes(name);
+  // The vote is about the direct link only.
+  const isCutOff = (name: string) => !!view.regions.get(name)?.Unreachable && !parts.hasRelay?.(name);
   return {
     ...parts,
     view,
@@ -96,7 +100,7 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
     allRegions: { ...regions, clock, services },
     queuesFor: (name) => parts.keepsWrites() && regions.knows(name),
     isReachable,
-    isUnreachable: (name) => name !== config.region && (!isReachable(name) || !!view.regions.get(name)?.Unreachable),
+    isUnreachable: (name) => name !== config.region && (!isReachable(name) || isCutOff(name)),
     catchUp: upToDate,
     asServer,
     runQueued,

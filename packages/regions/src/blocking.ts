@@ -8,8 +8,19 @@ const WAIT_MAX_MS = 10 * 60_000;
 /** Milliseconds that a blocking read may be held, with the answering server's jitter of up to 1/16; else 0. */
 export function blockingMs(query: QueryOptions | undefined): number {
   if (query === undefined || query.MinQueryIndex === 0) return 0;
-  const asked = query.MaxQueryTime > 0 ? query.MaxQueryTime / MILLISECOND : WAIT_DEFAULT_MS;
-  return (Math.min(asked, WAIT_MAX_MS) * 17) / 16;
+  return (waitMs(query) * 17) / 16;
+}
+
+/** The request for another attempt after `elapsedMs`: a blocking read waits only for the rest of its time. */
+export function withRestOfWait(request: object, elapsedMs: number): object {
+  const query = queryOf(request);
+  if (query === undefined || query.MinQueryIndex === 0) return request;
+  const MaxQueryTime = Math.max(1, Math.round(waitMs(query) - elapsedMs)) * MILLISECOND;
+  return { ...request, Query: { ...query, MaxQueryTime } };
+}
+
+function waitMs({ MaxQueryTime }: QueryOptions): number {
+  return Math.min(MaxQueryTime > 0 ? MaxQueryTime / MILLISECOND : WAIT_DEFAULT_MS, WAIT_MAX_MS);
 }
 
 /** `QueryOptions` of a request, if it is a read that has them. */

@@ -13,9 +13,12 @@
 // 7. Servers that name one region but follow different logs never count together: see `member-logs.ts`.
 // 8. A region stays known, with or without servers, until an operator removes it. A live server adds it again.
 // 9. A departure is a "left" that is meant to last, unlike that of a restart. It is passed on like any record.
+// 10. Where relaying is on, a suspect still counts as alive while a third region offers to relay to its region: the link
+//    may be at fault, and its heartbeat decides.
 import { formatRegionVersions, isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { joinAddress } from "./address.ts";
+import { formatRelayTag, type Hop, offersRelay } from "./hops.ts";
 import {
   compareClaims,
   excludes,
@@ -92,6 +95,10 @@ export interface Directory {
   servers(region: string, nowMs: number): RegionServer[];
   /** Those not alive that may come back: worth a probe. */
   missing(region: string, nowMs: number): RegionServer[];
+  /** Publishes the regions to which this server relays. */
+  offerRelay(regions: readonly string[]): void;
+  /** The servers of third regions that offer to relay to the region, by name. None where relaying is off. */
+  relays(region: string, nowMs: number): Hop[];
 }
 
 export interface DirectoryOptions {
@@ -100,6 +107,8 @@ export interface DirectoryOptions {
   readonly failAfterMs?: number;
   /** Default 72 h, as operators of Nomad know it. */
   readonly reapAfterMs?: number;
+  /** Whether this server uses relays. Default false. */
+  readonly relay?: boolean;
   /** Called when a region is added or removed. */
   onRegionsChanged?(): void;
 }
@@ -133,13 +142,21 @@ export function createDirectory(options: DirectoryOptions): Directory {
   };
   setTag("regions", formatRegionVersions(versions));
 
+  const beats = (entry: Entry, nowMs: number) => entry.member.Status !== LEFT && nowMs - entry.movedMs < failAfterMs;
   const alive = (entry: Entry, nowMs: number) =>
-    entry.member.Status !== LEFT && !entry.suspect && nowMs - entry.movedMs < failAfterMs;
+    beats(entry, nowMs) && (!entry.suspect || relaysTo(entry.member.Region, nowMs).length > 0);
   const status = (entry: Entry, nowMs: number) =>
     entry.member.Status === LEFT ? LEFT : alive(entry, nowMs) ? ALIVE : FAILED;
   const goneForMs = (entry: Entry, nowMs: number) =>
     alive(entry, nowMs) ? 0 : nowMs - Math.max(entry.goneMs, entry.movedMs);
   const shown = (entry: Entry, nowMs: number) => goneForMs(entry, nowMs) < reapAfterMs;
+
+  function relaysTo(region: string, nowMs: number): Entry[] {
+    if (!options.relay || region === self.Region) return [];
+    const offers = ({ Region, Tags }: Member) =>
+      Region !== self.Region && Region !== region && offersRelay(Tags.relay, region);
+    return [...entries.values()].filter((entry) => offers(entry.member) && !entry.suspect && beats(entry, nowMs));
+  }
 
   function mergeSelf(member: Member, nowMs: number): void {
     const outlived = member.Incarnation > self.Incarnation;
@@ -343,5 +360,10 @@ export function createDirectory(options: DirectoryOptions): Directory {
       const gone = naming(region, nowMs).filter((entry) => status(entry, nowMs) === FAILED);
       return gone.map((entry) => asServer(entry, nowMs));
     },
+    offerRelay: (regions) => setTag("relay", formatRelayTag(regions)),
+    relays: (region, nowMs) =>
+      relaysTo(region, nowMs)
+        .map((entry) => ({ ...asServer(entry, nowMs), region: entry.member.Region }))
+        .sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }

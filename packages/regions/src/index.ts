@@ -40,6 +40,7 @@ export {
   REGION_DEFINITIONS,
   type RegionServices,
 } from "./region-services.ts";
+export { createRelay, type Relay } from "./relay.ts";
 export { noPathToRegion, type RegionView, type Route, routeRequest } from "./route.ts";
 export { createServerClient } from "./server-client.ts";
 export {

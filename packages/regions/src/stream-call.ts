@@ -11,7 +11,7 @@ export function isCutOff(error: unknown): error is SteppeError {
  * knows how far it came.
  */
 export async function* firstThatStreams<Server>(
-  servers: readonly Server[],
+  servers: Iterable<Server>,
   open: (server: Server) => AsyncIterable<object>,
   none: (cause: TransportFailure | SteppeError | undefined) => Error,
 ): AsyncGenerator<object, void> {

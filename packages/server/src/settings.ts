@@ -42,12 +42,14 @@ export interface VaultIdentity {
   readonly ttlMs: number;
 }
 
-/** Copies that a server keeps of other regions. */
+/** How a server deals with other regions. */
 export interface FederationConfig {
   /** Regions that are copied whatever their size, "*" = all. Default: undefined, which means those with a small state. */
   readonly follow: readonly string[] | undefined;
   /** Heap of the process that keeps the copies. Default 1 GiB. */
   readonly memoryBytes: number;
+  /** Whether it sends requests round a bad link through a third region, and relays those of others. Default false. */
+  readonly relay: boolean;
 }
 
 export interface AclConfig {

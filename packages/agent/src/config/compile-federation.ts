@@ -8,7 +8,7 @@ import type { FileOptions } from "./options.ts";
 const MEMORY_MIN = 64 * 2 ** 20;
 
 export function compileFederation({ federation = {} }: FileOptions, checks: Checks): FederationConfig {
-  const { follow, memory } = federation;
+  const { follow, memory, relay = DEFAULTS.federation.relay } = federation;
   const bytes = memory === undefined ? DEFAULTS.federation.memoryBytes : parseByteSize(memory);
   return {
     follow: follow?.map((name) => (name === "*" ? name : checks.name("federation.follow", name))),
@@ -16,5 +16,6 @@ export function compileFederation({ federation = {} }: FileOptions, checks: Chec
       bytes !== undefined && bytes >= MEMORY_MIN
         ? bytes
         : checks.refuse("federation.memory", `must be a size of at least 64MiB, such as "2GiB", not "${memory}"`),
+    relay,
   };
 }

@@ -418,9 +418,13 @@ enable_debug = true`);
   });
 
   test("federation: copies of regions with a small state, unless regions are named", () => {
-    expect(compile(MINIMAL).config.federation).toEqual({ follow: undefined, memoryBytes: 2 ** 30 });
-    const text = 'federation {\n follow = ["eu", "*"]\n memory = "2GiB"\n}';
-    expect(compile(`${MINIMAL}${text}`).config.federation).toEqual({ follow: ["eu", "*"], memoryBytes: 2 ** 31 });
+    expect(compile(MINIMAL).config.federation).toEqual({ follow: undefined, memoryBytes: 2 ** 30, relay: false });
+    const text = 'federation {\n follow = ["eu", "*"]\n memory = "2GiB"\n relay = true\n}';
+    expect(compile(`${MINIMAL}${text}`).config.federation).toEqual({
+      follow: ["eu", "*"],
+      memoryBytes: 2 ** 31,
+      relay: true,
+    });
     expect(() => compile(`${MINIMAL}federation { memory = "1MB" }`)).toThrow("federation.memory");
   });
 

@@ -62,7 +62,7 @@ export const DEFAULTS = {
     gcInodeUsageThreshold: 70,
     gcMaxAllocs: 50,
   },
-  federation: { memoryBytes: 2 ** 30 },
+  federation: { memoryBytes: 2 ** 30, relay: false },
   acl: { tokenMinTtlMs: 60_000, tokenMaxTtlMs: 24 * 3_600_000, tokenGcMs: 3_600_000 },
   keyring: { rotationMs: 720 * 3_600_000, gcMs: 3_600_000 },
   // A single nats-server is the smallest set-up; a cluster says 3.

@@ -362,7 +362,7 @@ const KEYRING = {
   ...(unsupported(...KEY_SERVICE_OPTIONS.split(/\s+/)) as object),
 } as const satisfies Table;
 /** Not in Nomad, whose regions know nothing of each other's state. */
-const FEDERATION = { follow: "strings", memory: "string" } as const satisfies Table;
+const FEDERATION = { follow: "strings", memory: "string", relay: "bool" } as const satisfies Table;
 const TLS = {
   http: "bool",
   rpc: "bool",

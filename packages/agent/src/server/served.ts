@@ -67,7 +67,7 @@ export function createServed(
 ): Served {
   const { config, channels, clock, random, answer = refuseAll } = parts;
   const { replica, bus } = opened;
-  const { directory, forward, gossip } = membership;
+  const { directory, forward, gossip, relay } = membership;
   const { region } = config;
   const peers = () => membership.addresses();
   const keepsWrites = () => membership.logVersion() >= 4;
@@ -97,7 +97,8 @@ export function createServed(
     feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
     forward,
     peers,
-    nearestFirst: gossip.nearestFirst,
+    nearestFirst: (names) => membership.nearestFirst(names),
+    hasRelay: relay.hasRelay,
     regions: {
       knows: directory.knows,
       servers: (name) => directory.servers(name, clock.monotonicMs()),
@@ -125,7 +126,8 @@ export function createServed(
   const nothing = { name: membership.self.Name, position: NOTHING_HELD };
   const held = async () => reportMessage((await opened.logPosition?.()) ?? nothing);
   const membershipService = { exchange: gossip.service.exchange, held, health: () => inspector.ownHealth() };
-  const all = servicesOf(api, requestCounter(parts.meter));
+  const relayed = (parts.meter ?? NO_METER).counter("steppe.rpc.relayed");
+  const all = relay.serve(servicesOf(api, requestCounter(parts.meter)), () => relayed.add(1));
   return { api, inspector, implementations: { region: all, membership: membershipService, nodeAgents } };
 }
 

@@ -13,6 +13,7 @@ import {
   createDirectory,
   createForward,
   createMemberGossip,
+  createRelay,
   type Directory,
   departureOf,
   describeRival,
@@ -20,6 +21,7 @@ import {
   joinAddress,
   LEFT,
   type MemberGossip,
+  type Relay,
 } from "@steppe/regions";
 import { LOG_VERSION } from "@steppe/state";
 import type { OpenedReplica } from "../replica/open-replica.ts";
@@ -52,6 +54,7 @@ export class Membership implements OtherServers {
   /** With servers of other regions. */
   readonly gossip: MemberGossip;
   readonly forward: Forward;
+  readonly relay: Relay;
   readonly #parts: MembershipParts;
   /** Since when this server hears the others of its region. */
   #heardSinceMs = Number.POSITIVE_INFINITY;
@@ -62,23 +65,29 @@ export class Membership implements OtherServers {
   readonly #namesakes: Namesakes;
   /** Tells the servers of this region what this one knows of them. */
   #announce: () => void = () => undefined;
+  /** Whether this region's leader gets no response from that one, as when its servers have lost their log. */
+  #isVotedUnreachable: (region: string) => boolean = () => false;
 
   constructor(parts: MembershipParts) {
     const { config, clock, random } = parts;
     this.#parts = parts;
     this.directory = createDirectory({
       self: ownMember(config, random.id(), clock.wallNs(), parts.ports),
+      relay: config.federation.relay,
       onRegionsChanged: () => this.#save(),
     });
     this.#namesakes = new Namesakes(this.self, parts);
     const departures = () => this.departures();
     this.gossip = createMemberGossip({ ...parts, directory: this.directory, join: config.server.join, departures });
-    this.forward = createForward({ ...parts, directory: this.directory, self: config });
+    const forwarding = { ...parts, directory: this.directory, self: config, nearestFirst: this.gossip.nearestFirst };
+    this.forward = createForward(forwarding);
+    this.relay = createRelay(forwarding, config.federation.relay);
   }
 
   /** Publishes which log this server follows, and loads the regions that it knew. Must end before it serves. */
   async open({ replica, local, settings }: OpenedReplica): Promise<void> {
     const { config, clock } = this.#parts;
+    this.#isVotedUnreachable = (region) => replica.view.regions.get(region)?.Unreachable ?? false;
     const file = local && membershipFile(local.files, config.dataDir);
     const stored = await file?.read();
     const createdMs = stored?.createdMs ?? Math.floor(clock.wallNs() / 1e6);
@@ -166,6 +175,13 @@ export class Membership implements OtherServers {
     return knownRegions([this.self]);
   }
 
+  /** By round-trip time. Those behind a relay come last: traffic to their instances may need the same bad link. */
+  nearestFirst(regions: readonly string[]): string[] {
+    const ordered = this.gossip.nearestFirst(regions);
+    const relayed = ordered.filter((region) => this.relay.isRelayed(region));
+    return [...ordered.filter((region) => !relayed.includes(region)), ...relayed];
+  }
+
   /** gRPC addresses of the region's live servers. */
   addresses(): string[] {
     const servers = this.directory.servers(this.self.Region, this.#parts.clock.monotonicMs());
@@ -245,6 +261,7 @@ export class Membership implements OtherServers {
       }
     };
     while (!signal.aborted) {
+      this.relay.offer(this.regions().filter((region) => !this.#isVotedUnreachable(region)));
       this.#announce();
       this.#reportRivals();
       // Retries a write that failed.

@@ -1,0 +1,41 @@
+// In which order the ways to another region are tried. Pure.
+//
+// 1. A relay is a server of a third region that offers it, by gossip, for the regions to which it is connected.
+// 2. Only an open connection counts as a working link. The member exchange dials every server again and again, and pings
+//    close a silent connection within 3 s. So no request has to wait for a bad link, or to find out that it has healed.
+// 3. Without a relay, the order is that of the region's own servers.
+import type { RegionServer } from "./directory.ts";
+
+/** A server to call. It is a relay if its region is not the request's. */
+export interface Hop extends RegionServer {
+  readonly region: string;
+}
+
+export interface Links {
+  isConnected(hop: Hop): boolean;
+  /** Those that offer to relay to the region, in order of preference. */
+  relays(): readonly Hop[];
+}
+
+/**
+ * The region's connected servers, then the connected relays, then the servers that have to be dialled. Lazy, because
+ * an attempt that fails takes seconds, in which other connections close. `servers` may grow meanwhile.
+ */
+export function* hopsOf(servers: readonly Hop[], { isConnected, relays }: Links): Generator<Hop, void> {
+  const unconnected: Hop[] = [];
+  for (const server of servers) {
+    if (isConnected(server) || !relays().some(isConnected)) yield server;
+    else unconnected.push(server);
+  }
+  for (const relay of relays()) if (isConnected(relay)) yield relay;
+  yield* unconnected;
+}
+
+/** The member tag `relay`: the regions to which a server offers to relay. */
+export function formatRelayTag(regions: readonly string[]): string {
+  return regions.map(encodeURIComponent).join(" ");
+}
+
+export function offersRelay(tag: string | undefined, region: string): boolean {
+  return tag?.split(" ").includes(encodeURIComponent(region)) ?? false;
+}
