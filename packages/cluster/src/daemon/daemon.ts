@@ -27,6 +27,8 @@ export interface DaemonMessage {
 export interface Recipe {
   start(options: ClusterOptions): Promise<AnyCluster>;
   settings(cluster: BaseCluster): DaemonState["settings"];
+  /** The `config` with which a cluster of these settings was started. */
+  restoredConfig?(settings: DaemonState["settings"]): ClusterOptions["config"];
 }
 
 type Ending = "suspend" | "erase";
@@ -47,7 +49,10 @@ export async function runDaemon(folder: string, recipe: Recipe): Promise<void> {
       signal: ending.signal,
       onProgress: (line: string) => void report("progress", line),
     };
-    const cluster = saved === undefined ? await recipe.start({ ...options, folder }) : await restore(saved, options);
+    const cluster =
+      saved === undefined
+        ? await recipe.start({ ...options, folder })
+        : await restore(saved, { ...options, config: recipe.restoredConfig?.(saved.settings) });
     // Nothing has survived, as after a reboot. Starting it all again is for `up` to decide.
     if (saved?.holder !== undefined && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
     await serve(cluster, saved?.settings ?? recipe.settings(cluster), server, ending);

@@ -45,6 +45,12 @@ export const UP_FLAGS = {
   "disk-size": flag.text("256MB", "With -docker: limit each process's disk to this size. Required by fill-disk."),
 };
 
+/** A stopped cluster keeps these. A chaos scenario has no place for the last, so `chaos` does not take it. */
+export const SETTING_FLAGS = {
+  ...UP_FLAGS,
+  relay: flag.toggle("Set federation.relay on all servers, so that requests go round a bad link between two regions."),
+};
+
 export type UpFlags = Flags<typeof UP_FLAGS>;
 
 /** Values of flags in a form that can be stored and compared. */
@@ -116,10 +122,16 @@ export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
     ...(!flags.docker && { "network-interface": "127.0.0.1" }),
     network: String(flags.latency !== undefined),
     acl: "false",
+    relay: "false",
     docker: "false",
     "docker-jobs": "false",
     ...givenSettings(flags),
   };
+}
+
+/** The agents' configuration for `-relay`. */
+export function relayConfig(isOn: boolean | undefined): ClusterOptions["config"] {
+  return isOn ? ({ role }) => (role === "server" ? { federation: { relay: true } } : {}) : undefined;
 }
 
 /** Describes each given flag that differs from a cluster's settings. */
@@ -135,7 +147,7 @@ function givenSettings(flags: UpFlags): Settings {
   const texts = Object.entries({ ...flags, "disk-size": size && `${size}MB` }).map(
     ([name, value]) => [name, String(value ?? "")] as const,
   );
-  return Object.fromEntries(texts.filter(([name, text]) => Object.hasOwn(UP_FLAGS, name) && text !== ""));
+  return Object.fromEntries(texts.filter(([name, text]) => Object.hasOwn(SETTING_FLAGS, name) && text !== ""));
 }
 
 function regionsOf(flags: UpFlags): ClusterOptions["regions"] {

@@ -6,10 +6,10 @@ import { flag } from "../../flag.ts";
 import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
 import { print } from "./print.ts";
 import { describeStatus, type Status, statusOf } from "./status.ts";
-import { checkUpFlags, conflicts, settingsOf, start, UP_FLAGS, type UpFlags } from "./up-flags.ts";
+import { checkUpFlags, conflicts, relayConfig, SETTING_FLAGS, settingsOf, start, type UpFlags } from "./up-flags.ts";
 
 const FLAGS = {
-  ...UP_FLAGS,
+  ...SETTING_FLAGS,
   fresh: flag.switch("Delete the existing cluster first, whether it is running or stopped."),
   ...JSON_FLAGS,
 };
@@ -59,7 +59,8 @@ export const daemon = clusterCommand({
   flags: FLAGS,
   async run({ folder, flags }) {
     await runDaemon(folder, {
-      start: (options) => start(flags, options),
+      start: (options) => start(flags, { ...options, config: relayConfig(flags.relay) }),
+      restoredConfig: (settings) => relayConfig(settings.relay === "true"),
       settings: (cluster) => settingsOf(flags, cluster),
     });
     return 0;
