@@ -18,7 +18,7 @@ import type { ServerChannel } from "./channel.ts";
 import type { Channels } from "./channels.ts";
 import type { Directory } from "./directory.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
-import { type Hop, hopsOf } from "./hops.ts";
+import { type Hop, hopsOf, withoutRelayedRetries } from "./hops.ts";
 import { mapRegionServices, REGION_DEFINITIONS, type RegionServices } from "./region-services.ts";
 import { noPathToRegion, type RegionView, routeRequest } from "./route.ts";
 import { firstThatStreams, isCutOff } from "./stream-call.ts";
@@ -75,6 +75,8 @@ function methodOf(service: keyof RegionServices, name: string): GrpcMethod<objec
 
 /** A region's vote is about direct contact, and leaders relay each other's reports themselves. */
 const NEVER_RELAYED = methodOf("federation", "report");
+/** A node has no request IDs: it would send a signal, or run a command or its input, a second time. */
+const NOT_IDEMPOTENT = new Set(Object.values(METHODS.clientCalls));
 
 /** What one call has met so far. */
 interface Attempts {
@@ -217,7 +219,10 @@ class Forwarder {
     const isConnected = (hop: Hop) => this.#channel(hop).state === "ready";
     if (this.#role === "relay") {
       for (const server of servers) if (isConnected(server)) yield server;
-    } else yield* method === NEVER_RELAYED ? servers : hopsOf(servers, { isConnected, relays: () => this.#relays() });
+      return;
+    }
+    const hops = method === NEVER_RELAYED ? servers : hopsOf(servers, { isConnected, relays: () => this.#relays() });
+    yield* NOT_IDEMPOTENT.has(method) ? withoutRelayedRetries(hops, this.#region) : hops;
   }
 
   /** Always in the same order, so that the chunks of an upload take one way. */

@@ -31,6 +31,16 @@ export function* hopsOf(servers: readonly Hop[], { isConnected, relays }: Links)
   yield* unconnected;
 }
 
+/** For a request that must not arrive twice: a relay is used only as the first hop, and is then the only one. */
+export function* withoutRelayedRetries(hops: Iterable<Hop>, region: string): Generator<Hop, void> {
+  let isFirst = true;
+  for (const hop of hops) {
+    if (hop.region === region || isFirst) yield hop;
+    if (hop.region !== region && isFirst) return;
+    isFirst = false;
+  }
+}
+
 /** The member tag `relay`: the regions to which a server offers to relay. */
 export function formatRelayTag(regions: readonly string[]): string {
   return regions.map(encodeURIComponent).join(" ");

@@ -2,6 +2,7 @@
 import { createAuthority } from "@steppe/certificates";
 import { type Call, SteppeError, silentLogger } from "@steppe/model";
 import {
+  ClientInputRequest,
   JobEvaluateRequest,
   JobGetRequest,
   JobGetResponse,
@@ -102,6 +103,26 @@ it("a write whose response is lost is relayed with the same ID and token, in the
   expect(arrivals).toMatchObject([same, same]);
   expect(same.id).not.toBe("");
   expect(arrivals[1]?.timeoutMs).toBeLessThan(4_000);
+}, 15_000);
+
+it("input for a node whose response is lost is not sent again, and the next is relayed", async () => {
+  const arrivals: string[] = [];
+  let loseResponses = () => {};
+  const input = async ({ CallID }: ClientInputRequest) => {
+    arrivals.push(CallID);
+    loseResponses();
+    return {};
+  };
+  const { us } = await triangle(services({ "clientCalls.input": input }), async (port) => {
+    const line = await longLine(cleanup, port, 0);
+    loseResponses = () => line.mute("far");
+    return line.port;
+  });
+  const send = (CallID: string) => us.forward("eu").clientCalls.input(ClientInputRequest.create({ CallID }), call());
+
+  await expect(send("lost")).rejects.toBeInstanceOf(SteppeError);
+  await send("next");
+  expect(arrivals).toEqual(["lost", "next"]);
 }, 15_000);
 
 it("a blocking query whose link fails waits only for the rest of its time", async () => {
