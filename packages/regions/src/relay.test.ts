@@ -26,6 +26,8 @@ afterEach(() => cleanup.run());
 
 const authority = await createAuthority("authority", 1);
 const getWeb = JobGetRequest.create({ JobID: "web" });
+/** Each waits for a ping to time out. */
+const SLOW = { tags: ["slow"], timeout: 15_000 };
 const NO_PATH = { code: "no-path-to-region", message: "No path to region" };
 
 /** A server of `region` that serves `own`, and relays unless told otherwise. */
@@ -83,7 +85,7 @@ it("every method reaches the target with its region and the hop mark, except the
   await expect(us.forward("eu").federation.report(RegionReportRequest.create(), call())).rejects.toMatchObject(NO_PATH);
 });
 
-it("a write whose response is lost is relayed with the same ID and token, in the time that is left", async () => {
+it("a write whose response is lost is relayed with the same ID and token, in the time that is left", SLOW, async () => {
   const arrivals: { id: string; token: string; timeoutMs: number }[] = [];
   let loseResponses = () => {};
   const evaluate = async ({ Write }: JobEvaluateRequest, { timeoutMs }: Call) => {
@@ -103,9 +105,9 @@ it("a write whose response is lost is relayed with the same ID and token, in the
   expect(arrivals).toMatchObject([same, same]);
   expect(same.id).not.toBe("");
   expect(arrivals[1]?.timeoutMs).toBeLessThan(4_000);
-}, 15_000);
+});
 
-it("input for a node whose response is lost is not sent again, and the next is relayed", async () => {
+it("input for a node whose response is lost is not sent again, and the next is relayed", SLOW, async () => {
   const arrivals: string[] = [];
   let loseResponses = () => {};
   const input = async ({ CallID }: ClientInputRequest) => {
@@ -123,9 +125,9 @@ it("input for a node whose response is lost is not sent again, and the next is r
   await expect(send("lost")).rejects.toBeInstanceOf(SteppeError);
   await send("next");
   expect(arrivals).toEqual(["lost", "next"]);
-}, 15_000);
+});
 
-it("a blocking query whose link fails waits only for the rest of its time", async () => {
+it("a blocking query whose link fails waits only for the rest of its time", SLOW, async () => {
   const waits: number[] = [];
   let cut = () => {};
   const get = async ({ Query }: JobGetRequest) => {
@@ -143,7 +145,7 @@ it("a blocking query whose link fails waits only for the rest of its time", asyn
   expect(waits[0]).toBe(60_000);
   expect(waits[1]).toBeLessThan(59_000);
   expect(waits[1]).toBeGreaterThan(50_000);
-}, 15_000);
+});
 
 it("a target that dies with a relayed write leaves its outcome unknown, and later requests have no path", async () => {
   const { us, eu } = await triangle(services({ "jobs.evaluate": () => new Promise(() => void eu.close()) }));
