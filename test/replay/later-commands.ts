@@ -142,6 +142,8 @@ function variable(it: Recorder): void {
     Delete: it.draw(4) === 0,
     CheckIndex: it.draw(2) === 0,
     ModifyIndex: it.draw(3) === 0 ? 1 : seen,
+    Origin: "",
+    After: 0,
   };
   it.run({ $case: "WriteVariable", value });
 }

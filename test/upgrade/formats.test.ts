@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("10: 64a2e7cb3f45");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("10: a586a324d62c");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("7: cf92e74c0eda");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("7: 18cf7f5c0129");
 });
 
 test("snapshot files", async () => {

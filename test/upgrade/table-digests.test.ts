@@ -7,6 +7,7 @@ import {
   ServiceRegistration,
   type SnapshotHeader,
   UpdateRegion,
+  VariableVersion,
 } from "@steppe/proto";
 import { schema } from "@steppe/proto/schema";
 import {
@@ -36,6 +37,7 @@ run(whole, { $case: "RaiseLogVersion", value: { Version: 6 } });
 run(whole, { $case: "UpdateRegion", value: UpdateRegion.create({ Region: "eu", Unreachable: true }) });
 whole.failovers.set("default/web", JobFailover.create({ Namespace: "default", JobID: "web" }));
 whole.registrations.set("default/web", { Key: "default/web", Rollout: 1, Write: undefined, Earlier: [] });
+whole.variables.putVersion(VariableVersion.create({ Namespace: "default", Path: "deleted" }));
 const snapshot = Buffer.concat([...encodeSnapshot(whole)]);
 
 test("each table's digest depends on what it holds", () => {

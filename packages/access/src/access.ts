@@ -43,14 +43,14 @@ export class Access {
   /** Undefined for people and programs outside. */
   readonly workload: Workload | undefined;
   readonly accessorId: string | undefined;
-  readonly #isLocal: boolean;
+  readonly isLocal: boolean;
   readonly #grants = new Map<Scope, Grants>();
 
   constructor(isManagement: boolean, rules: readonly Rule[], { workload, isLocal = false, accessorId }: Bearer = {}) {
     this.isManagement = isManagement;
     this.workload = workload;
     this.accessorId = accessorId;
-    this.#isLocal = isLocal;
+    this.isLocal = isLocal;
     for (const rule of rules) this.#add(rule);
     for (const { globs } of this.#grants.values()) globs.sort(closestFirst);
   }
@@ -99,7 +99,7 @@ export class Access {
 
   /** For what a server does in another region, or shows of one, on the caller's behalf. */
   requireGlobal(): undefined {
-    if (this.#isLocal) throw denied("a global token is required for other regions");
+    if (this.isLocal) throw denied("a global token is required for other regions");
   }
 
   #add({ scope, pattern, capabilities }: Rule): void {

@@ -46,7 +46,10 @@ export type TaskDiff = Json<proto.TaskDiff>;
 export type TaskGroup = Json<proto.TaskGroup>;
 export type TaskGroupDiff = Json<proto.TaskGroupDiff>;
 export type TaskState = Json<proto.TaskState>;
-export type Variable = Json<proto.Variable>;
+/** Only a replicated variable has `Regions`. */
+type MaybeReplicated<T> = Json<Omit<T, "Regions" | "RegionsItem">> & { readonly Regions?: string[] };
+export type Variable = MaybeReplicated<proto.Variable>;
+export type VariableMetadata = MaybeReplicated<proto.VariableMetadata>;
 export type RegionSummary = Json<proto.StatusSummaryResponse>;
 
 /** A message, some of whose fields have another type over HTTP. */

@@ -88,10 +88,11 @@ export interface Routes {
   "DELETE /v1/volume/host/{id}": unknown;
   "PUT /v1/volume/host/create": { Volume: json.HostVolume };
   "PUT /v1/volume/host/register": { Volume: json.HostVolume };
-  "GET /v1/vars": Rows<json.Json<proto.VariableMetadata>>;
+  "GET /v1/vars": Rows<json.VariableMetadata>;
   "GET /v1/var/{id}": json.Variable;
   "PUT /v1/var/{id}": json.Variable;
   "DELETE /v1/var/{id}": unknown;
+  "GET /v1/var-status/{id}": json.Json<proto.VariableStatus>;
   "PUT /v1/search": { Matches: Record<string, string[] | null> };
   "POST /v1/search/fuzzy": json.FuzzyMatches;
 

@@ -125,6 +125,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "var put": lazy("Create or update a variable", variable, "put"),
   "var get": lazy("Show a variable", variable, "get"),
   "var list": lazy("List variables", variable, "list"),
+  "var status": lazy("Show which regions have a variable", variable, "status"),
   "var purge": lazy("Delete a variable", variable, "purge"),
   "var lock": lazy("Run a command while holding a lock", () => import("./commands/var-lock.ts"), "lock"),
   "service list": lazy("List services", service, "list"),

@@ -3,9 +3,11 @@ import { type Clock, isKnownVersion, type Logger, parseRegionVersions, type Rand
 import {
   admittingProposer,
   type FederationDuties,
+  IN_CLEAR,
   type Membership,
   onAppliedOf,
   proposeTo,
+  type RegionKeys,
   type Replica,
   type ServerSettings,
 } from "@steppe/server";
@@ -14,18 +16,22 @@ import { runAclDuties } from "./authoritative/duties.ts";
 import { decideFailover } from "./failover/decide.ts";
 import { type LoopContext, runFederation } from "./loop.ts";
 import { runOutbox } from "./outbox/delivery.ts";
+import { variableSender } from "./variables/send.ts";
+import { runVariableSync } from "./variables/sync.ts";
 
 export interface DutyOptions {
   readonly config: ServerSettings;
   /** Replaced by the simulator's mutants. */
   readonly decideFailover?: typeof decideFailover | undefined;
   readonly nodes: NodeLiveness;
+  /** Absent: the region has no keyring. */
+  readonly keys?: RegionKeys | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }
 
-/** What a region's leader does with other regions: the loop over their reports, the outbox, and ACL replication. */
+/** What a region's leader does with other regions: the loop over their reports, the outbox, ACLs and variables. */
 export function federationDuties(options: DutyOptions, replica: Replica, membership: Membership): FederationDuties {
   const { config, nodes, clock, logger } = options;
   const { acl, region } = config;
@@ -51,11 +57,13 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
     },
     supportsQueuedWrites: () => membership.logVersion() >= QUEUED_WRITES_LOG_VERSION,
   };
+  const variables = variableSender(view, options.keys?.keyring ?? IN_CLEAR, acl, membership.forward);
   return async (term, signal) => {
     await Promise.all([
       runAclDuties({ ...options, region, view, route, propose: proposeTo(replica), config: acl }, signal),
       runFederation(term, context, signal),
       runOutbox(term, context, signal),
+      runVariableSync(context, variables, signal),
     ]);
   };
 }

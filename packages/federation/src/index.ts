@@ -4,7 +4,7 @@ export { describeCommand, planReplication, type ReplicationParts, replicate } fr
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
 export { federationDuties } from "./duties.ts";
 export { decideFailover } from "./failover/decide.ts";
-export { type FailoverPlan, planFailover } from "./failover/plan.ts";
+export { type AskRoom, type FailoverPlan, failoverLacks, planFailover, planSingleton } from "./failover/plan.ts";
 export { failoverWarnings, regionStatusOf } from "./failover/status.ts";
 export { type Ask, askRegions, metaOf, type RegionResponse, type RegionsAsked } from "./fan-out/ask-regions.ts";
 export { eventsOfAllRegions } from "./fan-out/events.ts";
@@ -30,6 +30,8 @@ export { newestRegistration, type Registration, registrationOf } from "./regiona
 export { inferSubmitted, recoverSubmitted, wasStored } from "./regional-jobs/submitted.ts";
 export type { MethodContract } from "./remote-call.ts";
 export { isUnreachable } from "./remote-call.ts";
+export { variableSender } from "./variables/send.ts";
+export { type Inspected, variableStatusOf } from "./variables/status.ts";
 export { isPassing, mayGetTraffic, nextHealthChange, type Observation } from "./view/health.ts";
 export { progressOf, registrationsOf } from "./view/progress.ts";
 export { regionReportOf } from "./view/report.ts";

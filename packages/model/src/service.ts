@@ -32,6 +32,8 @@ export interface CallerAccess {
   /** Throws `permission-denied`, and says what is missing, unless one of the capabilities is there. */
   require(scope: string, name: string, ...anyOf: readonly string[]): void;
   readonly isManagement: boolean;
+  /** Other regions do not know the caller: it has a local token, or the identity of a task. */
+  readonly isLocal: boolean;
   /** Of the caller's token, if it has one. */
   readonly accessorId?: string | undefined;
 }

@@ -38,7 +38,7 @@ import { changeKeys } from "./commands/root-keys.ts";
 import { scaleJob } from "./commands/scale-job.ts";
 import { setSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
-import { expireVariableLocks, lockVariable, writeVariable } from "./commands/variables.ts";
+import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
 import { raiseLogVersion } from "./log-version.ts";
 import type { State } from "./state.ts";
 import { createStep, done, refuse, type Step } from "./step.ts";
@@ -186,6 +186,8 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
       return reconcileSummaries(state, step, kind.value);
     case "WriteVariable":
       return writeVariable(state, step, kind.value);
+    case "MergeVariable":
+      return mergeVariable(state, step, kind.value);
     case "LockVariable":
       return lockVariable(state, step, kind.value);
     case "ExpireVariableLocks":

@@ -90,6 +90,9 @@ class Restore {
       case "Variable":
         this.#state.variables.put(kind.value);
         return;
+      case "VariableVersion":
+        this.#state.variables.putVersion(kind.value);
+        return;
       case "Acl":
         this.#state.acl.put(kind.value);
         return;

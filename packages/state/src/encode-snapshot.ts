@@ -81,6 +81,7 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   // A reader of log version 1 would drop keys, ciphertext and RememberLong. It stops at this record, unknown to it.
   if (state.rootKeys.byId.size + state.longOutcomes.size > 0) yield { $case: "Acl", value: AclObjects.create() };
   for (const objects of state.acl.records()) yield { $case: "Acl", value: objects };
+  for (const value of state.variables.versions.values()) yield { $case: "VariableVersion", value };
   for (const pool of state.nodePools.changed()) yield { $case: "NodePool", value: pool };
   const placed = new Map<Job, number>();
   for (const job of state.jobs.byKey.values()) yield { $case: "Job", value: jobRecord(job, placed) };

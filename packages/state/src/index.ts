@@ -18,6 +18,7 @@ export {
   LOG_VERSION,
   QUEUED_WRITES_LOG_VERSION,
   REGIONAL_JOBS_LOG_VERSION,
+  REPLICATED_VARIABLES_LOG_VERSION,
   SCALING_INDEX_LOG_VERSION,
   SINGLETON_LOG_VERSION,
   STOP_REGIONS_LOG_VERSION,
@@ -42,5 +43,6 @@ export { addressFor, type DynamicRange, type HostAddress, type NodeNetworks } fr
 export { capacityOf, isUsable } from "./tables/nodes.ts";
 export { failingServicesOf } from "./tables/registrations.ts";
 export { type ServiceKey, serviceKey } from "./tables/services.ts";
+export { addsTo, isNewer, replicatesTo } from "./variable-versions.ts";
 export type { AllocationView, DeploymentView, JobDeploymentsView, JobView, NodeColumns, StateView } from "./view.ts";
 export { isSingleton, wantedCount } from "./wanted-count.ts";

@@ -30,6 +30,8 @@ export const COUNT_MOVE_LOG_VERSION = 9;
 export const REGIONAL_JOBS_LOG_VERSION = 9;
 /** Added the votes and leases of singletons. */
 export const SINGLETON_LOG_VERSION = 10;
+/** Added variables that several regions keep. */
+export const REPLICATED_VARIABLES_LOG_VERSION = 10;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -25,7 +25,7 @@ export function tableDigests(state: State): Record<Table, number> {
     indexes: sum([...indexes.last.values(), ...indexes.deleted.values()]),
     namespaces: state.namespaces.byName.digest,
     nodePools: state.nodePools.byName.digest,
-    variables: state.variables.byKey.digest,
+    variables: sum([state.variables.byKey.digest, state.variables.versions.digest]),
     rootKeys: state.rootKeys.byId.digest,
     acl: sum([acl.bootstrapIndex, ...aclTables.map((it) => it.digest)]),
     owed: state.owed.byJob.digest,

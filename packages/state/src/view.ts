@@ -18,6 +18,7 @@ import type {
   SchedulerConfiguration,
   ServiceRegistration,
   Variable,
+  VariableVersion,
 } from "@steppe/proto";
 import type { JobKey, TableName } from "./changes.ts";
 import type { AclTable } from "./tables/acl.ts";
@@ -91,7 +92,10 @@ export interface StateView {
     readonly byKey: ReadonlyMap<string, Variable>;
     /** Those that somebody holds. */
     readonly locked: ReadonlyMap<string, Variable>;
+    /** Of replicated variables, by each region that is told of them. */
+    readonly versionsByPeer: ReadonlyMap<string, ReadonlyMap<string, VariableVersion> & { readonly digest: number }>;
     get(namespace: string, path: string): Variable | undefined;
+    version(namespace: string, path: string): VariableVersion | undefined;
   };
   readonly acl: Omit<AclTable, "put" | "remove">;
   readonly rootKeys: {

@@ -122,7 +122,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
     heartbeatTimingOf(config.server),
     stopping.signal,
   );
-  const federation = federationDuties({ ...parts, nodes }, replica, membership);
+  const federation = federationDuties({ ...parts, keys, nodes }, replica, membership);
   const leader = createLeader({ ...parts, federation }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;
 

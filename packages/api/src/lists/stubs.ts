@@ -350,6 +350,7 @@ export function variableStub({
   Items: _items,
   Sealed: _sealed,
   LockDelayUntil: _until,
+  RegionsItem: _item,
   Lock,
   ...metadata
 }: Variable): VariableMetadata {

@@ -11,8 +11,11 @@ import { noBody, returning, rows } from "../http/replies.ts";
 import { type ApiRequest, tokenOf } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import type { Region } from "../region.ts";
+import { variableReplication } from "./variable-replication.ts";
 
 export const federation: Methods<"federation"> = {
+  ...variableReplication,
+
   snapshot: {
     kind: "stream",
     summary: "Send the initial snapshot for a read replica of this region",

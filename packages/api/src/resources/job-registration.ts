@@ -26,7 +26,7 @@ import type { Methods } from "../method.ts";
 import { admitRegional, receiveRegistration, registerMultiregion } from "../multiregion/register.ts";
 import { multiregionSubmission } from "../multiregion/submission.ts";
 import { isWide } from "../wide-job.ts";
-import { failoverPlan, participationWarnings } from "./job-room.ts";
+import { failoverPlan, lackWarnings, participationWarnings } from "./job-room.ts";
 
 export const BY_JOB = { subject: ({ JobID }: { readonly JobID: string }) => JobID };
 
@@ -53,9 +53,12 @@ export const jobRegistration = {
       const submission = await multiregionSubmission(given, request, call, region);
       if (submission !== undefined) {
         const options = { ...request, mayStartHere: wasStored(given) };
-        const response = await registerMultiregion(submission, options, call, region);
+        const [response, lacks] = await Promise.all([
+          registerMultiregion(submission, options, call, region),
+          lackWarnings(submission.Job, call, region),
+        ]);
         const failover = await participationWarnings(submission.Job, call, region);
-        return withWarnings(response, [...response.Warnings, ...failover]);
+        return withWarnings(response, [...response.Warnings, ...failover, ...lacks]);
       }
       const job = { ...given, SubmittedBy: call.author, Rollout: 0 };
       const warnings = await inSlices(admitJob(job, request.Write, view, jobLimits), clock);

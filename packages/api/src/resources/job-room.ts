@@ -1,33 +1,51 @@
-import { variableName } from "@steppe/access";
-import { countsOf, type FailoverPlan, failoverWarnings, localDifferences, planFailover } from "@steppe/federation";
-import { type Call, failoverPolicyOf, SteppeError } from "@steppe/model";
+import {
+  type AskRoom,
+  countsOf,
+  type FailoverPlan,
+  failoverLacks,
+  failoverWarnings,
+  localDifferences,
+  planFailover,
+  planSingleton,
+} from "@steppe/federation";
+import { type Call, failoverPolicyOf, SteppeError, singletonPolicyOf } from "@steppe/model";
 import { type Job, QueryOptions, StatusRequest } from "@steppe/proto";
 import { inSlices } from "@steppe/server";
 import { may } from "../access/rules.ts";
-import type { ReadCall, WriteCall } from "../calls.ts";
+import type { WriteCall } from "../calls.ts";
 import { admitJob } from "../jobs/admit.ts";
 import { planJob } from "../jobs/plan-job.ts";
 import type { Methods } from "../method.ts";
 import type { Submission } from "../multiregion/submission.ts";
 import type { Region } from "../region.ts";
-
-/** Variables that a template names literally. Others are found only below the job's own path. */
-const NAMED_VARIABLE = /\bnomadVar\s+"([^"@]+)"/g;
+import { briefly } from "../variables/ask.ts";
+import { variablesOf } from "../variables/of-job.ts";
 
 export const jobRoom = {
   room: {
     kind: "read",
     summary: "Check, for another region's plan, whether this region has capacity for extra allocations of a job",
-    access: may("submit-job", "plan-job"),
+    access: (access, request, view) =>
+      may("submit-job", request.SkipPlan ? "register-job" : "plan-job")(access, request, view),
     merged: false,
     fromReplica: false,
     http: false,
-    async handle({ Job: given, Extra }, call, { config, view, clock, random, reader, globalWrites, jobLimits }) {
+    async handle(
+      { Job: given, Extra, SkipPlan },
+      call,
+      { config, view, clock, random, reader, globalWrites, jobLimits },
+    ) {
       if (given === undefined) throw new SteppeError("invalid", "Job must be specified");
       const job = globalWrites.here({ ...given, Namespace: call.namespace });
       await call.catchUp();
-      if (view.regions.get(config.region)?.Draining) throw new SteppeError("refused", "it is draining");
+      if (!SkipPlan && view.regions.get(config.region)?.Draining) throw new SteppeError("refused", "it is draining");
       await inSlices(admitJob(job, undefined, view, jobLimits), clock);
+      const used = variablesOf(job, call);
+      const found = {
+        Variables: used.filter((it) => it.Exists && it.Namespace === job.Namespace).map(({ Path }) => Path),
+        Used: { Variables: used },
+      };
+      if (SkipPlan) return { ...found, Unplaced: [], Differences: [] };
       const extra = countsOf(Extra);
       for (const group of job.TaskGroups) {
         group.Count = (group.Count ?? 1) + Math.min(Math.max(extra.get(group.Name) ?? 0, 0), EXTRA_MAX);
@@ -44,7 +62,7 @@ export const jobRoom = {
           Name,
           Count: it.CoalescedFailures + 1,
         })),
-        Variables: variablesOf(job, call),
+        ...found,
         Differences: stored === undefined ? [] : localDifferences(view, stored),
       };
     },
@@ -54,18 +72,6 @@ export const jobRoom = {
 /** Bounds the work of one dry run. */
 const EXTRA_MAX = 100_000;
 
-/** Those here that the job may use, as far as the caller may list them. */
-function variablesOf({ Namespace, ID, TaskGroups }: Job, call: ReadCall): string[] {
-  const templates = TaskGroups.flatMap(({ Tasks }) => Tasks.flatMap(({ Templates }) => Templates));
-  const named = templates.flatMap((it) =>
-    [...(it.EmbeddedTmpl ?? "").matchAll(NAMED_VARIABLE)].map(([, path]) => path),
-  );
-  return [...call.view.variables.byKey.values()]
-    .flatMap((it) => (it.Namespace === Namespace ? it.Path : []))
-    .filter((path) => named.includes(path) || `${path}/`.startsWith(`nomad/jobs/${ID}/`))
-    .filter((path) => call.allows("variables", variableName(Namespace, path), "list", "read"));
-}
-
 /** What a registration of the job says about its failover. */
 export async function participationWarnings(job: Job, call: Call, { view, serverCalls }: Region): Promise<string[]> {
   if (failoverPolicyOf(job) === undefined) return [];
@@ -73,21 +79,32 @@ export async function participationWarnings(job: Job, call: Call, { view, server
   return failoverWarnings(job, view, Members);
 }
 
-/** What a plan says. Each region is asked with the caller's token. */
+/** What the job's regions would lack to run it after a failover. It does not wait for one that is unreachable. */
+export async function lackWarnings(job: Job, call: WriteCall, here: Region): Promise<string[]> {
+  if (failoverPolicyOf(job) === undefined && singletonPolicyOf(job) === undefined) return [];
+  return await failoverLacks(job, async (region) => {
+    if (here.isUnreachable(region)) throw new SteppeError("no-path-to-region", "No path to region");
+    const request = { Query: queryFor(region, job, call), Job: job, Extra: [], SkipPlan: true };
+    return await briefly(here.clock, (brief) => here.allRegions.services.jobs.room(request, brief));
+  });
+}
+
+/** What a plan says. */
 export async function failoverPlan(submission: Submission, call: WriteCall, here: Region): Promise<FailoverPlan> {
   const { Job: job } = submission;
-  if (failoverPolicyOf(job) === undefined) return { Failover: [], Warnings: [] };
   // Short enough for a plan that was forwarded to name a silent region in time.
   const brief = { signal: call.signal, timeoutMs: 3_000 };
+  const ask: AskRoom = (region, Extra) =>
+    here.allRegions.services.jobs.room({ Query: queryFor(region, job, call), Job: job, Extra, SkipPlan: false }, brief);
+  if (singletonPolicyOf(job) !== undefined) return await planSingleton(job, ask);
+  if (failoverPolicyOf(job) === undefined) return { Failover: [], Warnings: [] };
   const known = here.regions.known();
   const voters = { known, unreachable: known.filter((name) => here.isUnreachable(name)) };
-  const { Failover, Warnings } = await planFailover(submission, voters, (region, Extra) => {
-    const Query = QueryOptions.create({
-      Region: region,
-      Namespace: job.Namespace,
-      AuthToken: call.options?.AuthToken ?? "",
-    });
-    return here.allRegions.services.jobs.room({ Query, Job: job, Extra }, brief);
-  });
+  const { Failover, Warnings } = await planFailover(submission, voters, ask);
   return { Failover, Warnings: [...(await participationWarnings(job, call, here)), ...Warnings] };
+}
+
+/** Each region is asked with the caller's token. */
+function queryFor(region: string, { Namespace }: Job, call: WriteCall): QueryOptions {
+  return QueryOptions.create({ Region: region, Namespace, AuthToken: call.options?.AuthToken ?? "" });
 }

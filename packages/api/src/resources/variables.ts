@@ -7,7 +7,7 @@ import {
   type VariableWriteRequest,
   type VariableWriteResponse,
 } from "@steppe/proto";
-import { foundAt, IN_CLEAR, inNamespace, namespaceOf, type VariableCipher } from "@steppe/server";
+import { foundAt, inNamespace, namespaceOf, type VariableCipher } from "@steppe/server";
 import { variableKey } from "@steppe/state";
 import { anybody } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
@@ -16,9 +16,10 @@ import { hasParam, type Params } from "../http/params.ts";
 import { indexHeader, one, rows, withoutSchema } from "../http/replies.ts";
 import { variableStub } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
-import type { Region } from "../region.ts";
 import { checkLock, checkPath, checkSize, checkVariable } from "../variables/checks.ts";
+import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
 import { variableJson, variableOf } from "../variables/json.ts";
+import { checkLockLeavesItems, prepareReplication, withRegions } from "../variables/regions.ts";
 
 /** Where a lock does not say, as documented by Nomad; nanoseconds. */
 const LOCK_TTL = 15e9;
@@ -109,18 +110,20 @@ export const variables: Methods<"variables"> = {
     async handle({ Variable: given, Delete, CheckIndex, ModifyIndex }, call, region) {
       const cipher = cipherOf(region);
       if (given === undefined) throw new SteppeError("invalid", "variable must be specified");
-      const variable = { ...given, Sealed: undefined, Namespace: given.Namespace || call.namespace };
+      const variable = withRegions({ ...given, Sealed: undefined, Namespace: given.Namespace || call.namespace });
       if (!Delete) checkVariable(variable);
       else checkPath(variable.Path);
+      const { fields, replicate } = await prepareReplication(variable, { Delete, CheckIndex }, call, region);
       const value = { Variable: await logged(cipher, variable, !Delete, call), Delete, CheckIndex, ModifyIndex };
-      const { Index, Conflict } = await call.write("WriteVariable", value);
+      const { Index, Conflict } = await call.write("WriteVariable", { ...value, ...fields });
       const stored = call.view.variables.get(variable.Namespace, variable.Path);
       if (Conflict)
         return { Variable: (await found(cipher, stored, call)) ?? { ...variable, Items: {} }, Conflict, Index };
       // Another write may have followed already: this one's answer is about this one.
       const { CreateIndex, CreateTime, ModifyTime } = stored ?? variable;
       const now = { CreateIndex, CreateTime, ModifyTime, ModifyIndex: Index, Lock: stored?.Lock };
-      return { Variable: { ...variable, ...now }, Conflict, Index };
+      await replicate();
+      return { Variable: { ...variable, ...now, Regions: stored?.Regions ?? [] }, Conflict, Index };
     },
   },
 
@@ -151,11 +154,13 @@ export const variables: Methods<"variables"> = {
       const cipher = cipherOf(region);
       if (given?.Lock === undefined) throw new SteppeError("invalid", "missing lock information");
       const Lock = { ...given.Lock, TTL: given.Lock.TTL || LOCK_TTL, LockDelay: given.Lock.LockDelay || LOCK_DELAY };
-      const variable = { ...given, Sealed: undefined, Lock, Namespace: given.Namespace || call.namespace };
+      const named = withRegions({ ...given, Sealed: undefined, Lock, Namespace: given.Namespace || call.namespace });
+      const variable = { ...named, Regions: [], RegionsItem: "" };
       checkPath(variable.Path);
       checkSize(variable);
       if (Operation === "acquire") checkLock(Lock);
       else if (Lock.ID === "") throw new SteppeError("invalid", "missing lock ID");
+      if (Operation === "acquire") await checkLockLeavesItems(named, call, region);
       const value = {
         Variable: await logged(cipher, variable, Operation === "acquire", call),
         Operation,
@@ -167,7 +172,7 @@ export const variables: Methods<"variables"> = {
       if (Conflict || stored === undefined) return { Variable: await found(cipher, stored, call), Conflict, Index };
       const shown = isAllowed(call, stored, "read")
         ? await openedOrEmpty(cipher, stored)
-        : { ...stored, Items: given.Items, Sealed: undefined };
+        : { ...stored, Items: variable.Items, Sealed: undefined };
       return { Variable: shown, Conflict, Index };
     },
   },
@@ -180,10 +185,6 @@ function mayChange(access: Access, request: VariableWriteRequest | VariableLockR
 
 function isAllowed(call: ReadCall, { Namespace, Path }: Variable, capability: string): boolean {
   return call.allows("variables", variableName(Namespace, Path), capability);
-}
-
-function cipherOf({ keys }: Region): VariableCipher {
-  return keys?.keyring ?? IN_CLEAR;
 }
 
 /** As it goes into the log. A command that stores no items carries none, and so works without a key. */
@@ -223,10 +224,6 @@ async function found(
   if (stored === undefined) return undefined;
   if (stored.Lock === undefined && isAllowed(call, stored, "read")) return await openedOrEmpty(cipher, stored);
   return { ...stored, Items: {}, Sealed: undefined, Lock: shownLock(stored, call) };
-}
-
-function isKeyMissing(error: unknown): boolean {
-  return error instanceof SteppeError && error.code === "refused";
 }
 
 /** Whoever knows the ID of a lock can release it: besides its holder, only a management token is told. */

@@ -4,6 +4,7 @@ import type { Variable, VariableMetadata } from "@steppe/proto";
 import { objectField, stringField } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { requiredBody } from "../http/target.ts";
+import { REGIONS_ITEM } from "./regions.ts";
 
 /** A body with its lock, whose times are text as `15s`, or nanoseconds. */
 export async function variableOf(http: HttpRequest): Promise<Variable> {
@@ -29,7 +30,10 @@ function durationOf(lock: Readonly<Record<string, unknown>>, name: string): numb
 export function variableJson(message: "Variable" | "VariableMetadata", variable: Variable | VariableMetadata): string {
   const { Lock, ...rest } = variable;
   const all = JSON.parse(toJson(message, { ...rest, Lock: undefined }));
-  const { LockDelayUntil: _until, Lock: _lock, Sealed: _sealed, ...fields } = all;
+  const { LockDelayUntil: _until, Lock: _lock, Sealed: _sealed, Regions: _regions, RegionsItem, ...fields } = all;
+  if (variable.Regions.length > 0) fields.Regions = variable.Regions;
+  // Terraform would see a difference on every plan unless it reads back what it wrote.
+  if (RegionsItem && Object.keys(fields.Items ?? {}).length > 0) fields.Items[REGIONS_ITEM] = RegionsItem;
   if (Lock === undefined) return JSON.stringify(fields);
   const times = { TTL: formatDuration(Lock.TTL), LockDelay: formatDuration(Lock.LockDelay) };
   return JSON.stringify({ ...fields, Lock: { ...(Lock.ID !== "" && { ID: Lock.ID }), ...times } });

@@ -1,8 +1,8 @@
 import { ApiError, type Variable } from "@steppe/api-client";
-import { apiCommand } from "../api/connection.ts";
+import { type Api, apiCommand } from "../api/connection.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
-import { printFormatted } from "../output/formatted.ts";
+import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { formatTime } from "../output/time.ts";
 import { readVariable } from "../read-variable.ts";
@@ -25,6 +25,11 @@ export const put = apiCommand({
   flags: {
     "check-index": flag.number("N", "Proceed only if the variable's modify index is N."),
     force: flag.switch("Overwrite the variable regardless of its modify index."),
+    regions: flag.text(
+      "NAMES",
+      `Keep the variable in these regions, separated by commas. They must include the region that takes the request.
+    Default: the regions that keep it now.`,
+    ),
     out: flag.text(
       "FORMAT",
       `Output format: table, json, hcl, go-template (with -template), or none for only a confirmation. Default: none
@@ -36,9 +41,16 @@ export const put = apiCommand({
   },
   async run({ api, flags, names }) {
     const { Path, Namespace: namespace, Items, ModifyIndex } = await readVariable(names, api.connection.namespace);
+    const Regions = flags.regions?.split(",");
+    // The flag wins over the item, which may come from a file that `var get` wrote.
+    if (Regions !== undefined) delete Items.steppe_regions;
     try {
       const query = { cas: flags.force ? undefined : (flags["check-index"] ?? ModifyIndex) };
-      const written = await api.call("PUT /v1/var/{id}", { id: Path, namespace, body: { Path, Items }, query });
+      const body = { Path, Items, ...(Regions && { Regions }) };
+      const written = await api.call("PUT /v1/var/{id}", { id: Path, namespace, body, query });
+      if (written.Regions !== undefined) await warnOfMissingRegions(api, Path, namespace);
+      else if (new Set(Regions).size > 1)
+        throw new Error(`variable "${Path}" was written in one region only: the agent is too old for -regions`);
       const done = `Successfully wrote variable "${Path}" with modify index ${written.ModifyIndex}`;
       const form = formOf(flags, "none");
       if (form === "none") print(done);
@@ -56,6 +68,15 @@ export const put = apiCommand({
     }
   },
 });
+
+/** After a write or a deletion. That has succeeded, whatever comes of this. */
+async function warnOfMissingRegions(api: Api, id: string, namespace?: string): Promise<void> {
+  const status = await api.call("GET /v1/var-status/{id}", { id, namespace }).catch(() => undefined);
+  for (const { Region, Status, StatusDescription } of status?.Regions ?? []) {
+    if (Status === "pending" || Status === "unknown")
+      process.stderr.write(`Warning: region "${Region}" has not confirmed the change: ${StatusDescription}\n`);
+  }
+}
 
 type FormFlags = Flags<typeof FORM_FLAGS> & { readonly out: string | undefined };
 
@@ -84,6 +105,7 @@ async function show(variable: Variable, form: string, { template, t }: FormFlags
         ["Create Time", formatTime(variable.CreateTime)],
         ["Modify Time", formatTime(variable.ModifyTime)],
         ["Check Index", variable.ModifyIndex],
+        ...(variable.Regions === undefined ? [] : [["Regions", variable.Regions.join(",")] as const]),
       ]);
       print(about);
       printSection("Items", facts(items));
@@ -145,6 +167,7 @@ export const list = apiCommand({
       ["Namespace", (it) => it.Namespace],
       ["Path", (it) => it.Path],
       ["Last Updated", (it) => formatTime(it.ModifyTime)],
+      ["Regions", (it) => it.Regions?.join(","), variables.some((it) => it.Regions !== undefined)],
     ]);
     if (form === "terse") print(variables.map(({ Path }) => Path).join("\n"));
     else print(variables.length === 0 ? "No variables found" : listed);
@@ -152,13 +175,42 @@ export const list = apiCommand({
   },
 });
 
+export const status = apiCommand({
+  usage: "var status [options] PATH",
+  description: `Asks every region that keeps a variable, or once kept it, whether the newest write or deletion has arrived.
+  Exits with 2 unless all of them confirm it.`,
+  flags: FORMAT_FLAGS,
+  async run({ api, flags, names: [path] }) {
+    if (path === undefined) throw new UsageError("PATH is required");
+    const found = await api.call("GET /v1/var-status/{id}", { id: path });
+    const regions = found.Regions ?? [];
+    if (!(await printFormatted(flags, found))) {
+      const about = facts([
+        ["Namespace", found.Namespace],
+        ["Path", found.Path],
+        ...(found.Origin === "" ? [] : [[found.Deleted ? "Deleted In" : "Written In", found.Origin] as const]),
+      ]);
+      print(about);
+      const rows = tableOf(regions, [
+        ["Region", (it) => it.Region],
+        ["Keeps", (it) => it.Keeps],
+        ["Status", (it) => it.Status],
+        ["Description", (it) => it.StatusDescription, regions.some((it) => it.StatusDescription !== "")],
+      ]);
+      printSection("Regions", rows);
+    }
+    return regions.every(({ Status }) => Status === "current" || Status === "deleted") ? 0 : 2;
+  },
+});
+
 export const purge = apiCommand({
   usage: "var purge [options] PATH",
-  description: "Permanently deletes a variable.",
+  description: "Permanently deletes a variable, in all regions that keep it.",
   flags: { "check-index": flag.number("N", "Proceed only if the variable's modify index is N.") },
   async run({ api, flags, names: [path] }) {
     if (path === undefined) throw new UsageError("PATH is required");
     await api.call("DELETE /v1/var/{id}", { id: path, query: { cas: flags["check-index"] } });
+    await warnOfMissingRegions(api, path);
     print(`Successfully purged variable "${path}"!`);
     return 0;
   },

@@ -1,8 +1,11 @@
-// `job plan` for a job with failover: the loss of each region is tried on the schedulers of the others.
+// `job plan` for a job with failover: the loss of each region is tried on the schedulers of the others. A
+// registration asks only what the others would lack.
 import { quote, regionsOf, registeredCounts, SteppeError } from "@steppe/model";
 import { type GroupCount, type Job, JobRoomResponse, type TaskGroup } from "@steppe/proto";
 import { countsOf, weightOf } from "../regional-jobs/counts.ts";
 import type { Registration } from "../regional-jobs/registrations.ts";
+import { isUnreachable } from "../remote-call.ts";
+import { lackingVariables } from "../variables/lacking.ts";
 import { majorityOf } from "../view/view.ts";
 import { apportion } from "./apportion.ts";
 import { sum } from "./shares.ts";
@@ -11,7 +14,9 @@ import { sum } from "./shares.ts";
 export type AskRoom = (region: string, extra: GroupCount[]) => Promise<JobRoomResponse>;
 
 /** The same, with a failure as part of the response. */
-type Ask = (...args: Parameters<AskRoom>) => Promise<JobRoomResponse & { readonly Problem: string }>;
+type Ask = (...args: Parameters<AskRoom>) => Promise<Room>;
+type Room = JobRoomResponse & { readonly Problem: string; readonly isSilent: boolean };
+type NamedRoom = Room & { readonly name: string };
 
 export interface FailoverPlan {
   /** One line for the loss of each region. */
@@ -35,25 +40,9 @@ export async function planFailover(
   const { Job: job } = registration;
   const counts = new Map(regionsOf(job).map((name) => [name, registeredCounts(registration, name)]));
   const countOf: CountOf = (region, { Name }) => counts.get(region)?.get(Name)?.Count ?? 0;
-  const ask: Ask = async (region, extra) => {
-    try {
-      return { ...(await askRegion(region, extra)), Problem: "" };
-    } catch (error) {
-      if (!(error instanceof SteppeError)) throw error;
-      const Problem = error.code === "internal" ? "it may run an older version" : error.message;
-      return { ...JobRoomResponse.create(), Problem };
-    }
-  };
-  const regions = await Promise.all(regionsOf(job).map(async (name) => ({ name, ...(await ask(name, [])) })));
-  const variables = [...new Set(regions.flatMap(({ Variables }) => Variables))];
-  const Warnings = regions.flatMap(({ name, Problem, Variables, Differences }) => {
-    if (Problem !== "") return `region ${quote(name)} cannot take over: ${Problem}`;
-    const lacking = variables.filter((path) => !Variables.includes(path));
-    return [
-      ...lacking.map((path) => `region ${quote(name)} lacks the variable ${quote(path)}`),
-      ...Differences.map((it) => `region ${quote(name)}: the job ${it}`),
-    ];
-  });
+  const ask = withProblems(askRegion);
+  const regions = await askAll(job, ask);
+  const Warnings = [...lacksOf(job, regions), ...differencesOf(regions)];
   const able = regions.filter(({ Problem }) => Problem === "").map(({ name }) => name);
   const totalOf = (name: string) => sum(job.TaskGroups.map((group) => countOf(name, group)));
   const Failover: string[] = [];
@@ -79,6 +68,57 @@ export async function planFailover(
     if (short > 0 || (!hasMajority && voters.known.length > 2)) Warnings.push(line);
   }
   return { Failover, Warnings };
+}
+
+/** What a plan says of a job that runs in one region at a time, where there are no counts to divide. */
+export async function planSingleton(job: Job, askRegion: AskRoom): Promise<FailoverPlan> {
+  const regions = await askAll(job, withProblems(askRegion));
+  return { Failover: [], Warnings: [...lacksOf(job, regions), ...differencesOf(regions)] };
+}
+
+/** What a registration says: which regions could not run the job, and why. */
+export async function failoverLacks(job: Job, askRegion: AskRoom): Promise<string[]> {
+  const regions = await askAll(job, withProblems(askRegion));
+  const silent = regions.filter(({ isSilent }) => isSilent);
+  const reported = regions.filter(({ isSilent }) => !isSilent);
+  const usesVariables = reported.some(({ Used }) => Used?.Variables.length);
+  const unchecked = silent.map(
+    ({ name }) => `region ${quote(name)} did not respond, so it may lack the job's variables`,
+  );
+  return [...lacksOf(job, reported), ...(usesVariables ? unchecked : [])];
+}
+
+function withProblems(askRegion: AskRoom): Ask {
+  return async (region, extra) => {
+    try {
+      return { ...(await askRegion(region, extra)), Problem: "", isSilent: false };
+    } catch (error) {
+      if (!(error instanceof SteppeError)) throw error;
+      const Problem = error.code === "internal" ? "it may run an older version" : error.message;
+      return { ...JobRoomResponse.create(), Problem, isSilent: isUnreachable(error) };
+    }
+  };
+}
+
+function askAll(job: Job, ask: Ask): Promise<NamedRoom[]> {
+  return Promise.all(regionsOf(job).map(async (name) => ({ name, ...(await ask(name, [])) })));
+}
+
+function lacksOf(job: Job, regions: readonly NamedRoom[]): string[] {
+  const unable = regions.filter(({ Problem }) => Problem !== "");
+  const able = regions.filter(({ Problem }) => Problem === "");
+  return [
+    ...unable.map(({ name, Problem }) => {
+      const missing = /nonexistent (namespace|node pool)/.exec(Problem)?.[1];
+      const mend = missing === undefined ? "" : `; create it with \`steppe ${missing} apply -region=${name}\``;
+      return `region ${quote(name)} cannot take over: ${Problem}${mend}`;
+    }),
+    ...lackingVariables(job.Namespace, regionsOf(job), able),
+  ];
+}
+
+function differencesOf(regions: readonly NamedRoom[]): string[] {
+  return regions.flatMap(({ name, Differences }) => Differences.map((it) => `region ${quote(name)}: the job ${it}`));
 }
 
 /** How many instances each taker would place. As in a real failover, what does not fit in one goes to the others. */

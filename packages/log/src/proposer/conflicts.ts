@@ -39,6 +39,8 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "WriteVariable":
     case "LockVariable":
       return { keys: [variableKey(kind.value.Variable)] };
+    case "MergeVariable":
+      return { keys: [variableKey(kind.value.Version)] };
     case "ExpireVariableLocks":
       return { keys: kind.value.Locks.map(variableKey) };
     case "SetSchedulerConfiguration":

@@ -1,21 +1,77 @@
-import type { ExpireVariableLocks, LockVariable, Outcome, Variable, VariableLock, WriteVariable } from "@steppe/proto";
+import { MILLISECOND } from "@steppe/model";
+import type {
+  ExpireVariableLocks,
+  LockVariable,
+  MergeVariable,
+  Outcome,
+  Variable,
+  VariableLock,
+  WriteVariable,
+} from "@steppe/proto";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
+import { isNewer, mergeVersions, namedAt, nextVersion, replicatesTo } from "../variable-versions.ts";
 import { termPassed } from "./lease.ts";
 
 /**
  * Writes or deletes a variable; with CheckIndex only the one that the writer saw. One that is locked is its holder's.
+ * A write that names no regions keeps those of the variable.
  */
 export function writeVariable(state: State, step: Step, command: WriteVariable): Outcome {
   const given = command.Variable;
   if (given === undefined) return refuse(step, "invalid", "variable must be specified");
   if (state.namespaces.get(given.Namespace) === undefined) return noNamespace(step, given);
   const before = state.variables.get(given.Namespace, given.Path);
+  const named = given.Regions.length > 0 ? given.Regions : (before?.Regions ?? []);
+  const Regions = command.Delete ? [] : named;
+  const isReplicated = Regions.length > 1 || isReplica(before);
+  if (isReplicated && command.Origin === "")
+    return refuse(step, "permission-denied", "a global token is required for other regions: Permission denied");
   if (command.CheckIndex && (before?.ModifyIndex ?? 0) !== command.ModifyIndex) return done(step, { Conflict: true });
   if (before?.Lock !== undefined && before.Lock.ID !== given.Lock?.ID) return done(step, { Conflict: true });
-  if (!command.Delete) state.putVariable(step, written(given, before, step));
+  if (isReplicated) {
+    const { Namespace, Path } = given;
+    const Time = Math.max(millisecondsOf(step.time), command.After + 1);
+    const write = { Namespace, Path, Time, ID: step.mint(), Origin: command.Origin, Regions };
+    state.variables.putVersion(nextVersion(state.variables.version(Namespace, Path), write));
+  }
+  // A variable that names only this region is this region's own.
+  if (!command.Delete)
+    state.putVariable(step, written({ ...given, Regions: Regions.length > 1 ? Regions : [] }, before, step));
   else if (before !== undefined) state.removeVariable(step, before);
   return done(step);
+}
+
+/** Takes another region's version if it is the newer one. A lock here neither delays it, nor is ended by an update. */
+export function mergeVariable(state: State, step: Step, { Region, Version, Variable: given }: MergeVariable): Outcome {
+  if (Version === undefined) return refuse(step, "invalid", "version must be specified");
+  const held = state.variables.version(Version.Namespace, Version.Path);
+  const before = state.variables.get(Version.Namespace, Version.Path);
+  if (isNewer(Version, held)) {
+    if (replicatesTo(Version, Region)) {
+      if (given === undefined) return refuse(step, "invalid", "variable must be specified");
+      if (state.namespaces.get(given.Namespace) === undefined) return noNamespace(step, given);
+      state.putVariable(step, written({ ...given, Regions: Version.Regions }, before, step));
+    } else if (before !== undefined && Version.Regions.includes(Region)) {
+      // This region wrote that version itself, and has since been restored to an earlier one.
+      state.putVariable(step, written({ ...before, Regions: [], RegionsItem: "" }, before, step));
+    } else if (before !== undefined) {
+      // The region's own variable goes only if a version that the region missed would have replaced it.
+      const named = namedAt(Version, Region);
+      const wasReplaced = named > namedAt(held, Region) && named >= millisecondsOf(before.ModifyTime);
+      if (isReplica(before) || wasReplaced) state.removeVariable(step, before);
+    }
+  }
+  state.variables.putVersion(mergeVersions(held, Version));
+  return done(step);
+}
+
+function isReplica(variable: Variable | undefined): boolean {
+  return variable !== undefined && variable.Regions.length > 0;
+}
+
+function millisecondsOf(ns: number): number {
+  return Math.floor(ns / MILLISECOND);
 }
 
 /**
@@ -51,8 +107,9 @@ function acquire(
   if (held !== undefined && held.ID !== ID) return done(step, { Conflict: true });
   if (before !== undefined && before.LockDelayUntil > step.time) return done(step, { Conflict: true });
   const Lock = held ?? { ID: step.mint(), TTL, LockDelay, Expires: step.time + TTL };
-  const { Items, Sealed } = Object.keys(given.Items).length === 0 && before !== undefined ? before : given;
-  state.putVariable(step, { ...written({ ...given, Items, Sealed }, before, step), Lock, LockDelayUntil: 0 });
+  // A lock is local, so it must not change what other regions keep too.
+  const keepsItems = before !== undefined && (Object.keys(given.Items).length === 0 || isReplica(before));
+  state.putVariable(step, { ...written(keepsItems ? before : given, before, step), Lock, LockDelayUntil: 0 });
   return done(step);
 }
 

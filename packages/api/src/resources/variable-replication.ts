@@ -1,0 +1,142 @@
+// Variables that several regions keep: where they have arrived, and what those regions ask of each other.
+import { variableName } from "@steppe/access";
+import { variableStatusOf } from "@steppe/federation";
+import { quote, SteppeError } from "@steppe/model";
+import { type Variable, type VariableInspectResponse, VariableVersion } from "@steppe/proto";
+import { namespaceOf, refuseIfCutOff } from "@steppe/server";
+import { addsTo, isNewer, REPLICATED_VARIABLES_LOG_VERSION, replicatesTo } from "@steppe/state";
+import { management } from "../access/rules.ts";
+import type { WriteCall } from "../calls.ts";
+import { one } from "../http/replies.ts";
+import type { Methods } from "../method.ts";
+import type { Region } from "../region.ts";
+import { inspect } from "../variables/ask.ts";
+import { checkPath, checkVariable } from "../variables/checks.ts";
+import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
+import { tooOld } from "../variables/regions.ts";
+
+/** A status shows no items, and whoever may change a variable needs to know whether the change has arrived. */
+const ANY_CAPABILITY = ["list", "read", "write", "destroy"];
+
+export const variableReplication = {
+  getVariableStatus: {
+    kind: "read",
+    summary: "Show which regions have the newest write or deletion of a variable",
+    access: (access, { Query, Path }) =>
+      access.require("variables", variableName(namespaceOf(Query), Path), ...ANY_CAPABILITY),
+    merged: false,
+    fromReplica: false,
+    http: {
+      route: "GET /v1/var-status/{id}",
+      id: "Path",
+      missingId: "missing variable path",
+      reply: one("Status", "variable not found", "VariableStatus"),
+    },
+    async handle({ Path }, call, here) {
+      await call.catchUp();
+      const { namespace: Namespace, view } = call;
+      const stored = view.variables.get(Namespace, Path);
+      const version = view.variables.version(Namespace, Path);
+      if (stored?.Regions.length === 0 && !version?.Regions.includes(here.config.region)) {
+        // The region's own variable, which a tombstone at its path says nothing about.
+        const { region } = here.config;
+        const Version = VariableVersion.create({ Namespace, Path, Regions: [region] });
+        return {
+          Status: variableStatusOf(Version, [{ region, found: { ...(await foundAt(stored, here)), Version } }]),
+        };
+      }
+      if (version === undefined) return { Status: undefined };
+      const inspection = { Namespace, Path, AuthToken: call.query.AuthToken, Capability: "" };
+      const regions = await Promise.all(version.Peers.map(({ Region }) => inspect(Region, inspection, here)));
+      // An operator has given up on a removed region, so only one that the variable still names is worth a row.
+      const shown = regions.filter(
+        ({ region, found }) => found || version.Regions.includes(region) || here.regions.knows(region),
+      );
+      return { Status: variableStatusOf(version, shown) };
+    },
+  },
+
+  inspectVariable: {
+    kind: "read",
+    summary: "Report this region's version of a variable, for a write or a status in another region",
+    access(access, { Query, Path, Capability }) {
+      const anyOf = Capability === "" ? ANY_CAPABILITY : [Capability];
+      return access.require("variables", variableName(namespaceOf(Query), Path), ...anyOf);
+    },
+    merged: false,
+    fromReplica: false,
+    http: false,
+    async handle({ Path }, call, here) {
+      await call.catchUp();
+      return await foundAt({ Namespace: call.namespace, Path }, here);
+    },
+  },
+
+  variableVersions: {
+    kind: "read",
+    summary: "List the versions of the variables that this region shares with another",
+    access: management,
+    merged: false,
+    fromReplica: false,
+    http: false,
+    async handle({ Peer, Digest }, _, { view, replica }) {
+      refuseIfCutOff(replica.log);
+      const shared = view.variables.versionsByPeer.get(Peer);
+      const Same = shared?.digest === Digest;
+      return { Same, Versions: Same ? [] : [...(shared?.values() ?? [])] };
+    },
+  },
+
+  takeVariable: {
+    kind: "write",
+    summary: "Store a version of a variable that another region sends",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: false,
+    async handle({ Version, Variable: given }, call, here) {
+      const { view, config, logger } = here;
+      if (view.logVersion < REPLICATED_VARIABLES_LOG_VERSION) throw tooOld(config.region, view.logVersion);
+      if (Version === undefined) throw new SteppeError("invalid", "version must be specified");
+      const { Namespace, Path } = Version;
+      checkPath(Path);
+      const held = view.variables.version(Namespace, Path);
+      if (!addsTo(Version, held)) return { Index: view.index };
+      const stores = given !== undefined && replicatesTo(Version, config.region) && isNewer(Version, held);
+      const Variable = stores ? await sealedHere({ ...given, Namespace, Path }, call, here) : undefined;
+      const wasOwn = () => view.variables.get(Namespace, Path)?.Regions.length === 0;
+      const hadOwn = wasOwn();
+      const { Index } = await call.write("MergeVariable", { Region: config.region, Version, Variable });
+      if (hadOwn && !wasOwn()) {
+        const about = { namespace: Namespace, path: Path, region: Version.Origin };
+        logger.warn(about, "a replicated variable replaced this region's own variable");
+      }
+      return { Index };
+    },
+  },
+} satisfies Partial<Methods<"federation">>;
+
+async function foundAt(
+  { Namespace, Path }: Pick<Variable, "Namespace" | "Path">,
+  here: Region,
+): Promise<VariableInspectResponse> {
+  const { variables, namespaces, logVersion } = here.view;
+  const [Version, stored] = [variables.version(Namespace, Path), variables.get(Namespace, Path)];
+  const Unreadable =
+    stored !== undefined &&
+    (await cipherOf(here)
+      .opened(stored)
+      .then(() => false, isKeyMissing));
+  const HasNamespace = namespaces.get(Namespace) !== undefined;
+  return { Version, Exists: stored !== undefined, Unreadable, HasNamespace, LogVersion: logVersion };
+}
+
+async function sealedHere(variable: Variable, call: WriteCall, here: Region): Promise<Variable> {
+  checkVariable(variable);
+  // `apply` rejects this too, but the sender tries again until the namespace exists, and each try would be a log entry.
+  if (here.view.namespaces.get(variable.Namespace) === undefined)
+    throw new SteppeError("refused", `nonexistent namespace ${quote(variable.Namespace)}`);
+  const sealed = await cipherOf(here).sealed({ ...variable, Sealed: undefined }, call.signal);
+  if (sealed.Sealed !== undefined || here.keys === undefined) return sealed;
+  throw new SteppeError("refused", "the region's keyring is not initialized yet");
+}

@@ -1,0 +1,42 @@
+// Calls to other regions on behalf of a request that must not wait for them.
+import { type Inspected, isUnreachable } from "@steppe/federation";
+import { type Call, type Clock, SteppeError, within } from "@steppe/model";
+import { QueryOptions, type VariableInspectResponse } from "@steppe/proto";
+import type { Region } from "../region.ts";
+
+/** Far above any round trip, and short enough for a forwarded request to wait twice and still respond in time. */
+const WAIT_MS = 1_000;
+
+/** Unlike a call's timeout, this limit is not extended while a slow link carries other data. */
+export function briefly<T>(clock: Clock, work: (call: Call) => Promise<T>): Promise<T> {
+  const late = () => new SteppeError("timeout", `it did not respond within ${WAIT_MS} ms`);
+  return within(clock, WAIT_MS, late, (signal) => work({ signal, timeoutMs: WAIT_MS }));
+}
+
+export interface Inspection {
+  readonly Namespace: string;
+  readonly Path: string;
+  /** The caller's. */
+  readonly AuthToken: string;
+  readonly Capability: string;
+}
+
+export type InspectedOrError = Inspected & { readonly error?: SteppeError };
+
+/** Never rejects for a region's sake. `error` is set if the region responded with one. */
+export async function inspect(region: string, inspection: Inspection, here: Region): Promise<InspectedOrError> {
+  const { Namespace, Path, AuthToken, Capability } = inspection;
+  if (region !== here.config.region && !here.regions.knows(region))
+    return { region, problem: "it is not a known region" };
+  if (here.isUnreachable(region)) return { region, problem: "it is unreachable" };
+  const request = { Query: QueryOptions.create({ Region: region, Namespace, AuthToken }), Path, Capability };
+  try {
+    const ask = (call: Call): Promise<VariableInspectResponse> =>
+      here.allRegions.services.federation.inspectVariable(request, call);
+    return { region, found: await briefly(here.clock, ask) };
+  } catch (error) {
+    if (!(error instanceof SteppeError)) throw error;
+    if (isUnreachable(error) || error.code === "no-quorum") return { region, problem: "it did not respond" };
+    return { region, error, problem: error.code === "internal" ? "it may run an older version" : error.message };
+  }
+}

@@ -1,0 +1,144 @@
+// The part of a variable's write that concerns other regions.
+import { isDeepStrictEqual } from "node:util";
+import { denied, variableName } from "@steppe/access";
+import { variableSender } from "@steppe/federation";
+import { own, quote, SteppeError } from "@steppe/model";
+import type { Variable, WriteVariable } from "@steppe/proto";
+import { REPLICATED_VARIABLES_LOG_VERSION } from "@steppe/state";
+import type { WriteCall } from "../calls.ts";
+import type { Region } from "../region.ts";
+import { briefly, type InspectedOrError, inspect } from "./ask.ts";
+import { cipherOf } from "./cipher.ts";
+
+/** How Nomad's clients name regions, since they can send nothing but items. */
+export const REGIONS_ITEM = "steppe_regions";
+/** The item is stored unencrypted, so it may hold region names and no more. */
+const REGIONS_ITEM_LENGTH_MAX = 1_024;
+
+/** With the regions that it names in `Regions`, whether it names them there or by the item. */
+export function withRegions(variable: Variable): Variable {
+  const item = own(variable.Items, REGIONS_ITEM);
+  const listed = namesOf(variable.Regions);
+  if (item === undefined) return { ...variable, Regions: listed, RegionsItem: "" };
+  if (item.length > REGIONS_ITEM_LENGTH_MAX) throw new SteppeError("invalid", `the item ${REGIONS_ITEM} is too long`);
+  const Regions = namesOf(item.split(","));
+  if (listed.length > 0 && listed.join() !== Regions.join())
+    throw new SteppeError("invalid", `Regions and the item ${REGIONS_ITEM} name different regions; leave one out`);
+  const { [REGIONS_ITEM]: _item, ...Items } = variable.Items;
+  return { ...variable, Items, Regions, RegionsItem: item };
+}
+
+function namesOf(given: readonly string[]): string[] {
+  const names = new Set(given.map((it) => it.trim()));
+  if (names.has("")) throw new SteppeError("invalid", "the variable's list of regions has an empty name");
+  return [...names].sort();
+}
+
+export interface Replication {
+  readonly fields: Pick<WriteVariable, "Origin" | "After">;
+  /** After the write: sends it to the regions that responded. Never rejects; the leader sends what does not arrive. */
+  replicate(): Promise<void>;
+}
+
+/**
+ * Asks the regions that a write concerns, with the writer's token. One that does not respond holds nothing up: a global
+ * token has the same policies in all regions, so the check in this region stands in for its own.
+ */
+export async function prepareReplication(
+  variable: Variable,
+  { Delete, CheckIndex }: Pick<WriteVariable, "Delete" | "CheckIndex">,
+  call: WriteCall,
+  here: Region,
+): Promise<Replication> {
+  const { view, config, clock } = here;
+  const { Namespace, Path, Regions: named } = variable;
+  if (named.length > 0) await call.catchUp();
+  const kept = view.variables.get(Namespace, Path)?.Regions ?? [];
+  if (named.length > 0) checkNames(named, kept, here);
+  const others = [...new Set([...named, ...kept])].filter((it) => it !== config.region);
+  if (others.length > 0 && call.access?.isLocal) throw denied("a global token is required for other regions");
+  if (others.length > 0 && config.acl.enabled && config.acl.replicationToken === "")
+    throw new SteppeError("refused", `replicated variables require acl.replication_token in region "${config.region}"`);
+  const inspection = {
+    Namespace,
+    Path,
+    AuthToken: call.options?.AuthToken ?? "",
+    Capability: Delete ? "destroy" : "write",
+  };
+  const regions = await Promise.all(others.map((it) => inspect(it, inspection, here)));
+  for (const it of regions) {
+    if (it.error?.code === "permission-denied")
+      throw new SteppeError("permission-denied", `region ${quote(it.region)}: ${it.error.message}`);
+    if (!kept.includes(it.region)) checkAdded(it, CheckIndex);
+  }
+  // A replica that lags may not know that the variable is replicated, so `apply` has the last word.
+  const mayReplicate = view.logVersion >= REPLICATED_VARIABLES_LOG_VERSION && !call.access?.isLocal;
+  const After = Math.max(0, ...regions.map(({ found }) => found?.Version?.Time ?? 0));
+  return {
+    fields: { Origin: mayReplicate ? config.region : "", After },
+    async replicate() {
+      const sender = variableSender(view, cipherOf(here), config.acl, here.forward);
+      await Promise.allSettled(
+        regions.map(
+          ({ region, found }) => found && briefly(clock, (it) => sender.send(region, variable, found.Version, it)),
+        ),
+      );
+    },
+  };
+}
+
+function checkNames(named: readonly string[], kept: readonly string[], { view, config, regions }: Region): void {
+  if (view.logVersion < REPLICATED_VARIABLES_LOG_VERSION) throw tooOld(config.region, view.logVersion);
+  // A removed region may stay on the list: the file that names it must keep working.
+  const unknown = named.find((it) => it !== config.region && !kept.includes(it) && !regions.knows(it));
+  if (unknown !== undefined)
+    throw new SteppeError("invalid", `unknown region ${quote(unknown)}; the regions are ${regions.known().join(", ")}`);
+  if (named.includes(config.region)) return;
+  throw new SteppeError(
+    "invalid",
+    `the variable's regions do not include region "${config.region}", which took the request: add it, or send the request to region ${quote(named[0] ?? "")}`,
+  );
+}
+
+/** For a region that does not keep the variable yet. */
+function checkAdded(inspected: InspectedOrError, isCheckAndSet: boolean): void {
+  if (inspected.found === undefined) {
+    if (inspected.error === undefined) return;
+    throw new SteppeError(
+      "refused",
+      `region ${quote(inspected.region)} cannot keep the variable: ${inspected.problem}`,
+    );
+  }
+  const { region, found } = inspected;
+  if (found.LogVersion < REPLICATED_VARIABLES_LOG_VERSION) throw tooOld(region, found.LogVersion);
+  // Whoever checks an index means to overwrite nothing unseen.
+  if (isCheckAndSet && found.Exists) {
+    const message = `region ${quote(region)} already has a variable at this path; to replace it, write with -force (without cas)`;
+    throw new SteppeError("refused", message);
+  }
+}
+
+export function tooOld(region: string, logVersion: number): SteppeError {
+  return new SteppeError(
+    "refused",
+    `replicated variables require log version ${REPLICATED_VARIABLES_LOG_VERSION}, which is raised once all regions are upgraded; region ${quote(region)} is at ${logVersion}`,
+  );
+}
+
+/** A lock is local, so acquiring one cannot write what other regions keep. Clients do send back what they have read. */
+export async function checkLockLeavesItems(given: Variable, call: WriteCall, here: Region): Promise<void> {
+  const { Namespace, Path, Regions, Items } = given;
+  const stored = here.view.variables.get(Namespace, Path);
+  const kept = stored?.Regions.length ? stored.Regions : [here.config.region];
+  let isSame = Regions.length === 0 || Regions.join() === kept.join();
+  if (stored !== undefined && kept.length > 1 && Object.keys(Items).length > 0) {
+    // The result of the comparison would let a caller who may not read the items guess them.
+    const mayRead = call.allows("variables", variableName(Namespace, Path), "read");
+    isSame &&= mayRead && isDeepStrictEqual({ ...Items }, { ...(await cipherOf(here).opened(stored)).Items });
+  }
+  if (isSame) return;
+  throw new SteppeError(
+    "invalid",
+    "a lock is local to its region, so acquiring it cannot change a replicated variable's items or regions; write them separately",
+  );
+}
