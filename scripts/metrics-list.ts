@@ -217,6 +217,20 @@ metrics.`,
   metrics: [
     gauge("steppe.region.unreachable", FLAG, "1 while this region cannot reach `peer`.", "peer"),
     gauge("steppe.region.draining", FLAG, "1 while this region is draining or drained."),
+    gauge(
+      "steppe.singleton.held",
+      FLAG,
+      "1 while this region's log says that it holds the job's lease.",
+      "namespace",
+      "job",
+    ),
+    gauge(
+      "steppe.singleton.last_missed_launch",
+      "Unix seconds",
+      "The newest missed launch that this region has noticed; 0 for none.",
+      "namespace",
+      "job",
+    ),
     gauge("steppe.failover.jobs", "jobs", "Jobs whose allocations in `peer` this region's failover covers.", "peer"),
     gauge(
       "steppe.failover.instances_taken_over",

@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("10: a586a324d62c");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("10: 8a1ff2e79391");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("7: 18cf7f5c0129");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("7: be5741aa737a");
 });
 
 test("snapshot files", async () => {

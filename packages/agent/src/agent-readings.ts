@@ -183,7 +183,7 @@ async function clientReadings(client: NodeAgent, ofTasks: boolean): Promise<Read
 }
 
 /** The label is `peer`, because `region=*` labels every figure with the region that reports it. */
-function failoverReadings({ regions, failovers }: StateView, known: readonly string[]): Reading[] {
+function failoverReadings({ regions, failovers, singletons }: StateView, known: readonly string[]): Reading[] {
   const decisions = [...failovers.values()];
   const extras = decisions.flatMap(({ Extra }) => Extra.map(({ Count }) => Count));
   const above = (counts: number[]) => counts.reduce((sum, count) => sum + Math.max(count, 0), 0);
@@ -192,6 +192,14 @@ function failoverReadings({ regions, failovers }: StateView, known: readonly str
     ...known.flatMap((peer) => [
       { name: "steppe.region.unreachable", value: regions.get(peer)?.Unreachable ? 1 : 0, labels: { peer } },
       { name: "steppe.failover.jobs", value: covering(peer), labels: { peer } },
+    ]),
+    ...[...singletons.values()].flatMap(({ Namespace: namespace, JobID: job, Status, Missed }) => [
+      { name: "steppe.singleton.held", value: Status === "held" ? 1 : 0, labels: { namespace, job } },
+      {
+        name: "steppe.singleton.last_missed_launch",
+        value: (Missed.at(-1)?.To ?? 0) / 1e9,
+        labels: { namespace, job },
+      },
     ]),
     { name: "steppe.region.draining", value: [...regions.values()].some(({ Draining }) => Draining) ? 1 : 0 },
     { name: "steppe.failover.instances_taken_over", value: above(extras) },

@@ -11,6 +11,7 @@ import { evaluations } from "./resources/evaluations.ts";
 import { events } from "./resources/events.ts";
 import { federation } from "./resources/federation.ts";
 import { hostVolumes } from "./resources/host-volumes.ts";
+import { jobHandover } from "./resources/job-handover.ts";
 import { jobLaunches } from "./resources/job-launches.ts";
 import { jobReads } from "./resources/job-reads.ts";
 import { jobRegions } from "./resources/job-regions.ts";
@@ -41,7 +42,16 @@ const DECLARATIONS: { readonly [Service in keyof RegionServices]: Methods<Servic
   events,
   federation,
   hostVolumes,
-  jobs: { ...jobReads, ...jobRegions, ...jobRegistration, ...jobLaunches, ...jobVersions, ...jobScaling, ...jobRoom },
+  jobs: {
+    ...jobReads,
+    ...jobRegions,
+    ...jobHandover,
+    ...jobRegistration,
+    ...jobLaunches,
+    ...jobVersions,
+    ...jobScaling,
+    ...jobRoom,
+  },
   keyring,
   namespaces,
   nodePools,

@@ -7,6 +7,7 @@ import {
   type ReadReplicas,
   type RegionsAsked,
   recordingRevisions,
+  type Singletons,
 } from "@steppe/federation";
 import type { Call, Clock, Logger, Random, RegionServices } from "@steppe/model";
 import type { WriteOptions } from "@steppe/proto";
@@ -49,6 +50,7 @@ export interface ApiParts {
   readonly regions: RegionView & Pick<RegionsAsked, "known" | "reachable">;
   readonly forward: Forward;
   readonly nodes: WatchedNodes;
+  readonly singletons: Singletons;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -2,6 +2,7 @@ import type { NodeLiveness } from "@steppe/control";
 import { type Clock, isKnownVersion, type Logger, parseRegionVersions, type Random } from "@steppe/model";
 import {
   admittingProposer,
+  catchUp,
   type FederationDuties,
   IN_CLEAR,
   type Membership,
@@ -16,6 +17,8 @@ import { runAclDuties } from "./authoritative/duties.ts";
 import { decideFailover } from "./failover/decide.ts";
 import { type LoopContext, runFederation } from "./loop.ts";
 import { runOutbox } from "./outbox/delivery.ts";
+import { LEASE_RULES, type LeaseRules } from "./singleton/rules.ts";
+import { Singletons } from "./singleton/singletons.ts";
 import { variableSender } from "./variables/send.ts";
 import { runVariableSync } from "./variables/sync.ts";
 
@@ -26,9 +29,35 @@ export interface DutyOptions {
   readonly nodes: NodeLiveness;
   /** Absent: the region has no keyring. */
   readonly keys?: RegionKeys | undefined;
+  readonly singletons: Singletons;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+}
+
+export interface SingletonOptions extends Pick<DutyOptions, "config" | "nodes" | "clock"> {
+  /** Replaced by the simulator's mutants. */
+  readonly leaseRules?: LeaseRules | undefined;
+}
+
+/** What every server does for singletons. Call it once the replica is open, since it times what that applies. */
+export function createSingletons(
+  options: SingletonOptions,
+  replica: Replica,
+  forward: Membership["forward"],
+): Singletons {
+  const { config, nodes, clock, leaseRules = LEASE_RULES } = options;
+  return new Singletons({
+    region: config.region,
+    state: replica.view,
+    propose: proposeTo(replica),
+    onApplied: onAppliedOf(replica),
+    route: (name) => forward(name, config.acl.replicationToken),
+    catchUp: (timeoutMs) => catchUp(replica, false, timeoutMs, clock),
+    rules: leaseRules,
+    nodes,
+    clock,
+  });
 }
 
 /** What a region's leader does with other regions: the loop over their reports, the outbox, ACLs and variables. */
@@ -45,6 +74,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
     onApplied: onAppliedOf(replica),
     route,
     nodes,
+    singletons: options.singletons,
     clock,
     logger,
     decideFailover: options.decideFailover ?? decideFailover,

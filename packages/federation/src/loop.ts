@@ -2,7 +2,7 @@
 //
 // 1. requests a report from every known region, without waiting for any;
 // 2. records whom it cannot reach, which is this region's vote;
-// 3. makes one view of what has arrived, from which failover, rollouts and convergence decide;
+// 3. makes one view of what has arrived, from which singletons, failover, rollouts and convergence decide;
 // 4. writes the decisions that changed to this region's log.
 
 import { Alarm, type NodeLiveness } from "@steppe/control";
@@ -15,6 +15,7 @@ import { Convergence, withdrawals } from "./convergence.ts";
 import type { decideFailover } from "./failover/decide.ts";
 import { FailoverDecisions } from "./failover/decisions.ts";
 import { Rollouts } from "./rollouts/rollouts.ts";
+import { type SingletonContext, SingletonLeader, singletonKeys } from "./singleton/leader.ts";
 import { PolledPeer } from "./view/polled-peer.ts";
 import { type FederationView, isOlderRelease, majorityOf, PROBLEMS, witnessesOf } from "./view/view.ts";
 
@@ -26,7 +27,7 @@ const JOBS_PER_COMMAND = 256;
 
 type Kind = NonNullable<Command["Kind"]>;
 
-export interface LoopContext extends LeaderContext {
+export interface LoopContext extends SingletonContext {
   readonly nodes: NodeLiveness;
   readonly decideFailover: typeof decideFailover;
 }
@@ -39,7 +40,9 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
   const failover = new FailoverDecisions(state, context.nodes, context.decideFailover);
   const convergence = new Convergence();
   const rollouts = new Rollouts(Term, context);
+  const singletons = new SingletonLeader(Term, context, signal, () => alarm.ring());
   const unsubscribe = context.onApplied(({ changes }) => {
+    if (singletons.isAffectedBy(changes)) alarm.ring();
     if (rollouts.follow(changes.deployments.values())) alarm.ring();
   });
   const write = async (kind: Kind) => settled(await context.propose(kind, { signal }), "");
@@ -50,11 +53,12 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
   const poll = () => {
     const others = context.knownRegions().filter((name) => name !== region);
     for (const name of peers.keys()) if (!others.includes(name)) peers.delete(name);
+    const asked = { singletons: singletonKeys(state), hasRegistrations: state.registrations.size > 0, signal };
     for (const name of others) {
       const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });
       peers.set(name, peer);
       const relays = witnessesOf(viewNow(), name).filter((it) => !isOlderRelease(peers.get(it)?.report));
-      peer.poll({ rollouts: rollouts.jobsIn(name), hasRegistrations: state.registrations.size > 0, relays, signal });
+      peer.poll({ ...asked, rollouts: rollouts.jobsIn(name), relays });
     }
   };
   const failOver = async () => {
@@ -82,6 +86,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
 
   while (!signal.aborted) {
     poll();
+    singletons.advance(viewNow());
     try {
       await failOver();
       await converge();

@@ -37,6 +37,8 @@ import { oweAgain, registerCopy, settleCopies, stopCopy } from "./commands/rollo
 import { changeKeys } from "./commands/root-keys.ts";
 import { scaleJob } from "./commands/scale-job.ts";
 import { setSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
+import { admitAllocation, updateLease } from "./commands/singleton-leases.ts";
+import { castVote } from "./commands/singleton-votes.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
 import { raiseLogVersion } from "./log-version.ts";
@@ -218,6 +220,12 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
       return updateRegion(state, step, kind.value);
     case "SetFailovers":
       return setFailovers(state, step, kind.value);
+    case "CastVote":
+      return castVote(state, step, kind.value);
+    case "UpdateLease":
+      return updateLease(state, step, kind.value);
+    case "AdmitAllocation":
+      return admitAllocation(state, step, kind.value);
     case undefined:
       throw new Error(`entry ${state.index} has a command that this version does not know; upgrade this server`);
     default:

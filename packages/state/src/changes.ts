@@ -8,6 +8,7 @@ import type {
   NodePool,
   RegionRecord,
   ServiceRegistration,
+  SingletonLease,
   Variable,
 } from "@steppe/proto";
 import type { AllocationState } from "./tables/allocations.ts";
@@ -94,6 +95,9 @@ export class Changes {
   readonly freedClasses: Set<string> = new Set();
   readonly regions: Map<string, Change<RegionRecord>> = new Map();
   readonly failovers: Map<JobKey, Change<JobFailover>> = new Map();
+  /** Renewed ones too. */
+  readonly votes: Set<JobKey> = new Set();
+  readonly singletons: Map<JobKey, Change<SingletonLease>> = new Map();
   lease = false;
   logVersion = false;
   schedulerConfiguration = false;

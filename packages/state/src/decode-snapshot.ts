@@ -114,6 +114,12 @@ class Restore {
       case "Failover":
         this.#state.failovers.set(jobKey(kind.value.Namespace, kind.value.JobID), kind.value);
         return;
+      case "Vote":
+        this.#state.votes.set(kind.value.Ballot?.Key ?? "", kind.value);
+        return;
+      case "Singleton":
+        this.#state.singletons.set(jobKey(kind.value.Namespace, kind.value.JobID), kind.value);
+        return;
       case "Service":
         this.#service(kind.value);
         return;

@@ -90,6 +90,8 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   for (const value of state.registrations.values()) yield { $case: "Registration", value };
   for (const value of state.regions.values()) yield { $case: "Region", value };
   for (const value of state.failovers.values()) yield { $case: "Failover", value };
+  for (const value of state.votes.values()) yield { $case: "Vote", value };
+  for (const value of state.singletons.values()) yield { $case: "Singleton", value };
   for (const node of state.nodes.nodes) if (node !== undefined) yield { $case: "Node", value: node };
   for (const evaluation of state.evaluations.byId.values()) yield { $case: "Evaluation", value: evaluation };
   for (const entry of state.deployments.byId.values()) {

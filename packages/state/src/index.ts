@@ -8,6 +8,8 @@ export { missingPlace, transitionConflict } from "./commands/register-job.ts";
 export { stopCovers } from "./commands/rollouts.ts";
 export { blanks } from "./commands/root-keys.ts";
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
+export { admissionProblem, leaseAdmitting } from "./commands/singleton-leases.ts";
+export { sameLease, sameVoters } from "./commands/singleton-votes.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
 export {
@@ -45,4 +47,4 @@ export { failingServicesOf } from "./tables/registrations.ts";
 export { type ServiceKey, serviceKey } from "./tables/services.ts";
 export { addsTo, isNewer, replicatesTo } from "./variable-versions.ts";
 export type { AllocationView, DeploymentView, JobDeploymentsView, JobView, NodeColumns, StateView } from "./view.ts";
-export { isSingleton, wantedCount } from "./wanted-count.ts";
+export { failsOver, isSingleton, wantedCount } from "./wanted-count.ts";

@@ -34,6 +34,8 @@ export function withJob(view: StateView, job: Job): StateView {
     registrations: view.registrations,
     regions: view.regions,
     failovers: view.failovers,
+    votes: view.votes,
+    singletons: view.singletons,
     queuedWrites: view.queuedWrites,
     jobs: {
       byKey: jobs.byKey,

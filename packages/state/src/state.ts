@@ -18,12 +18,15 @@ import {
   RegionRecord,
   type SchedulerConfiguration,
   type ServiceRegistration,
+  SingletonLease,
   type TaskGroup,
   type Variable,
+  Vote,
 } from "@steppe/proto";
 import { type JobKey, jobKey, TABLES, type TableName, variableKey } from "./changes.ts";
 import { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 import { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
+import { distrustSingletons } from "./commands/singleton-votes.ts";
 import { Digest, DigestHistory } from "./digest.ts";
 import { CHILD_BUCKETS, copySummary, countAs, groupSummary } from "./job-summary.ts";
 import type { Step } from "./step.ts";
@@ -88,6 +91,8 @@ export class State {
   readonly registrations: DigestedMap<MultiregionRegistration, JobKey> = new DigestedMap(MultiregionRegistration);
   readonly regions: DigestedMap<RegionRecord> = new DigestedMap(RegionRecord);
   readonly failovers: DigestedMap<JobFailover, JobKey> = new DigestedMap(JobFailover);
+  readonly votes: DigestedMap<Vote, JobKey> = new DigestedMap(Vote);
+  readonly singletons: DigestedMap<SingletonLease, JobKey> = new DigestedMap(SingletonLease);
   readonly pieces: CommandPieces = new CommandPieces();
   /** What makes the state small; nothing is told apart by them. */
   readonly taskForms: TaskForms = new TaskForms();
@@ -105,6 +110,7 @@ export class State {
    * longer so. For a state that takes the place of another, before anything is applied to it.
    */
   goOnAt(index: number): void {
+    distrustSingletons(this);
     if (index === this.index) return;
     this.index = index;
     for (const table of TABLES) this.indexes.delete(table, index);
@@ -371,6 +377,13 @@ export class State {
     step.changes.failovers.set(key, { before: this.failovers.get(key), ...step.changes.failovers.get(key), after });
     if (after === undefined) this.failovers.delete(key);
     else this.failovers.set(key, after);
+    this.touch(step, "failover", key);
+  }
+
+  putSingleton(step: Step, after: SingletonLease): void {
+    const key = jobKey(after.Namespace, after.JobID);
+    step.changes.singletons.set(key, { before: this.singletons.get(key), ...step.changes.singletons.get(key), after });
+    this.singletons.set(key, after);
     this.touch(step, "failover", key);
   }
 

@@ -33,6 +33,8 @@ export function tableDigests(state: State): Record<Table, number> {
     registrations: state.registrations.digest,
     regions: state.regions.digest,
     failovers: state.failovers.digest,
+    votes: state.votes.digest,
+    singletons: state.singletons.digest,
     jobs: state.jobs.byKey.size,
     evaluations: state.evaluations.byId.size,
     allocations: state.allocations.byId.size,

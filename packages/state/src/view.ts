@@ -17,8 +17,10 @@ import type {
   ScalingEvent,
   SchedulerConfiguration,
   ServiceRegistration,
+  SingletonLease,
   Variable,
   VariableVersion,
+  Vote,
 } from "@steppe/proto";
 import type { JobKey, TableName } from "./changes.ts";
 import type { AclTable } from "./tables/acl.ts";
@@ -86,6 +88,8 @@ export interface StateView {
   readonly registrations: ReadonlyMap<JobKey, MultiregionRegistration>;
   readonly regions: ReadonlyMap<string, RegionRecord>;
   readonly failovers: ReadonlyMap<JobKey, JobFailover>;
+  readonly votes: ReadonlyMap<JobKey, Vote>;
+  readonly singletons: ReadonlyMap<JobKey, SingletonLease>;
   readonly nodes: NodeColumns;
   readonly namespaces: { readonly byName: ReadonlyMap<string, Namespace>; get(name: string): Namespace | undefined };
   readonly variables: {

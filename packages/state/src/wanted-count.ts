@@ -1,12 +1,13 @@
 import { failoverPolicyOf, singletonPolicyOf } from "@steppe/model";
 import type { Job, TaskGroup } from "@steppe/proto";
-import { jobKey } from "./changes.ts";
+import { type JobKey, jobKey } from "./changes.ts";
 import { FAILOVER_LOG_VERSION, SINGLETON_LOG_VERSION } from "./log-version.ts";
 import type { StateView } from "./view.ts";
 
-/** Whether the job asks for failover, and the region's log version lets `apply` treat it so. */
-export function failsOver({ logVersion }: Pick<StateView, "logVersion">, job: Job): boolean {
-  return logVersion >= FAILOVER_LOG_VERSION && failoverPolicyOf(job) !== undefined;
+/** Whether the job asks for failover or is a singleton service, and the region's log version lets `apply` treat it so. */
+export function failsOver(view: Pick<StateView, "logVersion">, job: Job): boolean {
+  if (view.logVersion >= FAILOVER_LOG_VERSION && failoverPolicyOf(job) !== undefined) return true;
+  return isSingleton(view, job) && job.Type === "service";
 }
 
 /** Whether the job, or the periodic job that launched it, runs only under a lease. Older releases ignored its meta. */
@@ -14,8 +15,17 @@ export function isSingleton({ logVersion }: Pick<StateView, "logVersion">, job: 
   return logVersion >= SINGLETON_LOG_VERSION && singletonPolicyOf(job) !== undefined;
 }
 
+/** The singleton under whose lease a job runs: itself, or the periodic job that launched it. */
+export function leaseKeyOf({ Namespace, ID, ParentID }: Job): JobKey {
+  return jobKey(Namespace, ParentID || ID);
+}
+
+type CountsView = Pick<StateView, "failovers" | "singletons" | "logVersion">;
+
 /** A group's count in this region, with what it has taken over from others or handed to them. */
-export function wantedCount({ failovers }: Pick<StateView, "failovers">, job: Job, group: TaskGroup): number {
+export function wantedCount(view: CountsView, job: Job, group: TaskGroup): number {
+  const { failovers, singletons } = view;
+  if (isSingleton(view, job)) return singletons.get(leaseKeyOf(job))?.Status === "held" ? (group.Count ?? 1) : 0;
   const decision = failovers.size === 0 ? undefined : failovers.get(jobKey(job.Namespace, job.ID));
   const extra = decision?.Extra.find(({ Name }) => Name === group.Name)?.Count ?? 0;
   return Math.max(0, (group.Count ?? 1) + extra);

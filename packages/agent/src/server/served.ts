@@ -15,7 +15,7 @@ import {
 } from "@steppe/api";
 import { HeartbeatCollector, ttlFor, type WatchedNodes } from "@steppe/control";
 
-import { type Compression, createFeed, type ReadReplicas } from "@steppe/federation";
+import { type Compression, createFeed, type ReadReplicas, type Singletons } from "@steppe/federation";
 import { NOTHING_HELD, reportMessage } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import type { Channels, Implementations } from "@steppe/regions";
@@ -38,6 +38,7 @@ export interface ServedParts {
   readonly config: AgentConfig;
   readonly keys: RegionKeys | undefined;
   readonly nodes: WatchedNodes;
+  readonly singletons: Singletons;
   readonly channels: Channels;
   readonly meter?: Meter;
   /** What is asked of this process by others; absent, all of it is refused. */
@@ -115,6 +116,7 @@ export function createServed(
     writer,
     streams,
     calls,
+    singletons: parts.singletons,
     identities: parts.keys?.identities,
     enforcement: config.server.introduction.enforcement,
     logger: parts.logger,

@@ -2,7 +2,14 @@
 
 import type { AgentAnswerer, Api } from "@steppe/api";
 import { heartbeatTimingOf, type Leadership, watchHeartbeats } from "@steppe/control";
-import { type Compression, type decideFailover, federationDuties, type ReadReplicas } from "@steppe/federation";
+import {
+  type Compression,
+  createSingletons,
+  type decideFailover,
+  federationDuties,
+  type LeaseRules,
+  type ReadReplicas,
+} from "@steppe/federation";
 import { type LogGapError, SILENCE_MAX_MS } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
@@ -38,6 +45,7 @@ export interface ServerParts {
   readonly apply: typeof apply;
   /** Replaced by the simulator's mutants. */
   readonly decideFailover?: typeof decideFailover | undefined;
+  readonly leaseRules?: LeaseRules | undefined;
   readonly channels: Channels;
   /** Serves these where others reach this server. */
   readonly listen: (implementations: Implementations) => Promise<GrpcServer>;
@@ -122,13 +130,14 @@ export async function startServer(parts: ServerParts): Promise<Server> {
     heartbeatTimingOf(config.server),
     stopping.signal,
   );
-  const federation = federationDuties({ ...parts, keys, nodes }, replica, membership);
+  const singletons = createSingletons({ ...parts, nodes }, replica, membership.forward);
+  const federation = federationDuties({ ...parts, keys, nodes, singletons }, replica, membership);
   const leader = createLeader({ ...parts, federation }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;
 
   // 4. What is answered to clients, other servers and node agents.
   const { api, inspector, implementations } = createServed(
-    { ...parts, keys, nodes },
+    { ...parts, keys, nodes, singletons },
     membership,
     opened,
     leader,

@@ -1,6 +1,6 @@
 import { type Api, createPipeline, noPathToNode, servicesOf } from "@steppe/api";
 import type { WatchedNodes } from "@steppe/control";
-import { createFeed, type ReadReplicas } from "@steppe/federation";
+import { createFeed, createSingletons, type ReadReplicas, type Singletons } from "@steppe/federation";
 import { createLocalBus, type RegionBus } from "@steppe/log";
 import { type Call, type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
@@ -30,6 +30,7 @@ export interface LocalRegion {
   readonly log: MemoryLog;
   readonly replica: Replica;
   readonly writer: Writer;
+  readonly singletons: Singletons;
   readonly api: Api;
   readonly services: RegionServices;
   close(): Promise<void>;
@@ -76,7 +77,11 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   const known = () => [region, ...others.keys()].sort();
   const channels = createChannels({ clock, logger });
   const membership = new Membership({ config, channels, ports: config.ports, clock, random, logger });
+  const nodes = options.nodes ?? { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0, revision: 0 };
+  const forward = (name: string, token?: string): RegionServices => withToken(others.get(name) ?? services, token);
+  const singletons = createSingletons({ config, nodes, clock }, replica, forward);
   const api = createPipeline({
+    singletons,
     inspector: new RegionInspector({ replica, membership, keys, clock }),
     config,
     replica,
@@ -90,9 +95,9 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     serverCalls: NO_SERVERS,
     feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
-    nodes: options.nodes ?? { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0, revision: 0 },
+    nodes,
     keepsWrites: () => true,
-    forward: (name, token) => withToken(others.get(name) ?? services, token),
+    forward,
     peers: () => ["127.0.0.1:4647"],
     nearestFirst: (names) => [...others.keys()].filter((name) => names.includes(name)),
     regions: {
@@ -107,7 +112,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     closing.abort();
     await replica.close();
   };
-  return { keys, config, log, replica, writer, api, services, close };
+  return { keys, config, log, replica, writer, singletons, api, services, close };
 }
 
 /** As a server forwards the reads that it makes for itself. */

@@ -41,6 +41,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     actions: READ_JOB,
     rollout: "management",
     takeCopy: "management",
+    handover: inDefault("submit-job"),
   },
   deployments: {
     get: READ_JOB,
@@ -129,6 +130,7 @@ const LEAST: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     inspectVariable: 'namespace "*" { variables { path "*" { capabilities = ["list"] } } }',
     variableVersions: "management",
     takeVariable: "management",
+    vote: "management",
     queuedWrites: "anybody",
     removeQueuedWrite: "anybody",
   },

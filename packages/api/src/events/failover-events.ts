@@ -1,4 +1,4 @@
-import { toJson } from "@steppe/model";
+import { own, toJson } from "@steppe/model";
 import { type Event, JobFailover } from "@steppe/proto";
 import type { Changes } from "@steppe/state";
 
@@ -9,8 +9,10 @@ const SWITCHES = [
   ["Draining", "RegionDraining", "RegionUndrained"],
 ] as const;
 
+const LEASE_EVENTS: Record<string, string> = { held: "LeaseAcquired", stopping: "LeaseStopping", ended: "LeaseEnded" };
+
 /** The events of the topics `Region` and `Failover`. */
-export function failoverEvents({ index: Index, regions, failovers }: Changes): Event[] {
+export function failoverEvents({ index: Index, regions, failovers, singletons }: Changes): Event[] {
   const events: Event[] = [];
   for (const [Key, { before, after }] of regions) {
     const flipped = SWITCHES.filter(([field]) => after?.[field] !== (before?.[field] ?? false));
@@ -27,6 +29,16 @@ export function failoverEvents({ index: Index, regions, failovers }: Changes): E
     const Payload = `{"Failover":${toJson("JobFailover", after ?? JobFailover.create({ Namespace, JobID }))}}`;
     const FilterKeys = [...new Set([...was, ...is])];
     events.push({ Topic: "Failover", Type, Index, Key: JobID, Namespace, FilterKeys, Payload });
+  }
+  for (const { before, after } of singletons.values()) {
+    if (after?.Ballot === undefined) continue;
+    const isNews = before?.Status !== after.Status || before.Ballot?.Epoch !== after.Ballot.Epoch;
+    const hasMissed = after.Missed.at(-1) !== before?.Missed.at(-1);
+    const types = [...(isNews ? [own(LEASE_EVENTS, after.Status) ?? ""] : []), ...(hasMissed ? ["LaunchMissed"] : [])];
+    const { Namespace, JobID: Key, Ballot } = after;
+    const Payload = `{"Lease":${toJson("SingletonLease", after)}}`;
+    for (const Type of types)
+      events.push({ Topic: "Failover", Type, Index, Key, Namespace, FilterKeys: [Ballot.Holder], Payload });
   }
   return events;
 }

@@ -5,13 +5,22 @@ import {
   diffJobs,
   isPeriodicActive,
   type Random,
+  regionsOf,
   SteppeError,
   type Steps,
 } from "@steppe/model";
-import { type AllocListStub, Evaluation, type Job, JobPlanResponse, type Plan, PlanAnnotations } from "@steppe/proto";
+import {
+  type AllocListStub,
+  Evaluation,
+  type Job,
+  JobPlanResponse,
+  type Plan,
+  PlanAnnotations,
+  SingletonLease,
+} from "@steppe/proto";
 import { scheduling } from "@steppe/scheduler";
 import { inSlices } from "@steppe/server";
-import { type StateView, transitionConflict, withJob } from "@steppe/state";
+import { isSingleton, jobKey, type StateView, transitionConflict, withJob } from "@steppe/state";
 import { AllocationRow } from "../lists/stubs.ts";
 
 export interface PlanParts {
@@ -35,12 +44,15 @@ export interface PlannedJob {
  */
 export function* planJob(job: Job, { view, random, now }: PlanParts): Steps<PlannedJob> {
   const existing = view.jobs.get(job.Namespace, job.ID)?.job;
-  const conflict = existing && transitionConflict(job, existing);
+  const conflict = existing && transitionConflict(view, job, existing);
   if (conflict !== undefined) throw new SteppeError("refused", conflict);
   const planned = withJob(view, job).jobs.get(job.Namespace, job.ID)?.job ?? job;
   // A template runs nothing itself: what one launch of it would do is what there is to know.
   const launched = { ...job, Periodic: undefined, ParameterizedJob: undefined };
-  const plan = yield* scheduling(withJob(view, launched), evaluationOf(planned, random.id()), { now, random });
+  const plan = yield* scheduling(withJob(withExpectedLease(view, job), launched), evaluationOf(planned, random.id()), {
+    now,
+    random,
+  });
   const Annotations = plan.Result?.Annotations ?? PlanAnnotations.create();
   Annotations.PreemptedAllocs = preempted(view, plan);
   // Not given to JobPlanResponse.create, which would copy all of it.
@@ -54,6 +66,14 @@ export function* planJob(job: Job, { view, random, now }: PlanParts): Steps<Plan
     Index: Math.max(view.index, 1),
   };
   return { response, existing, planned };
+}
+
+/** A singleton that no region holds is planned in its first region as if that held it. */
+function withExpectedLease(view: StateView, job: Job): StateView {
+  const key = jobKey(job.Namespace, job.ID);
+  const isNext =
+    isSingleton(view, job) && regionsOf(job)[0] === job.Region && (view.votes.get(key)?.Ballot?.Released ?? true);
+  return isNext ? { ...view, singletons: new Map([[key, SingletonLease.create({ Status: "held" })]]) } : view;
 }
 
 /** The same with what differs from the job as it is. */

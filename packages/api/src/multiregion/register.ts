@@ -1,7 +1,7 @@
 // Registers a multiregion job: in the region that takes the request, and in those that it is delivered to.
 
 import { applyCounts, asReceived, loweredCounts } from "@steppe/federation";
-import { regionsOf, SteppeError, specChanged } from "@steppe/model";
+import { regionsOf, SteppeError, singletonPolicyOf, specChanged } from "@steppe/model";
 import {
   type Job,
   type JobRegisterRequest,
@@ -14,6 +14,7 @@ import { type JobView, REGIONAL_JOBS_LOG_VERSION, type StateView } from "@steppe
 import type { WriteCall } from "../calls.ts";
 import { admitJob, keptSource } from "../jobs/admit.ts";
 import type { Region } from "../region.ts";
+import { prepareSingleton, requireLogVersion } from "./singleton.ts";
 import type { Submission } from "./submission.ts";
 
 /** A larger source stays in the region that took it, so that it does not hold up the job on a slow link. */
@@ -42,6 +43,7 @@ export async function registerMultiregion(
   const { view, config, globalWrites, jobLimits } = here;
   const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveResources } = options;
   const { job, PreserveCounts, warnings } = await admitRegional(submission, call, here);
+  await prepareSingleton(job, call, here);
   const entry = view.jobs.get(job.Namespace, job.ID);
   const Submission = keptSource(options.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };
@@ -87,6 +89,7 @@ export async function receiveRegistration(
   const { EvalPriority, PreserveResources, Rollout, Promoted } = delivered;
   if (delivered.Counts.length > 0) await call.catchUp();
   const { job, PreserveCounts, warnings } = await admitRegional(delivered, call, here);
+  if (singletonPolicyOf(job) !== undefined) requireLogVersion(config.region, view.logVersion);
   const Submission = keptSource(delivered.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EvalPriority, PreserveCounts, PreserveResources, Submission, CheckPlace: true };
   const Register = { ...RegisterJob.create(), ...fields, Job: job };

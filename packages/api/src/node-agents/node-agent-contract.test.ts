@@ -40,6 +40,7 @@ async function realServer(): Promise<Subject> {
   const streams = new NodeStreams();
   replica.applier.onDurable(({ changes }) => streams.publish(changes));
   const service = createNodeAgents({
+    singletons: region.singletons,
     replica,
     writer,
     streams,

@@ -27,6 +27,7 @@ function agentsOf(
   enforcement: NodeAgentNeeds["enforcement"],
 ): NodeAgentsService {
   return createNodeAgents({
+    singletons: region.singletons,
     replica,
     writer,
     cutOff: { refuse: () => undefined, signal: () => new AbortController().signal },

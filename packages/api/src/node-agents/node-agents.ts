@@ -1,3 +1,4 @@
+import type { Singletons } from "@steppe/federation";
 import { type Call, isReportedIds, type Logger, reportedIds, SteppeError } from "@steppe/model";
 import { type AllocationReports, type Node, type NodeIdentity, NodePool } from "@steppe/proto";
 import type { NodeAgentsService } from "@steppe/regions";
@@ -11,6 +12,7 @@ export interface NodeAgentNeeds {
   readonly streams: NodeStreams;
   readonly calls: NodeCalls;
   readonly cutOff: CutOff;
+  readonly singletons: Pick<Singletons, "renewFor">;
   /** Undefined: the region has no keyring. */
   readonly identities: Identities | undefined;
   /** What happens to nodes that nothing introduces. */
@@ -106,8 +108,11 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
       return await needs.identities.sign(allocation, TaskName, IdentityName);
     },
 
-    async renewLease() {
-      return { Status: "waiting", Reason: "the region does not hold the lease", Epoch: 0, TTL: 0, Age: 0 };
+    // Also while it is cut off from the log, so that an election costs no lease.
+    async renewLease(request) {
+      if (request.Node === undefined) throw new SteppeError("invalid", "missing node identity");
+      checkSecret(request.Node);
+      return await needs.singletons.renewFor(request);
     },
 
     async updateAllocations(request, call) {

@@ -42,7 +42,7 @@ export const federation: Methods<"federation"> = {
     merged: false,
     fromReplica: false,
     http: false,
-    async handle(request, call, { config, replica, view, clock, nodes, forward }) {
+    async handle(request, call, { config, replica, view, clock, nodes, forward, singletons }) {
       if (request.RelayTo !== "") {
         const relayed = RegionReportRequest.create({ ...request, Query: { AllowStale: true }, RelayTo: "" });
         const { signal, timeoutMs } = call;
@@ -52,7 +52,20 @@ export const federation: Methods<"federation"> = {
         });
       }
       refuseIfCutOff(replica.log);
-      return regionReportOf(config.region, view, { now: clock.wallNs(), nodes }, request);
+      return regionReportOf(config.region, view, { now: clock.wallNs(), nodes }, request, singletons);
+    },
+  },
+
+  vote: {
+    kind: "write",
+    summary: "Vote on the lease of a singleton",
+    access: management,
+    queueable: false,
+    authoritative: false,
+    http: false,
+    handle(request, call, { replica, singletons }) {
+      refuseIfCutOff(replica.log);
+      return singletons.voter.cast(request, call);
     },
   },
 

@@ -70,7 +70,7 @@ export const jobRegions = {
     merged: false,
     fromReplica: true,
     http: false,
-    handle: ({ JobID }, call, region) => readLocal(JobID, call, region?.nodes),
+    handle: ({ JobID }, call, region) => readLocal(JobID, call, region),
   },
 } satisfies Partial<Methods<"jobs">>;
 
@@ -105,7 +105,8 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
 }
 
 /** Health changes without a write, so the index is a hash of the response. An empty `ID` means all jobs. */
-function readLocal(ID: string, call: ReadCall, nodes: NodeLiveness = BY_NODE_STATUS): Promise<JobPartsResponse> {
+function readLocal(ID: string, call: ReadCall, region: Region | undefined): Promise<JobPartsResponse> {
+  const { nodes = BY_NODE_STATUS, singletons } = region ?? {};
   const { namespace: Namespace } = call;
   const tables = ID === "" ? [...JOB_TABLES, ...SHARED_TABLES] : SHARED_TABLES;
   const keys = [
@@ -116,9 +117,11 @@ function readLocal(ID: string, call: ReadCall, nodes: NodeLiveness = BY_NODE_STA
   return call.read(keys, (view) => {
     const now = call.clock.wallNs();
     const names = ID === "" ? multiregionJobNames(view).filter(call.isAsked("read-job")) : [{ Namespace, ID }];
-    const value = { Parts: localStatuses(view, names, { now, nodes }), Draining: isDraining(view) };
+    const value = { Parts: localStatuses(view, names, { now, nodes }, singletons), Draining: isDraining(view) };
     const allocations = names.flatMap((it) => [...(view.jobs.get(it.Namespace, it.ID)?.allocations ?? [])]);
-    const validForMs = Math.ceil((nextHealthChange(view, allocations, { now, nodes }) - now) / MILLISECOND);
+    const healthValidMs = (nextHealthChange(view, allocations, { now, nodes }) - now) / MILLISECOND;
+    const expiries = names.map((it) => singletons?.voter.expiresInMs(jobKey(it.Namespace, it.ID)) || Infinity);
+    const validForMs = Math.ceil(expiries.reduce((soonest, ms) => Math.min(soonest, ms), healthValidMs));
     const found = foundIn(view, [...JOB_TABLES, ...SHARED_TABLES], value);
     // Like any list, that of all jobs follows its tables: it is too costly to make again after every write, in vain.
     return { ...found, hashed: hashedIndex([value, ID === "" && found.index]), validForMs };

@@ -24,6 +24,7 @@ import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import { admitRegional, receiveRegistration, registerMultiregion } from "../multiregion/register.ts";
+import { requireUpgradedServers } from "../multiregion/singleton.ts";
 import { multiregionSubmission } from "../multiregion/submission.ts";
 import { isWide } from "../wide-job.ts";
 import { failoverPlan, lackWarnings, participationWarnings } from "./job-room.ts";
@@ -219,6 +220,7 @@ async function readSubmission<Request extends Submission>(
   const request = fromJson<Request>(message, fields, message);
   const job = specified(request.Job);
   check(job, http.id, request);
+  if (namesRegions(job)) requireUpgradedServers(job, http.needs.members());
   if (isWide(job)) await giveWay();
   const Write = writeOptions(http, { message, fields }, job);
   const region = Write.Region || http.needs.region;

@@ -1,6 +1,6 @@
 // What operators see of regions, and their commands about failover.
 
-import { isUnreachable, isVote, regionReportOf, regionStatusOf } from "@steppe/federation";
+import { isUnreachable, isVote, regionReportOf, regionStatusOf, singletonKeys } from "@steppe/federation";
 import { type Call, quote, SteppeError, toJson } from "@steppe/model";
 import {
   type DrainRegionRequest,
@@ -133,8 +133,11 @@ function notFound(name: string): SteppeError {
 /** Undefined for a region that gives none. Its record here says why. */
 async function reportOf(name: string, { signal }: Call, here: Region): Promise<RegionReport | undefined> {
   const { config, view, clock } = here;
-  const request = RegionReportRequest.create();
-  if (name === config.region) return regionReportOf(name, view, { now: clock.wallNs(), nodes: here.nodes }, request);
+  const request = RegionReportRequest.create({
+    Singletons: [...new Set([...singletonKeys(view), ...view.votes.keys()])],
+  });
+  if (name === config.region)
+    return regionReportOf(name, view, { now: clock.wallNs(), nodes: here.nodes }, request, here.singletons);
   if (view.regions.get(name)?.Unreachable) return undefined;
   const { federation } = here.forward(name, config.acl.replicationToken);
   return await federation.report(request, { signal, timeoutMs: REPORT_TIMEOUT_MS }).catch(() => undefined);

@@ -1,7 +1,7 @@
 import type { DrainStrategy, Node } from "@steppe/proto";
 import { type AllocationView, groupOf, type JobView, type StateView, wantedCount } from "@steppe/state";
 
-type View = Pick<StateView, "nodes" | "jobs" | "failovers">;
+type View = Pick<StateView, "nodes" | "jobs" | "failovers" | "singletons" | "logVersion">;
 
 /** What is to be done now about the nodes that drain. */
 export interface DrainMoves {

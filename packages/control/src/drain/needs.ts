@@ -5,7 +5,7 @@ import type { OnApplied, Propose } from "../region-log.ts";
 export interface DrainNeeds {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly view: Pick<StateView, "nodes" | "jobs" | "failovers">;
+  readonly view: Pick<StateView, "nodes" | "jobs" | "failovers" | "singletons" | "logVersion">;
   /** Writes MigrateAllocations and CompleteDrains, and nothing else. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;

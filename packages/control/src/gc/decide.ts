@@ -1,5 +1,5 @@
 // What nothing needs any more. Pure: looks at a view and a time.
-import { failoverPolicyOf } from "@steppe/model";
+import { failoverPolicyOf, singletonPolicyOf } from "@steppe/model";
 import type { Deployment, Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
 import { type AllocationView, isOpen, type JobView, type StateView } from "@steppe/state";
 
@@ -49,7 +49,11 @@ export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage,
 /** Without it, a takeover would begin the rollout of the version again, even of one that failed. */
 function isNeededForFailover({ jobs }: GcView, { Namespace, JobID, JobVersion, JobCreateIndex }: Deployment): boolean {
   const job = jobs.get(Namespace, JobID)?.job;
-  return job?.Version === JobVersion && job.CreateIndex === JobCreateIndex && failoverPolicyOf(job) !== undefined;
+  return (
+    job?.Version === JobVersion &&
+    job.CreateIndex === JobCreateIndex &&
+    (failoverPolicyOf(job) ?? singletonPolicyOf(job)) !== undefined
+  );
 }
 
 /** Jobs, and those purged ones whose evaluations are left. */

@@ -1,5 +1,5 @@
 import type { LaunchPeriodic } from "@steppe/proto";
-import type { JobKey } from "@steppe/state";
+import { isSingleton, type JobKey } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
 import { Heap } from "../heap.ts";
 import { dueAtNs, launchNow } from "./decide.ts";
@@ -64,7 +64,9 @@ export class PeriodicLauncher {
   #plan(key: JobKey): void {
     const { view, ticks } = this.#needs;
     const job = view.jobs.byKey.get(key);
-    const atNs = job === undefined || this.#launching.has(key) ? undefined : dueAtNs(job, ticks);
+    // A singleton is launched by the holder of its lease, in `federation/src/singleton`.
+    const atNs =
+      job === undefined || isSingleton(view, job.job) || this.#launching.has(key) ? undefined : dueAtNs(job, ticks);
     if (this.#due.get(key)?.atNs === atNs) return;
     this.#due.delete(key);
     if (atNs === undefined) return;

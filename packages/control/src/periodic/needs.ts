@@ -6,7 +6,7 @@ import type { CronTicks } from "./cron.ts";
 export interface PeriodicNeeds {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly view: Pick<StateView, "jobs">;
+  readonly view: Pick<StateView, "jobs" | "logVersion">;
   /** Writes LaunchPeriodic, and nothing else. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;

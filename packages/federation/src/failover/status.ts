@@ -61,9 +61,14 @@ function isDegraded(report: RegionReport | undefined, jobs: readonly RegionJobSt
   );
 }
 
-/** The region's own jobs, and those that others cover for it. */
+/** The region's own jobs, and those that others cover for it. A singleton counts as placed for as long as it is held. */
 function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): RegionJobStatus[] {
   const jobs = new Map<string, RegionJobStatus>();
+  for (const { Key, Job, Lease } of reports.get(name)?.Singletons ?? []) {
+    const Placed = Lease === undefined || Lease.Status === "ended" ? 0 : Math.max(1, Lease.Allocations.length);
+    const [Namespace, ID] = [Key.slice(0, Key.indexOf("/")), Key.slice(Key.indexOf("/") + 1)];
+    if (Job === "singleton") jobs.set(Key, RegionJobStatus.create({ Namespace, ID, Placed }));
+  }
   for (const [region, { Jobs }] of reports) {
     for (const { Namespace, JobID: ID, Covers, Groups, Stopped } of Jobs) {
       if (Stopped || (region !== name && !Covers.includes(name))) continue;

@@ -2,6 +2,7 @@
 
 import { GroupReport, type JobPart, type JobRegion, type JobRegions, type UndeliveredWrite } from "@steppe/proto";
 import { jobKey } from "@steppe/state";
+import { singletonStatusOf } from "../singleton/status.ts";
 
 export interface RegionJobs extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {
   readonly Contact: "reachable" | "unreachable" | "unreadable" | "unknown";
@@ -46,18 +47,29 @@ export function joinStatuses(sources: readonly RegionJobs[]): JobRegions[] {
 }
 
 function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
-  const { Namespace, ID, Failover, Named } = job.naming;
+  const { Namespace, ID, Failover, Named, Voters } = job.naming;
+  const reports = new Map(job.all.flatMap(({ source, Singleton }) => (Singleton ? [[source.Region, Singleton]] : [])));
+  const Singleton = Voters.length === 0 ? undefined : singletonStatusOf(Voters, reports);
+  // While nobody holds a singleton, what is missing is shown where it ran last.
+  const active = Singleton && (Singleton.Holder || Named[0]?.Region);
   const leftOver = job.all.filter((local) => local.Named.length > 0 && local.Job?.Status !== "stopped");
   const names = new Set([...Named, ...leftOver.map(({ source }) => source)].map(({ Region }) => Region));
   const rows = [...names].map((Region) =>
-    rowOf(sources.find((it) => it.Region === Region) ?? { ...NO_SUCH_REGION, Region }, job),
+    rowOf(
+      sources.find((it) => it.Region === Region) ?? { ...NO_SUCH_REGION, Region },
+      job,
+      active !== undefined && Region !== active,
+    ),
   );
   const Regions = rows.map(({ region }) => region);
   const counts = { Total: sum(Regions, "Own"), Running: sum(Regions, "Running"), Healthy: sum(Regions, "Healthy") };
-  return { Namespace, ID, Status: statusOf(rows, job), ...counts, Failover, Regions, Singleton: undefined };
+  const status = statusOf(rows, job);
+  const isUnheld = status !== "stopped" && Singleton !== undefined && Singleton.Status !== "held";
+  return { Namespace, ID, Status: isUnheld ? "degraded" : status, ...counts, Failover, Regions, Singleton };
 }
 
-function rowOf(source: RegionJobs, job: JobStatuses): Row {
+/** `isPassive`: another region runs the singleton. */
+function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   const { jobs, ...about } = source;
   const local = job.all.find((it) => it.source === source);
   const named = job.naming.Named.find(({ Region }) => Region === source.Region);
@@ -70,12 +82,12 @@ function rowOf(source: RegionJobs, job: JobStatuses): Row {
   const groups = own.map(({ Name, Own: known }) => {
     const Own = isReachable ? known : Math.max(known, ...countsKnownElsewhere(job, source.Region, Name));
     const running = isReachable ? reported.find((it) => it.Name === Name) : undefined;
-    return GroupReport.create({ ...running, Name, Own });
+    return GroupReport.create({ ...running, Name, Own: isPassive ? 0 : Own });
   });
   const region: JobRegion = {
     ...about,
     Job: local?.Job,
-    Standby: named?.Standby ?? false,
+    Standby: isPassive || (named?.Standby ?? false),
     Own: sum(groups, "Own"),
     Wanted: local?.Job ? sum(reported, "Wanted") : sum(groups, "Own"),
     Running: isReachable ? sum(reported, "Running") : 0,

@@ -1,8 +1,8 @@
 // One region's status of its multiregion jobs. A read replica can give it too, but observes no node.
 
-import { failoverPolicyOf, own, regionsOf } from "@steppe/model";
-import { type GroupReport, JobPart, type RegionalJob, UndeliveredWrite } from "@steppe/proto";
-import { type JobKey, type JobView, jobKey, type StateView } from "@steppe/state";
+import { failoverPolicyOf, own, regionsOf, singletonPolicyOf } from "@steppe/model";
+import { type GroupReport, JobPart, type RegionalJob, type SingletonReport, UndeliveredWrite } from "@steppe/proto";
+import { isSingleton, type JobKey, type JobView, jobKey, type StateView } from "@steppe/state";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
 import { localDifferences } from "../regional-jobs/differences.ts";
@@ -14,18 +14,24 @@ interface JobName {
   readonly ID: string;
 }
 
-/** The jobs that came from a multiregion registration, purged ones too, and those with writes for other regions. */
+/** The jobs that came from a multiregion registration, purged ones too, those with writes for other regions, and those that it votes on. */
 export function multiregionJobNames(view: StateView): JobName[] {
   const names = new Map<JobKey, JobName>();
   const add = (Namespace: string, ID: string) => names.set(jobKey(Namespace, ID), { Namespace, ID });
   for (const { job } of view.jobs.multiregion) add(job.Namespace, job.ID);
-  for (const key of view.registrations.keys()) add(key.slice(0, key.indexOf("/")), key.slice(key.indexOf("/") + 1));
+  for (const key of [...view.registrations.keys(), ...view.votes.keys()])
+    add(key.slice(0, key.indexOf("/")), key.slice(key.indexOf("/") + 1));
   for (const { Namespace, JobID } of view.owed.byJob.values()) add(Namespace, JobID);
   for (const { Namespace, ID } of queuedJobWrites(view)) add(Namespace, ID);
   return [...names.values()];
 }
 
-export function localStatuses(view: StateView, names: readonly JobName[], observed: Observation): JobPart[] {
+export function localStatuses(
+  view: StateView,
+  names: readonly JobName[],
+  observed: Observation,
+  singletons?: { report(key: JobKey): SingletonReport },
+): JobPart[] {
   const queued = Map.groupBy(queuedJobWrites(view), ({ Namespace, ID }) => jobKey(Namespace, ID));
   return names.map(({ Namespace, ID }) => {
     const key = jobKey(Namespace, ID);
@@ -40,6 +46,7 @@ export function localStatuses(view: StateView, names: readonly JobName[], observ
       Rollout,
       StoppedGlobally: newest?.Rollout === Rollout && newest.Job === undefined && (entry?.job.Stop ?? true),
       Owes: [...outboxWrites(view, key), ...(queued.get(key) ?? []).map(({ write }) => write)],
+      Singleton: view.votes.has(key) || (entry && isSingleton(view, entry.job)) ? singletons?.report(key) : undefined,
       ...(entry && describeJob(view, entry, observed)),
     });
   });
@@ -54,6 +61,7 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
   return {
     Job: regionalJob(view, entry),
     Failover: policy !== undefined,
+    Voters: isSingleton(view, job) ? [...(singletonPolicyOf(job)?.voters ?? [])] : [],
     Named: regions.map((Region) => ({
       Region,
       Standby: policy?.standbys.includes(Region) ?? false,

@@ -1,4 +1,6 @@
-import { type JobRegisterResponse, type OwedCopies, WriteOptions } from "@steppe/proto";
+import { SteppeError, singletonPolicyOf } from "@steppe/model";
+import { type JobRegisterResponse, type OwedCopies, RegionReportRequest, WriteOptions } from "@steppe/proto";
+import { SINGLETON_LOG_VERSION } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 
 /** Identifies one registration or global stop of a multiregion job. */
@@ -20,5 +22,11 @@ export async function sendJob(
 ): Promise<JobRegisterResponse> {
   const Write = WriteOptions.create({ Region: region, Namespace: job.Namespace, RequestID: requestIdOf(job) });
   const call = { signal: new AbortController().signal, timeoutMs };
+  if (job.Job !== undefined && singletonPolicyOf(job.Job) !== undefined) {
+    // An older release would run it as an ordinary job, beside the holder.
+    const { LogVersion } = await route(region).federation.report(RegionReportRequest.create(), call);
+    if (LogVersion < SINGLETON_LOG_VERSION)
+      throw new SteppeError("refused", "a singleton needs a region that is upgraded");
+  }
   return await route(region).jobs.takeCopy({ Write, Owed: job }, call);
 }

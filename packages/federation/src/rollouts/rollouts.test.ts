@@ -56,7 +56,9 @@ async function world(health: (region: string, version: string | undefined) => bo
       if (request.RelayTo)
         return await route(name, request.RelayTo).federation.report({ ...request, RelayTo: "" }, call);
       const { view, clock } = of(name).client;
-      return regionReportOf(name, view, { now: clock.wallNs(), nodes: ALL_HEARD }, request);
+      return regionReportOf(name, view, { now: clock.wallNs(), nodes: ALL_HEARD }, request, {
+        report: () => expect.unreachable(),
+      });
     };
     return { jobs: { takeCopy }, federation: { report } } as unknown as RegionServices;
   };

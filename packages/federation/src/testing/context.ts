@@ -1,6 +1,8 @@
 import type { Member } from "@steppe/control/internal";
 import { decideFailover } from "../failover/decide.ts";
 import type { LoopContext } from "../loop.ts";
+import { LEASE_RULES } from "../singleton/rules.ts";
+import { Singletons } from "../singleton/singletons.ts";
 
 export const ALL_HEARD: LoopContext["nodes"] = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
@@ -9,6 +11,14 @@ export function contextOf(
   { view, propose, onApplied, clock, logger }: Member,
   links: Pick<LoopContext, "region" | "route" | "knownRegions" | "liveRegions">,
 ): LoopContext {
-  const fixed = { nodes: ALL_HEARD, decideFailover, supportsQueuedWrites: () => true };
-  return { ...links, ...fixed, state: view, propose, onApplied, clock, logger, membershipOf: () => "known" };
+  const shared = { ...links, nodes: ALL_HEARD, state: view, propose, onApplied, clock };
+  const singletons = new Singletons({ ...shared, rules: LEASE_RULES, catchUp: async () => undefined });
+  return {
+    ...shared,
+    singletons,
+    logger,
+    decideFailover,
+    supportsQueuedWrites: () => true,
+    membershipOf: () => "known",
+  };
 }

@@ -73,22 +73,34 @@ const lastLooks = new WeakMap<object, { readonly observed: Observation; readonly
 
 /** A node that is merely full is one that could run the group: the region is not lost. */
 function hasNodeFor(view: StateView, job: Job, group: TaskGroup, observed: Observation): boolean {
-  const cache = suitability.get(view) ?? new VerdictCache();
-  suitability.set(view, cache);
-  const verdicts = cache.of(job, group, view.nodes);
+  const verdicts = verdictsOf(view, job, group);
   // Jobs that ask alike share their verdicts, and so one pass over the nodes.
   const last = lastLooks.get(verdicts);
   if (last?.observed === observed) return last.hasNode;
-  const { ids, usable } = view.nodes;
-  const hasNode = ids.some(
-    (id, at) => usable[at] === 1 && verdicts.codes[at] === FEASIBLE && !observed.nodes.isSilent(id),
-  );
+  const hasNode = hasFeasibleNode(view, job, group, (id) => !observed.nodes.isSilent(id));
   lastLooks.set(verdicts, { observed, hasNode });
   return hasNode;
 }
 
+export function hasFeasibleNode(
+  view: StateView,
+  job: Job,
+  group: TaskGroup,
+  isAlive: (id: string) => boolean,
+): boolean {
+  const { ids, usable } = view.nodes;
+  const { codes } = verdictsOf(view, job, group);
+  return ids.some((id, at) => usable[at] === 1 && codes[at] === FEASIBLE && isAlive(id));
+}
+
+function verdictsOf(view: StateView, job: Job, group: TaskGroup): ReturnType<VerdictCache["of"]> {
+  const cache = suitability.get(view) ?? new VerdictCache();
+  suitability.set(view, cache);
+  return cache.of(job, group, view.nodes);
+}
+
 /** Why the scheduler last left some of the group unplaced, while an evaluation waits to try again. */
-function placementFailure({ evaluations }: StateView, job: Job, group: string): AllocMetric | undefined {
+export function placementFailure({ evaluations }: StateView, job: Job, group: string): AllocMetric | undefined {
   const all = [...(evaluations.ofJob(job.Namespace, job.ID)?.ids ?? [])].flatMap((id) => evaluations.get(id) ?? []);
   return all
     .filter(isOpen)

@@ -23,6 +23,7 @@ const REGISTRATIONS_EVERY_MS = 5_000;
 export interface Poll {
   /** The jobs that this region is rolling out. */
   readonly rollouts: readonly JobKey[];
+  readonly singletons: readonly JobKey[];
   readonly hasRegistrations: boolean;
   /** Regions that can relay the report. */
   readonly relays: readonly string[];
@@ -32,7 +33,7 @@ export interface Poll {
 export interface PeerOptions {
   readonly route: RouteTo;
   readonly clock: Clock;
-  /** Called when a rollout has moved on in the region. */
+  /** Called when a rollout or a singleton has moved on in the region. */
   onProgress(): void;
 }
 
@@ -131,9 +132,14 @@ export class PolledPeer implements Peer {
     this.#lose();
   }
 
-  #request({ rollouts }: Poll): RegionReportRequest {
+  #request({ rollouts, singletons }: Poll): RegionReportRequest {
     const JobsDigest = this.#heard?.report.JobsDigest ?? "";
-    return RegionReportRequest.create({ Query: { AllowStale: true }, JobsDigest, Rollouts: [...rollouts] });
+    return RegionReportRequest.create({
+      Query: { AllowStale: true },
+      JobsDigest,
+      Rollouts: [...rollouts],
+      Singletons: [...singletons],
+    });
   }
 
   async #fetch(region: string, request: RegionReportRequest, call: Call): Promise<RegionReport> {
@@ -144,6 +150,7 @@ export class PolledPeer implements Peer {
 
   #hear(report: RegionReport, isRelayed: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
+    const hasNews = JSON.stringify(report.Singletons) !== JSON.stringify(this.#heard?.report.Singletons ?? []);
     this.#heard = { report, isRelayed };
     this.#lastHeardMs = nowMs;
     this.#jobs.observe(report.Jobs, isDraining(report), nowMs);
@@ -159,7 +166,7 @@ export class PolledPeer implements Peer {
     this.#progress = new Map(Progress.map((it) => [it.Key, it]));
     const hasMoved = ({ Key, Rollout, Status }: RolloutProgress) =>
       before.get(Key)?.Status !== Status || before.get(Key)?.Rollout !== Rollout;
-    if (Progress.some(hasMoved)) this.#options.onProgress();
+    if (hasNews || Progress.some(hasMoved)) this.#options.onProgress();
   }
 
   #lose(): void {

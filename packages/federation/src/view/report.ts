@@ -2,8 +2,8 @@
 
 import { hash } from "node:crypto";
 import { failoverPolicyOf } from "@steppe/model";
-import type { RegionReport, RegionReportRequest } from "@steppe/proto";
-import { FAILOVER_LOG_VERSION, type JobView, type StateView } from "@steppe/state";
+import type { RegionReport, RegionReportRequest, SingletonReport } from "@steppe/proto";
+import { FAILOVER_LOG_VERSION, type JobKey, type JobView, type StateView } from "@steppe/state";
 import type { Observation } from "./health.ts";
 import { jobReportOf } from "./job-report.ts";
 import { progressOf, registrationsOf } from "./progress.ts";
@@ -12,7 +12,8 @@ export function regionReportOf(
   Region: string,
   state: StateView,
   observation: Observation,
-  { JobsDigest: knownDigest, Rollouts, RegistrationsDigest }: RegionReportRequest,
+  { JobsDigest: knownDigest, Rollouts, RegistrationsDigest, Singletons }: RegionReportRequest,
+  singletons: { report(key: JobKey): SingletonReport },
 ): RegionReport {
   const Jobs = failoverJobs(state).map((entry) => jobReportOf(state, entry, observation));
   const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
@@ -27,6 +28,7 @@ export function regionReportOf(
     Jobs: JobsDigest === knownDigest ? [] : Jobs,
     JobsDigest,
     Progress: Rollouts.map((key) => progressOf(state, key)),
+    Singletons: Singletons.map((key) => singletons.report(key)),
     // Before that it forgets a job that it purges, which would then be delivered again and again.
     Registrations:
       isUpgraded && RegistrationsDigest !== undefined ? registrationsOf(state, RegistrationsDigest) : undefined,

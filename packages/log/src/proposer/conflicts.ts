@@ -35,6 +35,7 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "FailDeployment":
     case "SetAllocationHealth":
     case "LaunchPeriodic":
+    case "UpdateLease":
       return UNNAMED_JOB;
     case "WriteVariable":
     case "LockVariable":
@@ -59,8 +60,10 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "CommandPiece":
       return NONE;
     // These write only objects whose index no client can check.
+    case "AdmitAllocation":
     case "AdvanceDeployments":
     case "ApplyPlan":
+    case "CastVote":
     case "ChangeAcl":
     case "ClaimLease":
     case "CompleteDrains":

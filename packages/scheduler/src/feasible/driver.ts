@@ -1,4 +1,4 @@
-import { own } from "@steppe/model";
+import { FENCING_DRIVERS, own } from "@steppe/model";
 import type { Job, Node, TaskGroup } from "@steppe/proto";
 import type { Check } from "./check.ts";
 
@@ -12,6 +12,18 @@ export function driverCheck(group: TaskGroup): Check {
     reason: "missing drivers",
     byClass: false,
     accepts: (node) => drivers.every((driver) => hasDriver(node, driver)),
+  };
+}
+
+/** A singleton runs only where its tasks end at the lease's deadline, even without the node's agent. */
+export function fencingCheck({ Tasks }: TaskGroup): Check {
+  const drivers = Tasks.map(({ Driver, Config }) =>
+    Driver === "java" && Config?.image !== undefined ? "docker" : Driver,
+  );
+  return {
+    reason: "node agent cannot enforce a singleton's lease with this driver, or runs an older release",
+    byClass: true,
+    accepts: (node) => drivers.every((driver) => own(node.Attributes, FENCING_DRIVERS)?.split(",").includes(driver)),
   };
 }
 

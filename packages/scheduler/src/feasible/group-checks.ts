@@ -1,17 +1,31 @@
-import type { TaskGroup } from "@steppe/proto";
+import { singletonPolicyOf } from "@steppe/model";
+import type { Job, TaskGroup } from "@steppe/proto";
 import type { Check } from "./check.ts";
 import { deviceChecks } from "./device.ts";
-import { driverCheck } from "./driver.ts";
+import { driverCheck, fencingCheck } from "./driver.ts";
 import { networkChecks } from "./network.ts";
 import { volumeChecks } from "./volume.ts";
 
 /** What a group needs of a node besides its constraints. */
-export function groupChecks(group: TaskGroup, namespace: string): Check[] {
-  return [driverCheck(group), ...deviceChecks(group), ...networkChecks(group), ...volumeChecks(group, namespace)];
+export function groupChecks(group: TaskGroup, job: Job): Check[] {
+  const fencing = singletonPolicyOf(job) === undefined ? [] : [fencingCheck(group)];
+  return [
+    driverCheck(group),
+    ...fencing,
+    ...deviceChecks(group),
+    ...networkChecks(group),
+    ...volumeChecks(group, job.Namespace),
+  ];
 }
 
 /** Tells apart groups with other checks. */
-export function describeNeeds({ Networks, Volumes, Tasks }: TaskGroup, namespace: string): unknown {
+export function describeNeeds({ Networks, Volumes, Tasks }: TaskGroup, job: Job): unknown {
   const devices = Tasks.flatMap((task) => task.Resources?.Devices ?? []);
-  return [Networks, Volumes, devices, Object.keys(Volumes).length > 0 && namespace];
+  return [
+    Networks,
+    Volumes,
+    devices,
+    Object.keys(Volumes).length > 0 && job.Namespace,
+    singletonPolicyOf(job) !== undefined,
+  ];
 }

@@ -59,11 +59,5 @@ function signature(job: Job, group: TaskGroup): string {
   const constraints = constraintsOf(job, group)
     .filter((it) => !isDistinct(it))
     .map(({ LTarget, Operand, RTarget }) => [LTarget, Operand, RTarget]);
-  return JSON.stringify([
-    job.NodePool,
-    job.Datacenters,
-    driversOf(group),
-    constraints,
-    describeNeeds(group, job.Namespace),
-  ]);
+  return JSON.stringify([job.NodePool, job.Datacenters, driversOf(group), constraints, describeNeeds(group, job)]);
 }

@@ -42,7 +42,7 @@ export class Verdicts {
     const constraints = constraintsOf(job, group)
       .filter((it) => !isDistinct(it))
       .map(constraintCheck);
-    const checks = [...constraints, ...groupChecks(group, job.Namespace)];
+    const checks = [...constraints, ...groupChecks(group, job)];
     const numbered = checks.map((check, i) => [check, FILTERED + i] as const);
     this.reasons = checks.map(({ reason }) => reason);
     this.escapesClass = constraints.some(({ byClass }) => !byClass);

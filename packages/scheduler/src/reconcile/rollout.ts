@@ -1,7 +1,7 @@
 // What the deployment of a job says to its groups. Reads the state; nothing here is written.
 import { DEPLOYMENT_DESCRIPTIONS, failoverPolicyOf, hasDeployments, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
-import type { AllocationView, DeploymentView, JobView } from "@steppe/state";
+import { type AllocationView, type DeploymentView, failsOver, type JobView } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import { isRunnable } from "./runnable.ts";
 
@@ -61,7 +61,7 @@ export class JobRollout {
     this.active = own && latest.active ? latest.deployment : undefined;
     this.status = own ? statusOf(latest) : "none";
     this.waits = own ? isHeldByOthers(latest) : this.regional;
-    this.failsOver = failoverPolicyOf(job) !== undefined;
+    this.failsOver = failoverPolicyOf(job) !== undefined || failsOver(view, job);
     this.#isFrozen = this.failsOver && own && this.status !== "done" && latest.deployment.Status !== "running";
     this.takesTurns = this.regional && !this.#deploys && (own || needsTurn(jobView));
   }

@@ -4,7 +4,7 @@ import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { markStable } from "./deployment-course.ts";
 import { createEvaluation } from "./evaluations.ts";
-import { carrySource, putJob } from "./register-job.ts";
+import { carrySource, putJob, singletonConflict } from "./register-job.ts";
 
 /** Registers an older version again. Its specification becomes the newest version. */
 export function revertJob(state: State, step: Step, command: RevertJob): Outcome {
@@ -18,6 +18,8 @@ export function revertJob(state: State, step: Step, command: RevertJob): Outcome
   if (EnforcePriorVersion !== undefined && EnforcePriorVersion !== Version) {
     return refuse(step, "refused", `Current job has version ${Version}; enforcing version ${EnforcePriorVersion}`);
   }
+  const conflict = singletonConflict(state, target, job.job);
+  if (conflict !== undefined) return refuse(step, "refused", conflict);
   const source = job.sourceOf(JobVersion);
   const stored = putJob(state, step, target, job);
   carrySource(state, stored, source);

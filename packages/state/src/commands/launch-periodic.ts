@@ -3,6 +3,7 @@ import type { LaunchPeriodic, Outcome } from "@steppe/proto";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
+import { isSingleton } from "../wanted-count.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
 import { putJob } from "./register-job.ts";
@@ -24,13 +25,23 @@ export function launchPeriodic(state: State, step: Step, command: LaunchPeriodic
       `force launch for job ${JSON.stringify(ID)} failed: can't force run non-tracked job ${ID} (${Namespace})`,
     );
   }
+  if (isSingleton(state, parent.job) && !(command.Forced && state.singletons.get(parent.key)?.Status === "held")) {
+    const holder = state.votes.get(parent.key)?.Ballot?.Holder;
+    const last = holder ? `, which was last granted to region ${JSON.stringify(holder)}` : "";
+    return refuse(step, "refused", `a singleton is launched only by the region that holds its lease${last}`);
+  }
   if (!command.Forced && command.LaunchTime <= parent.lastLaunch) return done(step);
   if (!command.Forced) {
     parent.lastLaunch = command.LaunchTime;
     state.digest.number(command.LaunchTime);
   }
   if (!command.Forced && parent.job.Periodic.ProhibitOverlap && hasLiveChild(state, parent)) return done(step);
-  let launchTime = command.LaunchTime;
+  return launchChild(state, step, parent, command.LaunchTime);
+}
+
+/** It takes the next free second if a child has this one. */
+export function launchChild(state: State, step: Step, parent: JobState, time: number): Outcome {
+  let launchTime = time;
   let child = periodicChild(parent.job, launchTime);
   while (state.jobs.get(child.Namespace, child.ID) !== undefined) {
     launchTime += SECOND;

@@ -1,7 +1,7 @@
-import { DEPLOYMENT_DESCRIPTIONS, specChanged } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, singletonPolicyOf, specChanged } from "@steppe/model";
 import { type Job, type JobSubmission, JobSummary, type Outcome, type RegisterJob } from "@steppe/proto";
 import { groupSummary } from "../job-summary.ts";
-import { AUTHORS_LOG_VERSION } from "../log-version.ts";
+import { AUTHORS_LOG_VERSION, SINGLETON_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
@@ -19,7 +19,7 @@ export function registerJob(state: State, step: Step, command: RegisterJob): Out
     if (missing !== undefined) return refuse(step, "refused", missing);
   }
   const existing = state.jobs.get(job.Namespace, job.ID);
-  const conflict = indexConflict(command, existing) ?? (existing && transitionConflict(job, existing.job));
+  const conflict = indexConflict(command, existing) ?? (existing && transitionConflict(state, job, existing.job));
   if (conflict !== undefined) return refuse(step, "refused", conflict);
   if (existing !== undefined) preserve(job, existing.job, command);
   const stored = putJob(state, step, job, existing);
@@ -123,12 +123,24 @@ function indexConflict(
 }
 
 /** Why the one job cannot become the other, in the API's words. */
-export function transitionConflict(job: Job, before: Job): string | undefined {
+export function transitionConflict(state: StateView, job: Job, before: Job): string | undefined {
   if (before.Type !== job.Type) return `cannot update job from type ${quote(before.Type)} to ${quote(job.Type)}`;
   return (
     formConflict("periodic", before.Periodic !== undefined, job.Periodic !== undefined) ??
-    formConflict("parameterized", before.ParameterizedJob !== undefined, job.ParameterizedJob !== undefined)
+    formConflict("parameterized", before.ParameterizedJob !== undefined, job.ParameterizedJob !== undefined) ??
+    singletonConflict(state, job, before)
   );
+}
+
+/** Regions get a new version one by one, and must never run the job by different rules meanwhile. */
+export function singletonConflict({ logVersion }: StateView, job: Job, before: Job): string | undefined {
+  if (logVersion < SINGLETON_LOG_VERSION || before.Stop) return undefined;
+  const [was, is] = [before, job].map((it) => singletonPolicyOf(it)?.voters.join(", "));
+  if (was === is) return undefined;
+  const change =
+    formConflict("singleton", was !== undefined, is !== undefined) ??
+    `cannot change a singleton's voters from ${was} to ${is}`;
+  return `${change} while it runs: stop it with -global first`;
 }
 
 function formConflict(form: string, was: boolean, is: boolean): string | undefined {

@@ -8,11 +8,13 @@ import type { JobState } from "../tables/jobs.ts";
 import type { PackedTasks } from "../tables/task-forms.ts";
 import { countHealth, HealthTally, judge, type Turned } from "./deployment-health.ts";
 import { createEvaluation } from "./evaluations.ts";
+import { noteEnded } from "./singleton-leases.ts";
 
 /** Takes in what node agents report. Reports on allocations that are gone are dropped: nothing can depend on them. */
 export function updateAllocations(state: State, step: Step, command: UpdateAllocations): Outcome {
   const followed = new Followed(state, step);
   for (const update of command.Updates) {
+    noteEnded(state, step, update.ID, update.ClientStatus);
     const allocation = state.allocations.get(update.ID);
     if (allocation === undefined || !isNews(allocation, update)) continue;
     const before = allocation.ClientStatus;
@@ -39,6 +41,7 @@ export function reportAllocations(state: State, step: Step, command: ReportAlloc
     const tasks = state.taskForms.pack(update.TaskStates);
     for (const { DeploymentID, AllocIDs } of Of) {
       for (const id of reportedIds(AllocIDs)) {
+        noteEnded(state, step, id, update.ClientStatus);
         const allocation = state.allocations.get(id);
         if (allocation === undefined || !isNews(allocation, update)) continue;
         const before = allocation.ClientStatus;

@@ -1,0 +1,130 @@
+// What the registration of a singleton checks in other regions, and the change of its voters.
+
+import { isFounded, isUnreachable } from "@steppe/federation";
+import { pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
+import { Ballot, type Job, type Member, RegionReportRequest, type SingletonReport, VoteRequest } from "@steppe/proto";
+import { logVersionOf } from "@steppe/server";
+import { isSingleton, type JobKey, jobKey, SINGLETON_LOG_VERSION, sameVoters } from "@steppe/state";
+import type { WriteCall } from "../calls.ts";
+import type { Region } from "../region.ts";
+
+const ASK_TIMEOUT_MS = 2_000;
+/** A region that has just started raises its log version within seconds. A forwarded request has five. */
+const RAISE_TIMEOUT_MS = 3_000;
+const RAISE_POLL_MS = 200;
+
+export function requireLogVersion(region: string, version: number): void {
+  if (version >= SINGLETON_LOG_VERSION) return;
+  const when = "a few seconds after its first start, or once all regions are upgraded";
+  throw rejection(
+    `region ${quote(region)} has not raised its log version to ${SINGLETON_LOG_VERSION}, which happens ${when}`,
+  );
+}
+
+/** Throws if an older server is alive. It might be sent the job, which it would run as an ordinary one. */
+export function requireUpgradedServers(job: Job, members: readonly Member[]): void {
+  const older = members.find((it) => it.Status === "alive" && logVersionOf(it) < SINGLETON_LOG_VERSION);
+  if (older !== undefined && singletonPolicyOf(job) !== undefined)
+    throw rejection(`server ${quote(older.Name)} of region ${quote(older.Region)} runs an older release`);
+}
+
+/** Throws unless the job can run as a singleton with these voters. An update that keeps them asks no other region. */
+export async function prepareSingleton(job: Job, call: WriteCall, here: Region): Promise<void> {
+  const { view, regions } = here;
+  const policy = singletonPolicyOf(job);
+  if (policy === undefined) return;
+  const key = jobKey(job.Namespace, job.ID);
+  const Voters = [...policy.voters];
+  const stored = view.jobs.byKey.get(key)?.job;
+  const wasFounded = isFounded(policy, [here.singletons.report(key)]);
+  if (wasFounded && stored !== undefined && isSingleton(view, stored)) return;
+  const unknown = Voters.find((name) => !regions.known().includes(name));
+  if (unknown !== undefined && !wasFounded) throw rejection(`no region ${quote(unknown)} is known`);
+
+  const reports = await singletonReports(key, Voters, call, here);
+  const former = new Set(
+    [...reports.values()].flatMap((it) => (isOf(it, Voters) ? [] : (it.Vote?.Ballot?.Voters ?? []))),
+  );
+  const leaving = [...former].filter((name) => !Voters.includes(name) && regions.known().includes(name));
+  for (const [name, report] of await singletonReports(key, leaving, call, here)) reports.set(name, report);
+  const silent = [...Voters, ...leaving].find((name) => !reports.has(name));
+  if (silent !== undefined && former.size > 0) throw votersChange(former, `region ${quote(silent)} does not respond`);
+  if (silent !== undefined && !wasFounded)
+    throw rejection(`its first lease needs all voters, and region ${quote(silent)} does not respond`);
+  for (const [name, { Job: kind, OldNodes }] of reports) {
+    if (kind === "ordinary")
+      throw rejection(
+        `region ${quote(name)} runs a job of this ID that is not one: stop it with -global, and wait until its tasks have ended`,
+      );
+    if (OldNodes && regionsOf(job).includes(name))
+      throw rejection(`the node agents of region ${quote(name)} run an older release, which cannot enforce a lease`);
+    if (kind === "singleton" && former.size > 0)
+      throw votersChange(former, `it is not stopped in region ${quote(name)}`);
+  }
+  if (former.size > 0) await changeVoters(Ballot.create({ Key: key, Voters }), former, [...reports.keys()], call, here);
+}
+
+/** Once a majority of the former voters have taken the new set, the former set can grant no lease. */
+async function changeVoters(
+  ballot: Ballot,
+  former: ReadonlySet<string>,
+  names: readonly string[],
+  { signal }: WriteCall,
+  here: Region,
+): Promise<void> {
+  if (names.filter((name) => former.has(name)).length * 2 <= former.size)
+    throw votersChange(former, "most of those regions have been removed; register the job under another ID");
+  const request = VoteRequest.create({ Ballot: ballot });
+  for (const name of names) {
+    const brief = { signal, timeoutMs: ASK_TIMEOUT_MS };
+    const { Rejection } = await (name === here.config.region
+      ? here.singletons.voter.cast(request, brief)
+      : here.asServer(name).federation.vote(request, brief));
+    if (Rejection !== "") throw votersChange(former, Rejection);
+  }
+}
+
+/** Of those regions that respond. Throws if one of them cannot vote. */
+export async function singletonReports(
+  key: JobKey,
+  names: readonly string[],
+  { signal }: WriteCall,
+  here: Region,
+): Promise<Map<string, SingletonReport>> {
+  const { config, view, clock, singletons } = here;
+  const untilMs = clock.monotonicMs() + RAISE_TIMEOUT_MS;
+  const request = RegionReportRequest.create({ Singletons: [key] });
+  const ask = async (name: string): Promise<[string, SingletonReport][]> => {
+    const report =
+      name === config.region
+        ? { LogVersion: view.logVersion, Singletons: [singletons.report(key)] }
+        : await here
+            .asServer(name)
+            .federation.report(request, { signal, timeoutMs: ASK_TIMEOUT_MS })
+            .catch(undefinedIfUnreachable);
+    if (report === undefined) return [];
+    const isEarly = report.LogVersion < SINGLETON_LOG_VERSION && clock.monotonicMs() < untilMs;
+    if (isEarly && (await pause(clock, RAISE_POLL_MS, signal))) return await ask(name);
+    requireLogVersion(name, report.LogVersion);
+    return report.Singletons.map((it) => [name, it]);
+  };
+  return new Map((await Promise.all(names.map(ask))).flat());
+}
+
+function undefinedIfUnreachable(error: unknown): undefined {
+  if (isUnreachable(error)) return undefined;
+  throw rejection(`another region rejects the request for its report: ${(error as Error).message}`);
+}
+
+function isOf({ Vote }: SingletonReport, Voters: readonly string[]): boolean {
+  return Vote?.Ballot === undefined || sameVoters(Vote.Ballot, { Voters });
+}
+
+function rejection(reason: string): SteppeError {
+  return new SteppeError("refused", `the job cannot run as a singleton: ${reason}`);
+}
+
+function votersChange(former: ReadonlySet<string>, problem: string): SteppeError {
+  const rule = "can change only after a global stop, once its tasks have ended";
+  return new SteppeError("refused", `the singleton's voters (${[...former].join(", ")}) ${rule}: ${problem}`);
+}

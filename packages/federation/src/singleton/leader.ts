@@ -1,0 +1,237 @@
+// Carries out `decideSingleton` for each singleton during one term. Steps wait for other regions, so each job takes them
+// beside the leader's loop, one at a time.
+
+import { cronTicks } from "@steppe/control";
+import { regionsOf, SECOND, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
+import { Ballot, UpdateLease } from "@steppe/proto";
+import { settled } from "@steppe/server";
+import { type Changes, isSingleton, type JobKey, type JobView, type StateView } from "@steppe/state";
+import type { LeaderContext } from "../context.ts";
+import { placementFailure } from "../view/job-report.ts";
+import type { FederationView } from "../view/view.ts";
+import {
+  decideSingleton,
+  isFounded,
+  isFree,
+  newestBallot,
+  reportsOf,
+  type SingletonCase,
+  type SingletonStep,
+} from "./decide.ts";
+import { dueLaunches } from "./launches.ts";
+import { isLost } from "./report.ts";
+import type { Singletons } from "./singletons.ts";
+
+const RETRY_MS = 400;
+
+export interface SingletonContext extends LeaderContext {
+  readonly singletons: Singletons;
+}
+
+/** Times are monotonic milliseconds. */
+interface Memory {
+  /** Infinite while a step is under way. */
+  notBefore: number;
+  renewedAt: number;
+  freeSince?: number | undefined;
+  blockedSince?: number | undefined;
+  /** The last that was logged. */
+  problem?: string | undefined;
+}
+
+/** This region's singletons, and the leases that it still has of purged ones. */
+export function singletonKeys(state: StateView): JobKey[] {
+  const jobs = [...state.jobs.multiregion].filter(({ job }) => isSingleton(state, job)).map(({ key }) => key);
+  const leases = [...state.singletons].flatMap(([key, { Status }]) => (Status === "ended" ? [] : key));
+  return [...new Set([...jobs, ...leases])];
+}
+
+export class SingletonLeader {
+  readonly #term: number;
+  readonly #context: SingletonContext;
+  readonly #signal: AbortSignal;
+  readonly #wake: () => void;
+  #memories = new Map<JobKey, Memory>();
+
+  constructor(term: number, context: SingletonContext, signal: AbortSignal, wake: () => void) {
+    this.#wake = wake;
+    this.#term = term;
+    this.#context = context;
+    this.#signal = signal;
+  }
+
+  /** Whether an entry may allow a step that should not wait for the next round. A renewal does not. */
+  isAffectedBy({ tables, votes, singletons, jobs }: Changes): boolean {
+    const { state } = this.#context;
+    const isOfSingleton = (key: JobKey) => {
+      const job = state.jobs.byKey.get(key)?.job;
+      return job !== undefined && isSingleton(state, job);
+    };
+    return singletons.size > 0 || (votes.size > 0 && tables.has("failover")) || [...jobs].some(isOfSingleton);
+  }
+
+  advance(view: FederationView): void {
+    const { state, clock } = this.#context;
+    const fresh = (): Memory => ({ notBefore: 0, renewedAt: -Infinity });
+    this.#memories = new Map(singletonKeys(state).map((key) => [key, this.#memories.get(key) ?? fresh()]));
+    for (const [key, memory] of this.#memories) {
+      if (clock.monotonicMs() < memory.notBefore) continue;
+      const given = this.#caseOf(key, view, memory);
+      const step = decideSingleton(given);
+      if (step.kind === "wait") continue;
+      void this.#run(step, given, memory);
+    }
+  }
+
+  async #run(step: SingletonStep, given: SingletonCase, memory: Memory): Promise<void> {
+    const { clock, logger } = this.#context;
+    memory.notBefore = Infinity;
+    // Stopping leftovers has no effect on the lease that would tell that it is done.
+    let mustPause = step.kind === "end" && given.isBusy;
+    try {
+      await this.#take(step, given, memory);
+      memory.problem = undefined;
+    } catch (error) {
+      const problem = (error as Error).message;
+      if (!this.#signal.aborted && problem !== memory.problem)
+        logger.warn(
+          { job: given.here.Key, step: step.kind, problem },
+          "a step on a singleton's lease failed; trying again",
+        );
+      memory.problem = problem;
+      mustPause = true;
+    }
+    memory.notBefore = mustPause ? clock.monotonicMs() + RETRY_MS : 0;
+    if (!mustPause && step.kind !== "keep") this.#wake();
+  }
+
+  #caseOf(key: JobKey, { peers }: FederationView, memory: Memory): SingletonCase {
+    const { region, state, clock, singletons } = this.#context;
+    const entry = state.jobs.byKey.get(key);
+    const policy = entry && singletonPolicyOf(entry.job);
+    const here = singletons.report(key);
+    const { Lease: lease } = here;
+    // Until its first poll has ended, a region is neither heard nor gone.
+    const heard = [...peers].filter(([, { report, isPolled }]) => report !== undefined || !isPolled);
+    const others = new Map(
+      heard.map(([name, { report }]) => [name, report?.Singletons.find(({ Key }) => Key === key)]),
+    );
+    const majority = singletons.rules.majorityOf(policy?.voters.length ?? 0);
+    const isIdle = lease?.Status === "held" && lease.Allocations.length === 0;
+    const nowMs = clock.monotonicMs();
+    memory.freeSince = isFree({ policy, here, others, majority }) ? (memory.freeSince ?? nowMs) : undefined;
+    memory.blockedSince =
+      isIdle && entry && isBlocked(state, entry, here.Obstacle) ? (memory.blockedSince ?? nowMs) : undefined;
+    return {
+      region,
+      policy,
+      regions: entry === undefined ? [] : regionsOf(entry.job),
+      here,
+      others,
+      majority,
+      freeForMs: nowMs - (memory.freeSince ?? nowMs),
+      blockedForMs: nowMs - (memory.blockedSince ?? nowMs),
+      hasLapsed: lease?.Ballot !== undefined && singletons.voter.hasLapsed(lease.Ballot),
+      hasLostAllocation: lease?.Allocations.some(({ ID }) => isLost(state.allocations.get(ID))) ?? false,
+      isBusy: entry !== undefined && isBusy(state, entry),
+    };
+  }
+
+  async #take(step: SingletonStep, given: SingletonCase, memory: Memory): Promise<void> {
+    const { Key, Lease: lease } = given.here;
+    const ballot = lease?.Ballot ?? Ballot.create({ Key });
+    const { quorum } = this.#context.singletons;
+    switch (step.kind) {
+      case "acquire":
+        return await this.#acquire(given, step.reason);
+      case "keep":
+        return await this.#keep(given, ballot, memory);
+      case "stop":
+        return await this.#write({ ...ballot, Successor: step.successor }, "stopping", step.reason);
+      case "release": {
+        const { isGranted, problems } = await quorum.release(ballot);
+        if (!isGranted && !given.hasLapsed) throw new Error(problems.join("; "));
+        return await this.#write(ballot, "ended", lease?.Reason ?? "");
+      }
+      case "end":
+        return await this.#write(ballot, "ended", step.reason);
+    }
+  }
+
+  async #acquire(given: SingletonCase, reason: string): Promise<void> {
+    const { region: Holder, clock, singletons } = this.#context;
+    const { policy, here } = given;
+    if (policy === undefined) return;
+    const reports = reportsOf(given);
+    const last = newestBallot(reports);
+    // The clock keeps epochs rising where voters have lost their data, and from one job ID to another.
+    const Epoch = Math.max((last?.Epoch ?? 0) + 1, Math.floor(clock.wallNs() / SECOND));
+    const ballot = Ballot.create({ Key: here.Key, Voters: [...policy.voters], Epoch, Holder, TTL: policy.ttl });
+    const founded = isFounded(policy, reports);
+    const { isGranted, votes, problems } = await singletons.quorum.acquire(ballot, founded);
+    if (!isGranted) {
+      // The votes that it did get would hold up the next attempt for a whole TTL.
+      await singletons.quorum.release({ ...ballot, Successor: Holder }, founded);
+      throw new Error(problems.join("; "));
+    }
+    const highest = (field: "Reserved" | "Accounted") => Math.max(...votes.map(({ Ballot }) => Ballot?.[field] ?? 0));
+    await this.#write({ ...ballot, Reserved: highest("Reserved"), Accounted: highest("Accounted") }, "held", reason);
+  }
+
+  /** Nodes renew the lease while they run its tasks. Until then, and between launches, the leader does. */
+  async #keep({ here }: SingletonCase, ballot: Ballot, memory: Memory): Promise<void> {
+    const { state, clock, logger } = this.#context;
+    const entry = state.jobs.byKey.get(here.Key);
+    const due =
+      entry && dueLaunches(entry, ballot, { now: clock.wallNs(), isOverlapping: isBusy(state, entry) }, cronTicks);
+    if (entry === undefined || due === undefined) {
+      const isDue = clock.monotonicMs() - memory.renewedAt >= singletonTimingOf(ballot.TTL).renewEveryMs / 2;
+      if (!isDue || here.Lease?.Allocations.length) return;
+      memory.renewedAt = clock.monotonicMs();
+      return await this.#renew(ballot);
+    }
+    const { latest, launches, missed } = due;
+    // No later holder launches this time, whatever becomes of the launch here.
+    if (launches) await this.#renew({ ...ballot, Reserved: latest });
+    const next = { ...ballot, Reserved: Math.max(latest, ballot.Reserved), Accounted: latest };
+    await this.#write(next, "held", here.Lease?.Reason ?? "", { Missed: missed, Launch: launches ? latest : 0 });
+    for (const { From, To, Reason } of missed) {
+      const [from, to] = [From, To].map((time) => new Date(time / 1e6).toISOString());
+      logger.warn({ job: here.Key, from, to, reason: Reason }, "a periodic singleton has missed a launch");
+    }
+    await this.#renew(next);
+  }
+
+  async #renew(ballot: Ballot): Promise<void> {
+    const { isGranted, problems } = await this.#context.singletons.quorum.renew(ballot);
+    if (!isGranted) throw new Error(problems.join("; "));
+  }
+
+  async #write(ballot: Ballot, Status: string, Reason: string, more: Partial<UpdateLease> = {}): Promise<void> {
+    const { propose, state, logger } = this.#context;
+    const { Key, Epoch } = ballot;
+    const [Namespace, JobID] = [Key.slice(0, Key.indexOf("/")), Key.slice(Key.indexOf("/") + 1)];
+    const isNews = state.singletons.get(Key)?.Status !== Status;
+    const value = UpdateLease.create({ ...more, Term: this.#term, Namespace, JobID, Ballot: ballot, Status, Reason });
+    settled(await propose({ $case: "UpdateLease", value }, { signal: this.#signal }), "");
+    if (isNews)
+      logger.info({ job: Key, epoch: Epoch, status: Status, reason: Reason }, "the lease of a singleton has changed");
+  }
+}
+
+function launchesOf({ jobs }: StateView, { children }: JobView): JobView[] {
+  return [...children]
+    .flatMap((key) => jobs.byKey.get(key) ?? [])
+    .filter(({ job }) => job.Status !== "dead" && !job.Stop);
+}
+
+function isBusy(state: StateView, entry: JobView): boolean {
+  return (!entry.job.Stop && entry.liveAllocations > 0) || launchesOf(state, entry).length > 0;
+}
+
+/** A periodic job has nothing to place between its launches, so a lack of nodes counts too. */
+function isBlocked(state: StateView, entry: JobView, obstacle: string): boolean {
+  const isScaledDown = entry.job.TaskGroups.every(({ Count }) => Count === 0);
+  const isUnplaced = ({ job }: JobView) => job.TaskGroups.some(({ Name }) => placementFailure(state, job, Name));
+  return !isScaledDown && (obstacle !== "" || [entry, ...launchesOf(state, entry)].some(isUnplaced));
+}

@@ -1,0 +1,110 @@
+// Asks a singleton's voters to grant, renew or release a lease. Any server can: it needs no leader, and a renewal does not
+// even need this region's log.
+
+import type { Call } from "@steppe/model";
+import { type Ballot, type Vote, VoteRequest, type VoteResponse } from "@steppe/proto";
+import type { RouteTo } from "../context.ts";
+import type { LeaseRules } from "./rules.ts";
+import type { Voter } from "./voter.ts";
+
+const VOTE_TIMEOUT_MS = 2_000;
+
+export interface QuorumNeeds {
+  readonly region: string;
+  readonly voter: Pick<Voter, "cast">;
+  readonly route: RouteTo;
+  readonly rules: LeaseRules;
+}
+
+export interface Tally {
+  readonly isGranted: boolean;
+  /** The votes for the ballot. */
+  readonly votes: readonly Vote[];
+  /** What each of the other voters said, as far as it was waited for. */
+  readonly problems: readonly string[];
+}
+
+interface Question {
+  readonly ballot: Ballot;
+  /** How many votes grant it, and which ones count. */
+  readonly needed: number;
+  readonly counts: (vote: Vote) => boolean;
+  /** Whether this region's vote must be among them. */
+  readonly needsOwn: boolean;
+  readonly Founded: boolean;
+  readonly Confirms?: string[];
+}
+
+export class Quorum {
+  readonly #needs: QuorumNeeds;
+
+  constructor(needs: QuorumNeeds) {
+    this.#needs = needs;
+  }
+
+  /**
+   * A voter that has never heard of the job cannot be told from one that was wiped. So the first lease needs all voters,
+   * none of which may know of an earlier one, and a second round confirms their votes.
+   */
+  async acquire(ballot: Ballot, isFounded: boolean): Promise<Tally> {
+    const question = { ...this.#byMajority(ballot), needsOwn: true };
+    if (isFounded) return await this.#ask(question);
+    const counts = ({ Founded }: Vote) => !Founded;
+    const first = await this.#ask({ ...question, needed: ballot.Voters.length, counts, Founded: false });
+    if (!first.isGranted) return first;
+    return await this.#ask({ ...question, Founded: false, Confirms: first.votes.map((it) => it.Unconfirmed) });
+  }
+
+  renew(ballot: Ballot): Promise<Tally> {
+    return this.#ask(this.#byMajority(ballot));
+  }
+
+  /** It only saves waiting, so any vote counts. */
+  release(ballot: Ballot, Founded = true): Promise<Tally> {
+    const released = { ...ballot, Released: true };
+    return this.#ask({ ...this.#byMajority(released), counts: () => true, needsOwn: true, Founded });
+  }
+
+  #byMajority(ballot: Ballot): Question {
+    const { rules } = this.#needs;
+    const needed = rules.majorityOf(ballot.Voters.length);
+    return { ballot, needed, counts: rules.counts, needsOwn: false, Founded: true };
+  }
+
+  /** Resolves as soon as the ballot is granted. This region votes last, and only if that grants it. */
+  #ask({ ballot, needed, counts, needsOwn, Founded, Confirms = [] }: Question): Promise<Tally> {
+    const { region } = this.#needs;
+    const request = VoteRequest.create({ Ballot: ballot, Founded, Confirms });
+    const { promise, resolve } = Promise.withResolvers<Tally>();
+    const votes = new Map<string, Vote>();
+    const problems: string[] = [];
+    const counted = () => [...votes.values()].filter(counts).length;
+    let own: Promise<void> | undefined;
+    const collect = async (name: string) => {
+      const { Rejection, Vote } = await this.#send(name, request);
+      if (Rejection === "" && Vote !== undefined) votes.set(name, Vote);
+      if (Vote === undefined || Rejection !== "" || !counts(Vote))
+        problems.push(`region "${name}": ${Rejection || "its vote does not count yet"}`);
+      if (counted() >= needed && (!needsOwn || votes.has(region)))
+        resolve({ isGranted: true, votes: [...votes.values()], problems });
+    };
+    const others = ballot.Voters.filter((name) => name !== region).map(async (name) => {
+      await collect(name);
+      if (counted() >= needed - 1) own ??= collect(region);
+      await own;
+    });
+    void Promise.all(others).then(() => resolve({ isGranted: false, votes: [...votes.values()], problems }));
+    return promise;
+  }
+
+  /** An error is a rejection without a vote. */
+  async #send(name: string, request: VoteRequest): Promise<VoteResponse> {
+    const { region, voter, route } = this.#needs;
+    const call: Call = { signal: new AbortController().signal, timeoutMs: VOTE_TIMEOUT_MS };
+    try {
+      return await (name === region ? voter.cast(request, call) : route(name).federation.vote(request, call));
+    } catch (error) {
+      return { Rejection: (error as Error).message, Vote: undefined };
+    }
+  }
+}

@@ -1,0 +1,103 @@
+// What every server does for singletons: it votes, reports, and renews leases for the nodes that run their tasks.
+// A lease is thus renewed only while a node asks for it, and no deadline ever passes from one clock to another.
+
+import type { NodeLiveness } from "@steppe/control";
+import { MILLISECOND, singletonTimingOf } from "@steppe/model";
+import {
+  type Ballot,
+  type NodeLeaseRequest,
+  NodeLeaseResponse,
+  type SingletonLease,
+  type SingletonReport,
+} from "@steppe/proto";
+import { admissionProblem, type JobKey, leaseAdmitting, sameLease } from "@steppe/state";
+import type { RouteTo } from "../context.ts";
+import { Quorum, type Tally } from "./quorum.ts";
+import { isLost, singletonReportOf } from "./report.ts";
+import type { LeaseRules } from "./rules.ts";
+import { Voter, type VoterNeeds } from "./voter.ts";
+
+const ADMISSION_TIMEOUT_MS = 2_000;
+
+export interface SingletonNeeds extends VoterNeeds {
+  readonly region: string;
+  readonly route: RouteTo;
+  readonly nodes: NodeLiveness;
+  /** Waits until the state has what any server of the region has acknowledged. */
+  catchUp(timeoutMs: number): Promise<void>;
+}
+
+interface Renewal {
+  readonly ballot: Ballot;
+  readonly sentMs: number;
+  readonly tally: Promise<Tally>;
+}
+
+export class Singletons {
+  readonly rules: LeaseRules;
+  readonly voter: Voter;
+  readonly quorum: Quorum;
+  readonly #needs: SingletonNeeds;
+  /** The last of each job, which its other allocations share for half an interval. */
+  readonly #renewals = new Map<JobKey, Renewal>();
+
+  constructor(needs: SingletonNeeds) {
+    this.#needs = needs;
+    this.rules = needs.rules;
+    this.voter = new Voter(needs);
+    this.quorum = new Quorum({ ...needs, voter: this.voter });
+  }
+
+  report(key: JobKey): SingletonReport {
+    return singletonReportOf(key, this.#needs, this.voter.expiresInMs(key) === 0);
+  }
+
+  /** The caller has checked who the node is. */
+  async renewFor({ Node, AllocID, Epoch }: NodeLeaseRequest): Promise<NodeLeaseResponse> {
+    const { state, clock } = this.#needs;
+    const receivedMs = clock.monotonicMs();
+    const isCurrent = (it: SingletonLease | undefined) => it !== undefined && [0, it.Ballot?.Epoch].includes(Epoch);
+    if (!isCurrent(leaseAdmitting(state, AllocID))) {
+      await this.#needs.catchUp(ADMISSION_TIMEOUT_MS);
+      const problem = Epoch === 0 ? await this.#admit(AllocID, Node?.NodeID) : undefined;
+      if (problem !== undefined) return denied("waiting", problem);
+    }
+    const lease = leaseAdmitting(state, AllocID);
+    const isOwn = lease?.Allocations.some(({ ID, NodeID }) => ID === AllocID && NodeID === Node?.NodeID);
+    if (lease?.Ballot === undefined || !isCurrent(lease) || !isOwn || lease.Status === "ended")
+      return denied("revoked", "the region's lease has ended");
+    if (isLost(state.allocations.get(AllocID))) return denied("revoked", "the servers have given the allocation up");
+    // This server may merely be cut off from its log. If not, the leader ends the lease.
+    if (this.voter.hasLapsed(lease.Ballot)) return denied("waiting", "the lease was not renewed in time");
+
+    const { sentMs, tally } = this.#renewal(lease.Ballot);
+    const { isGranted, problems } = await tally;
+    if (!isGranted) return denied("waiting", `no majority of the voters renews the lease: ${problems.join("; ")}`);
+    const Age = Math.ceil(Math.max(0, receivedMs - sentMs) * MILLISECOND);
+    return { Status: "granted", Reason: "", Epoch: lease.Ballot.Epoch, TTL: lease.Ballot.TTL, Age };
+  }
+
+  /** Resolves with why the allocation may not start. */
+  async #admit(AllocID: string, nodeId: string | undefined): Promise<string | undefined> {
+    const { state, propose } = this.#needs;
+    const allocation = state.allocations.get(AllocID);
+    if (allocation === undefined || allocation.NodeID !== nodeId) return "the allocation is not known";
+    if (leaseAdmitting(state, AllocID) !== undefined) return undefined;
+    const admit = () => propose({ $case: "AdmitAllocation", value: { AllocID } }, { timeoutMs: ADMISSION_TIMEOUT_MS });
+    return admissionProblem(state, allocation) ?? (await admit()).Refusal?.Message;
+  }
+
+  #renewal(ballot: Ballot): Renewal {
+    const sentMs = this.#needs.clock.monotonicMs();
+    const last = this.#renewals.get(ballot.Key);
+    const sharedForMs = singletonTimingOf(ballot.TTL).renewEveryMs / 2;
+    if (last && sameLease(last.ballot, ballot) && sentMs - last.sentMs < sharedForMs) return last;
+    const renewal = { ballot, sentMs, tally: this.quorum.renew(ballot) };
+    this.#renewals.set(ballot.Key, renewal);
+    return renewal;
+  }
+}
+
+function denied(Status: "waiting" | "revoked", Reason: string): NodeLeaseResponse {
+  return NodeLeaseResponse.create({ Status, Reason });
+}

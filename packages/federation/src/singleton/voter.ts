@@ -1,0 +1,71 @@
+// One server's part in its region's votes. The log keeps the promises; the server times them.
+//
+// 1. A vote has expired once this server has seen it unchanged for its whole time, on the monotonic clock. The command
+//    that replaces it names its index, and is rejected if it has been renewed since.
+// 2. A region that lost data may have forgotten a promise. Its vote counts again once this server, which started after
+//    the loss, has been up for as long as a promise lasts.
+
+import type { OnApplied, Propose } from "@steppe/control";
+import { type Call, type Clock, SteppeError } from "@steppe/model";
+import type { Ballot, VoteRequest, VoteResponse } from "@steppe/proto";
+import { type JobKey, SINGLETON_LOG_VERSION, type StateView, sameLease } from "@steppe/state";
+import type { LeaseRules } from "./rules.ts";
+
+export interface VoterNeeds {
+  readonly state: StateView;
+  readonly propose: Propose;
+  readonly onApplied: OnApplied;
+  readonly clock: Clock;
+  readonly rules: LeaseRules;
+}
+
+export class Voter {
+  readonly #needs: VoterNeeds;
+  readonly #startedMs: number;
+  readonly #startedNs: number;
+  readonly #changedAtMs = new Map<JobKey, number>();
+
+  constructor(needs: VoterNeeds) {
+    const { clock, onApplied } = needs;
+    this.#needs = needs;
+    this.#startedMs = clock.monotonicMs();
+    this.#startedNs = clock.wallNs();
+    onApplied(({ changes }) => {
+      for (const key of changes.votes) this.#changedAtMs.set(key, clock.monotonicMs());
+    });
+  }
+
+  /** 0 if there is no vote, or it has expired. */
+  expiresInMs(key: JobKey): number {
+    const { state, clock, rules } = this.#needs;
+    const ballot = state.votes.get(key)?.Ballot;
+    const unchangedMs = clock.monotonicMs() - (this.#changedAtMs.get(key) ?? this.#startedMs);
+    return ballot === undefined ? 0 : Math.max(0, rules.expiresAfterMs(ballot.TTL) - unchangedMs);
+  }
+
+  /**
+   * Whether another region may have held the lease since this one did. The holder casts its own vote last, so that vote
+   * tells when a majority last agreed. A lapsed lease is never renewed: a wiped voter would accept its old epoch.
+   */
+  hasLapsed(ballot: Ballot): boolean {
+    const { state, clock } = this.#needs;
+    const vote = state.votes.get(ballot.Key);
+    if (vote === undefined || !sameLease(vote.Ballot, ballot) || vote.Ballot?.Released) return true;
+    // Only the wall clock knows for how long the whole region was down.
+    const isOld = !this.#changedAtMs.has(ballot.Key) && clock.wallNs() - vote.Time > ballot.TTL;
+    return isOld || this.expiresInMs(ballot.Key) === 0;
+  }
+
+  async cast({ Ballot, Founded, Confirms }: Omit<VoteRequest, "Write">, { timeoutMs }: Call): Promise<VoteResponse> {
+    const { state, propose, clock, rules } = this.#needs;
+    if (Ballot === undefined) throw new SteppeError("invalid", "Ballot must be specified");
+    if (state.logVersion < SINGLETON_LOG_VERSION) throw new SteppeError("refused", "its log version is not raised yet");
+    const before = state.votes.get(Ballot.Key);
+    const ExpiredIndex = before !== undefined && this.expiresInMs(Ballot.Key) === 0 ? before.Index : 0;
+    const hasWaited = clock.monotonicMs() - this.#startedMs >= rules.expiresAfterMs(Ballot.TTL);
+    const ForgottenBefore = Founded && hasWaited ? this.#startedNs : 0;
+    const value = { Ballot, ExpiredIndex, Confirms, ForgottenBefore };
+    const { Refusal } = await propose({ $case: "CastVote", value }, { timeoutMs });
+    return { Rejection: Refusal?.Message ?? "", Vote: state.votes.get(Ballot.Key) };
+  }
+}

@@ -1,0 +1,103 @@
+// This region as the holder of a singleton's lease. The log orders admissions and the end of the lease, so a lease that
+// is no longer held and lists no allocation has no task left.
+import {
+  type AdmitAllocation,
+  DeregisterJob,
+  type MissedLaunch,
+  type Outcome,
+  type SingletonLease,
+  type UpdateLease,
+} from "@steppe/proto";
+import { type JobKey, jobKey } from "../changes.ts";
+import type { State } from "../state.ts";
+import { done, refuse, type Step } from "../step.ts";
+import type { AllocationView, StateView } from "../view.ts";
+import { leaseKeyOf } from "../wanted-count.ts";
+import { followCounts } from "./deployment-totals.ts";
+import { deregisterJob } from "./deregister-job.ts";
+import { createEvaluation } from "./evaluations.ts";
+import { launchChild } from "./launch-periodic.ts";
+import { termPassed } from "./lease.ts";
+import { sameLease } from "./singleton-votes.ts";
+
+const MISSED_KEPT = 16;
+/** Within an epoch, a lease only moves forward. */
+const STATUSES = ["held", "stopping", "ended"];
+
+export function updateLease(state: State, step: Step, command: UpdateLease): Outcome {
+  const { Term, Namespace, JobID, Ballot, Status, Reason } = command;
+  if (Term !== 0 && termPassed(state, Term)) return refuse(step, "stale-term", "the lease term has passed");
+  const key = jobKey(Namespace, JobID);
+  const before = state.singletons.get(key);
+  const same = sameLease(before?.Ballot, Ballot) ? before : undefined;
+  const mayFollow = same
+    ? STATUSES.indexOf(Status) >= STATUSES.indexOf(same.Status)
+    : Term !== 0 && (before === undefined || before.Status === "ended");
+  if (!mayFollow) return refuse(step, "refused", "the singleton's lease has changed meanwhile");
+  // A leader that missed the outcome proposes the same times again.
+  const isRepeat =
+    command.Missed.length + command.Launch > 0 && (Ballot?.Accounted ?? 0) <= (same?.Ballot?.Accounted ?? 0);
+  if (isRepeat) return done(step);
+
+  const interrupted = Status === "held" ? [] : stopLaunches(state, step, key, Reason);
+  const Missed = [...(before?.Missed ?? []), ...command.Missed, ...interrupted].slice(-MISSED_KEPT);
+  const Since = same?.Status === Status ? same.Since : step.time;
+  const Allocations = same?.Allocations ?? [];
+  state.putSingleton(step, { Namespace, JobID, Ballot, Status, Reason, Since, Allocations, Missed });
+
+  const job = state.jobs.byKey.get(key);
+  if (job === undefined || job.job.Stop) return done(step);
+  if (job.job.Periodic !== undefined)
+    return command.Launch === 0 ? done(step) : launchChild(state, step, job, command.Launch);
+  followCounts(state, step, job);
+  createEvaluation(state, step, job.job, "region-failover");
+  state.refreshStatus(step, job);
+  return done(step);
+}
+
+/** A launch must not go on when the region holds the lease again. Its parent may have been purged. */
+function stopLaunches(state: State, step: Step, key: JobKey, reason: string): MissedLaunch[] {
+  const launches = [...state.jobs.byKey.values()].filter(
+    ({ job }) => job.ParentID !== "" && job.Status !== "dead" && !job.Stop && leaseKeyOf(job) === key,
+  );
+  return launches.map(({ job: { Namespace, ID } }) => {
+    deregisterJob(state, step, DeregisterJob.create({ Namespace, JobID: ID }));
+    const time = Number(ID.slice(ID.lastIndexOf("-") + 1)) * 1e9;
+    return { From: time, To: time, Reason: `it was stopped before its end: ${reason}` };
+  });
+}
+
+export function admitAllocation(state: State, step: Step, { AllocID }: AdmitAllocation): Outcome {
+  const allocation = state.allocations.get(AllocID);
+  if (allocation === undefined) return refuse(step, "refused", "the allocation is not known");
+  const lease = state.singletons.get(leaseKeyOf(allocation.Job));
+  if (lease?.Allocations.some(({ ID }) => ID === AllocID)) return done(step);
+  const problem = admissionProblem(state, allocation);
+  if (lease === undefined || problem !== undefined) return refuse(step, "refused", problem ?? "");
+  const { ID, Name, NodeID } = allocation;
+  state.putSingleton(step, { ...lease, Allocations: [...lease.Allocations, { ID, Name, NodeID }] });
+  return done(step);
+}
+
+/** Why an allocation of a singleton may not start now. */
+export function admissionProblem({ singletons }: StateView, allocation: AllocationView): string | undefined {
+  const lease = singletons.get(leaseKeyOf(allocation.Job));
+  if (lease?.Status !== "held") return "the region does not hold the lease";
+  if (allocation.terminal) return "the allocation has been stopped";
+  const previous = lease.Allocations.find(({ Name }) => Name === allocation.Name);
+  return previous && `allocation ${previous.ID} has not ended yet`;
+}
+
+/** The lease under which an allocation was admitted, even if the allocation has been purged since. */
+export function leaseAdmitting({ singletons, allocations }: StateView, id: string): SingletonLease | undefined {
+  const job = allocations.get(id)?.Job;
+  const candidates = job === undefined ? [...singletons.values()] : [singletons.get(leaseKeyOf(job))];
+  return candidates.find((it) => it?.Allocations.some(({ ID }) => ID === id));
+}
+
+/** Only a node's own word counts: an allocation that the servers call lost may still run. */
+export function noteEnded(state: State, step: Step, id: string, clientStatus: string): void {
+  if (state.singletons.size === 0 || (clientStatus !== "complete" && clientStatus !== "failed")) return;
+  const lease = leaseAdmitting(state, id);
+  if (lease) state.putSingleton(step, { ...lease, Allocations: lease.Allocations.filter(({ ID }) => ID !== id) });
+}
