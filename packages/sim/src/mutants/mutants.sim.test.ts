@@ -6,7 +6,7 @@ import { MUTANTS, type Mutant } from "./mutants.ts";
 /** Seeds tried until one finds it. */
 const SEEDS_MAX = 40;
 
-/** One for each promise in docs/architecture.md that has a mutant, and for the lease and failover. */
+/** One for each promise in docs/architecture.md that has a mutant, and for the lease, failover and singletons. */
 const IN_THE_GATE = [
   "a write is acknowledged before it is appended",
   "a replica applies other bytes than the log's",
@@ -15,6 +15,11 @@ const IN_THE_GATE = [
   "a wake-up of blocking queries is lost",
   "fencing is ignored",
   "failover needs no majority",
+  "no region waits for a singleton's lease",
+  "a minority grants a lease",
+  "a wiped voter counts at once",
+  "a node counts its lease from the response",
+  "a node ignores its deadline",
 ];
 
 test("the gate's mutants exist", () => {

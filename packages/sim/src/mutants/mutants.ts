@@ -5,6 +5,8 @@ import { failoverPlanOf } from "../failover/plan.ts";
 import type { Fault } from "../faults/faults.ts";
 import type { Life } from "../kernel/life.ts";
 import { type Plan, planOf } from "../run.ts";
+import type { EpisodeName as SingletonEpisode } from "../singleton/episodes.ts";
+import { singletonPlanOf } from "../singleton/plan.ts";
 import { type Parts, REAL_PARTS } from "../world/parts.ts";
 import {
   dropPlanCheck,
@@ -27,6 +29,7 @@ import {
   takeRegionalForSubmitted,
 } from "./regions.ts";
 import { acknowledgeEarly, loseAssignments, serveStale } from "./services.ts";
+import { countFromResponse, countUnconfirmed, grantByMinority, ignoreDeadline, waitForNothing } from "./singleton.ts";
 
 export interface Mutant {
   readonly name: string;
@@ -121,6 +124,10 @@ function slowLease(real: Clock, life: Life): Clock {
 }
 
 const only = (episode: EpisodeName) => (seed: number) => failoverPlanOf(seed, { episode });
+
+/** A service whose tasks ignore their kill signal. */
+const stubborn = (episode: SingletonEpisode) => (seed: number) =>
+  singletonPlanOf(seed, { episode, settings: { runsMs: undefined, exitsMs: undefined, killTimeoutMs: 30_000 } });
 
 function inEachSize(name: string, check: string, parts: Partial<Parts>, episode: EpisodeName): Mutant[] {
   return [3, 4, 5].map((regions) =>
@@ -217,4 +224,19 @@ export const MUTANTS: readonly Mutant[] = [
     { decideFailover: multiplyBadVersion },
     "bad update everywhere",
   ),
+  mutant(
+    "no region waits for a singleton's lease",
+    ["one holder"],
+    { leaseRules: waitForNothing },
+    stubborn("isolate"),
+  ),
+  mutant("a minority grants a lease", ["one holder"], { leaseRules: grantByMinority }, stubborn("isolate")),
+  mutant("a wiped voter counts at once", ["one holder"], { leaseRules: countUnconfirmed }, stubborn("wiped voter")),
+  mutant(
+    "a node counts its lease from the response",
+    ["one holder"],
+    { allocationLease: countFromResponse },
+    stubborn("late grant"),
+  ),
+  mutant("a node ignores its deadline", ["one holder"], { allocationLease: ignoreDeadline }, stubborn("isolate")),
 ];

@@ -3,7 +3,6 @@ import {
   AUTHORITATIVE,
   all,
   crash,
-  cut,
   cutLink,
   down,
   type Episode as EpisodeOf,
@@ -12,6 +11,7 @@ import {
   later,
   next,
   noNodes,
+  others,
   partialCut,
   split,
   WAYS,
@@ -63,6 +63,18 @@ const lateGrant: Episode = all<Command>(
   later(1000, all(lasting(3600, pauseAgents), apart("both"))),
 );
 
+/** The holder stops with its own vote on the way to its log, and goes on when the successor's lease has expired too. */
+const sleepThroughSuccessor: Episode = all<Command>(
+  ([{ name }], { atMs }) => [{ kind: "bad-log", region: name, slowMs: 1500, atMs: atMs - 1500, forMs: 1500 }],
+  lasting(42_000, all(oneOf(stallLog, pauseLeader, noServers), apart("both"))),
+);
+const loseLog: Episode = ([{ name }], { atMs }, random) => [
+  { kind: "log-loss", region: name, how: random.pick(["tail", "gone"]), share: random.fraction(), atMs, forMs: 1000 },
+];
+const jumpClock: Episode = ([{ name }], { atMs }, random) => [
+  { kind: "clock-jump", machine: `${name}-leader`, ms: Math.round(random.between(-20_000, 20_000)), atMs, forMs: 0 },
+];
+
 const drain = between("drain", "undrain");
 const brief = (episode: Episode): Episode => lasting(2000, episode);
 
@@ -93,7 +105,7 @@ export const EPISODES = {
   "partial cut": [partialCut],
   split: [split],
   "isolated successor": [next(isolate), "stays"],
-  "lost majority": [all(minority(crash), ([_, ...rest], ...given) => crash([...rest.reverse(), _] as never, ...given))],
+  "lost majority": [others(oneOf(crash, isolate))],
   "flapping region": [flapping(isolate)],
   "flapping links": [all(flapping(cutLink), next(flapping(cutLink)), next(next(flapping(cutLink))))],
   "two losses": [all(lasting(22_000, isolate), later(16_000, next(oneOf(crash, isolate))))],
@@ -101,11 +113,17 @@ export const EPISODES = {
     all(isolate, later(8000, next(brief(noServers))), later(14_000, next(next(brief(noServers))))),
   ],
   "long pause of a server": [pauseLeader],
+  "lost log": [loseLog],
+  "clock jump": [all(jumpClock, soon(oneOf(isolate, give("hand over"))))],
   delays: [delays],
   "delays and isolation": [all(delays, isolate)],
   "wiped holder": [loseData],
   "wiped holder behind a partition": [all(isolate, later(2000, loseData))],
-  "wiped voter": [wipedBehindPartition],
+  "wiped voter": [wipeLastVoters(17_000)],
+  "wiped voter of a longer TTL": [all(wipeLastVoters(34_000), later(1000, next(give("change TTL"))))],
+  "old holder meets a wiped voter": [
+    lasting(48_000, all(sleepThroughSuccessor, later(20_000, all(next(apart("both")), next(next(loseData)))))),
+  ],
   "wiped majority": [
     (regions, when, random) =>
       regions.slice(0, -1).flatMap((region) => later(random.below(6000), loseData)([region, ...regions], when, random)),
@@ -128,27 +146,42 @@ export const EPISODES = {
   ],
   "new TTL": [all(give("change TTL"), soon(oneOf(isolate, noNodes)))],
   "new TTL behind a partition": [all(isolate, soon(oneOf(give("change TTL"), next(give("change TTL")))))],
-  "new voters": [all(give("change regions"), soon(oneOf(isolate, split, give("hand over"))))],
-  "new voters behind a partition": [all(oneOf(isolate, split), soon(next(next(give("change regions")))))],
+  "new voters": [
+    all(give("stop -global", "purge -global"), later(4000, all(give("change regions"), soon(oneOf(isolate, split))))),
+  ],
+  "new voters beside live tasks": [
+    all(oneOf(noNodes, cutNodes), give("stop -global", "purge -global"), soon(give("change regions"))),
+  ],
+  "new voters behind a partition": [
+    all(oneOf(isolate, split), next(next(all(give("purge -global"), soon(give("change regions")))))),
+  ],
 } satisfies Record<string, readonly [Episode, Expectation?]>;
 
 export type EpisodeName = keyof typeof EPISODES;
 export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
 
+/** What an episode needs of the job to be of interest. */
+export const NEEDS: Partial<Record<EpisodeName, { readonly ttlMs?: number; readonly hasSpares?: true }>> = {
+  "wiped voter of a longer TTL": { ttlMs: 30_000 },
+  "new voters": { hasSpares: true },
+  "new voters beside live tasks": { hasSpares: true },
+  "new voters behind a partition": { hasSpares: true },
+};
+
 /**
- * The holder renews with the last region's vote alone, for longer than the successor waits. That region then loses its
- * data and its link to the holder, and finds the successor.
+ * The holder renews with a bare majority until the others' votes have expired, `afterMs` later. Then it is cut off from
+ * the rest too, and they lose their data.
  */
-function wipedBehindPartition(...[regions, when, random]: Parameters<Episode>): ReturnType<Episode> {
-  const [holder, ...rest] = regions;
-  const half = Math.floor(regions.length / 2);
-  const sides = rest.flatMap((other, n) => {
-    const after = n < rest.length - half ? 0 : 17_000;
-    const times = { atMs: when.atMs + after, forMs: when.forMs + 8000 - after };
-    const fault = { ...cut(holder, other, times, random), way: "both" } as Fault;
-    return after === 0 ? [fault] : [fault, ...loseData([other, ...regions], times, random)];
-  });
-  return sides;
+function wipeLastVoters(afterMs: number): Episode {
+  return (regions, { atMs }, random) => {
+    const [holder, ...rest] = regions;
+    return rest.flatMap((other, n) => {
+      const link = { kind: "link-cut", region: holder.name, other: other.name, way: "both" } as const;
+      if (n < (rest.length - 1) / 2) return { ...link, atMs, forMs: 2 * afterMs };
+      const when = { atMs: atMs + afterMs, forMs: afterMs };
+      return [{ ...link, ...when }, ...loseData([other, ...regions], when, random)];
+    });
+  };
 }
 
 /** One of these commands. */

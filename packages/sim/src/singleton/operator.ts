@@ -60,7 +60,11 @@ const JOB_COMMANDS = {
 } satisfies Record<string, Run>;
 
 const REGION_COMMANDS = {
-  "hand over": async () => undefined,
+  "hand over"({ client, region, operator, random }) {
+    const To = random.pick(["", operator.spec.regions[1] ?? ""]);
+    return client.insist(region, "jobs", "handover", { JobID: JOB_ID, To, ToHolder: false });
+  },
+
   drain: ({ client, region }) => client.insist(region, "operator", "drainRegion", { Draining: true }),
   undrain: ({ client, region }) => client.insist(region, "operator", "drainRegion", { Draining: false }),
   "drain node": (at) => drainNode(at, { DrainSpec: { Deadline: 2e9, IgnoreSystemJobs: false } }),

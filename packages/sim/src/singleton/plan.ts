@@ -5,7 +5,7 @@ import { type SeededRandom, seededRandom } from "../kernel/random.ts";
 import type { Plan } from "../run.ts";
 import type { RegionShape } from "../world/world.ts";
 import type { Expectation } from "./checks/liveness.ts";
-import { EPISODE_NAMES, EPISODES, type Episode, type EpisodeName } from "./episodes.ts";
+import { EPISODE_NAMES, EPISODES, type Episode, type EpisodeName, NEEDS } from "./episodes.ts";
 import type { Settings, Spec } from "./job.ts";
 import { type Command, type CommandName, RANDOM_COMMANDS } from "./operator.ts";
 
@@ -40,7 +40,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const name = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
   const [episode, promised]: readonly [Episode, Expectation?] = EPISODES[name];
   const isAlone = only !== undefined || random.chance(promised ? 0.5 : 0.25);
-  const hasSpares = name.startsWith("new voters");
+  const { hasSpares = false, ttlMs = TTL_MS } = NEEDS[name] ?? {};
   const size = hasSpares ? 5 : only ? 3 : random.pick([3, 3, 3, 3, 3, 4, 5]);
   const running = random.pick([2, 3]);
   const regions = shuffled(
@@ -57,7 +57,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
     regions: names.slice(0, running),
     voters: hasSpares ? names.slice(0, 3) : names,
     count: random.pick([1, 1, 2]),
-    ttlMs: TTL_MS,
+    ttlMs,
   };
   // Some faults meet the first registration and the first lease.
   const beginMs = !isAlone && random.chance(0.15) ? FIRST_RUN_MS + random.below(2500) : BEGIN_MS + random.below(1000);
@@ -138,14 +138,15 @@ function drawMore(regions: Regions, beginMs: number, random: SeededRandom): Retu
   return events;
 }
 
-/** One voter that knows the job keeps its data. Before the job runs, none may know it. */
+/** One voter that knows the job keeps its data. Before the job runs, none may know it. After a loss, clocks matter. */
 function withinAssumption(events: ReturnType<Episode>, { voters }: Spec, beginMs: number): ReturnType<Episode> {
   const losses = (voter: string) =>
     events.filter((it) => isDataLoss(it) && "region" in it && it.region === voter).length;
   const spared = voters.toSorted((a, b) => losses(a) - losses(b))[0];
   const isLeftOut = (it: Fault | Command) =>
     (isDataLoss(it) || it.kind === "bootstrap") && "region" in it && (it.region === spared || beginMs < BEGIN_MS);
-  return events.filter((it) => !isLeftOut(it));
+  const kept = events.filter((it) => !isLeftOut(it));
+  return kept.some(isDataLoss) ? kept.filter(({ kind }) => kind !== "clock-jump") : kept;
 }
 
 function isDataLoss({ kind }: Fault | Command): boolean {

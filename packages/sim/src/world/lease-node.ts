@@ -5,8 +5,8 @@
 // 3. `TaskRun` is what really happened to it, whatever the agent or the servers believe.
 import { AllocationLease, type LeaseGrant } from "@steppe/client";
 import { decideChanges, JobCache } from "@steppe/client/internal";
-import { FENCING_DRIVERS, MILLISECOND } from "@steppe/model";
-import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
+import { FENCING_DRIVERS, MILLISECOND, STOPPED_BY_NODE } from "@steppe/model";
+import { type AssignedAllocation, type Job, type NodeAllocations, TaskEvent } from "@steppe/proto";
 import type { Event } from "../kernel/kernel.ts";
 import type { Life } from "../kernel/life.ts";
 import { type Connection, ReportingNode, Task } from "./task-node.ts";
@@ -31,6 +31,9 @@ export interface TaskRun {
 }
 
 const TICK_MS = 500;
+const KILLED = [TaskEvent.create({ Type: "Killed" })];
+/** The servers replace such an allocation. */
+const KILLED_BY_NODE = [TaskEvent.create({ Type: "Killing", KillReason: STOPPED_BY_NODE }), ...KILLED];
 
 export class LeaseNode extends ReportingNode {
   /** As on a disk, they outlast the process. */
@@ -47,16 +50,21 @@ export class LeaseNode extends ReportingNode {
     const connection = this.connect(life, { [FENCING_DRIVERS]: "exec" });
     const jobs = new JobCache();
     const tasks = () => new Map([...allocations].map(([id, { task }]) => [id, task]));
-    const received = (message: NodeAllocations) => {
+    const received = (message: NodeAllocations, isAfterDataLoss: boolean) => {
       jobs.add(message.Jobs);
       const { start, update, stop, unlisted, forget, tell } = decideChanges(message, tasks());
-      for (const it of start) {
+      // The servers wait to hear that such an allocation has ended, though it never began.
+      const unseen = message.Allocations.filter(
+        (it) => it.DesiredStatus !== "run" && it.ClientStatus === "pending" && !allocations.has(it.ID),
+      );
+      const missing = isAfterDataLoss && message.Full ? [] : [...unlisted, ...forget];
+      for (const it of [...start, ...unseen]) {
         const allocation = new Allocation(this, it, jobs.find(it) as Job, life);
         allocations.set(it.ID, allocation);
         allocation.attach(life, connection);
       }
       for (const it of update) allocations.get(it.ID)?.task.update(it, jobs.find(it), life);
-      for (const id of [...stop.map(({ ID }) => ID), ...unlisted, ...forget]) allocations.get(id)?.stop("the servers");
+      for (const id of [...[...stop, ...unseen].map(({ ID }) => ID), ...missing]) allocations.get(id)?.unassign();
       for (const id of tell) allocations.get(id)?.task.tellAgain();
     };
     for (const allocation of allocations.values()) allocation.attach(life, connection);
@@ -79,6 +87,8 @@ class Allocation {
   #run: TaskRun | undefined;
   #watchdog: Event | undefined;
   #isStopped = false;
+  /** By the servers. */
+  #isWanted = true;
 
   constructor(node: LeaseNode, assigned: AssignedAllocation, job: Job, life: Life) {
     this.task = new Task(assigned, job, life);
@@ -105,6 +115,11 @@ class Allocation {
     if (this.#assigned.Singleton && !this.task.terminal) lease.start();
   }
 
+  unassign(): void {
+    this.#isWanted = false;
+    this.stop("the servers");
+  }
+
   stop(by: string): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -129,15 +144,13 @@ class Allocation {
     const run = this.#run;
     if (run !== undefined && isRunning(run)) this.task.step(undefined, life);
     else if (run !== undefined || this.#isStopped) {
-      this.task.end(!run?.hasCompleted && this.#assigned.Singleton && this.#hasLapsed, life);
+      this.task.end(false, life, run?.hasCompleted ? [] : this.#isWanted ? KILLED_BY_NODE : KILLED);
       lease.close();
     }
     const news = this.task.news();
-    if (news !== undefined) connection.outbox.add(news);
-  }
-
-  get #hasLapsed(): boolean {
-    return true;
+    if (news === undefined) return;
+    connection.outbox.add(news);
+    if (this.task.terminal) void connection.outbox.flushed();
   }
 
   #granted(grant: LeaseGrant): void {

@@ -245,6 +245,7 @@ export class ServerMachine extends Machine {
         lost,
         apply,
         decideFailover: world.parts.decideFailover,
+        leaseRules: world.parts.leaseRules,
         openRegion: open,
         channels: world.grpc.channels(life),
         listen: (served) => listen(world.parts.serve(served, life)),

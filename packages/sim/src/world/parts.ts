@@ -1,5 +1,5 @@
 import type { AllocationLeaseParts } from "@steppe/client";
-import { decideFailover } from "@steppe/federation";
+import { decideFailover, LEASE_RULES, type LeaseRules } from "@steppe/federation";
 import type { RegionBus, RegionLog } from "@steppe/log";
 import type { Clock, Files } from "@steppe/model";
 import type { Implementations } from "@steppe/regions";
@@ -14,6 +14,7 @@ import type { LogEnd } from "../log/log-end.ts";
 export interface Parts {
   readonly apply: typeof apply;
   readonly decideFailover: typeof decideFailover;
+  readonly leaseRules: LeaseRules;
   clock(real: Clock, life: Life): Clock;
   log(real: LogEnd, life: Life): RegionLog;
   /** Of servers that keep a journal. */
@@ -29,6 +30,7 @@ export interface Parts {
 export const REAL_PARTS: Parts = {
   apply,
   decideFailover,
+  leaseRules: LEASE_RULES,
   clock: (real) => real,
   log: (real) => real,
   files: (real) => real,

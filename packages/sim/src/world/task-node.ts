@@ -24,6 +24,7 @@ import {
   type Job,
   type NodeAllocations,
   type NodeIdentity,
+  type TaskEvent,
   type TaskGroup,
   TaskState,
 } from "@steppe/proto";
@@ -53,7 +54,7 @@ export abstract class ReportingNode extends NodeMachine {
     const pool = new ServerPool(addresses, connectOverGrpc(region.name, world.grpc.channels(life)), clock, random);
     const identity = { NodeID: node.ID, SecretID: node.SecretID };
     const outbox = new StatusOutbox(pool, [identity], oneByOne, AGENT_OUTBOX, clock, random, logger);
-    const listen = (received: (message: NodeAllocations) => void) =>
+    const listen = (received: (message: NodeAllocations, isAfterDataLoss: boolean) => void) =>
       void new NodeSession({ nodes: [node], pool, received, clock, random, logger }).start();
     return { identity, pool, outbox, listen };
   }
@@ -63,7 +64,7 @@ export interface Connection {
   readonly identity: NodeIdentity;
   readonly pool: ServerPool;
   readonly outbox: StatusOutbox<AllocationUpdate>;
-  listen(received: (message: NodeAllocations) => void): void;
+  listen(received: (message: NodeAllocations, isAfterDataLoss: boolean) => void): void;
 }
 
 export class TaskNode extends ReportingNode {
@@ -170,8 +171,8 @@ export class Task {
     this.#job = job ?? this.#job;
   }
 
-  end(Failed: boolean, { clock }: Life): void {
-    if (!this.terminal) this.#leave({ State: "dead", Failed, FinishedAt: clock.wallNs() });
+  end(Failed: boolean, { clock }: Life, Events: TaskEvent[] = []): void {
+    if (!this.terminal) this.#leave({ State: "dead", Failed, FinishedAt: clock.wallNs(), Events });
   }
 
   losePower(): void {

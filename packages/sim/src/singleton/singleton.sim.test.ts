@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import { type Plan, run } from "../run.ts";
+import { EPISODE_NAMES, type EpisodeName } from "./episodes.ts";
+import { singletonPlanOf } from "./plan.ts";
+
+const OPTIONS = { timeout: 300_000 };
+
+async function expectNoFailure(plan: Plan): Promise<void> {
+  expect((await run(plan)).failures).toEqual([]);
+}
+
+// `npm run sim -- --singleton` runs any seed.
+test.each(EPISODE_NAMES.map((_, n) => 100 + n))(
+  "simulator: a singleton keeps its promises in seed %i",
+  { ...OPTIONS, tags: ["slow"] },
+  (seed) => expectNoFailure(singletonPlanOf(seed)),
+);
+
+test.each<[string, EpisodeName, number | undefined]>([
+  ["service", "isolate", undefined],
+  ["service", "handover", undefined],
+  ["periodic job", "crash", 3000],
+])("simulator: a singleton %s keeps its promises in the episode %s", OPTIONS, (_, episode, runsMs) =>
+  expectNoFailure(singletonPlanOf(1, { episode, settings: { runsMs } })),
+);
