@@ -23,6 +23,7 @@ const bundle = await rolldown({
     "embedded-thread": join(root, "packages/log/src/embedded/embedded-thread.ts"),
     "copies-process": join(root, "packages/agent/src/copies-process.ts"),
     "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
+    "watchdog-process": join(root, "packages/client/src/fence/watchdog-process.ts"),
     "job-file-thread": join(root, "packages/job-files/src/job-file-thread.ts"),
     "router-process": join(root, "packages/cluster/src/backends/docker/router/router-process.ts"),
     "emulator-process": join(root, "packages/cluster/src/backends/docker/emulator/emulator-process.ts"),

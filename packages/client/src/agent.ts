@@ -20,6 +20,7 @@ import { type ClientConfig, type CompiledConfig, compileConfig } from "./config.
 import { ConsulApi } from "./consul/consul-api.ts";
 import { ConsulRegistry } from "./consul/registry.ts";
 import { createDrivers } from "./drivers/drivers.ts";
+import { uptimeMs } from "./fence/uptime.ts";
 import { noteCni } from "./fingerprint/cni.ts";
 import { watchDrivers } from "./fingerprint/driver-watch.ts";
 import { nodeCredentials } from "./fingerprint/identity.ts";
@@ -39,7 +40,7 @@ import { createAnswerer, type NodeAccess } from "./requests/methods.ts";
 import { RequestServer } from "./requests/request-server.ts";
 import { AllocRunner, type AllocRunnerParts } from "./runner/alloc-runner.ts";
 import { AllocationStore } from "./runner/allocation-store.ts";
-import { hasBegun } from "./runner/client-status.ts";
+import { hasBegun, isTerminal } from "./runner/client-status.ts";
 import type { ServeTask } from "./runner/task-api-step.ts";
 import { ServerPool } from "./server-pool.ts";
 import { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
@@ -57,6 +58,8 @@ export interface AgentParts {
   /** The HTTP API, for tasks. */
   readonly serveTask?: ServeTask;
   readonly clock: Clock;
+  /** In place of the machine's, for leases where time is stepped. */
+  readonly uptimeMs?: () => number;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -165,6 +168,7 @@ class Agent implements NodeAgent {
     this.#outbox = new StatusOutbox(this.#pool, [identityOf(this.node)], oneByOne, AGENT_OUTBOX, clock, random, logger);
     const { cni, consul, vault } = this.#config;
     const own = hostNetworks();
+    const uptime = parts.uptimeMs ?? uptimeMs;
     this.#runnerParts = {
       node: this.node,
       consul: consul && new ConsulRegistry(new ConsulApi(consul), this.node.ID, clock, logger),
@@ -197,11 +201,22 @@ class Agent implements NodeAgent {
         const request = { Node: identityOf(this.node), AllocID, TaskName, IdentityName };
         return this.#pool.call(signal, (server, late) => server.signIdentity(request, late));
       },
-      report: (update) => this.#outbox.add(update),
+      renewLease: (AllocID, Epoch, server, signal) =>
+        this.#pool.renewLease({ Node: identityOf(this.node), AllocID, Epoch }, server, signal),
+      uptimeMs: uptime,
+      startedMs: uptime(),
+      report: (update) => this.#report(update),
       clock,
       random,
       logger,
     };
+  }
+
+  #report(update: AllocationUpdate): void {
+    this.#outbox.add(update);
+    // A handover waits for this one, so it does not wait for company.
+    if (isTerminal(update.ClientStatus) && this.#runners.get(update.ID)?.assigned.Singleton)
+      void this.#outbox.flushed();
   }
 
   servers(): readonly string[] {
@@ -351,6 +366,13 @@ class Agent implements NodeAgent {
     await this.#each(changes.forget, (id) => void this.#forget(id));
     await this.#each(changes.unlisted, (id) => void this.#runners.get(id)?.stop());
     await this.#each(changes.stop, (assigned) => this.#stopRunner(assigned));
+    await this.#each(
+      message.Allocations.filter((it) => this.#isUnseenSingleton(it)),
+      (assigned) => {
+        this.#startRunner(assigned);
+        this.#stopRunner(assigned);
+      },
+    );
     await this.#each(changes.update, (assigned) => {
       this.#runners.get(assigned.ID)?.update(assigned, this.#jobOf(assigned));
     });
@@ -362,6 +384,12 @@ class Agent implements NodeAgent {
       if (runner !== undefined) this.#outbox.add(runner.currentUpdate());
     }
     if (message.Full) this.#proceed();
+  }
+
+  /** It was told to stop before this agent knew of it. The servers wait to hear that it has ended all the same. */
+  #isUnseenSingleton({ ID, Singleton, DesiredStatus, ClientStatus }: AssignedAllocation): boolean {
+    if (!Singleton || DesiredStatus === "run" || isTerminal(ClientStatus)) return false;
+    return !this.#runners.has(ID) && !this.#collected.has(ID);
   }
 
   /** A restored snapshot may list them again, so running tasks and all files stay. */
@@ -489,6 +517,8 @@ class Agent implements NodeAgent {
     const runner = this.#runners.get(id);
     if (runner === undefined) return;
     await runner.stop();
+    // The servers keep a singleton's lease until they hear of the end, purged or not.
+    if (runner.assigned.Singleton) await this.#outbox.flushed();
     if (this.#stopped) return;
     this.#runners.delete(id);
     this.#outbox.drop(id);

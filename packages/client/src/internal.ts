@@ -25,6 +25,7 @@ export { Answers } from "./template/answers.ts";
 export { startConsulDouble } from "./testing/consul-double.ts";
 export { contextOf, seededRandom, silent, startRequest } from "./testing/fixtures.ts";
 export { type AgentDouble, createServerDouble, type ServerDouble } from "./testing/server-double.ts";
+export { SingletonNode, STUBBORN_SCRIPT } from "./testing/singleton-node.ts";
 export { createStepClock, type StepClock, settle } from "./testing/step-clock.ts";
 export { startVaultDouble } from "./testing/vault-double.ts";
 export { VaultApi } from "./vault/vault-api.ts";

@@ -18,9 +18,13 @@ const ABANDONED_AFTER_MS = 24 * 3_600_000;
 /** Arguments: the files, `--`, and the rest of the line. */
 const JOIN = 'while [ "$1" != -- ]; do echo $$ >"$1" || exit; shift; done; shift; exec "$@"';
 
+type GroupOwner = Pick<TaskContext, "allocId" | "taskName">;
+
 export interface TaskGroups {
   /** Files that a process writes its number to, to be held to the limits. */
   readonly joinFiles: readonly string[];
+  /** Lists the processes of the task, and no others. Undefined for shared groups. */
+  readonly procsFile?: string | undefined;
   /** Whether the kernel has ended a process that wanted more memory. */
   ranOutOfMemory(): boolean;
   /** Those that end with the task. */
@@ -42,7 +46,7 @@ export function taskGroups(context: TaskContext, root = ROOT): TaskGroups {
 }
 
 /** One without limits; undefined where the agent may not make it. */
-export function trackingGroup(context: TaskContext): TaskGroups | undefined {
+export function trackingGroup(context: GroupOwner): TaskGroups | undefined {
   const tree = isUnified() ? ROOT : join(ROOT, "freezer");
   if (process.getuid?.() !== 0 || !existsSync(join(tree, "cgroup.procs"))) return undefined;
   const own = join(tree, CGROUP_PARENT, nameOf(context));
@@ -104,7 +108,7 @@ export function removeAbandonedGroups(nowMs: number): void {
 
 const isUnified = (root = ROOT): boolean => existsSync(join(root, "cgroup.controllers"));
 
-const nameOf = ({ allocId, taskName }: TaskContext): string => `${allocId}.${taskName.replaceAll("/", "_")}`;
+const nameOf = ({ allocId, taskName }: GroupOwner): string => `${allocId}.${taskName.replaceAll("/", "_")}`;
 
 /** Version 2: one tree, in which each level hands its controllers down. */
 function unified(root: string, name: string, memoryMb: number, { cpuMhz, cores }: TaskResources): TaskGroups {
@@ -158,6 +162,7 @@ function groups(own: readonly string[], events: string): TaskGroups {
   const joinFiles = own.map((path) => join(path, "cgroup.procs"));
   return {
     joinFiles,
+    procsFile: joinFiles[0],
     ranOutOfMemory: () => /^oom_kill [1-9]/m.test(readIfThere(events) ?? ""),
     // A process of another PID namespace is listed as 0.
     processes: () => (readIfThere(joinFiles[0] ?? "") ?? "").split("\n").map(Number).filter(Boolean),

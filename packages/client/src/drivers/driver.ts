@@ -91,6 +91,30 @@ export interface TaskContext {
   readonly network: GroupNetwork | undefined;
   /** Of the group's network; undefined: the driver's own choice. */
   readonly dns?: DnsSettings | undefined;
+  /** Set when a singleton's task starts. The driver lets none of the task's code run before this has resolved. */
+  readonly guard?: ((target: FenceTarget) => Promise<void>) | undefined;
+}
+
+/** Enough for another process to end a task. Stored as JSON. */
+export type FenceTarget = ProcessTarget | ContainerTarget;
+
+export interface ProcessTarget {
+  readonly kind: "process";
+  /** The supervising shell. */
+  readonly leader: HandleState;
+  /** The file that lists the processes of the task's own control group, if it has one. */
+  readonly cgroupProcs: string | undefined;
+  /** `NAME=value` in the environment of this task alone. It gives away a daemon that no control group holds. */
+  readonly variable: string;
+}
+
+export interface ContainerTarget {
+  readonly kind: "container";
+  /** A Unix socket. */
+  readonly endpoint: string;
+  readonly id: string;
+  /** Its first process, once it runs and if this machine shows it. */
+  readonly init?: HandleState;
 }
 
 export interface TaskResources {
@@ -199,6 +223,8 @@ export interface Driver {
   recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined>;
   /** Tells how the driver stands, soon and at each change, until the signal aborts. Absent: it is always well. */
   watch?(tell: (standing: DriverStanding) => void, signal: AbortSignal): void;
+  /** Whether its tasks end at a lease's deadline even if the agent has died. Absent: they do not. Never rejects. */
+  canFence?(): boolean | Promise<boolean>;
   /** Where a port of the node leads, if the driver relays it. */
   relayTarget?(port: number): Endpoint | undefined;
   /** Gives the agent's user what the driver's tasks wrote below the path as another user. */

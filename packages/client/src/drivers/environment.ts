@@ -24,6 +24,8 @@ export interface EnvironmentInput {
   /** As `secret.NAME.KEY`: only for references, and not in the environment by themselves. */
   readonly secrets?: Variables | undefined;
   readonly network?: GroupNetwork | undefined;
+  /** Of a singleton's lease. Nothing overrides it: it is a fencing token. */
+  readonly epoch?: number | undefined;
 }
 
 export interface TaskEnvironment {
@@ -63,7 +65,8 @@ const OF_ACCOUNT = new Set(["HOME", "USER", "LOGNAME"]);
 export function taskEnvironment(input: EnvironmentInput): TaskEnvironment {
   const ports = portVariables(input.group, input.task, input.allocation.Claims, isMapped(input), input.network);
   const ofNode = nodeVariables(input.node, input.region);
-  const given = { ...identity(input), ...directories(input), ...limits(input), ...ports };
+  const epoch: Variables = input.epoch === undefined ? {} : { STEPPE_EPOCH: String(input.epoch) };
+  const given = { ...identity(input), ...directories(input), ...limits(input), ...ports, ...epoch };
   const own = { ...given, ...metaVariables(input, { ...ofNode, ...given }) };
   const known = { ...ofNode, ...input.secrets, ...own };
   const inherited = input.filesystem === "image" ? {} : input.hostEnv;
@@ -80,6 +83,7 @@ export function taskEnvironment(input: EnvironmentInput): TaskEnvironment {
     ...own,
     ...Object.fromEntries(asked),
     ...input.added,
+    ...epoch,
   };
   return { env, variables: { ...known, ...env } };
 }

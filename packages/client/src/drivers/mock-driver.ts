@@ -80,6 +80,8 @@ export function createMockDriver(clock: Clock): Driver {
   return {
     name: "mock_driver",
     filesystem: "host",
+    // Its tasks exist only while the agent runs.
+    canFence: () => true,
     start: async (context) => {
       const config = readMockConfig(context.config);
       if (config.startBlockForMs > 0) await clock.after(config.startBlockForMs);

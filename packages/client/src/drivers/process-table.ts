@@ -1,5 +1,6 @@
 // Telling a process from a later one with the same number.
 import { existsSync, readFileSync } from "node:fs";
+import { constants } from "node:os";
 import { readProcessStat } from "@steppe/runtime/process-stat";
 import type { HandleState } from "./driver.ts";
 import { hasLeaderExited } from "./group-record.ts";
@@ -93,4 +94,14 @@ export function signalProcess(to: number, signal: NodeJS.Signals): boolean {
     if (code === "ESRCH" || code === "EPERM") return false;
     throw error;
   }
+}
+
+/** SIGINT when the job names none, or none that exists. */
+export function signalName(name: string): NodeJS.Signals {
+  return knownSignal(name) ?? "SIGINT";
+}
+
+export function knownSignal(name: string): NodeJS.Signals | undefined {
+  const full = name.toUpperCase().startsWith("SIG") ? name.toUpperCase() : `SIG${name.toUpperCase()}`;
+  return Object.hasOwn(constants.signals, full) ? (full as NodeJS.Signals) : undefined;
 }

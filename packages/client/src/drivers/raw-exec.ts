@@ -59,13 +59,15 @@ export function createRawExecDriver(parts: ProcessContext, plugin: Options<typeo
   return {
     name: "raw_exec",
     filesystem: "host",
+    canFence: () => true,
     start: async (context) => {
       const { command = "", args = [], oom_score_adj: score, work_dir: workDir } = optionsOf(context);
       if (command === "") throw new DriverError("missing command for raw_exec driver", false);
       const { line, env } = launch(context, [command, ...args]);
       const scored = score === undefined ? line : ["/bin/sh", "-c", WITH_OOM_SCORE, "sh", String(score), ...line];
       const groups = groupsOf(context);
-      const handle = await startProcess(parts, { ...context, env }, inGroups(groups, scored), { workDir });
+      const options = { workDir, cgroupProcs: groups?.procsFile };
+      const handle = await startProcess(parts, { ...context, env }, inGroups(groups, scored), options);
       return heldBy(groups, handle, parts.clock);
     },
     recover: async (context, state) => {

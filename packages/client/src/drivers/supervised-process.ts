@@ -24,14 +24,27 @@ import { groupUsage } from "./group-usage.ts";
 import { copyTruncate } from "./output/copy-truncate.ts";
 import { LOG_STREAMS, taskLog } from "./output/log-files.ts";
 import { OutputPipes } from "./output/output-pipes.ts";
-import { identityOf, isOurs, isRunning, signalCommand, signalGroup, uncollectedStatus } from "./process-table.ts";
+import {
+  identityOf,
+  isOurs,
+  isRunning,
+  knownSignal,
+  signalCommand,
+  signalGroup,
+  signalName,
+  uncollectedStatus,
+} from "./process-table.ts";
 
 /** Only there do tasks inherit the mark of group-record.ts. Elsewhere they get descriptors 0 to 2, as in Nomad. */
 const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
 
+/** The agent sends a line once the watchdog knows the group. If the agent dies first, the command never runs. */
+const AWAIT_GUARD = "(read -r line) || exit; exec </dev/null";
+
 // Descriptors 3 and 4 are the read ends of the output pipes: while the shell holds them, the death of a log writer is
 // no SIGPIPE for the task. The shell's own remarks ("Killed") stay out of the task's stderr.
-const SUPERVISOR = `${recordGroupScript("$1.")}
+const supervisor = (isGuarded: boolean) => `${recordGroupScript("$1.")}
+${isGuarded ? AWAIT_GUARD : ""}
 ${IS_IN_LOCAL_CLUSTER ? "" : "exec 9>&-"}
 trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
 exec 5>&2 2>/dev/null
@@ -56,6 +69,8 @@ export interface ProcessOptions {
   readonly workDir?: string | undefined;
   /** How many generations below the supervising shell the task's own command runs. */
   readonly depth?: number;
+  /** As in `ProcessTarget`. */
+  readonly cgroupProcs?: string | undefined;
 }
 
 /** Runs the command, with its output in the allocation's log files. Throws `DriverError`. */
@@ -63,7 +78,7 @@ export async function startProcess(
   processContext: ProcessContext,
   context: TaskContext,
   command: readonly string[],
-  { workDir, depth = 1 }: ProcessOptions = {},
+  { workDir, depth = 1, cgroupProcs }: ProcessOptions = {},
 ): Promise<TaskHandle> {
   const exitFile = exitFileOf(context);
   mkdirSync(context.supervisorDir, { recursive: true });
@@ -72,7 +87,17 @@ export async function startProcess(
   const output = context.logs.disabled ? "none" : "pipes";
   const record = `${exitFile}.${child.pid}`;
   const state: HandleState = { ...identityOf(child.pid as number), record, exitFile, output, depth };
-  return handle(processContext, context, state, exitOfChild(child, exitFile));
+  const exited = exitOfChild(child, exitFile);
+  // The watchdog may have killed the shell meanwhile, which `exited` tells.
+  child.stdin?.on("error", () => undefined);
+  try {
+    const variable = `NOMAD_SECRETS_DIR=${context.taskDir}/secrets`;
+    await context.guard?.({ kind: "process", leader: state, cgroupProcs, variable });
+    child.stdin?.write("\n");
+  } finally {
+    child.stdin?.end();
+  }
+  return handle(processContext, context, state, exited);
 }
 
 /** As `Driver.recover`. */
@@ -112,11 +137,12 @@ async function spawnSupervised(
   try {
     if (!context.logs.disabled) pipeEnds = await new OutputPipes(context).open();
     using taskDir = pinInside(context.taskDir, context.taskDir);
-    const child = spawn("/bin/sh", ["-c", SUPERVISOR, "steppe-task", exitFile, ...command], {
+    const isGuarded = context.guard !== undefined;
+    const child = spawn("/bin/sh", ["-c", supervisor(isGuarded), "steppe-task", exitFile, ...command], {
       cwd: workDir ?? taskDir.handle,
       env: context.env,
       detached: true,
-      stdio: context.logs.disabled ? "ignore" : ["ignore", ...pipeEnds],
+      stdio: [isGuarded ? "pipe" : "ignore", ...(context.logs.disabled ? (["ignore", "ignore"] as const) : pipeEnds)],
     });
     await new Promise<void>((launched, failed) => child.once("spawn", launched).once("error", failed));
     child.unref();
@@ -254,19 +280,9 @@ function warnOfLogs({ logger }: ProcessContext, { allocId, taskName }: TaskConte
   logger.warn({ err: error, alloc: allocId, task: taskName }, "cannot maintain the task's log files");
 }
 
-/** SIGINT when the job names none, or none that exists. */
-function signalName(name: string): NodeJS.Signals {
-  return knownSignal(name) ?? "SIGINT";
-}
-
 /** Throws `DriverError` for one that does not exist. */
 export function signalOf(name: string): NodeJS.Signals {
   const known = knownSignal(name);
   if (known === undefined) throw new DriverError(`unknown signal ${JSON.stringify(name)}`, false);
   return known;
-}
-
-function knownSignal(name: string): NodeJS.Signals | undefined {
-  const full = name.toUpperCase().startsWith("SIG") ? name.toUpperCase() : `SIG${name.toUpperCase()}`;
-  return Object.hasOwn(osConstants.signals, full) ? (full as NodeJS.Signals) : undefined;
 }

@@ -1,5 +1,5 @@
 // Keeps what a node says of its drivers true.
-import type { Clock } from "@steppe/model";
+import { type Clock, FENCING_DRIVERS } from "@steppe/model";
 import { DriverInfo, NetworkResource, type Node } from "@steppe/proto";
 import type { Driver, DriverStanding } from "../drivers/driver.ts";
 
@@ -20,13 +20,14 @@ export async function watchDrivers(
   if (hasOwnNetworks) noteBridge(node, true);
   const first = [...drivers].map((driver) => {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const tell = (standing: DriverStanding) => {
+    const tell = async (standing: DriverStanding) => {
       note(node, driver.name, standing, clock.wallNs());
       if (driver.networks !== undefined && !hasOwnNetworks) noteBridge(node, standing.healthy);
+      noteFencing(node, driver.name, standing.detected && (await driver.canFence?.()) === true);
       resolve();
       if (begun) changed();
     };
-    if (driver.watch === undefined) tell(ALWAYS_WELL);
+    if (driver.watch === undefined) void tell(ALWAYS_WELL);
     else driver.watch(tell, signal);
     return promise;
   });
@@ -53,6 +54,13 @@ function note(node: Node, name: string, standing: DriverStanding, nowNs: number)
       UpdateTime: nowNs,
     }),
   };
+}
+
+function noteFencing(node: Node, name: string, canFence: boolean): void {
+  const { [FENCING_DRIVERS]: listed = "", ...rest } = node.Attributes;
+  const others = listed.split(",").filter((it) => it !== "" && it !== name);
+  const names = (canFence ? [...others, name] : others).sort();
+  node.Attributes = names.length === 0 ? rest : { ...rest, [FENCING_DRIVERS]: names.join(",") };
 }
 
 /** Groups that want a network of their own can be placed here. */

@@ -18,7 +18,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { Answer } from "../checks/probe.ts";
 import type { NetworkMaker } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
-import { assignedTo, jobOf, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { createStepClock, type StepClock } from "../testing/step-clock.ts";
 import { AllocRunner } from "./alloc-runner.ts";
@@ -53,6 +53,7 @@ function runnerOf(job: Job, fields: Partial<AssignedAllocation> = {}, own?: Netw
     hostEnv: {},
     networks: { own, cni: undefined },
     maxKillTimeoutMs: 30_000,
+    ...noLeases,
     drivers: new Map([["mock_driver", createMockDriver(clock)]]),
     probe: async ({ host, port }) => {
       asked = `${host}:${port}`;

@@ -1,11 +1,11 @@
 // One allocation: its tasks in their order, its status, its health, its files.
 //
-// 1. The status is a function of the tasks' states; terminal once every task is dead.
+// 1. The status is a function of the tasks' states; terminal once every task is dead, and for a singleton no sooner.
 // 2. `report` is called after every change, with all there is to tell; the newest outweighs older ones.
 // 3. What is needed to take the allocation up again is on disk before `report` is called. If the disk refuses it, a
 //    new allocation fails; one that runs goes on, and is written as soon as it can be.
 
-import { coreSpeed, own, STOPPED_BY_NODE, SteppeError, setOwn } from "@steppe/model";
+import { coreSpeed, MILLISECOND, own, STOPPED_BY_NODE, SteppeError, setOwn, singletonPolicyOf } from "@steppe/model";
 import {
   AllocationUpdate,
   AllocNetworkStatus,
@@ -20,6 +20,7 @@ import { removeTree } from "@steppe/runtime/remove-tree";
 import type { CheckResult } from "../checks/allocation-checks.ts";
 import { driverOf, type TaskResources } from "../drivers/driver.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
+import { AllocationFence, type FenceParts } from "../fence/allocation-fence.ts";
 import { AllocationNetwork, type HostMakers, networkRequest } from "../networks/group-network.ts";
 import * as happen from "../task/events.ts";
 import { restartRules } from "../task/restart.ts";
@@ -27,7 +28,7 @@ import { takeDisk } from "../volumes/previous-disk.ts";
 import { AllocationDir } from "./allocation-files.ts";
 import { AllocationServices, type ServiceOwner, type ServicesParts } from "./allocation-services.ts";
 import type { AllocationSnapshot, AllocationStore } from "./allocation-store.ts";
-import { type ClientStatus, clientStatus } from "./client-status.ts";
+import { type ClientStatus, clientStatus, type StatusAndReason } from "./client-status.ts";
 import { adoptFormerSupervisor } from "./former-supervisor.ts";
 import { HealthJudge } from "./health-judge.ts";
 import { type KillCause, killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
@@ -37,7 +38,7 @@ import { environmentOf, resourcesOf, type TaskPlace, taskContext } from "./task-
 import { TaskRequests } from "./task-requests.ts";
 import { TaskRunner } from "./task-runner.ts";
 
-export interface AllocRunnerParts extends StepParts, ServicesParts {
+export interface AllocRunnerParts extends StepParts, ServicesParts, FenceParts {
   readonly region: string;
   readonly allocDir: string;
   readonly hostEnv: Variables;
@@ -48,6 +49,7 @@ export interface AllocRunnerParts extends StepParts, ServicesParts {
 }
 
 const STORE_RETRY_MS = 1_000;
+const STARTED_WITHOUT_LEASE = happen.leaseEnded("The job is a singleton, but the task was started without its lease");
 
 export class AllocRunner {
   readonly #parts: AllocRunnerParts;
@@ -78,6 +80,10 @@ export class AllocRunner {
   #isRemoved = false;
   #receivedNs: number;
   readonly #runLimit: RunLimit;
+  /** For a singleton. */
+  readonly #fence: AllocationFence | undefined;
+  /** What is on disk of the tasks, until all of them are recovered. */
+  #resuming: AllocationSnapshot | undefined;
 
   /** Throws when the job has no such group. */
   constructor(assigned: AssignedAllocation, job: Job, parts: AllocRunnerParts) {
@@ -88,6 +94,7 @@ export class AllocRunner {
     this.#dir = new AllocationDir(parts.allocDir, assigned.ID);
     this.#receivedNs = parts.clock.wallNs();
     this.#runLimit = new RunLimit(parts.clock, () => void this.#stopTooLong());
+    this.#fence = assigned.Singleton ? this.#newFence() : undefined;
     this.requests = new TaskRequests({
       allocId: assigned.ID,
       jobId: job.ID,
@@ -138,7 +145,7 @@ export class AllocRunner {
   }
 
   get clientStatus(): ClientStatus {
-    return clientStatus(this.#states()).status;
+    return this.#status().status;
   }
 
   get terminal(): boolean {
@@ -159,6 +166,10 @@ export class AllocRunner {
   async start(previous?: Pick<AllocRunner, "ended" | "root">): Promise<void> {
     const refusal = this.#store();
     this.waitsFor = "previous";
+    if (this.#fence !== undefined) {
+      const ttl = this.#assigned.ClientStatus === "pending" ? 0 : (singletonPolicyOf(this.#job)?.ttl ?? 0);
+      await this.#fence.outwaitPredecessor(ttl / MILLISECOND);
+    }
     await Promise.race([previous?.ended, this.#stopAsked.promise]);
     this.waitsFor = "disk";
     const problem = this.#stopping || this.#detached || refusal ? undefined : await this.#takeDisk(previous?.root);
@@ -200,11 +211,18 @@ export class AllocRunner {
     this.#services.checks.failing = snapshot.failingChecks;
     this.#receivedNs = snapshot.receivedNs ?? this.#receivedNs;
     this.#settling = true;
+    this.#resuming = snapshot;
+    const hasEnded = Object.values(snapshot.tasks).every(({ state }) => state.State === "dead");
+    if (snapshot.fence !== undefined && !hasEnded) this.#fence?.resume(snapshot.fence);
     for (const [name, runner] of this.#tasks) {
       const stored = own(snapshot.tasks, name);
       if (stored === undefined) runner.begin();
       else await runner.resume(stored);
     }
+    this.#resuming = undefined;
+    // An earlier release has run it.
+    if (this.#fence !== undefined && snapshot.fence === undefined && this.clientStatus === "running")
+      this.#killAll(STARTED_WITHOUT_LEASE);
     this.#settling = false;
     this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
     this.#settle();
@@ -215,7 +233,8 @@ export class AllocRunner {
     const isNewDeployment = assigned.DeploymentID !== this.#assigned.DeploymentID;
     const told = () => JSON.stringify([this.failingChecks, this.#services.resolved]);
     const toldBefore = told();
-    this.#assigned = assigned;
+    this.#assigned = { ...assigned, Singleton: this.#fence !== undefined };
+    if (assigned.Singleton && this.#fence === undefined) this.#killAll(STARTED_WITHOUT_LEASE);
     if (isNewDeployment) this.#health.startOver();
     if (job !== this.#job) {
       this.#group = groupOf(job, assigned);
@@ -266,9 +285,32 @@ export class AllocRunner {
       this.#stopAsked.resolve();
       this.#stopped.abort();
       const isWanted = this.#assigned.DesiredStatus === "run";
-      void this.#killInOrder(isWanted ? happen.killedBecause(STOPPED_BY_NODE) : undefined);
+      const because = isWanted ? happen.killedBecause(STOPPED_BY_NODE) : undefined;
+      // Nothing has run, and a poststop task would wait for a lease that is not granted any more.
+      if (this.#fence !== undefined && this.#fence.epoch === undefined) this.#killAll(because);
+      else void this.#killInOrder(because);
     }
     await this.ended;
+  }
+
+  /** All at once and without delays, poststop tasks too. */
+  #killAll(because: happen.Happening | undefined): void {
+    if (!this.#stopping) this.#beginToStop();
+    for (const task of this.#tasks.values()) task.killNow(because);
+  }
+
+  #newFence(): AllocationFence {
+    const owner = {
+      allocId: this.id,
+      supervisorDir: this.#dir.supervisor,
+      store: () => this.#store(),
+      stop: (reason: string) => this.#killAll(happen.leaseEnded(reason)),
+      kill: () => {
+        for (const task of this.#tasks.values()) task.force();
+      },
+      fail: (reason: string) => this.fail(reason),
+    };
+    return new AllocationFence(owner, this.#parts);
   }
 
   #beginToStop(): void {
@@ -326,6 +368,7 @@ export class AllocRunner {
     this.#closing.abort();
     this.#services.close();
     this.#runLimit.close();
+    this.#fence?.detach();
     for (const task of this.#tasks.values()) task.detach();
   }
 
@@ -346,7 +389,7 @@ export class AllocRunner {
 
   /** What the servers are to know. */
   currentUpdate(): AllocationUpdate {
-    const { status, description } = clientStatus(this.#states());
+    const { status, description } = this.#status();
     const { DeploymentID } = this.#assigned;
     const ClientDescription = this.#runLimit.isExceeded && status === "complete" ? RUN_TOO_LONG : description;
     const fields = { ID: this.id, ClientStatus: status, ClientDescription, DeploymentID };
@@ -366,6 +409,13 @@ export class AllocRunner {
     for (const wave of killWaves(this.#standings())) {
       await Promise.all(wave.map((name) => this.#tasks.get(name)?.kill(because, this.#assigned.NoShutdownDelay)));
     }
+  }
+
+  /** A terminal status releases a singleton's lease, so a failed task does not count while others are alive. */
+  #status(): StatusAndReason {
+    const states = this.#states();
+    const alive = this.#fence === undefined ? [] : states.filter(({ State }) => State !== "dead");
+    return clientStatus(alive.length > 0 ? alive : states);
   }
 
   #states(): TaskState[] {
@@ -394,7 +444,8 @@ export class AllocRunner {
       assigned: () => this.#assigned,
       address: () => this.#network.current?.address ?? "",
       runs: (task) =>
-        !this.#stopping && (task === "" ? this.clientStatus : this.#tasks.get(task)?.state.State) === "running",
+        !this.#stopping &&
+        (task === "" ? clientStatus(this.#states()).status : this.#tasks.get(task)?.state.State) === "running",
       variables: (name) => {
         // A group's own services know what its first task knows.
         const task = this.#tasks.get(name)?.task ?? (this.#group.Tasks[0] as Task);
@@ -455,6 +506,7 @@ export class AllocRunner {
     if (!this.terminal || this.#finishedMs !== 0) return;
     this.#finishedMs = this.#parts.clock.monotonicMs();
     this.#runLimit.close();
+    this.#fence?.close();
     this.#closing.abort();
     // Who comes after it may want the same ports.
     this.#network
@@ -473,8 +525,16 @@ export class AllocRunner {
   }
 
   #snapshot(): AllocationSnapshot {
+    const fence = this.#fence?.snapshot();
+    if (this.#resuming !== undefined) return { ...this.#resuming, fence };
     const tasks = Object.fromEntries([...this.#tasks].map(([name, task]) => [name, task.snapshot()]));
-    const base = { assigned: this.#assigned, tasks, receivedNs: this.#receivedNs, failingChecks: this.failingChecks };
+    const base = {
+      assigned: this.#assigned,
+      tasks,
+      receivedNs: this.#receivedNs,
+      failingChecks: this.failingChecks,
+      fence,
+    };
     return this.#health.verdict === undefined ? base : { ...base, deployment: this.#health.verdict };
   }
 
@@ -490,6 +550,7 @@ export class AllocRunner {
       },
       prepare: () => this.#buildDir(task()),
       steps: [this.#network.step(), ...stepsOf(first, this.#place, this.#parts)],
+      fence: this.#fence?.forTask(task, driverOf(first, drivers)),
       context: (attempt, additions) => taskContext(task(), attempt, this.#place, additions),
       changed: () => this.#settle(),
       maxKillTimeoutMs: this.#parts.maxKillTimeoutMs,
@@ -513,7 +574,7 @@ export class AllocRunner {
   get #place(): TaskPlace {
     const { node, region, hostEnv, drivers } = this.#parts;
     const [assigned, job, group, dir] = [this.#assigned, this.#job, this.#group, this.#dir];
-    return { assigned, job, group, node, region, hostEnv, dir, drivers };
+    return { assigned, job, group, node, region, hostEnv, dir, drivers, epoch: this.#fence?.epoch };
   }
 }
 

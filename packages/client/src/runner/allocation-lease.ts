@@ -70,6 +70,11 @@ export class AllocationLease {
     void this.#keepRenewing();
   }
 
+  /** Calls `stop` if that is due: the timer may be late after a stall or a suspend. */
+  check(): void {
+    if (this.#isOverdue()) this.#expire();
+  }
+
   /** No callback is called any more. */
   close(): void {
     this.#closed.abort();
@@ -99,7 +104,7 @@ export class AllocationLease {
     const response = await within(clock, REQUEST_TIMEOUT_MS, late, async (timeout) =>
       renew(this.#grant?.epoch ?? 0, server, AbortSignal.any([timeout, this.#stopped.signal])),
     ).catch((error: Error) => ({ Status: "waiting", Reason: error.message, Epoch: 0, TTL: 0, Age: 0 }));
-    if (this.#isOverdue()) this.#expire();
+    this.check();
     if (this.#stopped.signal.aborted) return;
     if (response.Status === "granted") this.#accept(response, sentMs);
     else if (response.Status === "revoked") this.#stop(`The singleton's lease was revoked: ${response.Reason}`);
@@ -116,8 +121,9 @@ export class AllocationLease {
     } else if (grant.signalAtMs <= this.#parts.clock.monotonicMs()) {
       this.#wait("the grant arrived too late");
     } else {
-      // Responses can overtake each other.
-      this.#grant = before !== undefined && before.killAtMs > grant.killAtMs ? before : grant;
+      // Responses can overtake each other. A restored grant gives way, since a reboot may have reset the clock.
+      const isOlder = this.#renewAtMs !== undefined && before !== undefined && before.killAtMs > grant.killAtMs;
+      this.#grant = isOlder ? before : grant;
       this.#renewAtMs = Math.max(this.#renewAtMs ?? 0, sentMs + renewEveryMs);
       this.#failure = "no server has responded";
       if (before === undefined) void this.#enforce();

@@ -17,6 +17,7 @@ import { DatabaseSync, type StatementSync } from "node:sqlite";
 import type { Logger } from "@steppe/model";
 import { type AllocDeploymentStatus, AssignedAllocation, type FailingChecks, Job, type TaskGroup } from "@steppe/proto";
 import { readIfThere } from "../durable-files.ts";
+import type { FenceSnapshot } from "../fence/allocation-fence.ts";
 import type { TaskSnapshot } from "./task-runner.ts";
 
 export interface AllocationSnapshot {
@@ -26,6 +27,8 @@ export interface AllocationSnapshot {
   /** Wall time at which this node was given it, nanoseconds; older agents did not keep it. */
   readonly receivedNs?: number;
   readonly failingChecks?: FailingChecks | undefined;
+  /** Of a singleton that was granted its lease. */
+  readonly fence?: FenceSnapshot | undefined;
 }
 
 export interface StoredAllocation {

@@ -20,7 +20,7 @@ import { ConsulApi } from "../consul/consul-api.ts";
 import { ConsulRegistry } from "../consul/registry.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { type ConsulDouble, startConsulDouble } from "../testing/consul-double.ts";
-import { assignedTo, jobOf, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { startVaultDouble, type VaultDouble } from "../testing/vault-double.ts";
 import { VaultApi } from "../vault/vault-api.ts";
@@ -78,6 +78,7 @@ async function run(task: Partial<Task>, vaultToken = "agent-token"): Promise<voi
     consul: registry,
     vault: new VaultApi({ ...vault.place, token: vaultToken, namespace: "", role: "", jwtPath: "jwt-nomad" }),
     maxKillTimeoutMs: 30_000,
+    ...noLeases,
     networks: { own: undefined, cni: undefined },
     report: (update: AllocationUpdate) => {
       state = update.TaskStates.main as TaskState;

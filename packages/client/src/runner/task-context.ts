@@ -17,6 +17,8 @@ export interface TaskPlace {
   readonly hostEnv: Variables;
   readonly dir: AllocationDir;
   readonly drivers: ReadonlyMap<string, Driver>;
+  /** Of a singleton's lease, once it is granted. */
+  readonly epoch?: number | undefined;
 }
 
 const LOG_FILES = 10;
@@ -38,6 +40,7 @@ export function environmentOf(task: Task, place: TaskPlace, additions: Additions
     added: additions.env ?? {},
     secrets: additions.secrets,
     network: additions.network,
+    epoch: place.epoch,
   });
 }
 

@@ -8,7 +8,7 @@
 // 2. A kill before the task runs makes it dead without it ever starting.
 // 3. `changed` is called after every change of what `snapshot` gives, in the same turn.
 // 4. A task that was killed has not failed.
-import { type Clock, formatDuration, type Logger, type Random, SteppeError } from "@steppe/model";
+import { type Clock, formatDuration, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { type Task, TaskState } from "@steppe/proto";
 import {
   type Driver,
@@ -16,6 +16,7 @@ import {
   type DriverNetwork,
   type ExecProcess,
   type ExitResult,
+  type FenceTarget,
   type HandleState,
   isSuccess,
   type TaskContext,
@@ -23,6 +24,7 @@ import {
   type TaskUsed,
 } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
+import type { TaskFence } from "../fence/allocation-fence.ts";
 import * as happen from "../task/events.ts";
 import { type Additions, Prestart, PrestartError, type PrestartStep, type RunningTask } from "../task/prestart.ts";
 import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } from "../task/restart.ts";
@@ -35,6 +37,8 @@ export interface TaskRunnerParts {
   /** Makes the task's directories. Throws when they cannot be made. */
   readonly prepare: () => void;
   readonly steps: readonly PrestartStep[];
+  /** For a singleton. */
+  readonly fence?: TaskFence | undefined;
   readonly context: (attempt: number, additions: Required<Additions>) => TaskContext;
   readonly changed: () => void;
   /** No task may ask for longer. */
@@ -77,6 +81,8 @@ export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   #released = Promise.withResolvers<void>();
   readonly #killed = new AbortController();
+  /** Ends a shutdown delay. */
+  readonly #hurried = new AbortController();
   readonly #dead = Promise.withResolvers<void>();
   readonly #prestart: Prestart;
   #phase: Phase = { kind: "waiting" };
@@ -84,6 +90,7 @@ export class TaskRunner {
   #history: RestartHistory;
   #attempt = 0;
   #kill: KillRequest | undefined;
+  #isForced = false;
   #detached = false;
   #storedVariables: Variables | undefined;
   /** The steps that run beside a recovered task. A restart waits for them, as they may be restoring its secrets. */
@@ -93,7 +100,7 @@ export class TaskRunner {
 
   constructor(parts: TaskRunnerParts) {
     this.#parts = parts;
-    this.#prestart = new Prestart(parts.steps);
+    this.#prestart = new Prestart(parts.fence === undefined ? parts.steps : [parts.fence.step, ...parts.steps]);
     this.#history = { count: 0, intervalStartNs: parts.clock.wallNs() };
   }
 
@@ -181,6 +188,24 @@ export class TaskRunner {
       this.#released.resolve();
     }
     await this.dead;
+  }
+
+  /** As `kill` without a shutdown delay, and also ends a delay that has begun. */
+  killNow(because?: happen.Happening): void {
+    if (because !== undefined && this.#phase.kind === "killing") this.#note(because);
+    this.#hurried.abort();
+    void this.kill(because, true);
+  }
+
+  /** After `killNow`: SIGKILL, whatever is left of its kill timeout. */
+  force(): void {
+    this.#isForced = true;
+    if (this.#phase.kind === "killing") void this.#force(this.#phase.handle);
+  }
+
+  async #force(handle: TaskHandle): Promise<void> {
+    this.#note(happen.leaseExpired);
+    await handle.stop("SIGKILL", 0);
   }
 
   /** Ends the task and starts it again, whatever its restart policy says. */
@@ -305,11 +330,14 @@ export class TaskRunner {
     } catch (error) {
       this.#parts.logger.error({ err: error, task: this.task.Name }, "task runner failed");
       this.#note(happen.setupFailure(String(error)));
+      if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
       this.#die(true);
     }
   }
 
   async #fromTheStart(): Promise<void> {
+    // An earlier agent may have died before it could record the handle.
+    if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
     await this.#released.promise;
     if (this.#detached) return;
     if (this.#kill !== undefined) return this.#dieKilled();
@@ -329,6 +357,7 @@ export class TaskRunner {
     for (;;) {
       const handle = typeof current === "object" && "exited" in current ? current : undefined;
       const end = handle === undefined ? (current as TaskEnd | "killed") : await this.#untilEnd(handle);
+      if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
       if (this.#detached) return;
       const delayMs = this.#afterEnd(end);
       // By now the end is on disk.
@@ -357,7 +386,7 @@ export class TaskRunner {
   }
 
   async #start(): Promise<TaskHandle | TaskEnd | "killed"> {
-    const { driver, clock } = this.#parts;
+    const { driver, clock, fence } = this.#parts;
     const task = this.task;
     try {
       if (driver === undefined) throw new DriverError(`driver ${JSON.stringify(task.Driver)} not found`, false);
@@ -365,7 +394,9 @@ export class TaskRunner {
       await this.#prepare(false);
       if (this.#killed.signal.aborted) return "killed";
       const note = (message: string) => this.#note(happen.driverMessage(message));
-      const handle = await driver.start(this.#context(this.#attempt), { signal: this.#killed.signal, note });
+      const { signal } = this.#killed;
+      const guard = fence && ((target: FenceTarget) => fence.guard(target, signal));
+      const handle = await driver.start({ ...this.#context(this.#attempt), guard }, { signal, note });
       this.#attempt += 1;
       this.#become({ kind: "running", handle });
       this.#state = { ...this.#state, State: "running", StartedAt: clock.wallNs() };
@@ -404,13 +435,13 @@ export class TaskRunner {
     const request = this.#kill;
     this.#become({ kind: "killing", handle });
     if (request?.because !== undefined) this.#note(request.because);
-    if (task.ShutdownDelay > 0 && request?.noShutdownDelay !== true) {
+    if (task.ShutdownDelay > 0 && request?.noShutdownDelay !== true && !this.#hurried.signal.aborted) {
       this.#note(happen.waitingForShutdownDelay(task.ShutdownDelay));
-      await Promise.race([handle.exited, clock.after(task.ShutdownDelay / 1e6)]);
+      await Promise.race([handle.exited, pause(clock, task.ShutdownDelay / 1e6, this.#hurried.signal)]);
     }
     const timeoutMs = this.#killTimeoutMs();
-    this.#note(happen.killing(timeoutMs));
-    await handle.stop(task.KillSignal, timeoutMs);
+    if (!this.#isForced) this.#note(happen.killing(timeoutMs));
+    await (this.#isForced ? this.#force(handle) : handle.stop(task.KillSignal, timeoutMs));
     return handle.exited;
   }
 

@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { AllocRunner } from "../runner/alloc-runner.ts";
 import { AllocationStore } from "../runner/allocation-store.ts";
-import { assignedTo, jobOf, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { createStepClock } from "../testing/step-clock.ts";
 import { groupBehaviour, updateOf } from "./behaviour.ts";
@@ -24,6 +24,7 @@ async function reallyRun(job: Job, DeploymentID: string, forMs: number): Promise
     hostEnv: {},
     networks: { own: undefined, cni: undefined },
     maxKillTimeoutMs: 30_000,
+    ...noLeases,
     drivers: new Map([["mock_driver", createMockDriver(clock)]]),
     probe: unused,
     store: new AllocationStore(dir, silent),

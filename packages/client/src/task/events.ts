@@ -1,5 +1,5 @@
 // What happens to a task, in the words the API uses for it.
-import { formatDuration } from "@steppe/model";
+import { formatDuration, STOPPED_BY_NODE } from "@steppe/model";
 import { TaskEvent } from "@steppe/proto";
 import type { ExitResult } from "../drivers/driver.ts";
 import { WITHIN_POLICY } from "./restart.ts";
@@ -121,6 +121,17 @@ export function killing(timeoutMs: number): Happening {
 export function killedBecause(reason: string): Happening {
   return event("Killing", reason, { KillReason: reason, Details: { kill_reason: reason } });
 }
+
+export function waitingForLease(reason: string): Happening {
+  return hookMessage(`Waiting for the singleton's lease: ${reason}`);
+}
+
+/** With the kill reason by which servers know that the allocation is to be replaced. */
+export function leaseEnded(reason: string): Happening {
+  return event("Killing", reason, { KillReason: STOPPED_BY_NODE, Details: { kill_reason: reason } });
+}
+
+export const leaseExpired = event("Killing", "The singleton's lease is about to expire. Force killing");
 
 export function allocationUnhealthy(reason: string): Happening {
   return event("Alloc Unhealthy", reason, { Message: reason, Details: { message: reason } });

@@ -16,7 +16,7 @@ import type { Driver } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { AllocRunner } from "../runner/alloc-runner.ts";
 import { AllocationStore } from "../runner/allocation-store.ts";
-import { assignedTo, jobOf, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData, type RegionData } from "../testing/region-data.ts";
 import { createStepClock, type StepClock, settle } from "../testing/step-clock.ts";
 
@@ -72,6 +72,7 @@ async function run(template: Partial<Template>, task: Partial<Task> = {}): Promi
     reads: region.reads,
     sign: () => Promise.reject(new Error("not asked for")),
     maxKillTimeoutMs: 30_000,
+    ...noLeases,
     networks: { own: undefined, cni: undefined },
     report: (update: AllocationUpdate) => {
       state = update.TaskStates.main as TaskState;

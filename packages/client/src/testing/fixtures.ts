@@ -5,6 +5,9 @@ import type { StartRequest, TaskContext } from "../drivers/driver.ts";
 
 export const silent = silentLogger;
 
+/** For runners of allocations that are no singletons. */
+export const noLeases = { renewLease: () => Promise.reject(new Error("no servers")), uptimeMs: () => 0, startedMs: 0 };
+
 /** Task "t" of allocation "a", all of whose directories are `dir`. */
 export function contextOf(dir: string, fields: Partial<TaskContext>): TaskContext {
   return {

@@ -9,6 +9,8 @@ import {
   NodeAllocations,
   NodeHeartbeatResponse,
   type NodeIdentity,
+  type NodeLeaseRequest,
+  NodeLeaseResponse,
   NodeRegisterResponse,
   type NodeUpdateAllocationsRequest,
 } from "@steppe/proto";
@@ -49,6 +51,11 @@ export class ServerDouble {
   index = 0;
   /** Called before each call is answered; throws to have it fail. */
   intercept: (method: keyof NodeAgentServer, address: string) => void = () => {};
+  /** The response to each `RenewLease`. */
+  lease: (request: NodeLeaseRequest) => Partial<NodeLeaseResponse> = () => ({
+    Status: "waiting",
+    Reason: "no majority",
+  });
   readonly #streams: Stream[] = [];
   readonly #placed: Map<string, Placed> = new Map();
 
@@ -116,6 +123,10 @@ export class ServerDouble {
     },
     signIdentity: async () => {
       throw new SteppeError("refused", "this region has no keyring");
+    },
+    renewLease: async (request) => {
+      this.intercept("renewLease", address);
+      return NodeLeaseResponse.create(this.lease(request));
     },
     answer: async () => ({ Gone: true }),
     watchAllocations: ({ Nodes }, signal) => this.#watch(Nodes, address, signal),

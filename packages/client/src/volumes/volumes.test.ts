@@ -27,7 +27,7 @@ import type { Driver, TaskContext } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { AllocRunner } from "../runner/alloc-runner.ts";
 import { AllocationStore } from "../runner/allocation-store.ts";
-import { assignedTo, jobOf, seededRandom, silent } from "../testing/fixtures.ts";
+import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { createStepClock, type StepClock, settle } from "../testing/step-clock.ts";
 import { packDisk } from "./previous-disk.ts";
@@ -92,6 +92,7 @@ function runnerOf(job: Job, n: number, previous = "", elsewhere = noDisk): Alloc
     reads: { ...reads, clientCalls },
     sign: () => Promise.reject(new Error("not asked for")),
     maxKillTimeoutMs: 30_000,
+    ...noLeases,
     networks: { own: undefined, cni: undefined },
     report: (told) => {
       update = told;

@@ -42,13 +42,18 @@ const INSPECTED = is.object({
   Mounts: is.array(is.object({ Source: is.string, Destination: is.string })),
 });
 
+/** Undefined for an agent that is in no container. */
+export function ownContainerId(): string | undefined {
+  // The host name may be any, but the engine mounts its file from a directory that is named after the container.
+  return /\/([0-9a-f]{64})\/\S*hostname \/etc\/hostname /.exec(readIfThere("/proc/self/mountinfo") ?? "")?.[1];
+}
+
 export async function inspectAgentContainer(
   engine: Engine,
   publishAddress: string,
   nodeAddress: string | undefined,
 ): Promise<AgentContainer> {
-  // The host name may be any, but the engine mounts its file from a directory that is named after the container.
-  const id = /\/([0-9a-f]{64})\/\S*hostname \/etc\/hostname /.exec(readIfThere("/proc/self/mountinfo") ?? "")?.[1];
+  const id = ownContainerId();
   if (id === undefined) throw new Error("STEPPE_DOCKER_PUBLISH is only for a node agent in a container: unset it");
   const { Name, Image, Config, HostConfig, NetworkSettings, Mounts } = INSPECTED(
     await engine.get(`/containers/${id}/json`),

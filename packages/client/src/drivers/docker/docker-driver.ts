@@ -4,6 +4,7 @@
 // 2. The engine ends and outlives the agent on its own terms: whoever waits for a container waits through its absence.
 // 3. A container is removed once its task's end is on record, so that an agent that is killed learns of it all the same.
 import { type Clock, formatMovedPorts, type Logger, type MovedPorts, pause, retry } from "@steppe/model";
+import { readIfThere } from "../../durable-files.ts";
 import {
   type Driver,
   DriverError,
@@ -19,7 +20,9 @@ import {
 } from "../driver.ts";
 import { hostsMount, resolverMounts } from "../name-files.ts";
 import { prepareOwnDirectories } from "../own-directories.ts";
+import { identityOf } from "../process-table.ts";
 import { readOptions } from "../read-options.ts";
+import { ownContainerId } from "./agent-container.ts";
 import { containerName, containerOf } from "./container.ts";
 import { type ContainerFacts, ContainerHost } from "./container-host.ts";
 import { removeDangling } from "./dangling.ts";
@@ -96,7 +99,7 @@ export class DockerDriver implements Driver {
       const container = await withPinnedSources(context, wanted, parts, (pinned) =>
         this.#host.withFreePorts(async (moved) => {
           const created = await this.#create(context, task, pinned, moved);
-          await this.#launch(created, this.#output(context, created, task.tty ?? false));
+          await this.#launch(context, created, this.#output(context, created, task.tty ?? false));
           return created;
         }),
       );
@@ -126,6 +129,18 @@ export class DockerDriver implements Driver {
     await this.#host.adopt(id);
     await this.#host.relays?.open(id);
     return this.#handle(context, state);
+  }
+
+  /** Not where containers outlive the watchdog: on another machine, or beside a container that the agent is in. */
+  async canFence(): Promise<boolean> {
+    if (!this.engine.isLocal || this.#parts.options.publishAddress !== undefined) return false;
+    const own = ownContainerId();
+    if (own === undefined) return true;
+    // An engine that does not know the agent's container runs inside it.
+    return this.engine.get(`/containers/${own}/json`).then(
+      () => false,
+      (error) => error instanceof EngineError && error.status === 404,
+    );
   }
 
   async close(): Promise<void> {
@@ -195,14 +210,24 @@ export class DockerDriver implements Driver {
     return new ContainerOutput({ engine: this.engine, container, tty, clock, logger }, context);
   }
 
-  async #launch(container: string, output: ContainerOutput | undefined): Promise<void> {
+  async #launch({ guard }: TaskContext, container: string, output: ContainerOutput | undefined): Promise<void> {
+    const target = { kind: "container", endpoint: this.engine.endpoint, id: container } as const;
     try {
       await output?.attach();
+      await guard?.(target);
       await this.engine.post(`/containers/${container}/start`);
     } catch (error) {
       output?.discard();
       await this.#remove(container);
       throw failure(`Failed to start container ${container}`, error);
+    }
+    if (guard === undefined) return;
+    try {
+      const { Pid } = (await this.engine.get<ContainerFacts>(`/containers/${container}/json`)).State;
+      // Where the engine has a virtual machine or PID namespace of its own, the number is another process's here.
+      if (readIfThere(`/proc/${Pid}/cgroup`)?.includes(container)) await guard({ ...target, init: identityOf(Pid) });
+    } catch {
+      // The container runs, and the watchdog can still end it through the engine.
     }
   }
 

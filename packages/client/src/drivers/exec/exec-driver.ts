@@ -98,13 +98,18 @@ export class ExecDriver implements Driver {
       ...prepareRoot({ ...context, mounts }, { account, capabilities, workDir: options.work_dir ?? "/" }),
       ...command,
     ]);
-    const handle = await startProcess(this.#parts, { ...context, env: CLEAN }, line, { depth: COMMAND_DEPTH });
+    const placed = { depth: COMMAND_DEPTH, cgroupProcs: groups.procsFile };
+    const handle = await startProcess(this.#parts, { ...context, env: CLEAN }, line, placed);
     return heldBy(groups, this.#remember(context, handle), this.#parts.clock);
   }
 
   async recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined> {
     const handle = recoverProcess(this.#parts, context, { ...state, depth: COMMAND_DEPTH });
     return handle && heldBy(taskGroups(context), this.#remember(context, handle), this.#parts.clock);
+  }
+
+  canFence(): boolean {
+    return true;
   }
 
   #remember({ taskDir }: TaskContext, handle: TaskHandle): TaskHandle {

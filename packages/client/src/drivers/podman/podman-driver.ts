@@ -93,6 +93,10 @@ export class PodmanDriver implements Driver {
     return this.#socketOf(context).driver.exec(context, command, tty);
   }
 
+  async canFence(): Promise<boolean> {
+    return (await Promise.all(this.#sockets.map(({ driver }) => driver.canFence()))).every(Boolean);
+  }
+
   async close(): Promise<void> {
     await Promise.all(this.#sockets.map(({ driver }) => driver.close()));
   }
