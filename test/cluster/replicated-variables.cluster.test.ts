@@ -1,5 +1,6 @@
 // Variables that several regions keep, on real servers with NATS, ACLs and read replicas. The tests share one cluster.
-import { readdir, readFile, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { open, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -78,7 +79,7 @@ async function tokenWith(Name: string, Rules: string, Global: boolean): Promise<
 const variablesRule = (capabilities: string) =>
   `namespace "default" { variables { path "acl/*" { capabilities = [${capabilities}] } } }`;
 
-/** Below the cluster's directory, which has the data directories, the NATS stores and the agents' logs. */
+/** Below the cluster's directory, which has the data directories and the NATS stores. */
 async function filesWith(text: string): Promise<string[]> {
   const found: string[] = [];
   for (const entry of await readdir(cluster.folder, { recursive: true, withFileTypes: true })) {
@@ -88,6 +89,23 @@ async function filesWith(text: string): Promise<string[]> {
     if (bytes?.includes(text)) found.push(path.slice(cluster.folder.length + 1));
   }
   return found;
+}
+
+/** Those of the texts that are in the memory of the process that holds a server's read replicas. */
+async function inReadReplicas(region: string, texts: readonly string[]): Promise<string[]> {
+  const { pid: server } = cluster.part(`${region}/server-1`);
+  const [pid] = (await readFile(`/proc/${server}/task/${server}/children`, "utf8")).split(" ");
+  const writable = (await readFile(`/proc/${pid}/maps`, "utf8")).matchAll(/^(\w+)-(\w+) rw-/gm);
+  await using memory = await open(`/proc/${pid}/mem`);
+  const found = new Set<string>();
+  for (const [, from, to] of writable) {
+    const [start, end] = [Number(`0x${from}`), Number(`0x${to}`)];
+    const bytes = Buffer.alloc(end - start);
+    // A mapping may be gone meanwhile.
+    await memory.read(bytes, 0, bytes.length, start).catch(() => undefined);
+    for (const text of texts) if (bytes.includes(text)) found.add(text);
+  }
+  return [...found];
 }
 
 describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
@@ -230,6 +248,16 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     await heal();
   });
 
+  test("a named region that does not accept the token rejects the write", async () => {
+    await cluster.cut("us", { from: "eu" });
+    const { SecretID } = await api("us", "PUT", "acl/token", { Type: "management", Global: true });
+    await expect
+      .poll(() => ask("ap", "PUT", "var/unheard", bodyOf("1", ALL), SecretID), WAIT)
+      .toMatchObject({ status: 403, text: expect.stringContaining('region "eu"') });
+    expect(await values("unheard")).toBe("- - -");
+    await heal();
+  });
+
   test("a restored region neither brings back what was deleted, nor undoes an update", async () => {
     await put("eu", "was-own", "own");
     for (const path of ["gone", "updated"]) await put("eu", path, "1", ALL);
@@ -273,10 +301,19 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     await until("updated", "3 3 3");
   });
 
+  test("a region that has lost its wrapping key gets its variables back after a keyring reset", async () => {
+    await cluster.crash("ap/server-1");
+    await cluster.wipe("ap/server-1");
+    await cluster.restart("ap/server-1");
+    await expect.poll(() => statuses("us", "updated"), WAIT).toBe("unreadable current current");
+    await eventually("the keyring is reset", WAIT.timeout, () => api("ap", "PUT", "operator/keyring/reset"));
+    await until("updated", "3 3 3");
+  });
+
   test("registration warns of a standby without the secret; with it, the standby starts in a failover", async () => {
     const path = "nomad/jobs/web";
     // The job must not contain the value, which is searched for below.
-    const script = `[ "$(echo $key | rev)" = ${[...`${SECRET}1`].reverse().join("")} ] && [ -z "$steppe_regions" ] && exec sleep 600`;
+    const script = `[ "$(echo $key | rev)" = ${[...`${SECRET}1`].reverse().join("")} ] && [ -z "$steppe_regions" ] && touch ${cluster.folder}/started-$NOMAD_REGION && exec sleep 600`;
     const Regions = [
       { Name: "ap", Count: 1 },
       { Name: "eu", Count: 0 },
@@ -300,8 +337,9 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     expect(await register()).toBe("");
 
     await expect.poll(async () => (await api("ap", "GET", "job/web/deployment")).Status, WAIT).toBe("successful");
+    expect(existsSync(join(cluster.folder, "started-eu"))).toBe(false);
     await cluster.crash("ap");
-    await expect.poll(async () => (await cluster.liveAllocations("eu")).length, WAIT).toBe(1);
+    await expect.poll(() => existsSync(join(cluster.folder, "started-eu")), WAIT).toBe(true);
     await cluster.restart("ap");
     await connected();
   });
@@ -319,6 +357,9 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
       text: expect.stringContaining("plain-path"),
     });
     expect((await fromReplica()).text).not.toContain(SECRET);
+    // Read replicas have no files.
+    expect(await inReadReplicas("us", ["plain-path", SECRET])).toEqual(["plain-path"]);
+    for (const { logFile } of cluster.parts) expect(await readFile(logFile, "utf8")).not.toContain(SECRET);
     const [withPath, withValue] = await Promise.all([filesWith("plain-path"), filesWith(SECRET)]);
     // The search does see what is stored beside the values.
     for (const kind of ["/journal/", "/snapshots/", "/jetstream/", ".saved"])

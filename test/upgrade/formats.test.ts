@@ -63,7 +63,7 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("10: 8a1ff2e79391");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("10: 058fa4f239d5");
 });
 
 test("snapshot records", () => {

@@ -201,11 +201,13 @@ function serviceEvent(index: number, type: string, registration: ServiceRegistra
 }
 
 function variableEvent(index: number, { metadata, isRemoved }: VariableThen): Event {
+  // Only a replicated variable has more fields than Nomad's.
+  const json = toJson("VariableMetadata", metadata).replace(',"Regions":null', "");
   return event(index, "Variable", "VariableUpdated", {
     Key: metadata.Path,
     Namespace: metadata.Namespace,
     FilterKeys: [],
-    Payload: `{"Metadata":${toJson("VariableMetadata", metadata)},"Deleted":${isRemoved}}`,
+    Payload: `{"Metadata":${json},"Deleted":${isRemoved}}`,
   });
 }
 

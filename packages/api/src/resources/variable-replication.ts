@@ -4,7 +4,7 @@ import { variableStatusOf } from "@steppe/federation";
 import { quote, SteppeError } from "@steppe/model";
 import { type Variable, type VariableInspectResponse, VariableVersion } from "@steppe/proto";
 import { namespaceOf, refuseIfCutOff } from "@steppe/server";
-import { addsTo, isNewer, REPLICATED_VARIABLES_LOG_VERSION, replicatesTo } from "@steppe/state";
+import { addsTo, isNewer, REPLICATED_VARIABLES_LOG_VERSION, replicatesTo, variableKey } from "@steppe/state";
 import { management } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import { one } from "../http/replies.ts";
@@ -79,11 +79,12 @@ export const variableReplication = {
     merged: false,
     fromReplica: false,
     http: false,
-    async handle({ Peer, Digest }, _, { view, replica }) {
-      refuseIfCutOff(replica.log);
-      const shared = view.variables.versionsByPeer.get(Peer);
-      const Same = shared?.digest === Digest;
-      return { Same, Versions: Same ? [] : [...(shared?.values() ?? [])] };
+    async handle({ Peer, Digest }, _, here) {
+      refuseIfCutOff(here.replica.log);
+      const shared = here.view.variables.versionsByPeer.get(Peer);
+      const unreadable = unreadableReplicas(here);
+      if (shared?.digest === Digest && unreadable.size === 0) return { Same: true, Versions: [] };
+      return { Same: false, Versions: [...(shared ?? [])].flatMap(([key, it]) => (unreadable.has(key) ? [] : it)) };
     },
   },
 
@@ -101,12 +102,18 @@ export const variableReplication = {
       const { Namespace, Path } = Version;
       checkPath(Path);
       const held = view.variables.version(Namespace, Path);
-      if (!addsTo(Version, held)) return { Index: view.index };
-      const stores = given !== undefined && replicatesTo(Version, config.region) && isNewer(Version, held);
+      const Repair = Version.ID === held?.ID && unreadableReplicas(here).has(variableKey(Namespace, Path));
+      if (!Repair && !addsTo(Version, held)) return { Index: view.index };
+      const stores = given !== undefined && replicatesTo(Version, config.region) && (Repair || isNewer(Version, held));
       const Variable = stores ? await sealedHere({ ...given, Namespace, Path }, call, here) : undefined;
       const wasOwn = () => view.variables.get(Namespace, Path)?.Regions.length === 0;
       const hadOwn = wasOwn();
-      const { Index } = await call.write("MergeVariable", { Region: config.region, Version, Variable });
+      const { Index } = await call.write("MergeVariable", {
+        Region: config.region,
+        Version,
+        Variable,
+        Repair: Repair && stores,
+      });
       if (hadOwn && !wasOwn()) {
         const about = { namespace: Namespace, path: Path, region: Version.Origin };
         logger.warn(about, "a replicated variable replaced this region's own variable");
@@ -129,6 +136,14 @@ async function foundAt(
       .then(() => false, isKeyMissing));
   const HasNamespace = namespaces.get(Namespace) !== undefined;
   return { Version, Exists: stored !== undefined, Unreadable, HasNamespace, LogVersion: logVersion };
+}
+
+/** The keys of the replicated variables whose encryption key is lost, once there is one to encrypt them with again. */
+function unreadableReplicas({ keys, view }: Region): Set<string> {
+  const status = keys?.monitor.status();
+  const unreadable = status?.Writable ? status.UnreadableVariables : [];
+  const replicas = unreadable.filter(({ Namespace, Path }) => view.variables.get(Namespace, Path)?.Regions.length);
+  return new Set(replicas.map(({ Namespace, Path }) => variableKey(Namespace, Path)));
 }
 
 async function sealedHere(variable: Variable, call: WriteCall, here: Region): Promise<Variable> {

@@ -1,7 +1,7 @@
 // Calls to other regions on behalf of a request that must not wait for them.
 import { type Inspected, isUnreachable } from "@steppe/federation";
 import { type Call, type Clock, SteppeError, within } from "@steppe/model";
-import { QueryOptions, type VariableInspectResponse } from "@steppe/proto";
+import { QueryOptions } from "@steppe/proto";
 import type { Region } from "../region.ts";
 
 /** Far above any round trip, and short enough for a forwarded request to wait twice and still respond in time. */
@@ -31,9 +31,8 @@ export async function inspect(region: string, inspection: Inspection, here: Regi
   if (here.isUnreachable(region)) return { region, problem: "it is unreachable" };
   const request = { Query: QueryOptions.create({ Region: region, Namespace, AuthToken }), Path, Capability };
   try {
-    const ask = (call: Call): Promise<VariableInspectResponse> =>
-      here.allRegions.services.federation.inspectVariable(request, call);
-    return { region, found: await briefly(here.clock, ask) };
+    const { federation } = here.allRegions.services;
+    return { region, found: await briefly(here.clock, (call) => federation.inspectVariable(request, call)) };
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
     if (isUnreachable(error) || error.code === "no-quorum") return { region, problem: "it did not respond" };

@@ -41,7 +41,7 @@ export const put = apiCommand({
   },
   async run({ api, flags, names }) {
     const { Path, Namespace: namespace, Items, ModifyIndex } = await readVariable(names, api.connection.namespace);
-    const Regions = flags.regions?.split(",");
+    const Regions = flags.regions?.split(",").map((it) => it.trim());
     // The flag wins over the item, which may come from a file that `var get` wrote.
     if (Regions !== undefined) delete Items.steppe_regions;
     try {

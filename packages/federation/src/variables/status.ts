@@ -29,7 +29,7 @@ function statusIn(
     return ["newer", `it has a later change, made in region ${quote(theirs.Origin)}`];
   if (theirs?.ID === version.ID) {
     if (!keeps || !Exists) return ["deleted", Exists ? "it has a variable of its own at this path" : ""];
-    return Unreadable ? ["unreadable", "its key is lost; write the variable again"] : ["current"];
+    return Unreadable ? ["unreadable", "its key is lost; see `steppe operator keyring status`"] : ["current"];
   }
   if (LogVersion < REPLICATED_VARIABLES_LOG_VERSION) return ["pending", `it is still at log version ${LogVersion}`];
   if (keeps && !HasNamespace) return ["pending", `it has no namespace ${quote(version.Namespace)}`];

@@ -43,11 +43,12 @@ export function writeVariable(state: State, step: Step, command: WriteVariable):
 }
 
 /** Takes another region's version if it is the newer one. A lock here neither delays it, nor is ended by an update. */
-export function mergeVariable(state: State, step: Step, { Region, Version, Variable: given }: MergeVariable): Outcome {
+export function mergeVariable(state: State, step: Step, command: MergeVariable): Outcome {
+  const { Region, Version, Variable: given, Repair } = command;
   if (Version === undefined) return refuse(step, "invalid", "version must be specified");
   const held = state.variables.version(Version.Namespace, Version.Path);
   const before = state.variables.get(Version.Namespace, Version.Path);
-  if (isNewer(Version, held)) {
+  if (isNewer(Version, held) || (Repair && Version.ID === held?.ID)) {
     if (replicatesTo(Version, Region)) {
       if (given === undefined) return refuse(step, "invalid", "variable must be specified");
       if (state.namespaces.get(given.Namespace) === undefined) return noNamespace(step, given);

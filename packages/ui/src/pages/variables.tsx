@@ -85,10 +85,11 @@ type Items = readonly (readonly [key: string, value: string])[];
 
 function One({ region, namespace, path }: Place) {
   const loaded = useLoaded(`variable ${region} ${namespace} ${path}`, async (signal) => {
-    if (path === "") return { items: [["", ""]] as Items, index: 0 };
+    if (path === "") return { items: [["", ""]] as Items, index: 0, regions: [region] };
     const options = { region, namespace, signal };
     const variable = await api.call("GET /v1/var/{id}", { ...options, id: path });
-    return { items: Object.entries(variable.Items) as Items, index: variable.ModifyIndex };
+    const { Items, ModifyIndex: index, Regions: regions = [region] } = variable;
+    return { items: Object.entries(Items) as Items, index, regions };
   });
   return (
     <>
@@ -115,7 +116,8 @@ function Form({
   path,
   items: first,
   index,
-}: Place & { readonly items: Items; readonly index: number }) {
+  regions,
+}: Place & { readonly items: Items; readonly index: number; readonly regions: readonly string[] }) {
   const items = useSignal(first);
   const name = useSignal(path);
   const isOpen = useSignal(path === "");
@@ -171,7 +173,7 @@ function Form({
       ))}
       <p class="buttons">
         <Action tone="main" disabled={name.value === ""} run={save}>
-          Save in {region}
+          Save in {regions.join(", ")}
         </Action>
         <button type="button" onClick={() => (items.value = [...items.value, ["", ""]])}>
           Add item
@@ -180,7 +182,11 @@ function Form({
           {isOpen.value ? "Hide values" : "Show values"}
         </button>
         {path !== "" && (
-          <Action tone="danger" confirm={`Delete ${path}?`} run={remove}>
+          <Action
+            tone="danger"
+            confirm={`Delete ${path}${regions.length > 1 ? ` in ${regions.join(", ")}` : ""}?`}
+            run={remove}
+          >
             Delete
           </Action>
         )}
