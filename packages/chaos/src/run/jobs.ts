@@ -3,7 +3,7 @@ import { type AllocListStub, type Evaluation, type Job, type Route, type Routes,
 import { OPERATIONS, until } from "@steppe/cluster";
 import { apiAt } from "@steppe/cluster/api";
 import { inContext, messageOf } from "../errors.ts";
-import { type JobSpec, namespaceOf, regionsOf } from "../schema/job.ts";
+import { isSingleton, type JobSpec, namespaceOf, regionsOf } from "../schema/job.ts";
 import { callServer, onAnyServer, readRegion, runningServers } from "../target/api.ts";
 import type { ChaosTarget, TargetProcess } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
@@ -49,9 +49,15 @@ async function createNamespace({ target, log, signal }: RunContext, job: JobSpec
   }
 }
 
-async function register({ target, log, note }: RunContext, job: JobSpec, regions: string[]): Promise<void> {
+async function register({ target, log, note, signal }: RunContext, job: JobSpec, regions: string[]): Promise<void> {
   log(`Running job ${job.ID} in ${regions.join(", ")}`);
-  const { Warnings } = await callServer(target, serverOf(target, regions), "PUT /v1/jobs", writeOf(job));
+  const submit = () => callServer(target, serverOf(target, regions), "PUT /v1/jobs", writeOf(job));
+  // A new cluster rejects a singleton until each voter has raised its log version.
+  const { Warnings } = isSingleton(job)
+    ? await until("it is accepted", submit, { signal, pauseMs: 500 }).catch((error: Error) =>
+        Promise.reject(error.cause ?? error),
+      )
+    : await submit();
   if (Warnings) note(`Job ${job.ID}: ${Warnings.replace(/\s+/g, " ").trim()}`);
 }
 
