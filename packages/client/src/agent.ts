@@ -39,7 +39,7 @@ import { HostMeter } from "./requests/host-stats.ts";
 import { createAnswerer, type NodeAccess } from "./requests/methods.ts";
 import { RequestServer } from "./requests/request-server.ts";
 import { AllocRunner, type AllocRunnerParts } from "./runner/alloc-runner.ts";
-import { AllocationStore } from "./runner/allocation-store.ts";
+import { AllocationStore, type StoredAllocation } from "./runner/allocation-store.ts";
 import { hasBegun, isTerminal } from "./runner/client-status.ts";
 import type { ServeTask } from "./runner/task-api-step.ts";
 import { ServerPool } from "./server-pool.ts";
@@ -236,6 +236,11 @@ class Agent implements NodeAgent {
     const tellServers = () => void this.#session?.refresh();
     const { drivers, networks, consul, vault } = this.#runnerParts;
     const hasNetworks = networks.own !== undefined;
+    const stored = this.#store.readAll(logger);
+    // Leases run out while drivers are probed and other tasks are recovered.
+    for (const { snapshot, job } of stored) {
+      if (snapshot.fence !== undefined) this.#newRunner(snapshot.assigned, job)?.resumeLease(snapshot);
+    }
     if (networks.cni !== undefined) await noteCni(this.node, networks.cni);
     const { signal } = this.#closing;
     await Promise.all([
@@ -243,7 +248,7 @@ class Agent implements NodeAgent {
       watchDrivers(this.node, drivers.values(), hasNetworks, tellServers, clock, signal),
       watchNeighbours(this.node, { consul: consul?.api, vault }, tellServers, clock, signal),
     ]);
-    const seenIndex = await this.#takeUp();
+    const seenIndex = await this.#takeUp(stored);
     if (this.#runners.size > 0) void pause(clock, CONFIRMATION_MS, signal).then(() => this.#proceed());
     consul?.start();
     this.#session = new NodeSession(
@@ -339,11 +344,11 @@ class Agent implements NodeAgent {
   }
 
   /** The highest index that the allocations found here tell of. */
-  async #takeUp(): Promise<number> {
+  async #takeUp(stored: readonly StoredAllocation[]): Promise<number> {
     let seenIndex = 0;
     const waiting: AllocRunner[] = [];
-    for (const { snapshot, job } of this.#store.readAll(this.#parts.logger)) {
-      const runner = this.#newRunner(snapshot.assigned, job);
+    for (const { snapshot, job } of stored) {
+      const runner = this.#runners.get(snapshot.assigned.ID) ?? this.#newRunner(snapshot.assigned, job);
       if (runner === undefined) continue;
       seenIndex = Math.max(seenIndex, snapshot.assigned.AllocModifyIndex);
       if (hasBegun(Object.values(snapshot.tasks).map(({ state }) => state))) {

@@ -204,6 +204,14 @@ export class AllocRunner {
     return takeDisk(previous, place, reads.clientCalls, signal);
   }
 
+  /** Goes on renewing a singleton's lease, ahead of `resume`. */
+  resumeLease(snapshot: AllocationSnapshot): void {
+    this.#settling = true;
+    this.#resuming = snapshot;
+    const hasEnded = Object.values(snapshot.tasks).every(({ state }) => state.State === "dead");
+    if (snapshot.fence !== undefined && !hasEnded) this.#fence?.resume(snapshot.fence);
+  }
+
   async resume(snapshot: AllocationSnapshot): Promise<void> {
     adoptFormerSupervisor(this.#place, this.#parts.logger);
     this.#storedJob = this.#job;
@@ -211,9 +219,6 @@ export class AllocRunner {
     this.#services.checks.failing = snapshot.failingChecks;
     this.#receivedNs = snapshot.receivedNs ?? this.#receivedNs;
     this.#settling = true;
-    this.#resuming = snapshot;
-    const hasEnded = Object.values(snapshot.tasks).every(({ state }) => state.State === "dead");
-    if (snapshot.fence !== undefined && !hasEnded) this.#fence?.resume(snapshot.fence);
     for (const [name, runner] of this.#tasks) {
       const stored = own(snapshot.tasks, name);
       if (stored === undefined) runner.begin();
