@@ -14,6 +14,7 @@ import { Process } from "../kit/process.ts";
 import { type Agent, runSteppe, startAgent } from "../kit/steppe.ts";
 import { type JobParts, jobFile, NO_RETRY, templateBlock } from "../parity/job-file.ts";
 import { findEngine } from "./engine.ts";
+import { startPodman } from "./podman.ts";
 import { docker } from "./sleepers.ts";
 import { importSmallImage } from "./small-image.ts";
 
@@ -42,18 +43,6 @@ async function startRegistry(): Promise<string> {
   return addr;
 }
 
-/** With storage of its own, and without systemd. */
-function startPodman(socket: string): Process {
-  const file = join(folder, "containers.conf");
-  writeFileSync(
-    file,
-    '[containers]\ndefault_ulimits = []\n[engine]\nruntime = "runc"\ncgroup_manager = "cgroupfs"\nevents_logger = "file"\n',
-  );
-  const places = ["root", "runroot", "tmpdir"].map((it) => `--${it}=${join(folder, it)}`);
-  const args = [...places, "--storage-driver=vfs", "system", "service", "--time=0", socket];
-  return new Process("podman", "podman", args, { env: { CONTAINERS_CONF: file } });
-}
-
 beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
   folder = mkdtempSync(join(tmpdir(), "steppe-eng-"));
@@ -68,7 +57,7 @@ beforeAll(async () => {
   for (const name of names) asAnn("push", name);
   docker("rmi", ...names);
   const socket = `unix://${join(folder, "podman.sock")}`;
-  podman = startPodman(socket);
+  podman = startPodman(folder, socket);
   writeFileSync(join(folder, "agent.hcl"), `plugin "nomad-driver-podman" {\nconfig { socket_path = "${socket}" }\n}`);
   agent = await start();
   await watchUntil(

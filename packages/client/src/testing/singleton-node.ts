@@ -26,14 +26,14 @@ export class SingletonNode {
   /** The agent's last. */
   update: AllocationUpdate | undefined;
   readonly #setup: AgentSetup;
-  readonly #allocId: string = randomUUID();
+  readonly allocId: string = randomUUID();
   #agent: ChildProcess | undefined;
 
   constructor(task: Partial<Task>, ttlMs: number, config: Partial<ClientConfig> = {}) {
     // The variable tells this node's processes from those of other tests.
     const job = jobOf([{ KillSignal: "SIGTERM", KillTimeout: 600e9, Env: { TEST_NODE: this.dir }, ...task }]);
     const base = { servers: ["a"], dataDir: this.dir, hostEnv: { PATH: process.env.PATH ?? "" } };
-    this.#setup = { config: { ...base, ...config }, job, allocId: this.#allocId, ttlMs };
+    this.#setup = { config: { ...base, ...config }, job, allocId: this.allocId, ttlMs };
   }
 
   startAgent(): void {
@@ -58,7 +58,7 @@ export class SingletonNode {
 
   /** A line for each start and each SIGTERM. */
   get log(): string[] {
-    return (readIfThere(join(this.dir, "alloc", this.#allocId, "main/local/log")) ?? "").split("\n").filter(Boolean);
+    return (readIfThere(join(this.dir, "alloc", this.allocId, "main/local/log")) ?? "").split("\n").filter(Boolean);
   }
 
   get isToBeReplaced(): boolean {
@@ -71,7 +71,7 @@ export class SingletonNode {
   }
 
   watchdogs(): number[] {
-    const dir = join(this.dir, "alloc/.supervisor", this.#allocId);
+    const dir = join(this.dir, "alloc/.supervisor", this.allocId);
     const isRecorded = (pid: number) => readIfThere(join(dir, `${pid}.mark`)) !== undefined;
     return livePids().filter((pid) => procFile(pid, "cmdline").includes("watchdog-process") && isRecorded(pid));
   }

@@ -13,7 +13,7 @@ interface PluginCall {
 }
 
 const ALLOCATION_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-const CGROUP_PARENTS = ["", "memory", "cpu", "cpuset"].map((tree) => join("/sys/fs/cgroup", tree, "steppe"));
+const CGROUP_PARENTS = ["", "freezer", "memory", "cpu", "cpuset"].map((tree) => join("/sys/fs/cgroup", tree, "steppe"));
 const TMPFS_MAGIC = 0x01021994;
 const TIMEOUT_MS = 30_000;
 

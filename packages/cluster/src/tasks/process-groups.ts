@@ -7,7 +7,7 @@ export interface ProcessGroup {
   /** The leader's PID. */
   readonly id: number;
   readonly allocation: string;
-  /** Undefined for a log writer. */
+  /** Undefined for a log writer, and for a singleton's watchdog. */
   readonly task: string | undefined;
 }
 
