@@ -17,7 +17,7 @@ import { DatabaseSync, type StatementSync } from "node:sqlite";
 import type { Logger } from "@steppe/model";
 import { type AllocDeploymentStatus, AssignedAllocation, type FailingChecks, Job, type TaskGroup } from "@steppe/proto";
 import { readIfThere } from "../durable-files.ts";
-import type { FenceSnapshot } from "../fence/allocation-fence.ts";
+import type { FenceSnapshot } from "./allocation-fence.ts";
 import type { TaskSnapshot } from "./task-runner.ts";
 
 export interface AllocationSnapshot {

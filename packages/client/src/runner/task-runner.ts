@@ -24,10 +24,10 @@ import {
   type TaskUsed,
 } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
-import type { TaskFence } from "../fence/allocation-fence.ts";
 import * as happen from "../task/events.ts";
 import { type Additions, Prestart, PrestartError, type PrestartStep, type RunningTask } from "../task/prestart.ts";
 import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } from "../task/restart.ts";
+import type { TaskFence } from "./allocation-fence.ts";
 
 export interface TaskRunnerParts {
   /** As the job wants it now: kill signal and timeouts may change while it runs. */

@@ -8,11 +8,11 @@ import { type Clock, type Logger, pause } from "@steppe/model";
 import type { NodeLeaseResponse, Task } from "@steppe/proto";
 import { type Driver, DriverError, type FenceTarget } from "../drivers/driver.ts";
 import { bootId, isRunning } from "../drivers/process-table.ts";
-import { AllocationLease, type LeaseGrant } from "../runner/allocation-lease.ts";
+import { killTarget } from "../fence/fence-target.ts";
+import { type FencedTask, Watchdog } from "../fence/watchdog.ts";
 import * as happen from "../task/events.ts";
 import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
-import { killTarget } from "./fence-target.ts";
-import { type FencedTask, Watchdog } from "./watchdog.ts";
+import { AllocationLease, type LeaseGrant } from "./allocation-lease.ts";
 
 export interface FenceParts {
   /** As `AllocationLeaseParts.renew`. */
