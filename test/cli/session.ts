@@ -1,6 +1,10 @@
 // Commands as people type them, and what they print with names in the place of what differs from run to run.
 import { execFile } from "node:child_process";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
+import { join } from "node:path";
+import { steppeCommand } from "@steppe/cluster/internal";
+import { expect } from "vitest";
 
 export interface Shell {
   readonly cwd: string;
@@ -16,12 +20,31 @@ export function run(command: string, { cwd, env }: Shell): Promise<string> {
   });
 }
 
+/** A value for PATH that has `steppe`, as a script in the folder. */
+export async function pathWithSteppe(folder: string): Promise<string> {
+  const bin = join(folder, "bin");
+  mkdirSync(bin);
+  writeFileSync(join(bin, "steppe"), `#!/bin/sh\nexec ${(await steppeCommand()).join(" ")} "$@"\n`, { mode: 0o755 });
+  return `${bin}:${process.env.PATH}`;
+}
+
+/** Runs the commands of a transcript, and expects the same output. UPDATE=1 writes it again. */
+export async function replay(path: string, shell: Shell): Promise<void> {
+  const expected = readFileSync(path, "utf8");
+  let session = /^(#.*\n)*/.exec(expected)?.[0] ?? "";
+  for (const [, command = ""] of expected.matchAll(/^\$ (.*)$/gm))
+    session += `\n$ ${command}\n${settled(await run(command, shell))}`;
+  if (process.env.UPDATE) writeFileSync(path, session);
+  expect(session).toBe(expected);
+}
+
 /** Columns are as far apart as in the file. */
 export function settled(text: string): string {
   return text
     .replace(/\bdispatch-\d+-[0-9a-f]+/g, "dispatch-<id>")
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "<uuid>")
     .replace(/\b[0-9a-f]{8}\b/g, "<id>")
+    .replace(/([Ee]poch +(?:= )?|granted +\w+ +)\d{10}\b/g, "$1<epoch>")
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, "<time>")
     .replace(/\b(\d+(h|m|s))+ ago\b/g, "<span> ago")
     .replace(/\b\d+(\.\d+){3}:\d+\b/g, "<address>")

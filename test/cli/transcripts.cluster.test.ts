@@ -1,12 +1,11 @@
 // The everyday commands against `agent -dev`, as people and scripts call them. Each file under transcripts/ is a session:
 // a `$` before each command, and what it prints. UPDATE=1 writes them again, to be read by a human.
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { steppeCommand } from "@steppe/cluster/internal";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, test } from "vitest";
 import { type Agent, startAgent } from "../kit/steppe.ts";
-import { run, settled } from "./session.ts";
+import { pathWithSteppe, replay } from "./session.ts";
 
 const TRANSCRIPTS = join(import.meta.dirname, "transcripts");
 /** They need an agent that asks who calls. */
@@ -23,10 +22,7 @@ beforeAll(async () => {
   cpSync(join(import.meta.dirname, "files"), folder, { recursive: true });
   agents = await Promise.all([startAgent("-dev"), startAgent("-dev", "-config", join(folder, "access.hcl"))]);
   const [address, accessAddress] = agents.map(({ http }) => http);
-  const bin = join(folder, "bin");
-  mkdirSync(bin);
-  writeFileSync(join(bin, "steppe"), `#!/bin/sh\nexec ${(await steppeCommand()).join(" ")} "$@"\n`, { mode: 0o755 });
-  env = { ...process.env, PATH: `${bin}:${process.env.PATH}`, NOMAD_ADDR: address };
+  env = { ...process.env, PATH: await pathWithSteppe(folder), NOMAD_ADDR: address };
   const NOMAD_TOKEN = readFileSync(join(folder, "first-secret"), "utf8").trim();
   accessEnv = { ...env, NOMAD_ADDR: accessAddress, NOMAD_TOKEN };
 }, 90_000);
@@ -37,11 +33,5 @@ afterAll(async () => {
 });
 
 test.each(readdirSync(TRANSCRIPTS))("%s, prints what it did", async (name) => {
-  const path = join(TRANSCRIPTS, name);
-  const expected = readFileSync(path, "utf8");
-  let session = /^(#.*\n)*/.exec(expected)?.[0] ?? "";
-  for (const [, command = ""] of expected.matchAll(/^\$ (.*)$/gm))
-    session += `\n$ ${command}\n${settled(await run(command, { cwd: folder, env: ACCESS.includes(name) ? accessEnv : env }))}`;
-  if (process.env.UPDATE) writeFileSync(path, session);
-  expect(session).toBe(expected);
+  await replay(join(TRANSCRIPTS, name), { cwd: folder, env: ACCESS.includes(name) ? accessEnv : env });
 });

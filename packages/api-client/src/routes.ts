@@ -28,6 +28,7 @@ export interface Routes {
   "GET /v1/job/{id}/versions": { Versions: json.Job[]; Diffs: json.JobDiff[] | null };
   "PUT /v1/job/{id}/dispatch": proto.JobDispatchResponse;
   "PUT /v1/job/{id}/evaluate": Evaluated;
+  "PUT /v1/job/{id}/handover": { Index: number };
   "PUT /v1/job/{id}/periodic/force": Evaluated;
   "PUT /v1/job/{id}/plan": json.JobPlan;
   "PUT /v1/job/{id}/revert": Evaluated;

@@ -70,6 +70,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "job eval": lazy("Create an evaluation for a job", jobChange, "evaluate"),
   "job periodic force": lazy("Launch a periodic job now", jobChange, "periodicForce"),
   "job restart": lazy("Restart a job's allocations in batches", jobChange, "restart"),
+  "job handover": lazy("Move a singleton to another region", () => import("./commands/job/handover.ts"), "handover"),
   "job history": lazy("List a job's versions", jobVersions, "history"),
   "job revert": lazy("Revert a job to an earlier version", jobVersions, "revert"),
   "job promote": lazy("Promote a job's canaries", jobVersions, "promote"),

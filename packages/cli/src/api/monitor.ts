@@ -8,8 +8,8 @@ import { formatTime } from "../output/time.ts";
 import type { Api } from "./connection.ts";
 import { regionsOfJob } from "./job-regions.ts";
 
-const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
-const line = (text: string): void => print(`    ${now()}: ${text}`);
+export const head = (text: string): void => print(styled("bold", `==> ${now()}: ${text}`));
+export const line = (text: string): void => print(`    ${now()}: ${text}`);
 const now = (): string => formatTime(Date.now() * 1e6);
 
 /** Resolves with the command's exit code: 2 where something found no node, 1 where the deployment failed. */

@@ -1,16 +1,18 @@
 import type { JobRegion, JobRegions } from "@steppe/api-client";
 import { facts, styled, tableOf } from "./print.ts";
+import { leaseSummary } from "./singleton.ts";
 import { formatSpan, formatWhen } from "./time.ts";
 
 /** Such as `degraded: 2/4 running (eu unreachable)`. */
-export function overallHealth({ Status, Total, Running, Healthy, Regions }: JobRegions): string {
+export function overallHealth({ Status, Total, Running, Healthy, Regions, Singleton }: JobRegions): string {
   const failing = Healthy < Running ? `, ${Running - Healthy} unready` : "";
   const counts = Total + Running === 0 ? "" : `: ${Running}/${Total} running${failing}`;
   const troubles = (Regions ?? []).flatMap((it) => {
     const trouble = troubleOf(it) ?? coverReason(it, Regions ?? []);
     return trouble === undefined ? [] : `${it.Region} ${trouble}`;
   });
-  return `${Status}${counts}${troubles.length === 0 ? "" : ` (${troubles.join(", ")})`}`;
+  const lease = Singleton && Status !== "stopped" ? `, ${leaseSummary(Singleton)}` : "";
+  return `${Status}${counts}${lease}${troubles.length === 0 ? "" : ` (${troubles.join(", ")})`}`;
 }
 
 function troubleOf({ Contact, Draining, Undelivered, Differences }: JobRegion): string | undefined {

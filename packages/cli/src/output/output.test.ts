@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { jobDiff } from "./diff.ts";
 import { facts, table, tableOf } from "./print.ts";
+import { leaseSummary, singletonDetails } from "./singleton.ts";
 import { formatSpan, formatTime, formatWhen } from "./time.ts";
 
 test("a table, has columns two spaces apart, and says where there is nothing", () => {
@@ -84,4 +85,16 @@ test("a difference, has each change behind its mark, and what is new as a whole 
     "        }",
     '+   Task Group: "db" (2 create)',
   ]);
+});
+
+test("a singleton without a holder, names the last one and the launches that were missed", () => {
+  const [From, To] = [Date.UTC(2026, 0, 1, 2) * 1e6, Date.UTC(2026, 0, 1, 4) * 1e6];
+  const Missed = [
+    { From, To: From, Reason: "stopped" },
+    { From, To, Reason: "no holder" },
+  ];
+  const lease = { Status: "free", Holder: "eu", Epoch: 7, Reason: "no majority", Since: 0, Voters: null, Missed };
+  expect(leaseSummary(lease)).toBe("no holder");
+  expect(singletonDetails(lease)).toContain("Last Holder = eu");
+  expect(singletonDetails(lease)).toMatch(/\n\S+T02:00:00Z +stopped\n\S+T02:00:00Z to \S+T04:00:00Z +no holder$/);
 });

@@ -19,6 +19,7 @@ import { overallHealth, regionsTable, regionsWithHealth } from "../../output/job
 import { jobStatus, jobTable } from "../../output/jobs.ts";
 import { failuresByGroup, whyWaiting } from "../../output/placement.ts";
 import { facts, print, printSection, shortId, styled, tableOf } from "../../output/print.ts";
+import { singletonDetails } from "../../output/singleton.ts";
 import { formatTime } from "../../output/time.ts";
 import { printDeployments } from "../deployment.ts";
 
@@ -49,6 +50,7 @@ export const status = apiCommand({
       const regions = isForPeople(flags) ? await regionsOfJob(api, name) : undefined;
       if (regions === undefined) throw error;
       print(`Job "${name}" is not in this region`);
+      if (regions.Singleton) printSection("Singleton", singletonDetails(regions.Singleton));
       printSection("Regions", regionsWithHealth(regions));
       return 0;
     }
@@ -153,6 +155,7 @@ function describe(
     ]),
   );
   if (flags.short) return;
+  if (regions?.Singleton) printSection("Singleton", singletonDetails(regions.Singleton));
   if (regions) printSection("Regions", regionsTable(regions));
   printSummary(job, Summary);
   if (flags.evals || flags.verbose) {

@@ -4,6 +4,7 @@ import { type Api, apiCommand } from "../../api/connection.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
 import { monitorEvaluation } from "../../api/monitor.ts";
 import { queueableCommand } from "../../api/queue.ts";
+import { isSingleton, monitorRegistration } from "../../api/singleton.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
@@ -20,9 +21,9 @@ const ABOUT_FILE = "FILE is a path, a URL, or - for standard input. The CLI pars
 export const run = queueableCommand({
   usage: "job run [options] FILE",
   description: `Registers a new job or updates an existing one, and monitors its evaluation and deployment until they
-  end. ${ABOUT_FILE}
+  end. For a singleton, waits until a region holds its lease, and monitors that region. ${ABOUT_FILE}
 
-  Exit codes: 0 success; 1 error or failed deployment; 2 an allocation could not be placed.`,
+  Exit codes: 0 success; 1 error, failed deployment, or a singleton that gets no lease; 2 an allocation could not be placed.`,
   flags: {
     ...JOB_FILE_FLAGS,
     "check-index": flag.number(
@@ -55,6 +56,10 @@ export const run = queueableCommand({
     };
     const { EvalID, Warnings } = await target.call("PUT /v1/jobs", { body });
     if (Warnings) print(`${styled("yellow", "Job Warnings:")}\n${Warnings}\n`);
+    if (isSingleton(Job) && !flags.detach) {
+      print("Job registration successful");
+      return await monitorRegistration(target, Job, flags.verbose).finally(() => printRegions(target, Job));
+    }
     // Periodic jobs and those that wait for a dispatch start nothing now.
     if (EvalID === "" || flags.detach) {
       await printRegions(target, Job);

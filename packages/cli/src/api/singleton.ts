@@ -1,0 +1,133 @@
+// Waits until a singleton runs. The evaluation of a write says little: its region may not be the one that holds the lease.
+import { setTimeout as sleep } from "node:timers/promises";
+import { type AllocListStub, ApiError, type Job, type JobRegions, type SingletonStatus } from "@steppe/api-client";
+import { MILLISECOND, parseDuration, SECOND } from "@steppe/model/time";
+import { shortId } from "../output/print.ts";
+import { leaseSummary } from "../output/singleton.ts";
+import { formatSpan } from "../output/time.ts";
+import type { Api } from "./connection.ts";
+import { head, line, monitorEvaluation } from "./monitor.ts";
+
+const POLL_MS = 200;
+/** A lease has to expire, and then the votes of a wiped region may have to be confirmed. */
+const PATIENCE_LEASES = 3;
+const DEADLINE_DEFAULT = 600 * SECOND;
+
+type Named = Pick<Job, "ID"> & Partial<Pick<Job, "Meta">>;
+
+export function isSingleton({ Meta }: Named): boolean {
+  return Meta?.steppe_singleton === "true";
+}
+
+/** After a registration. Resolves with the exit code of the holder's evaluation and deployment. */
+export async function monitorRegistration(api: Api, job: Named, verbose: boolean): Promise<number> {
+  head(`Monitoring the lease of singleton "${job.ID}"`);
+  const lease = await untilHeld(api, job, awaitedRegistration);
+  const holder = api.with({ region: lease.Holder });
+  const evaluations = await holder.call("GET /v1/job/{id}/evaluations", { id: job.ID });
+  // A blocked one stays open. The one that created it has the reason.
+  const [latest] = evaluations.filter((it) => it.Status !== "blocked").sort((a, b) => b.CreateIndex - a.CreateIndex);
+  const code = latest === undefined ? 0 : await monitorEvaluation(holder, latest.ID, verbose);
+  // A deployment may have ended before the region got the lease, with nothing to place.
+  if (code === 0) await untilUp(api, job.ID, lease, "Healthy");
+  return code;
+}
+
+function awaitedRegistration({ Singleton, Regions }: JobRegions): string | undefined {
+  const holder = Regions?.find(({ Region }) => Region === Singleton?.Holder);
+  const write = holder?.Undelivered?.find(({ Kind }) => Kind === "registration");
+  if (write?.Status === "refused") throw new Error(`the holder, ${write.To}, refused the job: ${write.Reason}`);
+  return write && `The holder, ${write.To}, has not received this registration yet`;
+}
+
+/** Resolves once a region holds the lease, and `awaited` names nothing else to wait for. */
+export async function untilHeld(
+  api: Api,
+  job: Named,
+  awaited: (view: JobRegions) => string | undefined,
+): Promise<SingletonStatus> {
+  const patienceMs = (PATIENCE_LEASES * (parseDuration(job.Meta?.steppe_failover_after ?? "30s") ?? 0)) / MILLISECOND;
+  const show = progress();
+  for (let since = performance.now(); ; await sleep(POLL_MS)) {
+    const view = await viewOf(api, job.ID);
+    const lease = typeof view === "string" ? undefined : view.Singleton;
+    const obstacle = typeof view === "string" ? view : lease?.Status === "held" ? awaited(view) : describe(lease);
+    if (lease && obstacle === undefined) {
+      show(describe(lease));
+      return lease;
+    }
+    if (obstacle) show(obstacle);
+    // Tasks take as long to stop as their job allows.
+    if (lease?.Status === "stopping") since = performance.now();
+    if (performance.now() - since > patienceMs) {
+      const waited = formatSpan(patienceMs / 1000);
+      throw new Error(`stopped waiting for job "${job.ID}" after ${waited}; the regions keep trying. ${obstacle}`);
+    }
+  }
+}
+
+/** Resolves once the holder has its count of running or healthy allocations. Rejects if it cannot, or loses the lease. */
+export async function untilUp(
+  api: Api,
+  id: string,
+  { Holder, Epoch }: SingletonStatus,
+  goal: "Running" | "Healthy",
+): Promise<void> {
+  const holder = api.with({ region: Holder });
+  const { Periodic, TaskGroups } = await holder.call("GET /v1/job/{id}", { id });
+  if (Periodic) return head(`Region "${Holder}" launches job "${id}", with epoch ${Epoch}`);
+  const groups = TaskGroups ?? [];
+  const count = groups.reduce((sum, { Count }) => sum + (Count ?? 1), 0);
+  // A change of holder starts no deployment, whose deadline would end the wait.
+  const deadlineMs =
+    Math.max(...groups.map(({ Update }) => Update?.ProgressDeadline || DEADLINE_DEFAULT)) / MILLISECOND;
+  const failure = (why: string) => new Error(`job "${id}" is not ${goal.toLowerCase()} in region "${Holder}": ${why}`);
+  const show = progress();
+  let known: readonly string[] | undefined;
+  for (const began = performance.now(); performance.now() - began < deadlineMs; await sleep(POLL_MS)) {
+    const view = await viewOf(api, id);
+    if (typeof view === "string") throw new Error(view);
+    if (view.Singleton?.Epoch !== Epoch || view.Singleton.Status !== "held") throw failure(describe(view.Singleton));
+    const region = view.Regions?.find(({ Region }) => Region === Holder);
+    if ((region?.[goal] ?? 0) >= count) return head(`Region "${Holder}" runs job "${id}", with epoch ${Epoch}`);
+    if (region?.Blocked) throw failure(`it cannot be placed; see: steppe job status -region ${Holder} ${id}`);
+    const allocations = await holder.call("GET /v1/job/{id}/allocations", { id });
+    const failed = allocations.filter((it) => it.ClientStatus === "failed");
+    known ??= failed.map(({ ID }) => ID);
+    const fresh = failed.find(({ ID }) => !known?.includes(ID));
+    if (fresh) throw failure(lastEvent(fresh));
+    const pending = allocations.find((it) => it.ClientStatus === "pending" && it.DesiredStatus === "run");
+    if (pending) show(lastEvent(pending));
+  }
+  throw failure(`its progress deadline of ${formatSpan(deadlineMs / 1000)} has passed`);
+}
+
+/** Or why there is none for now. The agent's own region has it, even if the one that the command names is lost. */
+async function viewOf(api: Api, id: string): Promise<JobRegions | string> {
+  const view = await api.call("GET /v1/job/{id}/regions", { id, region: "" }).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status >= 500) return `Cannot read the status: ${error.message}`;
+    throw error;
+  });
+  if (typeof view !== "string" && view.Status === "stopped") throw new Error(`job "${id}" was stopped`);
+  return view;
+}
+
+function describe(lease: SingletonStatus | null | undefined): string {
+  if (!lease) return "No region reports a lease";
+  return `Lease: ${leaseSummary(lease)}${lease.Reason && ` (${lease.Reason})`}`;
+}
+
+function lastEvent({ ID, ClientStatus, TaskStates }: AllocListStub): string {
+  const events = Object.values(TaskStates ?? {}).flatMap(({ Events }) => Events ?? []);
+  const last = events.sort((a, b) => a.Time - b.Time).at(-1);
+  return `Allocation "${shortId(ID)}" is ${ClientStatus}${last ? `: ${last.DisplayMessage}` : ""}`;
+}
+
+/** Prints a line unless it is the same as the last. */
+function progress(): (text: string) => void {
+  let shown = "";
+  return (text) => {
+    if (text !== shown) line(text);
+    shown = text;
+  };
+}

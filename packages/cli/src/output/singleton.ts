@@ -1,0 +1,38 @@
+import type { MissedLaunch, SingletonStatus } from "@steppe/api-client";
+import { facts, tableOf } from "./print.ts";
+import { formatTime, formatWhen } from "./time.ts";
+
+/** Such as `held by us`. It names a holder only as far as that was observed. */
+export function leaseSummary({ Status, Holder }: SingletonStatus): string {
+  if (Status === "held") return `held by ${Holder}`;
+  if (Status === "stopping") return `stopping in ${Holder}`;
+  if (Status === "unknown") return "holder unknown";
+  return Status === "free" ? "no holder" : `holder ${Holder} ${Status}`;
+}
+
+export function singletonDetails(singleton: SingletonStatus): string {
+  const { Status, Holder, Epoch, Reason, Since, Voters, Missed } = singleton;
+  const lease = facts([
+    ["Lease", Status],
+    [["free", "unknown"].includes(Status) ? "Last Holder" : "Holder", Holder],
+    ["Epoch", Epoch || undefined],
+    ["Reason", Reason],
+    ...(Since > 0 ? [["Since", formatWhen(Since)] as const] : []),
+  ]);
+  const voters = tableOf(Voters ?? [], [
+    ["Voter", (it) => it.Region],
+    ["Vote", (it) => it.Status],
+    ["For", (it) => it.Holder || "-"],
+    ["Epoch", (it) => it.Epoch || "-"],
+    ["Cannot Take Over", (it) => it.Obstacle || "-", (Voters ?? []).some((it) => it.Obstacle !== "")],
+  ]);
+  const missed = tableOf(Missed ?? [], [
+    ["Missed Launch", timesOf],
+    ["Reason", (it) => it.Reason],
+  ]);
+  return [lease, voters, ...(Missed?.length ? [missed] : [])].join("\n\n");
+}
+
+function timesOf({ From, To }: MissedLaunch): string {
+  return From === To ? formatTime(From) : `${formatTime(From)} to ${formatTime(To)}`;
+}
