@@ -53,6 +53,11 @@ export function revert(name: JobName, version: number): Promise<unknown> {
   return api.call("PUT /v1/job/{id}/revert", { ...name, body: { JobID: name.id, JobVersion: version } });
 }
 
+/** Through the page's own region, since the job's may be unreachable. An empty `To` means the next region. */
+export function handOver({ namespace, id }: JobName, To: string): Promise<unknown> {
+  return api.call("PUT /v1/job/{id}/handover", { namespace, id, body: { To } });
+}
+
 export function dispatch(name: JobName, meta: Readonly<Record<string, string>>, payload: string): Promise<unknown> {
   const bytes = String.fromCharCode(...new TextEncoder().encode(payload));
   const Meta = Object.fromEntries(Object.entries(meta).filter(([, value]) => value !== ""));

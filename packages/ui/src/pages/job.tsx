@@ -28,6 +28,7 @@ import { JobAllocations } from "./job/allocations.tsx";
 import { Groups } from "./job/groups.tsx";
 import { RegionsOfJob } from "./job/regions.tsx";
 import { Rollout } from "./job/rollout.tsx";
+import { Singleton } from "./job/singleton.tsx";
 import { Versions } from "./job/versions.tsx";
 import { JobList } from "./jobs.tsx";
 import { JobLogs } from "./logs.tsx";
@@ -78,6 +79,9 @@ export function Job() {
         }))}
       />
       {overall.error && !loaded.error && <Problem of={overall} what="the regions" />}
+      {overall.value?.Singleton && !TABS.includes(tab) && (
+        <Singleton name={name} job={overall.value} singleton={overall.value.Singleton} reload={overall.reload} />
+      )}
       {overall.value && !TABS.includes(tab) && <RegionsOfJob name={name} job={overall.value} />}
       {value && <Part tab={tab} name={name} value={value} reload={loaded.reload} />}
     </>

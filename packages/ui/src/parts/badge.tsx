@@ -3,8 +3,12 @@ import type { ComponentChildren } from "preact";
 export type Tone = "good" | "busy" | "warn" | "bad" | "off";
 
 const TONES: ReadonlyMap<string, Tone> = new Map([
-  ...["running", "ready", "healthy", "alive", "successful", "success", "eligible"].map((it) => [it, "good"] as const),
-  ...["pending", "deploying", "starting", "initializing", "draining", "covering"].map((it) => [it, "busy"] as const),
+  ...["running", "ready", "healthy", "alive", "successful", "success", "eligible", "held", "granted"].map(
+    (it) => [it, "good"] as const,
+  ),
+  ...["pending", "deploying", "starting", "initializing", "draining", "covering", "stopping"].map(
+    (it) => [it, "busy"] as const,
+  ),
   ...[
     "blocked",
     "paused",
@@ -17,6 +21,7 @@ const TONES: ReadonlyMap<string, Tone> = new Map([
     "differs",
     "missing",
     "unreadable",
+    "unconfirmed",
   ].map((it) => [it, "warn"] as const),
   ...["failed", "killed", "crashed", "lost", "down", "failure", "dark", "disconnected", "unreachable", "refused"].map(
     (it) => [it, "bad"] as const,

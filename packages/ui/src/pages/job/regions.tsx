@@ -10,7 +10,7 @@ const HEADS = ["Region", "Status", ">Running", ">Wanted", ">Own", ">Taken over",
 
 /** A multiregion job in each of its regions. */
 export function RegionsOfJob({ name, job }: { readonly name: JobName; readonly job: JobRegions }) {
-  const { Running, Healthy, Total, Failover, Regions } = job;
+  const { Running, Healthy, Total, Failover, Regions, Singleton } = job;
   return (
     <section class="card" aria-labelledby="regions">
       <div class="title">
@@ -18,7 +18,9 @@ export function RegionsOfJob({ name, job }: { readonly name: JobName; readonly j
         <span>
           {Running} of {Total} running{Healthy < Running && `, ${Running - Healthy} not healthy`}
         </span>
-        <span class="faint">Failover {Failover ? "enabled" : "disabled"}</span>
+        <span class="faint">
+          {Singleton ? "One region at a time" : `Failover ${Failover ? "enabled" : "disabled"}`}
+        </span>
       </div>
       <Table heads={HEADS}>
         {Regions?.map((region) => (

@@ -1,0 +1,98 @@
+import { useSignal } from "@preact/signals";
+import type { JobRegions, SingletonStatus } from "@steppe/api-client";
+import type { JobName } from "../../address.ts";
+import { handOver } from "../../api/job.ts";
+import { Action } from "../../parts/action.tsx";
+import { Badge } from "../../parts/badge.tsx";
+import { Facts } from "../../parts/facts.tsx";
+import { Table } from "../../parts/table.tsx";
+import { Ago } from "../../parts/times.tsx";
+
+interface SingletonProps {
+  readonly name: JobName;
+  readonly job: JobRegions;
+  readonly singleton: SingletonStatus;
+  readonly reload: () => void;
+}
+
+/** Who holds a singleton's lease, and how each region has voted. */
+export function Singleton({ name, job, singleton, reload }: SingletonProps) {
+  const { Status, Holder, Epoch, Reason, Since, Voters, Missed } = singleton;
+  return (
+    <section class="card" aria-labelledby="singleton">
+      <div class="title">
+        <h2 id="singleton">Singleton</h2>
+        <Badge status={Status} />
+        <Handover key={Epoch} name={name} job={job} singleton={singleton} reload={reload} />
+      </div>
+      <Facts
+        of={{
+          [["free", "unknown"].includes(Status) ? "Last holder" : "Holder"]: Holder,
+          Epoch: Epoch > 0 ? Epoch : undefined,
+          Since: Since > 0 ? <Ago ns={Since} /> : undefined,
+          Reason,
+        }}
+      />
+      <Table heads={["Voter", "Vote", "For", ">Epoch", "Cannot take over"]}>
+        {Voters?.map((it) => (
+          <tr key={it.Region}>
+            <td>{it.Region}</td>
+            <td>
+              <Badge status={it.Status} />
+            </td>
+            <td>{it.Holder || "–"}</td>
+            <td class="right">{it.Epoch || "–"}</td>
+            <td>{it.Obstacle || "–"}</td>
+          </tr>
+        ))}
+      </Table>
+      <ul class="notes">
+        {Missed?.map(({ From, To, Reason }) => (
+          <li key={`${From} ${Reason}`} class="warn">
+            <strong>
+              {From === To
+                ? `Missed the launch at ${timeOf(From)}`
+                : `Missed the launches from ${timeOf(From)} to ${timeOf(To)}`}
+              :
+            </strong>{" "}
+            {Reason}
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+const timeOf = (ns: number): string => new Date(ns / 1e6).toLocaleString();
+
+function Handover({ name, job, singleton: { Status, Holder }, reload }: SingletonProps) {
+  const to = useSignal("");
+  const others = (job.Regions ?? []).filter(({ Region }) => Region !== Holder);
+  const run = async () => {
+    await handOver(name, to.value);
+    reload();
+  };
+  return (
+    <span class="buttons">
+      <select
+        aria-label="Successor"
+        value={to.value}
+        onChange={({ currentTarget }) => {
+          to.value = currentTarget.value;
+        }}
+      >
+        <option value="">next region</option>
+        {others.map(({ Region }) => (
+          <option key={Region}>{Region}</option>
+        ))}
+      </select>
+      <Action
+        run={run}
+        confirm={`Stop ${name.id} in ${Holder}, and then start it in ${to.value || "the next region"}?`}
+        disabled={Status !== "held"}
+      >
+        Hand over
+      </Action>
+    </span>
+  );
+}

@@ -1,0 +1,43 @@
+// A singleton's page in a real browser, through a handover and the loss of its holder.
+import { expect, test } from "vitest";
+import { mockTaskJob } from "../kit/jobs.ts";
+import { votersAreReady } from "../kit/voters.ts";
+import { startStage } from "./browser.ts";
+
+const REGIONS = ["us", "eu", "ap"];
+
+test("the page hands a singleton over, and follows it through a crash", {
+  tags: ["slow"],
+  timeout: 300_000,
+}, async () => {
+  await using stage = await startStage({ regions: REGIONS, natsNodes: 0 });
+  await votersAreReady(stage.cluster);
+  const Job = mockTaskJob("one", {
+    group: { Update: { MinHealthyTime: 1e9 } },
+    job: {
+      Meta: { steppe_singleton: "true", steppe_failover_after: "15s" },
+      Multiregion: { Regions: REGIONS.map((Name) => ({ Name })) },
+    },
+  });
+  expect((await stage.cluster.region("us").request("PUT", "/v1/jobs", { Job })).status).toBe(200);
+  const page = await stage.open("us", "#/jobs/one@default");
+  page.setDefaultTimeout(60_000);
+  const card = page.getByRole("region", { name: "Singleton" });
+  const holder = (name: string) => card.getByRole("definition").first().filter({ hasText: name }).waitFor();
+  const handOver = card.getByRole("button", { name: "Hand over" });
+  await holder("us");
+
+  await card.getByLabel("Successor").selectOption("ap");
+  await handOver.click();
+  await card.getByText("Stop one in us, and then start it in ap?").waitFor();
+  await card.getByRole("button", { name: "Yes" }).click();
+  await holder("ap");
+  await card.getByText(/released the lease: an operator handed it over/).waitFor();
+
+  await stage.cluster.apply({ kind: "crash", target: "ap" });
+  await card.getByText("its lease has not expired").waitFor();
+  expect(await handOver.isDisabled()).toBe(true);
+  await card.getByText('the lease of region "ap" expired').waitFor();
+  await holder("us");
+  expect(stage.complaints).toEqual([]);
+});
