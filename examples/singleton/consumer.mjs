@@ -1,18 +1,16 @@
 // Works through a queue, and commits its offset to the store after each message.
-import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "node:net";
+import { createInterface } from "node:readline";
 
-const { NOMAD_REGION, STEPPE_EPOCH, STORE_PASSWORD, STORE_URL } = process.env;
+const { NOMAD_REGION, STEPPE_EPOCH, STORE_PASSWORD, STORE_PORT } = process.env;
+const store = connect(STORE_PORT, "127.0.0.1");
 
 // Every request carries the epoch, so from the first one on, the store rejects this task's predecessors.
-async function store(method, body) {
-  const headers = { authorization: STORE_PASSWORD, epoch: STEPPE_EPOCH, region: NOMAD_REGION };
-  const response = await fetch(`${STORE_URL}/offset`, { method, headers, body });
-  if (!response.ok) throw new Error(await response.text());
-  return Number(await response.text());
-}
+const send = (offset) => store.write(`${STORE_PASSWORD} ${NOMAD_REGION} ${STEPPE_EPOCH} ${offset}\n`);
 
-for (let offset = await store("GET"); ; ) {
+createInterface(store).on("line", (line) => {
+  if (line.startsWith("error")) throw new Error(line);
   // The work. No check of the lease would help here: the machine can freeze between the check and the write.
-  await sleep(200);
-  offset = await store("PUT", String(offset + 1));
-}
+  setTimeout(send, 100, Number(line) + 1);
+});
+send("read");

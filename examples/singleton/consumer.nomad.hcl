@@ -2,7 +2,7 @@
 #
 #   steppe cluster up
 #   PASSWORD=s3cret node store.mjs 7400 &
-#   steppe var put -regions=us,eu,ap nomad/jobs/consumer url=http://127.0.0.1:7400 password=s3cret
+#   steppe var put -regions=us,eu,ap nomad/jobs/consumer port=7400 password=s3cret
 #   steppe job run consumer.nomad.hcl
 #   steppe job handover -to eu consumer   # the store prints the new epoch
 #   steppe cluster freeze eu              # after some 17 s, it prints that of ap
@@ -37,7 +37,7 @@ job "consumer" {
         env         = true
         data        = <<-ENV
           {{ with nomadVar "nomad/jobs/consumer" }}
-          STORE_URL={{ .url }}
+          STORE_PORT={{ .port }}
           STORE_PASSWORD={{ .password }}
           {{ end }}
         ENV

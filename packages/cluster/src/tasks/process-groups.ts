@@ -9,6 +9,8 @@ export interface ProcessGroup {
   readonly allocation: string;
   /** Undefined for a log writer, and for a singleton's watchdog. */
   readonly task: string | undefined;
+  /** It ends the tasks of a singleton whose lease has run out. */
+  readonly isWatchdog: boolean;
 }
 
 const SUPERVISOR = ".supervisor";
@@ -30,7 +32,8 @@ function groupsIn(dir: string, allocation: string): ProcessGroup[] {
   return namesIn(dir).flatMap((name) => {
     if (WRITER_DIR.test(name)) return groupsIn(join(dir, name), allocation);
     const [, task, id] = RECORD.exec(name) ?? [];
+    const isWatchdog = task === undefined && !WRITER_DIR.test(dir);
     // To kill(2), groups 0 and 1 mean the caller's own and everybody.
-    return Number(id) > 1 && isHeldOpen(join(dir, name)) ? [{ id: Number(id), allocation, task }] : [];
+    return Number(id) > 1 && isHeldOpen(join(dir, name)) ? [{ id: Number(id), allocation, task, isWatchdog }] : [];
   });
 }

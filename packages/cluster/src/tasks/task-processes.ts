@@ -7,6 +7,7 @@ import { liveGroups } from "./process-groups.ts";
 const EXIT_TIMEOUT_MS = 5_000;
 /** Without a process table a zombie looks alive, and nobody may ever reap it. */
 const UNSEEN_EXIT_TIMEOUT_MS = 500;
+const HEAD_START_MS = 500;
 
 /** Returns what it stopped: PIDs, and group IDs as negative numbers. */
 export function freezeProcesses(allocDir: string): number[] {
@@ -19,7 +20,13 @@ export function freezeProcesses(allocDir: string): number[] {
   return [...stopped];
 }
 
+/** On a real machine, a singleton's task may or may not run before its watchdog kills it. A test needs the worse case. */
 export function thawProcesses(allocDir: string): void {
+  const groups = liveGroups(allocDir);
+  if (groups.some(({ isWatchdog }) => isWatchdog)) {
+    for (const { id, isWatchdog } of groups) if (!isWatchdog) sendSignal(-id, "SIGCONT");
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, HEAD_START_MS);
+  }
   for (const target of findTargets(allocDir)) sendSignal(target, "SIGCONT");
 }
 
