@@ -27,6 +27,7 @@ import { read } from "./read.ts";
 import { register } from "./register.ts";
 import { markdown, type Scenario } from "./scenario.ts";
 import { scheduler } from "./scheduler.ts";
+import { singleton } from "./singleton.ts";
 import { sizing } from "./sizing.ts";
 import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak.ts";
@@ -59,6 +60,7 @@ const SCENARIOS: readonly Scenario[] = [
   checkers,
   copies,
   failover,
+  singleton,
   traefik,
   workload,
   containerTimes,
