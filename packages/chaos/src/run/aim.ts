@@ -6,8 +6,13 @@ import type { AllocationRecord } from "../schema/result.ts";
 import { endsOf, type Selector, selectorsOf, withEnds } from "../schema/selector.ts";
 import { readRegion } from "../target/api.ts";
 import type { Allocation } from "../target/inventory.ts";
-import { regionOf } from "../target/target.ts";
+import { regionOf, type TargetProcess } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
+
+interface Reach {
+  readonly nodes: readonly string[];
+  spares?(allocation: Allocation): boolean;
+}
 
 export class Aim {
   readonly #context: RunContext;
@@ -38,7 +43,7 @@ export class Aim {
 
   /** The running allocations that the operations are about to hit. */
   async hits(operations: readonly Operation[]): Promise<AllocationRecord[]> {
-    const reaches = operations.map((it) => this.#reachOf(it));
+    const reaches = operations.flatMap((it) => [this.#reachOf(it), this.#reachOfLeases(it)]);
     const regions = new Set(reaches.flatMap(({ nodes }) => nodes.map(regionOf)));
     const running = (await Promise.all([...regions].map((it) => this.#context.inventory.running(it)))).flat();
     return running
@@ -46,7 +51,17 @@ export class Aim {
       .map(({ id, name, job, namespace, node, tasks }) => ({ id, name, job, namespace, node, tasks }));
   }
 
-  #reachOf(operation: Operation): { nodes: string[]; spares?(allocation: Allocation): boolean } {
+  /** A singleton's tasks run only while their node agent renews the lease at a server of its region. */
+  #reachOfLeases(operation: Operation): Reach {
+    const { parts } = this.#context.target;
+    const targeted = OPERATIONS[operation.kind].scope === "requests" ? [] : processesTargeted(parts, operation);
+    const servesOrIs = (agent: TargetProcess): boolean =>
+      targeted.some((it) => it === agent || (it.role === "server" && it.region === agent.region));
+    const nodes = parts.filter((it) => it.role === "client" && servesOrIs(it)).map(({ id }) => id);
+    return { nodes, spares: ({ spec }) => !isSingleton(spec ?? {}) };
+  }
+
+  #reachOf(operation: Operation): Reach {
     const { parts, containers } = this.#context.target;
     const { scope, reachesTasks, rules } = OPERATIONS[operation.kind];
     const agents = parts.filter(({ role }) => role === "client");
@@ -56,11 +71,7 @@ export class Aim {
     }
     const nodes = processesTargeted(parts, operation).flatMap((it) => (agents.includes(it) ? it.id : []));
     if (reachesTasks) return { nodes };
-    if (scope === "region")
-      return {
-        nodes,
-        spares: ({ spec }) => spec?.Meta?.steppe_failover_after === undefined && !isSingleton(spec ?? {}),
-      };
+    if (scope === "region") return { nodes, spares: ({ spec }) => spec?.Meta?.steppe_failover_after === undefined };
     if (scope !== "processes" || containers === undefined) return { nodes: [] };
     // A node agent shares its container with its tasks, except for those that have their own.
     return { nodes, spares: ({ drivers }) => drivers.every((it) => CONTAINER_DRIVERS.includes(it)) };

@@ -15,6 +15,9 @@ const formats = (result: ChaosResult): string[] =>
 const nodesHit = ({ faults }: ChaosResult) => faults[0]?.allocations?.map(({ node }) => node);
 
 test.each<[string, Partial<ShopCluster>, boolean]>([
+  ["kill us/server-1", { meta: { steppe_singleton: "true" } }, true],
+  ["drain us", { meta: { steppe_singleton: "true" } }, true],
+  ["kill eu", { meta: { steppe_singleton: "true" } }, false],
   ["crash us", {}, true],
   ["freeze us/client-1", {}, true],
   ["crash us/client-2", {}, false],
