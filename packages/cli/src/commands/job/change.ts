@@ -6,6 +6,7 @@ import { findJob } from "../../api/find.ts";
 import { changeJob, monitorEvaluation, printWarnings } from "../../api/monitor.ts";
 import { queueableCommand, reportQueued } from "../../api/queue.ts";
 import { CapacityLost, reschedule, restartInPlace } from "../../api/restart-allocation.ts";
+import { isSingleton, monitorRegistration } from "../../api/singleton.ts";
 import { assignmentOf, type Flags, UsageError } from "../../command-line.ts";
 import { secondsOf } from "../../duration.ts";
 import { flag } from "../../flag.ts";
@@ -63,6 +64,7 @@ export const start = apiCommand({
     const body = { Job: { ...job, Stop: false }, Submission, EnforceIndex: true, JobModifyIndex: job.JobModifyIndex };
     const { EvalID, Warnings } = await target.call("PUT /v1/job/{id}", { id, body });
     printWarnings(Warnings);
+    if (isSingleton(job) && !flags.detach) return await monitorRegistration(target, job, flags.verbose);
     if (EvalID !== "" && !flags.detach) return await monitorEvaluation(target, EvalID, flags.verbose);
     print(`Job start successful${EvalID && `\nEvaluation ID: ${EvalID}`}`);
     return 0;
