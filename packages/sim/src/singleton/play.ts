@@ -68,7 +68,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   );
   if (scenario.expects !== undefined) expect(scenario.expects, asExpected(world, scenario));
   if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped)
-    expect("missed launch", unaccounted(runs, viewer.missed));
+    expect("missed launch", unaccounted(world, viewer.missed));
   return { operations: runs.length, copiesBehindAtMs: [] };
 }
 

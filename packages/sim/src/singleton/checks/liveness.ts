@@ -71,9 +71,12 @@ export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario
 }
 
 /** From the first launch to the last, every time ran to its end, still runs, or was reported as missed. */
-export function* unaccounted(runs: readonly TaskRun[], missed: readonly MissedLaunch[]): Iterable<string> {
+export function* unaccounted({ runs, options }: World, missed: readonly MissedLaunch[]): Iterable<string> {
   const times = runs.map(launchMs);
+  // A region whose clock is behind also launches times at which, by the submitter's clock, there was no job yet.
+  const submittedMs = (runs[0]?.startMs ?? 0) * (1 + options.drift) + options.skewMs;
   for (let ms = Math.min(...times); ms < Math.max(...times); ms += PERIOD_MS) {
+    if (ms < submittedMs) continue;
     const ns = START_NS + ms * MILLISECOND;
     const tasks = runs.filter((run) => launchMs(run) === ms);
     if (tasks.some((it) => it.hasCompleted || isRunning(it)) || missed.some(({ From, To }) => From <= ns && ns <= To))
