@@ -203,7 +203,7 @@ export class SingletonLeader {
   }
 
   async #renew(ballot: Ballot): Promise<void> {
-    const { isGranted, problems } = await this.#context.singletons.quorum.renew(ballot);
+    const { isGranted, problems } = await this.#context.singletons.renew(ballot);
     if (!isGranted) throw new Error(problems.join("; "));
   }
 

@@ -55,8 +55,9 @@ export class Quorum {
     return await this.#ask({ ...question, Founded: false, Confirms: first.votes.map((it) => it.Unconfirmed) });
   }
 
-  renew(ballot: Ballot): Promise<Tally> {
-    return this.#ask(this.#byMajority(ballot));
+  /** Unless the lease `isLive`, it confirms no vote. */
+  renew(ballot: Ballot, isLive = true): Promise<Tally> {
+    return this.#ask({ ...this.#byMajority(ballot), Founded: isLive });
   }
 
   /** It only saves waiting, so any vote counts. */

@@ -40,6 +40,8 @@ export class Singletons {
   readonly #needs: SingletonNeeds;
   /** The last of each job, which its other allocations share for half an interval. */
   readonly #renewals = new Map<JobKey, Renewal>();
+  /** The last of each job that was granted. */
+  readonly #grants = new Map<JobKey, Omit<Renewal, "tally">>();
 
   constructor(needs: SingletonNeeds) {
     this.#needs = needs;
@@ -77,6 +79,20 @@ export class Singletons {
     return { Status: "granted", Reason: "", Epoch: lease.Ballot.Epoch, TTL: lease.Ballot.TTL, Age };
   }
 
+  /**
+   * A voter that lost its data accepts any epoch, also one that has had a successor. So a renewal confirms such a vote
+   * only if the lease was granted within its TTL. The region's own vote cannot tell: a stalled log applies it late.
+   */
+  async renew(ballot: Ballot): Promise<Tally> {
+    const sentMs = this.#needs.clock.monotonicMs();
+    const last = this.#grants.get(ballot.Key);
+    const isLive =
+      last !== undefined && sameLease(last.ballot, ballot) && sentMs - last.sentMs < ballot.TTL / MILLISECOND;
+    const tally = await this.quorum.renew(ballot, isLive);
+    if (tally.isGranted) this.#grants.set(ballot.Key, { ballot, sentMs });
+    return tally;
+  }
+
   /** Resolves with why the allocation may not start. */
   async #admit(AllocID: string, nodeId: string | undefined): Promise<string | undefined> {
     const { state, propose } = this.#needs;
@@ -92,7 +108,7 @@ export class Singletons {
     const last = this.#renewals.get(ballot.Key);
     const sharedForMs = singletonTimingOf(ballot.TTL).renewEveryMs / 2;
     if (last && sameLease(last.ballot, ballot) && sentMs - last.sentMs < sharedForMs) return last;
-    const renewal = { ballot, sentMs, tally: this.quorum.renew(ballot) };
+    const renewal = { ballot, sentMs, tally: this.renew(ballot) };
     this.#renewals.set(ballot.Key, renewal);
     return renewal;
   }

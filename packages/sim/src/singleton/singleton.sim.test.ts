@@ -23,3 +23,10 @@ test.each<[string, EpisodeName, number | undefined]>([
 ])("simulator: a singleton %s keeps its promises in the episode %s", OPTIONS, (_, episode, runsMs) =>
   expectNoFailure(singletonPlanOf(1, { episode, settings: { runsMs } })),
 );
+
+// Its own vote is applied 40 s late, so that its lease does not seem to have lapsed.
+test.each([3, 6])(
+  "simulator: a wiped voter does not revive an old epoch in seed %i",
+  { ...OPTIONS, tags: ["slow"] },
+  (seed) => expectNoFailure(singletonPlanOf(seed, { episode: "old holder meets a wiped voter" })),
+);
