@@ -1,7 +1,10 @@
 // Singletons on real servers, node agents and task processes. The tasks write down when they ran, and are judged by that.
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { jetstreamManager } from "@nats-io/jetstream";
 import { Cluster, type ClusterOptions } from "@steppe/cluster";
+import { connectNats } from "@steppe/log/nats";
+import { silentLogger } from "@steppe/model";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
@@ -214,7 +217,17 @@ describe("a replicated region", SLOW, () => {
     await api("us", "PUT", "jobs", jobOf());
     await untilRanIn("us");
     await cluster.apply("crash ap");
-    await cluster.apply("crash us -nats-leader");
+    const { nats } = cluster.region("us");
+    const connection = await connectNats({
+      servers: nats.map(({ rpc }) => `nats://${rpc}`),
+      name: "test",
+      logger: silentLogger,
+    });
+    const stream = await (await jetstreamManager(connection)).streams
+      .info("STEPPE_us")
+      .finally(() => connection.close());
+    const leaders = [nats.find(({ name }) => name === stream.cluster?.leader)?.id, await cluster.region("us").leader()];
+    for (const leader of leaders) await cluster.apply(`pause ${leader}`);
     const beats = async () => (await readFile(beatsFile(), "utf8")).split("\n").length;
     // Ten a second at most, so this is longer than a lease.
     await expect.poll(beats, WAIT).toBeGreaterThan((await beats()) + 200);

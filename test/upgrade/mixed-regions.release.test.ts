@@ -151,6 +151,25 @@ test("a fresh region on NATS takes the release's log version, and its snapshots 
   await site.stop("late");
 });
 
+const SINGLETON = { steppe_singleton: "true", steppe_failover_after: "15s" };
+
+function singletonOf(regions: readonly string[], meta = {}): object {
+  const job = { Meta: { ...SINGLETON, ...meta }, Multiregion: { Regions: regions.map((Name) => ({ Name })) } };
+  return { Job: mockTaskJob("one", { driver: "raw_exec", config: { command: "sleep", args: ["600"] }, job }) };
+}
+
+const rejectionOf = async (region: string, path: string, body: object) =>
+  (await call("PUT", `${site.http(region)}/v1/${path}`, body)).text;
+
+test("a singleton is rejected beside older regions, also on its way to one", async () => {
+  const regions = ["fresh", "upgraded", "old-1"];
+  for (const path of ["jobs", "jobs?region=old-1"])
+    expect(await rejectionOf("fresh", path, singletonOf(regions))).toMatch(/region "old-." runs an older release/);
+  const named = singletonOf(regions, { steppe_failover_voters: regions.join() });
+  expect(await rejectionOf("old-1", "jobs", named)).toContain("Unknown meta key");
+  for (const region of regions) expect((await call("GET", `${site.http(region)}/v1/job/one`)).status).toBe(404);
+});
+
 test("all raise the log version once the last old region is upgraded, and still fail over", async () => {
   await start("old-1", CURRENT);
   await start("old-2", CURRENT);
@@ -158,4 +177,34 @@ test("all raise the log version once the last old region is upgraded, and still 
 
   await agents.get("fresh")?.kill();
   await untilSpread("fresh");
+});
+
+test("a singleton is rejected for a region of older node agents, and not placed on one beside a newer agent", async () => {
+  const regions = ["fresh", "old-1", "upgraded"];
+  const client = { region: "fresh", client: { enabled: true, servers: [site.rpc("fresh")] } };
+  await start("fresh", CURRENT, { client: { enabled: false } });
+  const older = async () => (await api(site.http("fresh"), "nodes")).filter((it: Json) => it.Name === "older-node");
+  for (const { ID } of await api(site.http("fresh"), "nodes")) await api(site.http("fresh"), `node/${ID}/purge`, {});
+  await site.start("older-node", RELEASE, client);
+  await eventually("the older node is ready", WAIT_MS, async () =>
+    expect(await older()).toMatchObject([{ Status: "ready" }]),
+  );
+  await eventually("it is rejected", WAIT_MS, async () => {
+    expect(await rejectionOf("upgraded", "jobs", singletonOf(regions))).toContain(
+      'node agents of region "fresh" run an older',
+    );
+  });
+
+  await site.start("newer-node", CURRENT, client);
+  const job = singletonOf(regions) as Json;
+  job.Job.TaskGroups[0].Count = 4;
+  job.Job.Spreads = [{ Attribute: `\${node.unique.id}` }];
+  await eventually("it is accepted", WAIT_MS, () => api(site.http("upgraded"), "jobs", job));
+  await eventually("it runs", WAIT_MS, async () => {
+    expect((await running("fresh", "one")).map((it) => it.NodeName)).toEqual(Array(4).fill("newer-node"));
+  });
+  await api(site.http("fresh"), "job/one/handover", {});
+  await eventually("it moves", WAIT_MS, async () => expect(await running("old-1", "one")).toHaveLength(4));
+  await call("DELETE", `${site.http("fresh")}/v1/job/one?global=true`);
+  await eventually("it ends", WAIT_MS, async () => expect(await running("old-1", "one")).toEqual([]));
 });

@@ -75,6 +75,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
     route,
     nodes,
     singletons: options.singletons,
+    random: options.random,
     clock,
     logger,
     decideFailover: options.decideFailover ?? decideFailover,

@@ -14,7 +14,7 @@ import { type JobView, REGIONAL_JOBS_LOG_VERSION, type StateView } from "@steppe
 import type { WriteCall } from "../calls.ts";
 import { admitJob, keptSource } from "../jobs/admit.ts";
 import type { Region } from "../region.ts";
-import { prepareSingleton, requireLogVersion } from "./singleton.ts";
+import { prepareSingleton, requireLogVersion, requireLongerThanElection } from "./singleton.ts";
 import type { Submission } from "./submission.ts";
 
 /** A larger source stays in the region that took it, so that it does not hold up the job on a slow link. */
@@ -26,10 +26,11 @@ type Options = Omit<JobRegisterRequest, "Write" | "Job" | "PreserveCounts">;
 export async function admitRegional(
   { Job: submitted, Counts }: Pick<Submission, "Job" | "Counts">,
   call: WriteCall,
-  { view, clock, globalWrites, jobLimits }: Region,
+  { config, view, clock, globalWrites, jobLimits }: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const job = { ...globalWrites.here(submitted), Rollout: 0 };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
+  requireLongerThanElection(job, config.server.leaseTtlMs);
   return { job, PreserveCounts: applyCounts(view, view.jobs.get(job.Namespace, job.ID), job, Counts), warnings };
 }
 

@@ -1,7 +1,7 @@
 // What the registration of a singleton checks in other regions, and the change of its voters.
 
 import { isFounded, isUnreachable } from "@steppe/federation";
-import { pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
+import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
 import { Ballot, type Job, type Member, RegionReportRequest, type SingletonReport, VoteRequest } from "@steppe/proto";
 import { logVersionOf } from "@steppe/server";
 import { isSingleton, type JobKey, jobKey, SINGLETON_LOG_VERSION, sameVoters } from "@steppe/state";
@@ -9,6 +9,8 @@ import type { WriteCall } from "../calls.ts";
 import type { Region } from "../region.ts";
 
 const ASK_TIMEOUT_MS = 2_000;
+/** NATS takes up to 9 s; the rest is for the renewals before and after. */
+const LOG_ELECTION_MS = 12_000;
 /** A region that has just started raises its log version within seconds. A forwarded request has five. */
 const RAISE_TIMEOUT_MS = 3_000;
 const RAISE_POLL_MS = 200;
@@ -19,6 +21,14 @@ export function requireLogVersion(region: string, version: number): void {
   throw rejection(
     `region ${quote(region)} has not raised its log version to ${SINGLETON_LOG_VERSION}, which happens ${when}`,
   );
+}
+
+/** Between launches the leader renews the lease. A new one needs the log's election, and then its own. */
+export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void {
+  const leastMs = LOG_ELECTION_MS + leaderLeaseMs;
+  if (job.Periodic === undefined || (singletonPolicyOf(job)?.ttl ?? Infinity) >= leastMs * MILLISECOND) return;
+  const why = `to outlast an election with the server.lease_ttl of region ${quote(job.Region)}`;
+  throw rejection(`steppe_failover_after must be at least ${Math.ceil(leastMs / 1000)}s, ${why}`);
 }
 
 /** Throws if an older server is alive. It might be sent the job, which it would run as an ordinary one. */

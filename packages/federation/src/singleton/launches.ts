@@ -1,8 +1,8 @@
 // Which times of a periodic singleton its holder launches, and which it reports as missed. Pure.
 
 import type { CronTicks } from "@steppe/control";
-import { isPeriodicActive, SECOND } from "@steppe/model";
-import type { Ballot, MissedLaunch } from "@steppe/proto";
+import { isPeriodicActive, SECOND, sameMessage } from "@steppe/model";
+import type { Ballot, Job, MissedLaunch } from "@steppe/proto";
 import type { JobView } from "@steppe/state";
 
 export interface DueLaunches {
@@ -14,15 +14,14 @@ export interface DueLaunches {
 
 /** As in Nomad, only the latest time is made up for. Undefined if none is due. */
 export function dueLaunches(
-  { job, rollout, lastLaunch }: Pick<JobView, "job" | "rollout" | "lastLaunch">,
+  { job, versions }: Pick<JobView, "job" | "versions">,
   { Reserved, Accounted }: Pick<Ballot, "Reserved" | "Accounted">,
   { now, isOverlapping }: { readonly now: number; readonly isOverlapping: boolean },
   ticks: CronTicks,
 ): DueLaunches | undefined {
   const { Periodic } = job;
   if (Periodic === undefined || !isPeriodicActive(job)) return undefined;
-  // The schedule counts from when the job was submitted, however late it reached this region.
-  const first = ticks.next(Periodic, Math.max(Accounted, Math.min(rollout, lastLaunch)));
+  const first = ticks.next(Periodic, Math.max(Accounted, scheduledSince(job, versions)));
   if (first === undefined || first > now) return undefined;
   const latest = Math.max(first, ticks.latest(Periodic, now) ?? first);
   const between = (from: number, until: number, Reason: string): MissedLaunch[] => {
@@ -41,4 +40,11 @@ export function dueLaunches(
     ...(overlaps ? [{ From: latest, To: latest, Reason: "the previous launch was still running" }] : []),
   ];
   return { latest, launches: latest > Reserved && !overlaps, missed };
+}
+
+/** When this schedule was submitted, however late it reached the region. An update that keeps it drops no time. */
+function scheduledSince(job: Job, versions: readonly Job[]): number {
+  const last = versions.findLastIndex((it) => it.Stop || !sameMessage("PeriodicConfig", it.Periodic, job.Periodic));
+  const { Rollout, SubmitTime } = versions[last + 1] ?? job;
+  return Math.min(Rollout || Infinity, SubmitTime);
 }

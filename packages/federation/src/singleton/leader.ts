@@ -2,7 +2,7 @@
 // beside the leader's loop, one at a time.
 
 import { cronTicks } from "@steppe/control";
-import { regionsOf, SECOND, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
+import { type Random, regionsOf, SECOND, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
 import { Ballot, UpdateLease } from "@steppe/proto";
 import { settled } from "@steppe/server";
 import { type Changes, isSingleton, type JobKey, type JobView, type StateView } from "@steppe/state";
@@ -26,6 +26,7 @@ const RETRY_MS = 400;
 
 export interface SingletonContext extends LeaderContext {
   readonly singletons: Singletons;
+  readonly random: Random;
 }
 
 /** Times are monotonic milliseconds. */
@@ -159,14 +160,16 @@ export class SingletonLeader {
   }
 
   async #acquire(given: SingletonCase, reason: string): Promise<void> {
-    const { region: Holder, clock, singletons } = this.#context;
+    const { region: Holder, clock, random, singletons } = this.#context;
     const { policy, here } = given;
     if (policy === undefined) return;
     const reports = reportsOf(given);
     const last = newestBallot(reports);
     // The clock keeps epochs rising where voters have lost their data, and from one job ID to another.
     const Epoch = Math.max((last?.Epoch ?? 0) + 1, Math.floor(clock.wallNs() / SECOND));
-    const ballot = Ballot.create({ Key: here.Key, Voters: [...policy.voters], Epoch, Holder, TTL: policy.ttl });
+    const LongestTTL = Math.max(policy.ttl, ...reports.map(({ Vote }) => Vote?.Ballot?.LongestTTL ?? 0));
+    const terms = { Voters: [...policy.voters], TTL: policy.ttl, LongestTTL };
+    const ballot = Ballot.create({ ...terms, Key: here.Key, ID: random.id(), Epoch, Holder });
     const founded = isFounded(policy, reports);
     const { isGranted, votes, problems } = await singletons.quorum.acquire(ballot, founded);
     if (!isGranted) {

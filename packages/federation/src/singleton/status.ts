@@ -29,11 +29,14 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
   const majority = majorityOf(voters.length);
   const responding = `${votes.length} of ${voters.length} voters respond`;
 
-  if (isElsewhere && !ballot.Released && (grants(ballot) > 0 || votes.length < majority)) {
-    const Reason =
-      votes.length < majority ? `only ${responding}` : "it does not respond, and its lease has not expired";
-    return { Status: "unreachable", Holder, Epoch, Reason, Since: 0 };
-  }
+  if (isElsewhere && votes.length >= majority && grants(ballot) > 0)
+    return {
+      Status: "unreachable",
+      Holder,
+      Epoch,
+      Reason: "it does not respond, and its lease has not expired",
+      Since: 0,
+    };
   if (!isElsewhere && lease !== undefined && lease.Status !== "ended") {
     const { Status, Reason, Since } = lease;
     const granted = grants(lease.Ballot);
@@ -46,28 +49,28 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
       Since,
     };
   }
-  const Since = isElsewhere ? 0 : (lease?.Since ?? 0);
-  return {
-    Status: votes.length < majority ? "unknown" : "free",
-    Holder,
-    Epoch,
-    Reason: whyFree(voters, votes, responding),
-    Since,
-  };
+  const [Status, Reason] = withoutHolder(voters, votes, responding);
+  return { Status, Holder, Epoch, Reason, Since: isElsewhere ? 0 : (lease?.Since ?? 0) };
 }
 
-function whyFree(voters: readonly string[], votes: readonly SingletonReport[], responding: string): string {
+function withoutHolder(
+  voters: readonly string[],
+  votes: readonly SingletonReport[],
+  responding: string,
+): [status: string, reason: string] {
   const majority = majorityOf(voters.length);
-  if (votes.length < majority) return `only ${responding}`;
-  if (votes.every(({ Job }) => Job !== "singleton")) return "the job is stopped";
-  if (!votes.some(({ Vote }) => Vote?.Founded))
-    return votes.length < voters.length
-      ? `the first lease needs all voters, and ${responding}`
-      : "no region has acquired the lease yet";
-  if (votes.every(({ Obstacle }) => Obstacle !== "")) return "no region that responds can run the job";
-  if (votes.filter(({ Vote }) => Vote?.Unconfirmed === "").length < majority)
-    return "voters have lost data, and wait for any lease that they may have granted to expire";
-  return votes.some(isGranting) ? "the last lease has yet to expire" : "the next region is acquiring the lease";
+  const counted = votes.filter(({ Vote }) => Vote?.Unconfirmed === "");
+  const isFounded = votes.some(({ Vote }) => Vote?.Founded);
+  if (votes.length < majority) return ["unknown", `only ${responding}`];
+  if (!isFounded && votes.length < voters.length)
+    return ["unknown", `the first lease needs all voters, and ${responding}`];
+  if (isFounded && counted.filter((it) => !isGranting(it)).length < majority) {
+    if (counted.some(isGranting)) return ["expiring", "the last lease was not released, and has yet to expire"];
+    return ["unknown", "voters have lost data, and wait for any lease that they may have granted to expire"];
+  }
+  if (votes.every(({ Job }) => Job !== "singleton")) return ["free", "the job is stopped"];
+  if (votes.every(({ Obstacle }) => Obstacle !== "")) return ["free", "no region that responds can run the job"];
+  return ["free", "the next region is acquiring the lease"];
 }
 
 function voterOf(Region: string, report: SingletonReport | undefined): SingletonVoter {

@@ -62,8 +62,10 @@ export class Voter {
     if (state.logVersion < SINGLETON_LOG_VERSION) throw new SteppeError("refused", "its log version is not raised yet");
     const before = state.votes.get(Ballot.Key);
     const ExpiredIndex = before !== undefined && this.expiresInMs(Ballot.Key) === 0 ? before.Index : 0;
-    const hasWaited = clock.monotonicMs() - this.#startedMs >= rules.expiresAfterMs(Ballot.TTL);
-    const ForgottenBefore = Founded && hasWaited ? this.#startedNs : 0;
+    const ttl = Math.max(Ballot.TTL, Ballot.LongestTTL);
+    const hasWaited = clock.monotonicMs() - this.#startedMs >= rules.expiresAfterMs(ttl);
+    // The holder's wall clock may have been ahead of this one.
+    const ForgottenBefore = Founded && hasWaited ? this.#startedNs + ttl : 0;
     const value = { Ballot, ExpiredIndex, Confirms, ForgottenBefore };
     const { Refusal } = await propose({ $case: "CastVote", value }, { timeoutMs });
     return { Rejection: Refusal?.Message ?? "", Vote: state.votes.get(Ballot.Key) };

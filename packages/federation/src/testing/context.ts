@@ -8,7 +8,7 @@ export const ALL_HEARD: LoopContext["nodes"] = { isHeard: () => true, isSilent: 
 
 /** For a test server that leads: all regions are known, and all its nodes are heard. */
 export function contextOf(
-  { view, propose, onApplied, clock, logger }: Member,
+  { view, propose, onApplied, clock, random, logger }: Member,
   links: Pick<LoopContext, "region" | "route" | "knownRegions" | "liveRegions">,
 ): LoopContext {
   const shared = { ...links, nodes: ALL_HEARD, state: view, propose, onApplied, clock };
@@ -16,6 +16,7 @@ export function contextOf(
   return {
     ...shared,
     singletons,
+    random,
     logger,
     decideFailover,
     supportsQueuedWrites: () => true,

@@ -33,13 +33,14 @@ export function castVote(state: State, step: Step, command: CastVote): Outcome {
 function accepted(before: Vote | undefined, ballot: Ballot, command: CastVote, step: Step): Vote {
   const doubt = before === undefined || before.Unconfirmed === RESTORED ? step.mint() : before.Unconfirmed;
   const isConfirmed = doubt === "" || command.Confirms.includes(doubt) || command.ForgottenBefore > 0;
-  const { Reserved = 0, Accounted = 0 } = before?.Ballot ?? {};
+  const { Reserved = 0, Accounted = 0, LongestTTL = 0 } = before?.Ballot ?? {};
   return {
     Ballot: {
       ...ballot,
       // A forgotten vote may have reserved any time before the loss.
       Reserved: Math.max(ballot.Reserved, Reserved, doubt === "" ? 0 : command.ForgottenBefore),
       Accounted: Math.max(ballot.Accounted, Accounted),
+      LongestTTL: Math.max(ballot.LongestTTL, LongestTTL),
     },
     Index: step.index,
     Time: step.time,
@@ -69,7 +70,7 @@ export function distrustSingletons({ votes, singletons }: State): void {
 }
 
 export function sameLease(a: Ballot | undefined, b: Ballot | undefined): boolean {
-  return a !== undefined && a.Epoch === b?.Epoch && a.Holder === b.Holder;
+  return a !== undefined && a.Epoch === b?.Epoch && a.Holder === b.Holder && a.ID === b.ID;
 }
 
 export function sameVoters(a: Pick<Ballot, "Voters">, b: { readonly Voters: readonly string[] }): boolean {

@@ -1,0 +1,97 @@
+import { SECOND } from "@steppe/model";
+import { SingletonReport } from "@steppe/proto";
+import { expect, test } from "vitest";
+import { decideSingleton, type SingletonCase } from "./decide.ts";
+import { singletonStatusOf } from "./status.ts";
+
+type Report = Parameters<typeof SingletonReport.create>[0];
+
+const Voters = ["ap", "eu", "us"];
+const ballot = (Holder: string, more = {}) => ({ Voters, Holder, Epoch: 5, TTL: 15 * SECOND, ...more });
+const voted = (Holder: string, more = {}) => ({
+  Job: "singleton",
+  Vote: { Founded: true, Ballot: ballot(Holder, more) },
+});
+const expired = (Holder: string) => ({ ...voted(Holder), Expired: true });
+const leased = (Status: string, more = {}) => ({ ...voted("us"), Lease: { Status, Ballot: ballot("us"), ...more } });
+const NEW = { Job: "singleton", Expired: true, Rollout: 2 };
+const TASK = { Allocations: [{ ID: "a" }] };
+
+const reportsOf = (given: Record<string, Report>) =>
+  new Map(Object.entries(given).map(([name, it]) => [name, SingletonReport.create(it)]));
+
+/** What `region` does when these regions are heard. */
+function decide(region: string, heard: Record<string, Report>, more: Partial<SingletonCase> = {}) {
+  const others = reportsOf(heard);
+  const here = others.get(region) ?? expect.unreachable();
+  others.delete(region);
+  const quiet = { freeForMs: 0, blockedForMs: 0, hasLapsed: false, hasLostAllocation: false, isBusy: false };
+  const policy = { ttl: 15 * SECOND, voters: Voters };
+  return decideSingleton({ region, policy, regions: ["us", "eu", "ap"], here, others, majority: 2, ...quiet, ...more });
+}
+
+test.each<[string, Record<string, Report>, string[]]>([
+  ["a new job", { us: NEW, eu: NEW, ap: NEW }, ["us"]],
+  ["a new job without one voter", { us: NEW, eu: NEW }, []],
+  ["a new job on its way to the first region", { us: { Expired: true, Obstacle: "x" }, eu: NEW, ap: NEW }, []],
+  ["a first region without nodes", { us: { ...NEW, Obstacle: "x" }, eu: NEW, ap: NEW }, ["eu"]],
+  ["a lease that only one voter has waited out", { eu: expired("us"), ap: voted("us") }, []],
+  ["a lost second region", { us: expired("eu"), ap: expired("eu") }, ["ap"]],
+  ["a lost last region", { us: expired("ap"), eu: expired("ap") }, ["us"]],
+  ["a holder that has another node", { us: expired("eu"), eu: expired("eu"), ap: expired("eu") }, ["eu"]],
+  ["a draining successor", { eu: { ...expired("us"), Draining: true }, ap: expired("us") }, ["ap"]],
+  [
+    "only a draining region",
+    { eu: { ...expired("us"), Draining: true }, ap: { ...expired("us"), Obstacle: "x" } },
+    ["eu"],
+  ],
+  ["a release", { us: voted("us"), eu: voted("us"), ap: voted("us", { Released: true, Successor: "ap" }) }, ["ap"]],
+  [
+    "a global stop on its way",
+    { eu: expired("us"), ap: { ...expired("us"), StoppedGlobally: true, Rollout: 1, Obstacle: "x" } },
+    [],
+  ],
+])("who asks for the lease: %s", (_, heard, asking) => {
+  expect(Object.keys(heard).filter((name) => decide(name, heard).kind === "acquire")).toEqual(asking);
+});
+
+test("a region asks out of turn once the one ahead has had a whole TTL", () => {
+  const heard = { eu: expired("us"), ap: expired("us") };
+  expect([14_999, 15_000].map((freeForMs) => decide("ap", heard, { freeForMs }).kind)).toEqual(["wait", "acquire"]);
+});
+
+test.each<[string, Record<string, Report>, Partial<SingletonCase>, object]>([
+  ["nothing happens", {}, {}, { kind: "keep" }],
+  ["it drains", { us: { ...leased("held"), Draining: true } }, {}, { kind: "stop", successor: "eu" }],
+  [
+    "it drains, and nobody can take it",
+    { us: { ...leased("held"), Draining: true }, eu: { Obstacle: "x" } },
+    {},
+    { kind: "keep" },
+  ],
+  ["it cannot place", {}, { blockedForMs: 15_000 }, { kind: "stop", successor: "eu" }],
+  ["it loses a node", {}, { hasLostAllocation: true }, { kind: "stop", successor: "us" }],
+  ["a voter is in a later epoch", { eu: voted("eu", { Epoch: 6 }) }, {}, { kind: "stop" }],
+  ["the TTL changes", {}, { policy: { ttl: 20 * SECOND, voters: Voters } }, { kind: "stop", successor: "us" }],
+  ["a task has yet to end", { us: leased("stopping", TASK) }, {}, { kind: "wait" }],
+  ["a task never reports its end", { us: leased("stopping", TASK) }, { hasLapsed: true }, { kind: "end" }],
+  ["all tasks have ended", { us: leased("stopping") }, {}, { kind: "release" }],
+])("the holder: %s", (_, heard, more, step) => {
+  expect(decide("us", { us: leased("held"), eu: voted("us"), ...heard }, more)).toMatchObject(step);
+});
+
+test.each<[Record<string, Report>, string, string]>([
+  [{ us: leased("held", { Reason: "why" }), eu: voted("us") }, "held", "why"],
+  [{ us: leased("held") }, "unconfirmed", "1 of the 2 votes"],
+  [{ us: leased("held"), eu: expired("us"), ap: expired("us") }, "unconfirmed", "1 of the 2 votes"],
+  [{ eu: voted("us"), ap: expired("us") }, "unreachable", "has not expired"],
+  [{ eu: expired("us") }, "unknown", "only 1 of 3 voters respond"],
+  [{ eu: expired("us"), ap: expired("us") }, "free", "acquiring"],
+  [{ us: leased("ended"), eu: voted("us"), ap: voted("us") }, "expiring", "yet to expire"],
+  [{ eu: NEW, ap: NEW }, "unknown", "the first lease needs all voters"],
+])("status %#", (heard, Status, reason) => {
+  expect(singletonStatusOf(Voters, reportsOf(heard))).toMatchObject({
+    Status,
+    Reason: expect.stringContaining(reason),
+  });
+});
