@@ -117,6 +117,17 @@ describe("three regions and a witness", SLOW, () => {
     await expectRisingEpochs();
   });
 
+  test("a first version that crashes is not stable in any region", async () => {
+    id = "broken";
+    const { Job } = jobOf({ script: `${BEAT}; exit 1` });
+    Object.assign(Job.TaskGroups[0] ?? {}, { RestartPolicy: { Attempts: 0, Mode: "fail" } });
+    await api("eu", "PUT", "jobs", { Job });
+    const allocations = () => api("us", "GET", `job/${id}/allocations`);
+    await expect.poll(allocations, WAIT).toMatchObject([{ DeploymentStatus: { Healthy: false } }]);
+    for (const name of REGIONS) expect(await api(name, "GET", `job/${id}`), name).toMatchObject({ Stable: false });
+    expect(await api("us", "GET", `job/${id}/deployment`)).toMatchObject({ Status: "running" });
+  });
+
   test("an update and a stop do not overlap, and a job that starts again begins in its first region", async () => {
     id = "updated";
     const script = `trap 'for i in 1 2 3 4 5; do ${BEAT}; sleep 0.2; done; exit' INT TERM; ${LOOP}`;

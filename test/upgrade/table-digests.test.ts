@@ -5,9 +5,11 @@ import {
   Entry,
   JobFailover,
   ServiceRegistration,
+  SingletonLease,
   type SnapshotHeader,
   UpdateRegion,
   VariableVersion,
+  Vote,
 } from "@steppe/proto";
 import { schema } from "@steppe/proto/schema";
 import {
@@ -38,6 +40,8 @@ run(whole, { $case: "UpdateRegion", value: UpdateRegion.create({ Region: "eu", U
 whole.failovers.set("default/web", JobFailover.create({ Namespace: "default", JobID: "web" }));
 whole.registrations.set("default/web", { Key: "default/web", Rollout: 1, Write: undefined, Earlier: [] });
 whole.variables.putVersion(VariableVersion.create({ Namespace: "default", Path: "deleted" }));
+whole.votes.set("default/db", Vote.create({ Ballot: { Key: "default/db" } }));
+whole.singletons.set("default/db", SingletonLease.create({ Namespace: "default", JobID: "db" }));
 const snapshot = Buffer.concat([...encodeSnapshot(whole)]);
 
 test("each table's digest depends on what it holds", () => {

@@ -1,4 +1,5 @@
 import { giveWay } from "@steppe/log";
+import { FENCING_DRIVERS, own } from "@steppe/model";
 import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
 import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
 import { isWide } from "../wide-job.ts";
@@ -128,6 +129,9 @@ function afterOthers(message: NodeAllocations): NodeAllocations | Promise<NodeAl
 }
 
 function assigned(view: StateView, allocation: AllocationView): AssignedAllocation {
+  const Singleton = isSingleton(view, allocation.Job);
+  // An agent that was downgraded since the placement would run it without a lease.
+  const isUnfenced = Singleton && own(view.nodes.get(allocation.NodeID)?.Attributes, FENCING_DRIVERS) === undefined;
   return {
     ID: allocation.ID,
     NodeID: allocation.NodeID,
@@ -137,7 +141,7 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
     JobCreateIndex: allocation.Job.CreateIndex,
     TaskGroup: allocation.TaskGroup,
     Name: allocation.Name,
-    DesiredStatus: allocation.DesiredStatus,
+    DesiredStatus: isUnfenced ? "stop" : allocation.DesiredStatus,
     ClientStatus: allocation.ClientStatus,
     AllocModifyIndex: allocation.AllocModifyIndex,
     EvalID: allocation.EvalID,
@@ -148,7 +152,7 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
     Claims: allocation.Claims,
     NoShutdownDelay: allocation.NoShutdownDelay,
     FailingChecks: allocation.FailingChecks,
-    Singleton: isSingleton(view, allocation.Job),
+    Singleton,
   };
 }
 

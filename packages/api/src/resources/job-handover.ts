@@ -36,6 +36,10 @@ export const jobHandover = {
       if (lease?.Status !== "held" || lease.Ballot === undefined || job === undefined) {
         if (ballot === undefined || ballot.Released || ballot.Holder === config.region || ToHolder)
           throw invalid("no region holds its lease");
+        if (here.isUnreachable(ballot.Holder))
+          throw invalid(
+            `its last holder, region ${quote(ballot.Holder)}, is unreachable; it moves when that lease expires`,
+          );
         const Write = WriteOptions.create({ ...call.options, Region: ballot.Holder, Forwarded: false });
         await here.allRegions.services.jobs.handover({ ...request, Write, ToHolder: true }, call);
         return await remember();

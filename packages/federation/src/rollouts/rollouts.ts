@@ -4,6 +4,7 @@ import { regionsOf } from "@steppe/model";
 import type { Deployment } from "@steppe/proto";
 import {
   FAILOVER_LOG_VERSION,
+  isSingleton,
   type JobKey,
   type JobView,
   jobKey,
@@ -64,6 +65,7 @@ export class Rollouts {
     const { state } = this.#context;
     const outcome = deployment.Status === "running" ? batchOutcome(state, entry) : undefined;
     if (outcome !== undefined) return AFTER_BATCH[outcome];
+    if (deployment.Status === "pending" && awaitsLease(state, entry, this.#context.region)) return { kind: "wait" };
     const origin = state.registrations.get(entry.key)?.Write?.Job?.Region;
     return nextStep({
       deployment,
@@ -91,6 +93,13 @@ export class Rollouts {
     // The deployment has changed meanwhile, and that change starts another round.
     if (Refusal) this.#context.logger.debug({ DeploymentID, reason: Refusal.Message }, "deployment not moved");
   }
+}
+
+/** Until some region holds a singleton, each would finish its deployment with nothing to run, and call the version stable. */
+function awaitsLease(state: StateView, { job, key }: JobView, region: string): boolean {
+  if (!isSingleton(state, job) || job.TaskGroups.every(({ Count }) => Count === 0)) return false;
+  const { Released = true, Holder } = state.votes.get(key)?.Ballot ?? {};
+  return Released || (Holder === region && state.singletons.get(key)?.Status !== "held");
 }
 
 /** How a batch job has ended here; undefined while any of it runs or is still to come, and for other jobs. */

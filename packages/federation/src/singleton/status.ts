@@ -5,6 +5,8 @@ import { sameLease } from "@steppe/state";
 import { majorityOf } from "../view/view.ts";
 import { newestBallot } from "./decide.ts";
 
+const ACQUIRING = "the next region is acquiring the lease";
+
 type Reports = ReadonlyMap<string, SingletonReport>;
 
 export function singletonStatusOf(voters: readonly string[], reports: Reports): SingletonStatus {
@@ -49,7 +51,14 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
       Since,
     };
   }
-  const [Status, Reason] = withoutHolder(voters, votes, responding);
+  // The votes come a moment before the new holder records its lease. A holder that has lost that record has lost its vote too.
+  const claimant = reports.get(ballot?.Holder ?? "");
+  const isAcquiring =
+    claimant !== undefined &&
+    isGranting(claimant) &&
+    sameLease(claimant.Vote?.Ballot, ballot) &&
+    (ballot?.Epoch ?? 0) > Epoch;
+  const [Status, Reason] = isAcquiring ? ["free", ACQUIRING] : withoutHolder(voters, votes, responding);
   return { Status, Holder, Epoch, Reason, Since: isElsewhere ? 0 : (lease?.Since ?? 0) };
 }
 
@@ -70,7 +79,7 @@ function withoutHolder(
   }
   if (votes.every(({ Job }) => Job !== "singleton")) return ["free", "the job is stopped"];
   if (votes.every(({ Obstacle }) => Obstacle !== "")) return ["free", "no region that responds can run the job"];
-  return ["free", "the next region is acquiring the lease"];
+  return ["free", ACQUIRING];
 }
 
 function voterOf(Region: string, report: SingletonReport | undefined): SingletonVoter {

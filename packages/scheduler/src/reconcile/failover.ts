@@ -1,6 +1,6 @@
 // What differs for a job that asks for regional failover, whose count changes without a new version.
 import type { Job, TaskGroup } from "@steppe/proto";
-import { type AllocationView, groupOf, type JobView } from "@steppe/state";
+import { type AllocationView, groupOf, isSingleton, type JobView } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import type { Wanted } from "./changes.ts";
 import { isCanarying, type JobRollout } from "./rollout.ts";
@@ -31,8 +31,8 @@ export function failoverOf(
   const proven = deploys && status !== "done" ? provenVersion(pass.jobView, allocations) : pass.job;
   if (proven === pass.job) return current;
   if (proven === undefined) {
-    // A first version is all there is to run, but only a takeover starts it before its turn.
-    const isHeld = isCanarying(state) || (rollout.waits && count === own);
+    // A first version is all there is to run, but only a takeover or a singleton's holder starts it before its turn.
+    const isHeld = isCanarying(state) || (rollout.waits && count === own && !isSingleton(pass.view, pass.job));
     return { ...current, guaranteed: isHeld ? 0 : count };
   }
   // Groups and instances that the new version adds wait for its rollout.
