@@ -29,7 +29,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   const hasFailed = () => {
     for (; judged < runs.length; judged++)
       for (const [name, check] of Object.entries(SAFETY))
-        for (const wrong of check(runs[judged] as TaskRun, runs.slice(0, judged))) world.fail(name, wrong);
+        for (const wrong of check(runs[judged] as TaskRun, runs.slice(0, judged), scenario)) world.fail(name, wrong);
     return world.failures.length > 0;
   };
   const runUntil = async (untilMs: number) => {

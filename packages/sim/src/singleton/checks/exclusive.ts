@@ -1,7 +1,8 @@
 // Safety. Each check compares a task that has just started with those that started before it.
 import { describeRun, type TaskRun } from "../../world/lease-node.ts";
+import type { Scenario } from "../plan.ts";
 
-type Check = (run: TaskRun, earlier: readonly TaskRun[]) => Iterable<string>;
+type Check = (run: TaskRun, earlier: readonly TaskRun[], scenario: Scenario) => Iterable<string>;
 
 export const oneHolder: Check = function* (run, earlier) {
   for (const other of earlier) {
@@ -19,11 +20,13 @@ export const risingEpochs: Check = function* (run, earlier) {
   if (other !== undefined) yield `${describeRun(run)} starts after ${describeRun(other)}`;
 };
 
-/** A launch is a job, whose ID names its time. Within its epoch, its region may move or replace an unfinished task. */
-export const oneLaunch: Check = function* (run, earlier) {
+/** A launch is a job, whose ID names its time. Within its epoch, its region may replace an unfinished task. */
+export const oneLaunch: Check = function* (run, earlier, { commands }) {
   if (run.job.ParentID === "") return;
+  // These ask for a replacement, and the task may finish before its node hears of that.
+  const isMoved = commands.some(({ kind }) => kind === "stop allocation" || kind === "drain node");
   const isAnother = ({ job, epoch, name, hasCompleted }: TaskRun) =>
-    epoch !== run.epoch || job.CreateIndex !== run.job.CreateIndex || (name === run.name && hasCompleted);
+    epoch !== run.epoch || job.CreateIndex !== run.job.CreateIndex || (name === run.name && hasCompleted && !isMoved);
   const other = earlier.find((it) => it.job.ID === run.job.ID && isAnother(it));
   if (other !== undefined) yield `${describeRun(run)} repeats ${describeRun(other)}`;
 };

@@ -44,7 +44,8 @@ export function* asExpected(world: World, scenario: Scenario): Iterable<string> 
 }
 
 /** The bounds hold on the servers' clocks, which may be fast or slow. */
-function successionMs({ options, runs }: World, { expects, spec, beginMs, runsMs }: Scenario): [number, number] {
+function successionMs({ options, runs }: World, scenario: Scenario): [number, number] {
+  const { expects, spec, beginMs, runsMs, killTimeoutMs } = scenario;
   const { drift, skewMs } = options;
   const slowTtlMs = spec.ttlMs / (1 - drift);
   // The next time may have to come first, by a clock that is behind the last holder's.
@@ -55,7 +56,7 @@ function successionMs({ options, runs }: World, { expects, spec, beginMs, runsMs
     beginMs,
     ...runs.filter(({ region }) => region === spec.regions[0]).map(({ endMs }) => endMs),
   );
-  return [0, Math.min(stoppedMs - beginMs, slowTtlMs) + HANDOVER_MS + launchMs];
+  return [0, Math.min(stoppedMs - beginMs, killTimeoutMs / (1 - drift)) + HANDOVER_MS + launchMs];
 }
 
 /** The newest task, if its region runs what its job asks for, and nothing is being stopped. */
