@@ -170,11 +170,10 @@ export class SingletonLeader {
     const LongestTTL = Math.max(policy.ttl, ...reports.map(({ Vote }) => Vote?.Ballot?.LongestTTL ?? 0));
     const terms = { Voters: [...policy.voters], TTL: policy.ttl, LongestTTL };
     const ballot = Ballot.create({ ...terms, Key: here.Key, ID: random.id(), Epoch, Holder });
-    const founded = isFounded(policy, reports);
-    const { isGranted, votes, problems } = await singletons.quorum.acquire(ballot, founded);
+    const { isGranted, votes, problems } = await singletons.quorum.acquire(ballot, isFounded(policy, reports));
     if (!isGranted) {
       // The votes that it did get would hold up the next attempt for a whole TTL.
-      await singletons.quorum.release({ ...ballot, Successor: Holder }, founded);
+      await singletons.quorum.release({ ...ballot, Successor: Holder });
       throw new Error(problems.join("; "));
     }
     const highest = (field: "Reserved" | "Accounted") => Math.max(...votes.map(({ Ballot }) => Ballot?.[field] ?? 0));

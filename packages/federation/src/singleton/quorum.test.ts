@@ -111,6 +111,13 @@ test.each(["wiped", "restored"])("a %s voter counts only once what it may have p
   expect(await granted(attempt(5))).toBe(true);
 });
 
+test("a release does not confirm a wiped voter", async () => {
+  start("ap");
+  nowMs += EXPIRY_MS;
+  await from("us", "ap").release(FIRST);
+  expect(of("ap").ledger.state.votes.get(FIRST.Key)).toMatchObject({ Ballot: { Released: true }, Founded: false });
+});
+
 test("wiped voters cannot pass for new ones while one voter remembers", async () => {
   nowMs += EXPIRY_MS;
   start("us");

@@ -60,10 +60,10 @@ export class Quorum {
     return this.#ask({ ...this.#byMajority(ballot), Founded: isLive });
   }
 
-  /** It only saves waiting, so any vote counts. */
-  release(ballot: Ballot, Founded = true): Promise<Tally> {
+  /** It only saves waiting, so any vote counts. It confirms none, since its epoch may have had a successor. */
+  release(ballot: Ballot): Promise<Tally> {
     const released = { ...ballot, Released: true };
-    return this.#ask({ ...this.#byMajority(released), counts: () => true, needsOwn: true, Founded });
+    return this.#ask({ ...this.#byMajority(released), counts: () => true, needsOwn: true, Founded: false });
   }
 
   #byMajority(ballot: Ballot): Question {
