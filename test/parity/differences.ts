@@ -97,13 +97,14 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "routes that only Steppe has (see `/v1/openapi.json`)",
       steppe: "served",
-      nomad: "404 or 405",
-      reason: "They manage regions and failover, and report the keyring's status.",
+      nomad: "400, 404 or 405",
+      reason: "They manage regions, failover and singletons, and report the keyring's status.",
       evidence: [
         ["every-read/*", 200, 404],
         ["every-read/v1 operator keyring status", 200, 405],
         ["every-read/v1 acl replication", 400, 404],
         ["every-write/PUT v1 acl replication resume", 400, 404],
+        ["every-write/PUT v1 job {id} handover", 404, 400],
         ["every-write/PUT v1 operator region {id} drain", 500, 404],
         ["every-write/PUT v1 operator region {id} undrain", 500, 404],
       ],
