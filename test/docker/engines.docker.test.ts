@@ -5,9 +5,10 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createStepClock, Engine, pullImage } from "@steppe/client/internal";
 import { freePort } from "@steppe/log/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { logOf, portOf, runJob, stopJob } from "../kit/job-runs.ts";
 import { Process } from "../kit/process.ts";
@@ -15,6 +16,7 @@ import { type Agent, runSteppe, startAgent } from "../kit/steppe.ts";
 import { type JobParts, jobFile, NO_RETRY, templateBlock } from "../parity/job-file.ts";
 import { findEngine } from "./engine.ts";
 import { startPodman } from "./podman.ts";
+import { startRegistry as startSlowRegistry } from "./registry.ts";
 import { docker } from "./sleepers.ts";
 import { importSmallImage } from "./small-image.ts";
 
@@ -151,6 +153,35 @@ describe.each(["docker", "podman"])("%s", (driver) => {
     );
     await answers(`http://127.0.0.1:${portOf(allocation)}/`, "shop\nown address\n1\nnameserver 127.0.0.53\n");
   });
+});
+
+test("podman: a layer may take longer than Docker's limit on silence, and the events say what Podman does", async () => {
+  const local = "steppe-test/slow-pull";
+  importSmallImage(local);
+  const slow = await startSlowRegistry(local, "ann", "secret");
+  const rest = Promise.withResolvers<void>();
+  slow.stall = rest.promise;
+  onTestFinished(() => {
+    slow.close();
+    docker("rmi", local);
+  });
+  const [clock, told] = [createStepClock(), [] as string[]];
+  const pulled = pullImage(
+    new Engine(`unix://${join(folder, "podman.sock")}`, {}),
+    { repository: `${slow.address}/slow`, tag: "1", podman: { tlsVerify: false } },
+    { username: "ann", password: "secret" },
+    { timeoutMs: 900_000, silentMs: 120_000 },
+    clock,
+    (message) => told.push(message),
+    new AbortController().signal,
+  );
+  await eventually("Podman asks for the layer", 30_000, async () =>
+    expect(slow.requests.filter((it) => it.includes("/blobs/")).length).toBeGreaterThan(1),
+  );
+  for (let second = 0; second < 300; second += 1) await clock.advance(1000);
+  rest.resolve();
+  await pulled;
+  expect(told.at(-1)).toMatch(/^Podman image pull progress: Copying blob sha256:[\da-f]{64}$/);
 });
 
 test("docker pulls a missing infra_image for a bridge group", async () => {

@@ -12,6 +12,8 @@ export interface Registry {
   readonly address: string;
   /** What is asked of it, "GET /v2/…". */
   readonly requests: readonly string[];
+  /** Until it resolves, only the first half of a layer is sent. */
+  stall: Promise<void> | undefined;
   close(): void;
 }
 
@@ -27,9 +29,10 @@ export async function startRegistry(image: string, user: string, password: strin
   };
   const manifest = manifestOf(image, add);
   const digest = add(MANIFEST, manifest).digest;
+  const layers: string[] = JSON.parse(String(manifest)).layers.map((it: { digest: string }) => it.digest);
   const requests: string[] = [];
   const authorization = `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
-  const server: Server = createServer((request, response) => {
+  const server: Server = createServer(async (request, response) => {
     requests.push(`${request.method} ${request.url}`);
     if (request.headers.authorization !== authorization) {
       response.writeHead(401, { "WWW-Authenticate": 'Basic realm="test"' }).end();
@@ -42,11 +45,16 @@ export async function startRegistry(image: string, user: string, password: strin
     else {
       const type = kind === "manifests" ? MANIFEST : "application/octet-stream";
       const head = { "Content-Type": type, "Content-Length": blob.length, "Docker-Content-Digest": digest };
-      response.writeHead(200, head).end(request.method === "HEAD" ? undefined : blob);
+      const half = blob.length >> 1;
+      response.writeHead(200, head).write(blob.subarray(0, half));
+      if (request.method === "GET" && layers.includes(name)) await registry.stall;
+      response.end(blob.subarray(half));
     }
   });
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
-  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, requests, close: () => server.close() };
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const registry: Registry = { address, requests, stall: undefined, close: () => server.close() };
+  return registry;
 }
 
 function manifestOf(image: string, add: (type: string, data: Buffer) => object): Buffer {

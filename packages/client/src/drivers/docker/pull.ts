@@ -7,7 +7,7 @@ import type { ImageName } from "./images.ts";
 
 export interface PullLimits {
   readonly timeoutMs: number;
-  /** Without a sign of progress. */
+  /** Without a sign of progress. Not for Podman, which is silent for as long as a layer takes. */
   readonly silentMs: number;
 }
 
@@ -17,6 +17,8 @@ const STEP = is.object({
   status: is.optional(is.string),
   progressDetail: is.optional(is.object({ current: is.optional(is.number), total: is.optional(is.number) })),
   error: is.optional(is.string),
+  /** Podman reports only what its command would print. */
+  stream: is.optional(is.string),
 });
 const LINE_CHARS_MAX = 2 ** 20;
 /** Storage drivers allow an image about 128. */
@@ -40,17 +42,24 @@ export async function pullImage(
   const signal = AbortSignal.any([stop, given.signal]);
   const beganMs = clock.monotonicMs();
   let heardMs = beganMs;
-  const progress = new Progress();
+  const isPodman = image.podman !== undefined;
+  const progress = isPodman ? new PodmanProgress() : new DockerProgress();
+  const add = (line: string) => {
+    const step = STEP(parseJson(line));
+    if (step.error) throw new EngineError(500, excerpt(step.error));
+    progress.add(step);
+  };
   const watch = async () => {
     for (let toldMs = beganMs + FIRST_AFTER_MS - TELL_EVERY_MS; !signal.aborted; ) {
       await pause(clock, 1000, signal);
       const nowMs = clock.monotonicMs();
       if (nowMs - beganMs >= limits.timeoutMs)
         given.abort(new Error(`pull timed out after ${limits.timeoutMs / 1000} s`));
-      if (nowMs - heardMs >= limits.silentMs) given.abort(new Error(`no progress for ${limits.silentMs / 1000} s`));
+      if (!isPodman && nowMs - heardMs >= limits.silentMs)
+        given.abort(new Error(`no progress for ${limits.silentMs / 1000} s`));
       if (nowMs - toldMs < TELL_EVERY_MS || signal.aborted) continue;
       toldMs = nowMs;
-      tell(`Docker image pull progress: ${progress}`);
+      tell(`${isPodman ? "Podman" : "Docker"} image pull progress: ${progress}`);
     }
   };
   void watch();
@@ -67,9 +76,9 @@ export async function pullImage(
       const lines = (rest + piece.toString("utf8")).split("\n");
       rest = lines.pop() ?? "";
       if (rest.length > LINE_CHARS_MAX) throw new Error(`a progress line is longer than ${LINE_CHARS_MAX} characters`);
-      for (const line of lines) if (line.trim() !== "") progress.add(STEP(parseJson(line)));
+      for (const line of lines) if (line.trim() !== "") add(line);
     }
-    if (rest.trim() !== "") progress.add(STEP(parseJson(rest)));
+    if (rest.trim() !== "") add(rest);
   } catch (error) {
     const why = given.signal.aborted ? (given.signal.reason as Error).message : (error as Error).message;
     throw error instanceof EngineError && !given.signal.aborted ? error : new EngineError(0, why, { cause: error });
@@ -84,12 +93,23 @@ function pullCall({ repository, tag, podman }: ImageName): [path: string, query:
   return ["/libpod/images/pull", { reference: tag === "" ? repository : `${repository}:${tag}`, ...podman }];
 }
 
-class Progress {
+/** Podman announces each layer, but neither its size nor its end, so there is nothing to count. */
+class PodmanProgress {
+  #lastStep = "Waiting for the registry";
+
+  add({ stream }: ReturnType<typeof STEP>): void {
+    if (stream?.trim()) this.#lastStep = excerpt(stream.trim());
+  }
+
+  toString(): string {
+    return this.#lastStep;
+  }
+}
+
+class DockerProgress {
   readonly #layers = new Map<string, { current: number; total: number; done: boolean }>();
 
-  /** Throws `EngineError` for the line that tells of a failure. */
-  add({ id, status, progressDetail, error }: ReturnType<typeof STEP>): void {
-    if (error) throw new EngineError(500, excerpt(error));
+  add({ id, status, progressDetail }: ReturnType<typeof STEP>): void {
     if (!id || !/^[0-9a-f]{12}$/.test(id)) return;
     if (this.#layers.size > LAYERS_MAX) throw new EngineError(0, `the image has more than ${LAYERS_MAX} layers`);
     const { current = 0, total = 0 } = this.#layers.get(id) ?? {};
