@@ -76,6 +76,16 @@ export const scenarios: Scenarios = {
     s.observe("stdout", await s.command(`alloc logs -stdout ${ID}`));
   },
 
+  async "log-rotation"(s) {
+    await s.register(jobFile({ type: "batch", script: "seq -f %039.0f 90000; echo end" }));
+    const [{ ID }] = await s.allocations({ complete: 1 });
+    const last = await s.file(ID, "alloc/logs/main.stdout.3", "end");
+    const text = await s.file(ID, "alloc/logs/main.stdout.2");
+    s.observe("whole lines", [/^(\d{39}\n)+$/.test(text), /^(\d{39}\n)+end\n$/.test(last)]);
+    s.observe("lines missing between the files", Number(last.slice(0, 39)) - Number(text.slice(-40)) - 1);
+    s.observe("within the size limit", text.length <= 2 ** 20);
+  },
+
   async "task-order"(s) {
     const script = "echo $NOMAD_TASK_NAME >> $NOMAD_ALLOC_DIR/order";
     const hooks = ["poststop", "prestart"].map((hook) => taskBlock(hook, script, `lifecycle { hook = "${hook}" }`));

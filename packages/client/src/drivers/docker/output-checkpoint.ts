@@ -3,7 +3,7 @@
 // After each append, a checkpoint records the position in the source together with the end of the log. Whatever the
 // log holds beyond the checkpoint was written just before a crash, and is skipped when the source repeats it.
 import { closeSync, constants, openSync, readFileSync, writeSync } from "node:fs";
-import { LogAppender, type LogFiles } from "../output/log-files.ts";
+import { fileBytesMin, LogAppender, type LogFiles, pinLog } from "../output/log-files.ts";
 
 export interface SpoolCursor {
   readonly kind: "spool";
@@ -49,8 +49,8 @@ export class CheckpointedLog {
       this.#log.close();
       throw error;
     }
-    if (saved === undefined || this.#log.hasSkipped) return;
-    const beyond = (this.#log.number - saved.number) * files.fileBytesMax + this.#log.size - saved.size;
+    if (saved === undefined || this.#log.hasSkipped || this.#log.number < saved.number) return;
+    const beyond = bytesBetween(files, saved.number, this.#log.number) + this.#log.size - saved.size;
     this.#skipBytes = Math.max(0, beyond);
   }
 
@@ -68,6 +68,20 @@ export class CheckpointedLog {
     this.#log.close();
     closeSync(this.#fd);
   }
+}
+
+/**
+ * The sizes of the files from `first` up to, but not including, `end`. One that is gone counts with the least that it
+ * can have held, so that the rest of its last line is repeated rather than anything lost.
+ */
+function bytesBetween(files: LogFiles, first: number, end: number): number {
+  const oldestKept = Math.max(first, end - files.filesMax);
+  let bytes = (oldestKept - first) * fileBytesMin(files);
+  for (let number = oldestKept; number < end; number += 1) {
+    using file = pinLog(files, number);
+    bytes += file?.info.size ?? fileBytesMin(files);
+  }
+  return bytes;
 }
 
 function readCheckpoint(path: string): Checkpoint | undefined {

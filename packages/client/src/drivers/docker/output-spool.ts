@@ -1,9 +1,9 @@
 // One attached stream of a container, as the engine sent it. A log writer fills the spool whether or not an agent
 // runs; the agent strips the frame headers, which a shell cannot do, and deletes what it has copied.
-import { closeSync, type FSWatcher, readSync, watch } from "node:fs";
+import { type FSWatcher, watch } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { pause } from "@steppe/model";
-import { type LogFiles, logNumbers, pinLog, removeLogsBefore } from "../output/log-files.ts";
+import { type LogFiles, logNumbers, readRange, removeLogsBefore } from "../output/log-files.ts";
 import type { LogWriter } from "../output/log-writer.ts";
 import { HEAD_BYTES } from "./frames.ts";
 import type { OutputSource } from "./output.ts";
@@ -89,21 +89,6 @@ function unframe(bytes: Buffer, frameLeft: number): { pieces: Buffer[]; used: nu
     left = isHeader ? length : 0;
   }
   return { pieces, used, left };
-}
-
-/** At most `length` bytes; a negative `from` counts from the end. Empty if the file is gone. */
-export function readRange(files: LogFiles, number: number, from: number, length: number): Buffer {
-  using file = pinLog(files, number);
-  const size = file?.info.size ?? 0;
-  const start = from < 0 ? Math.max(0, size + from) : from;
-  const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, size - start)));
-  if (file === undefined || bytes.length === 0) return bytes;
-  const fd = file.open();
-  try {
-    return bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, start));
-  } finally {
-    closeSync(fd);
-  }
 }
 
 function tryToWatch(dir: string, changed: () => void): FSWatcher | undefined {

@@ -61,6 +61,16 @@ test("output that was written just before a crash is not repeated", async () => 
   expect(await copy(records)).toBe("one\ntwo\nthree\n");
 });
 
+test("output that went into a new file just before a crash is neither repeated nor lost", async () => {
+  const earlier = `${"x".repeat(MIB - 32 * 1024 - 6)}\n`;
+  const records = ["one\n", "two\n", "three\n"].map((text) => `2026-01-02T03:04:05Z ${text}`);
+  writeFileSync(join(dir, "t.stdout.0"), earlier);
+  await copy(records.slice(0, 1));
+  appendFileSync(join(dir, "t.stdout.0"), "two\n");
+  writeFileSync(join(dir, "t.stdout.1"), "th");
+  expect((await copy(records)).slice(earlier.length)).toBe("one\ntwo\nthree\n");
+});
+
 test("a container of an earlier release goes on behind the time that it stored", async () => {
   const time = "2026-01-02T03:04:05.000000006Z";
   writeFileSync(join(dir, "t.0.output"), time);

@@ -13,12 +13,20 @@ import { join } from "node:path";
 import { type Clock, type Logger, pause, retry } from "@steppe/model";
 import { readIfThere } from "../../durable-files.ts";
 import type { TaskContext } from "../driver.ts";
-import { LOG_STREAMS, type LogFiles, type LogStream, logNumbers, logPath, taskLog } from "../output/log-files.ts";
+import {
+  LOG_STREAMS,
+  type LogFiles,
+  type LogStream,
+  logNumbers,
+  logPath,
+  readRange,
+  taskLog,
+} from "../output/log-files.ts";
 import { LogWriter } from "../output/log-writer.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import { CheckpointedLog, type Cursor } from "./output-checkpoint.ts";
 import { copyEngineLog, readStamp } from "./output-engine-log.ts";
-import { copySpool, readRange, spoolFiles } from "./output-spool.ts";
+import { copySpool, spoolFiles } from "./output-spool.ts";
 
 const RETRY_MS = 1000;
 /** The container is gone, or its logging driver cannot be read. */

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { LogAppender, type LogFiles, logPath } from "./log-files.ts";
+import { LogAppender, type LogFiles, logNumbers, logPath } from "./log-files.ts";
 
 let root: string;
 let files: LogFiles;
@@ -48,4 +48,16 @@ test("log appender: stays in its directory when that is swapped for a link", { t
   expect(readdirSync(join(root, "alloc/moved"))).toEqual(["t.stdout.1", "t.stdout.2"]);
   expect(readdirSync(join(root, "host"))).toEqual(["t.stdout.0"]);
   expect(() => new LogAppender(files)).toThrow("escapes");
+});
+
+test.each([1, 3, 100])("log appender: ends files with a line, when %i bytes come from each opening", (step) => {
+  const expected = ["aaaa\nbb\n", "cccccc\n", "ddddd\neee\n", "ffffffffff", "f\ng"];
+  const lined = { ...files, filesMax: 9, fileBytesMax: 10, lineBytesMax: 4 };
+  const data = Buffer.from(expected.join(""));
+  for (let at = 0; at < data.length; at += step) {
+    const log = new LogAppender(lined);
+    log.append(data.subarray(at, at + step));
+    log.close();
+  }
+  expect(logNumbers(files).map((n) => readFileSync(logPath(files, n), "utf8"))).toEqual(expected);
 });

@@ -1,9 +1,10 @@
 // The numbered files of one output stream: `<name>.0`, `<name>.1` and so on.
 //
 // 1. Only the file with the highest number grows. A file is complete once a later one exists.
-// 2. A file is filled to exactly the size limit, and the next one is created only when there is a byte for it.
+// 2. A file ends with the first newline in its last `lineBytesMax` bytes, or else at exactly the size limit. The next
+//    one is created only when there is a byte for it.
 // 3. Tasks can write to the directory. A link, a FIFO or a device that has a log file's name is passed over.
-import { closeSync, constants, fstatSync, openSync, readdirSync, unlinkSync, writeSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readdirSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
 import type { TaskContext } from "../driver.ts";
@@ -19,11 +20,18 @@ export interface LogName {
 export interface LogFiles extends LogName {
   readonly filesMax: number;
   readonly fileBytesMax: number;
+  /** Lines up to this length are not split between files. Default: 0. */
+  readonly lineBytesMax?: number;
 }
+
+/** As in Nomad. */
+const LINE_BYTES_MAX = 32 * 1024;
+const NEWLINE = 0x0a;
 
 export function taskLog({ logsDir, taskName, logs }: TaskContext, stream: LogStream): LogFiles {
   const { filesMax, fileBytesMax } = logs;
-  return { dir: logsDir, name: `${taskName}.${stream}`, filesMax, fileBytesMax };
+  const lineBytesMax = Math.min(LINE_BYTES_MAX, Math.floor(fileBytesMax / 32));
+  return { dir: logsDir, name: `${taskName}.${stream}`, filesMax, fileBytesMax, lineBytesMax };
 }
 
 export function logPath({ dir, name }: LogName, number: number): string {
@@ -56,6 +64,26 @@ export function pinLog(log: LogName, number: number): Pinned | undefined {
   return undefined;
 }
 
+/** A complete file has at least this size. */
+export function fileBytesMin({ fileBytesMax, lineBytesMax = 0 }: LogFiles): number {
+  return fileBytesMax - lineBytesMax;
+}
+
+/** At most `length` bytes; a negative `from` counts from the end. Empty if the file is gone. */
+export function readRange(files: LogName, number: number, from: number, length: number): Buffer {
+  using file = pinLog(files, number);
+  const size = file?.info.size ?? 0;
+  const start = from < 0 ? Math.max(0, size + from) : from;
+  const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, size - start)));
+  if (file === undefined || bytes.length === 0) return bytes;
+  const fd = file.open();
+  try {
+    return bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, start));
+  } finally {
+    closeSync(fd);
+  }
+}
+
 /** Deletes the files with a lower number. */
 export function removeLogsBefore(log: LogName, number: number): void {
   using dir = pinLogDir(log);
@@ -77,6 +105,8 @@ export class LogAppender {
   readonly hasSkipped: boolean;
   fd: number;
   number: number;
+  /** The newest file has its last line, though it may be below the size limit. */
+  hasLastLine: boolean;
 
   constructor(files: LogFiles) {
     this.#files = files;
@@ -85,6 +115,7 @@ export class LogAppender {
       const newest = numbersIn(this.dir, files.name).at(-1) ?? 0;
       [this.number, this.fd] = this.#open(newest);
       this.hasSkipped = this.number > newest;
+      this.hasLastLine = this.size > fileBytesMin(files) && readRange(files, this.number, -1, 1)[0] === NEWLINE;
     } catch (error) {
       this.dir[Symbol.dispose]();
       throw error;
@@ -98,9 +129,13 @@ export class LogAppender {
 
   append(data: Uint8Array): void {
     for (let at = 0; at < data.length; ) {
-      const room = this.#files.fileBytesMax - this.size;
-      if (room === 0) this.#rotate();
-      else at += writeSync(this.fd, data.subarray(at, at + room));
+      if (this.hasLastLine || this.size === this.#files.fileBytesMax) this.#rotate();
+      const { size } = this;
+      const fitting = data.subarray(at, at + this.#files.fileBytesMax - size);
+      const lastLineEnd = fitting.indexOf(NEWLINE, Math.max(0, fileBytesMin(this.#files) - size)) + 1;
+      const written = writeSync(this.fd, fitting.subarray(0, lastLineEnd || fitting.length));
+      this.hasLastLine = lastLineEnd > 0 && written === lastLineEnd;
+      at += written;
     }
   }
 
@@ -112,6 +147,7 @@ export class LogAppender {
   #rotate(): void {
     const full = this.fd;
     [this.number, this.fd] = this.#open(this.number + 1);
+    this.hasLastLine = false;
     closeSync(full);
   }
 

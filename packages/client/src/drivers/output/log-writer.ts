@@ -20,10 +20,12 @@ import { LogAppender, type LogFiles } from "./log-files.ts";
 // - dd counts reads, however short. Blocks shrink with the room that is left, so that one dd serves hundreds of reads
 //   and still cannot overshoot.
 // - Without `conv=notrunc`, uutils' dd cuts its output at its own offset, which is 0 until it has appended a byte.
-// - A new file gets its first byte in the writer's own directory and is then moved into place. That keeps the old file
+// - Near the limit, each read is set aside and cut at its first newline. The shell's own `read` could not do that: it
+//   drops NUL bytes, and holds back a line until it is complete.
+// - A new file gets its first bytes in the writer's own directory and is then moved into place. That keeps the old file
 //   until there is more output, and never follows a link that a task has put there.
 // - Output that cannot be written (a full disk) is dropped, so that the task does not hang.
-export const LOG_WRITER_SCRIPT = `own=$1 name=$2 n=$3 files=$4 limit=$5
+export const LOG_WRITER_SCRIPT = `own=$1 name=$2 n=$3 files=$4 limit=$5 line=$6 has_last_line=$7
 ${recordGroupScript("$own/")}
 set -f
 copy() {
@@ -35,16 +37,24 @@ copy() {
 drop() { copy 65536 16 3>/dev/null || sleep 1; }
 while :; do
   set -- $(ls -dln "./$name.$n")
-  case $1 in -*) room=$((limit - $5)) ;; *) room=0 ;; esac
-  if [ "$room" -gt 0 ]; then
+  case $has_last_line$1 in false-*) room=$((limit - $5)) ;; *) room=0 ;; esac
+  if [ "$room" -gt "$line" ]; then
+    room=$((room - line))
     block=$((room >= 4194304 ? 16384 : room >= 256 ? room / 256 : 1))
     copy "$block" $((room / block)) || drop
     continue
   fi
   next=$own/next/$name.$((n + 1))
   true >"$next" || { drop; continue; }
+  if [ "$room" -gt 0 ]; then
+    true >"$own/read" && copy "$room" 1 3>>"$own/read" || { drop; continue; }
+    head -n 1 <"$own/read" >&3
+    read -r _ <"$own/read" || continue
+    tail -n +2 <"$own/read" >"$next"
+  fi
   exec 3>>"$next"
-  copy 1 1
+  [ -s "$next" ] || copy 1 1
+  has_last_line=false
   n=$((n + 1))
   rm -f "./$name.$((n - files))"
   mv -f "$next" . || drop
@@ -67,7 +77,10 @@ export class LogWriter {
     mkdirSync(join(this.dir, "next"), { recursive: true, mode: 0o700 });
     const newest = new LogAppender(files);
     try {
-      const args = [this.dir, files.name, newest.number, files.filesMax, files.fileBytesMax].map(String);
+      const { name, filesMax, fileBytesMax, lineBytesMax = 0 } = files;
+      const args = [this.dir, name, newest.number, filesMax, fileBytesMax, lineBytesMax, newest.hasLastLine].map(
+        String,
+      );
       // In a session of its own: signals for the task or the agent must not reach it.
       const child = spawn("/bin/sh", ["-c", LOG_WRITER_SCRIPT, "steppe-log", ...args], {
         cwd: newest.dir.handle,
