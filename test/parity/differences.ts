@@ -289,7 +289,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`/v1/client/allocation/:id/exec`",
-      steppe: "a pseudo-terminal requires `script` from util-linux on the node",
+      steppe: "a pseudo-terminal requires `script` on the node (from util-linux; on macOS, the system's)",
       nomad: "needs no other program",
       reason: "Node.js cannot open a pseudo-terminal.",
       evidence: [],

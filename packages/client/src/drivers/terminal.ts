@@ -1,5 +1,5 @@
 // A command with a terminal of its own. script(1) opens and serves it (bsdutils, which every Debian has; util-linux
-// elsewhere): Node has no pseudoterminals, and a native module would have to be compiled on each node.
+// elsewhere; BSD's on macOS): Node has no pseudoterminals, and a native module would have to be compiled on each node.
 //
 // The terminal tells its name on a fourth stream before the command begins, so that its size can be set from
 // outside; the kernel then tells the command. script sets no echo when its own input is no terminal, `stty sane` does.
@@ -9,11 +9,16 @@ import type { Readable } from "node:stream";
 import { DriverError } from "./driver.ts";
 import { shellQuote } from "./shell.ts";
 
-const SCRIPT = "/usr/bin/script";
+const IS_BSD = process.platform === "darwin";
 /** The size until somebody tells another. */
 const PRELUDE = "tty >&3; exec 3>&-; stty sane rows 24 cols 80";
 /** The kernel keeps sizes in 16 bits. */
 const SIZE_MAX = 65_535;
+
+interface Script {
+  readonly path: string;
+  readonly isBsd: boolean;
+}
 
 export interface Terminal {
   readonly child: ChildProcessWithoutNullStreams;
@@ -26,12 +31,14 @@ export function startOnTerminal(
   command: string,
   args: readonly string[],
   options: { readonly cwd: string; readonly env: Readonly<Record<string, string>>; readonly detached: true },
+  script: Script = { path: "/usr/bin/script", isBsd: IS_BSD },
 ): Terminal {
-  if (!existsSync(SCRIPT))
-    throw new DriverError(`cannot allocate a pseudo-terminal: ${SCRIPT} is not installed on this node`, false);
+  if (!existsSync(script.path))
+    throw new DriverError(`cannot allocate a pseudo-terminal: ${script.path} is not installed on this node`, false);
   const line = [command, ...args].map(shellQuote).join(" ");
   const env = { TERM: "xterm", ...options.env, SHELL: "/bin/sh" };
-  const child = spawn(SCRIPT, ["-q", "-e", "-f", "-c", `${PRELUDE}; exec ${line}`, "/dev/null"], {
+  const [program, ...words] = scriptCommand(`${PRELUDE}; exec ${line}`, script);
+  const child = spawn(program, words, {
     cwd: options.cwd,
     env,
     detached: options.detached,
@@ -45,6 +52,15 @@ export function startOnTerminal(
       void name.then((path) => setSize(path, rows, columns));
     },
   };
+}
+
+function scriptCommand(line: string, { path, isBsd }: Script): [program: string, ...args: string[]] {
+  if (!isBsd) return [path, "-q", "-e", "-f", "-c", line, "/dev/null"];
+  // BSD's script refuses a socket as its input, and Node's "pipes" are sockets. `cat | script` would wait for cat,
+  // and so might a script that had cat as its child.
+  const throughPipe = 'exec < <(exec /bin/cat 2>/dev/null 3>&-); "$@"; exit';
+  // With a socket as its input, bash takes itself for a remote shell and would read ~/.bashrc.
+  return ["/bin/bash", "--norc", "-c", throughPipe, "bash", path, "-q", "/dev/null", "/bin/sh", "-c", line];
 }
 
 /** `/dev/pts/7`; undefined where the command ended before it had one. */
@@ -63,5 +79,6 @@ function nameOf(stream: Readable): Promise<string | undefined> {
 function setSize(path: string | undefined, rows: number, columns: number): void {
   if (path === undefined) return;
   // One that comes when the command has ended finds no terminal, and nobody who would miss it.
-  spawn("stty", ["-F", path, "rows", String(rows), "cols", String(columns)], { stdio: "ignore" }).on("error", () => {});
+  const args = [IS_BSD ? "-f" : "-F", path, "rows", String(rows), "cols", String(columns)];
+  spawn("stty", args, { stdio: "ignore" }).on("error", () => {});
 }

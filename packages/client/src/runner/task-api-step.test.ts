@@ -4,6 +4,7 @@ import {
   mkdirSync,
   mkdtempSync,
   openSync,
+  readdirSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -13,7 +14,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { PrestartRequest, RunningTask } from "../task/prestart.ts";
 import { contextOf, silent } from "../testing/fixtures.ts";
 import { TaskApiStep } from "./task-api-step.ts";
@@ -54,6 +55,23 @@ test("task API: a socket that any user of the task may write to, also where its 
   expect(statSync(join(taskDir, "secrets/api.sock")).mode & 0o777).toBe(0o777);
   symlinkSync(join(taskDir, "secrets"), join(dir, "s"));
   expect(await text(connect(join(dir, "s/api.sock")))).toBe("served");
+});
+
+test("task API: without /proc, as on macOS, a long path works too, and nothing is left behind", async () => {
+  const platform = vi.spyOn(process, "platform", "get").mockReturnValue("darwin");
+  onTestFinished(() => platform.mockRestore());
+  vi.resetModules();
+  const unpinned = await import("./task-api-step.ts");
+  step = new unpinned.TaskApiStep((socket) => socket.end("served"), silent);
+  const holders = () => readdirSync("/tmp").filter((it) => it.startsWith("steppe-socket-"));
+  const [before, secrets] = [holders(), join(dir, "t".repeat(150), "secrets")];
+  mkdirSync(secrets, { recursive: true });
+  await start(join(secrets, ".."));
+  expect(told).toEqual([]);
+  symlinkSync(secrets, join(dir, "s"));
+  expect(await text(connect(join(dir, "s/api.sock")))).toBe("served");
+  step.close();
+  await vi.waitFor(() => expect([holders(), readdirSync(secrets)]).toEqual([before, []]));
 });
 
 test("task API: secrets that lead out of the task's directory, the task runs without it and says so", async () => {

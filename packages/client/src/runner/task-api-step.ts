@@ -1,10 +1,10 @@
 // The agent's HTTP API as a socket among the task's secrets: a task needs neither an address nor a certificate for it.
 import { once } from "node:events";
-import { unlinkSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync, unlinkSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import type { Logger } from "@steppe/model";
-import { pinInside, unlessMissing } from "../inside-dir.ts";
+import { type Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
 import * as happen from "../task/events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 
@@ -12,6 +12,8 @@ import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.
 export type ServeTask = (socket: Socket) => void;
 
 const NAME = "api.sock";
+/** On macOS; Linux allows 107. */
+const SOCKET_PATH_BYTES_MAX = 103;
 
 export class TaskApiStep implements PrestartStep {
   readonly name = "api";
@@ -43,18 +45,28 @@ export class TaskApiStep implements PrestartStep {
 }
 
 async function listen(taskDir: string, serve: ServeTask): Promise<Server> {
-  // Pinned until the server closes, which unlinks the socket by this name. It is short, too: a socket's may have 107 bytes.
+  // Pinned until the server closes, which unlinks the socket by this name.
   const folder = pinInside(taskDir, join(taskDir, "secrets"), { create: true });
   const server = createServer(serve).once("close", () => folder[Symbol.dispose]());
   try {
     unlessMissing(() => unlinkSync(folder.entry(NAME)));
-    listenForAll(server, folder.entry(NAME));
+    listenForAll(server, shortPath(folder, server));
     await once(server, "listening");
     return server;
   } catch (error) {
     server.close();
     throw error;
   }
+}
+
+/** A pinned folder has a short name in /proc. Without /proc, it gets a link that lasts until the server closes. */
+function shortPath(folder: Pinned, server: Server): string {
+  if (Buffer.byteLength(folder.entry(NAME)) <= SOCKET_PATH_BYTES_MAX) return folder.entry(NAME);
+  // Not in TMPDIR, which may be long itself.
+  const holder = mkdtempSync("/tmp/steppe-socket-");
+  server.once("close", () => rmSync(holder, { recursive: true, force: true }));
+  symlinkSync(folder.path, join(holder, "secrets"));
+  return join(holder, "secrets", NAME);
 }
 
 /** Whoever gets to the folder may connect. Rights that are given afterwards might go to what a task put in its place. */

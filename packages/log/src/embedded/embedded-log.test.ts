@@ -7,12 +7,13 @@ import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 import { silentLogger } from "@steppe/model";
 import { smallDisk } from "@steppe/runtime/internal";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { recordsIn } from "../journal/read-journal.ts";
 import { LogGapError, type LogRecord } from "../log.ts";
 import { encodeSnapshotFile } from "../snapshots/snapshot-file.ts";
 import { describeLogContract, numberOf, payload, range, readAll } from "../testing/log-contract.ts";
 import { openEmbeddedLog } from "./embedded-log.ts";
+import { EmbeddedStore } from "./embedded-store.ts";
 
 const logger = silentLogger;
 
@@ -337,4 +338,14 @@ test("a process that exits without closing the log, leaves one that opens", asyn
   const log = await openIn(folder);
   expect(await log.lastIndex()).toBe(1);
   await log.close();
+});
+
+test("embedded store: asks SQLite to sync each write, through the drive's cache on macOS too", async () => {
+  const exec = vi.spyOn(DatabaseSync.prototype, "exec");
+  const store = new EmbeddedStore({ path: join(await temporaryFolder(), "log.db"), base: 0, mustExist: false });
+  const db = exec.mock.contexts[0] as DatabaseSync;
+  exec.mockRestore();
+  const settings = ["synchronous", "fullfsync"].map((name) => db.prepare(`PRAGMA ${name}`).get()?.[name]);
+  store.close();
+  expect(settings).toEqual([2, 1]);
 });

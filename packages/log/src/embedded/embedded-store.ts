@@ -227,6 +227,8 @@ function openDatabase(options: ThreadOptions): DatabaseSync {
     // It holds tokens. SQLite would let everybody read it, and gives its write-ahead log the same mode.
     if (!existsSync(path)) writeFileSync(path, "", { flag: "a", mode: 0o600 });
     db = new DatabaseSync(path, { timeout: 0 });
+    // On macOS, a plain fsync leaves the data in the drive's cache.
+    db.exec("PRAGMA fullfsync=ON");
     // Exclusive before WAL: then no other process can open the file, and no shared memory is used.
     db.exec("PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL");
     // 1 MiB between checkpoints: each holds up the appends behind it for as long as its pages take to the disk.
