@@ -189,7 +189,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.node_class": "Class of the node, for use in constraints.",
   "client.node_pool": ["Node pool that the node belongs to.", client.nodePool],
   "client.meta": "Metadata of the node, for use in constraints.",
-  "client.options": "Driver and fingerprint options, such as `driver.allowlist`.",
+  "client.options":
+    "Driver and fingerprint options, such as `driver.allowlist` and [`env.denylist`](environment.md#from-the-node-agent).",
   "client.alloc_dir": ["Absolute path of the directory for allocation data.", "`<data_dir>/alloc`"],
   "client.state_dir": ["Absolute path of the directory for the node agent's state.", "`<data_dir>/client`"],
   "client.reserved.cpu": ["CPU that is not available to jobs, in MHz.", "0"],

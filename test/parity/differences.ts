@@ -1,3 +1,4 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: references as jobs write them, not JavaScript's
 // Every known difference from Nomad. After a change, `npx node test/parity/page.ts` rewrites docs/compatibility.md.
 import type { Evidence } from "./compare.ts";
 
@@ -372,6 +373,92 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
           "east successful on 2, west successful on 1, east successful on 2, west successful on 1",
         ],
       ],
+    },
+  ],
+  "A task's environment": [
+    {
+      subject: "text in `config` that is no valid template, such as `${UNSET}` or `${X:-default}`",
+      steppe: "[passed on as written](environment.md#templates-in-config)",
+      nomad: "the task fails",
+      reason: "Shell scripts in jobs that ran on earlier releases rely on it.",
+      evidence: [
+        ["config-refused/${UNSET} ${WHO}", "${UNSET} world"],
+        ["config-refused/${UNSET:-${WHO}} $${WHO}", "${UNSET:-world} ${WHO}"],
+        ["config-refused/%{http_code} ${upper(WHO)}", "%{http_code} WORLD"],
+        ["config-refused/${WHO#w} ${1} ${", "${WHO#w} ${1} ${"],
+      ],
+    },
+    {
+      subject: "`${1}` in a string of `config` that has only plain references",
+      steppe: "passed on as written",
+      nomad: "becomes `1`",
+      reason: "It is a shell's positional parameter, and earlier releases passed it on.",
+      evidence: [["config-refused/${1}", "${1}", "1"]],
+    },
+    {
+      subject: "the variables of a port or meta key whose name has a dash or a dot",
+      steppe: "[also set with underscores only](environment.md#dashes-and-dots), and `env` can refer to that name",
+      nomad: "set under one name",
+      reason: "Earlier releases had only that name, and a shell can read no other.",
+      evidence: [
+        ["variable-names/APP_CLEANED", "9125"],
+        ["variable-names/NOMAD_ALLOC_PORT_web_ui", "9125", undefined],
+        ["variable-names/NOMAD_HOST_ADDR_web_ui", "127.0.0.1:9125", undefined],
+        ["variable-names/NOMAD_HOST_IP_web_ui", "127.0.0.1", undefined],
+        ["variable-names/NOMAD_META_app_version", "1.2", undefined],
+        ["variable-names/NOMAD_META_APP_VERSION", "1.2", undefined],
+        ["variable-names/NOMAD_META_gr__e", "L", undefined],
+        ["variable-names/NOMAD_META_GR__E", "L", undefined],
+      ],
+    },
+    {
+      subject: "a port in a task's own `network` block",
+      steppe: "also has `NOMAD_ALLOC_PORT_…`, `NOMAD_HOST_IP_…` and `NOMAD_HOST_ADDR_…`",
+      nomad: "only a group's port has those",
+      reason: "Earlier releases set them.",
+      evidence: [
+        ["variables-of-task-ports/NOMAD_ALLOC_PORT_own", "9127", undefined],
+        ["variables-of-task-ports/NOMAD_HOST_ADDR_own", "127.0.0.1:9127", undefined],
+        ["variables-of-task-ports/NOMAD_HOST_IP_own", "127.0.0.1", undefined],
+      ],
+    },
+    {
+      subject: "a value of `env` or `meta` that refers to another one of its block",
+      steppe: "always resolved",
+      nomad: "resolved or not, at random",
+      reason: "A task gets the same values at each start.",
+      evidence: [],
+    },
+    {
+      subject:
+        "references in the keys of `env`, in `user`, and in a check's `body` and `tls_server_name`; `${env.NAME}` outside `config`; the first task's variables in a group's services",
+      steppe: "resolved",
+      nomad: "stay as written",
+      reason: "Earlier releases resolved them.",
+      evidence: [],
+    },
+    {
+      subject:
+        "the agent's `NODE_COMPILE_CACHE` and `CONSUL_HTTP_AUTH`, and its `XDG_` directories in a task of another user",
+      steppe: "[not inherited](environment.md#from-the-node-agent)",
+      nomad: "inherited",
+      reason: "They are the agent's own, and another user cannot write to its directories.",
+      evidence: [["variables-of-another-user/XDG_STATE_HOME", undefined]],
+    },
+    {
+      subject: "`NOMAD_CPU_CORES` of a task without reserved cores",
+      steppe: "empty",
+      nomad: "one space",
+      reason: "A script can test whether it is empty.",
+      evidence: [["task-environment/NOMAD_CPU_CORES", "", " "]],
+    },
+    {
+      subject: "a task that an earlier release stored",
+      steppe:
+        "[keeps some of that release's rules](environment.md#tasks-that-an-earlier-release-stored) until it is changed",
+      nomad: "has no such rules",
+      reason: "An upgrade must not change what a working task is given.",
+      evidence: [],
     },
   ],
   "Tasks and files": [

@@ -22,7 +22,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   watch: ["proto", "model", "state"],
   control: ["proto", "model", "state", "scheduler", "log"],
   regions: ["proto", "model"],
-  client: ["proto", "model", "template"],
+  client: ["proto", "model", "jobspec", "template"],
   "job-files": ["proto", "model", "runtime", "jobspec"],
   server: [...CORE, "runtime", "access"],
   federation: [...CORE, "access", "server"],

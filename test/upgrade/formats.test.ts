@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("10: 9c6d1749329c");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("11: 7364f4693376");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("7: 11f39da289e4");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("8: 2bb5f18180e4");
 });
 
 test("snapshot files", async () => {

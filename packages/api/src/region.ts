@@ -58,6 +58,8 @@ export interface ApiParts {
   resetIndex(): Promise<number>;
   /** Whether all servers of the region know queued writes. */
   keepsWrites(): boolean;
+  /** Whether all servers of the region store how a task is interpolated. */
+  keepsInterpolation(): boolean;
   /** gRPC addresses of the region's live servers. */
   peers(): string[];
   /** Orders other regions by their round-trip times from this server. */

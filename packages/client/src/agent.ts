@@ -20,6 +20,7 @@ import { type ClientConfig, type CompiledConfig, compileConfig } from "./config.
 import { ConsulApi } from "./consul/consul-api.ts";
 import { ConsulRegistry } from "./consul/registry.ts";
 import { createDrivers } from "./drivers/drivers.ts";
+import { inheritedVariables } from "./drivers/inherited-variables.ts";
 import { uptimeMs } from "./fence/uptime.ts";
 import { noteCni } from "./fingerprint/cni.ts";
 import { watchDrivers } from "./fingerprint/driver-watch.ts";
@@ -175,7 +176,7 @@ class Agent implements NodeAgent {
       vault: vault && new VaultApi(vault),
       region: this.#config.region,
       allocDir: this.#config.allocDir,
-      hostEnv: this.#config.hostEnv,
+      hostEnv: inheritedVariables(this.#config.hostEnv, this.#config.envDenylist),
       secretsTmpfs: this.#config.secretsTmpfs,
       pluginDir: this.#config.pluginDir,
       refusalsMax: this.#config.refusalsMax,

@@ -47,6 +47,8 @@ export interface ClientConfig {
   readonly driverOptions?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   /** Environment that tasks inherit; default none. */
   readonly hostEnv?: Readonly<Record<string, string>>;
+  /** The names in `hostEnv` that they do not; default: well-known credentials. */
+  readonly envDenylist?: readonly string[] | undefined;
   /** Whether `stop` ends the tasks too, as `-dev` does; default false: they run on, for the next life of the agent. */
   readonly killTasksOnStop?: boolean;
   /** Whether to mount a tmpfs on each task's `secrets/`, which takes root on Linux; default false. */
@@ -166,6 +168,7 @@ export function compileConfig(config: ClientConfig, hostname: string): CompiledC
     drivers: config.drivers ?? ["raw_exec", "mock_driver"],
     driverOptions: config.driverOptions ?? {},
     hostEnv: config.hostEnv ?? {},
+    envDenylist: config.envDenylist,
     killTasksOnStop: config.killTasksOnStop ?? false,
     secretsTmpfs: config.secretsTmpfs ?? false,
     maxKillTimeoutMs: config.maxKillTimeoutMs ?? 30_000,

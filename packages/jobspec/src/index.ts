@@ -1,3 +1,4 @@
+export { type ConfigTemplates, configTemplates } from "./config-templates.ts";
 export type {
   Attribute,
   BinaryOperator,

@@ -31,7 +31,7 @@ export {
   rollbackNoOpDescription,
   unknownTrigger,
 } from "./descriptions.ts";
-export { combinedMeta, failoverSettingsChanged, groupUpdate, specChanged } from "./diff.ts";
+export { combinedMeta, failoverSettingsChanged, groupUpdate, isRestarted, specChanged } from "./diff.ts";
 export { DISPATCH_PAYLOAD_MAX, type Dispatch, dispatchedChild, dispatchProblem } from "./dispatch.ts";
 export { type ErrorCode, GRPC_STATUS, HTTP_STATUS, isErrorCode, SteppeError } from "./errors.ts";
 export { type FailoverPolicy, failoverPolicyOf } from "./failover.ts";
@@ -107,6 +107,7 @@ export {
 } from "./status.ts";
 export { atOnce, type Steps } from "./steps.ts";
 export { isKnownTarget, isUniqueTarget, type NodeTargets, resolveTarget } from "./targets.ts";
+export { hasTemplateSyntax } from "./template-syntax.ts";
 export {
   DAY,
   formatDuration,

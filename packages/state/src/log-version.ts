@@ -6,7 +6,7 @@ import { done, type Step } from "./step.ts";
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/upgrades.md lists the versions.
  */
-export const LOG_VERSION = 10;
+export const LOG_VERSION = 11;
 
 /** Added queued writes. */
 export const QUEUED_WRITES_LOG_VERSION = 4;
@@ -32,6 +32,8 @@ export const REGIONAL_JOBS_LOG_VERSION = 9;
 export const SINGLETON_LOG_VERSION = 10;
 /** Added variables that several regions keep. */
 export const REPLICATED_VARIABLES_LOG_VERSION = 10;
+/** Added `Task.InterpolatesAsNomad`. Older readers skip it, so it only waits for the region's own servers. */
+export const INTERPOLATION_LOG_VERSION = 11;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -10,8 +10,7 @@ export const scenarios: Scenarios = {
     await s.register(jobFile({ type: "batch", group, task, script: "env; echo end of list" }));
     const [{ ID }] = await s.allocations({ complete: 1 });
     const output = (await s.file(ID, STDOUT, "end of list")).replace(`=${ID.slice(0, 8)}\n`, "=<short id>\n");
-    for (const [, name = "", value] of output.matchAll(/^(NOMAD_\w+|APP_\w+|PWD)=(.*)$/gm))
-      s.observe(name, value?.trim());
+    for (const [, name = "", value] of output.matchAll(/^(NOMAD_\w+|APP_\w+|PWD)=(.*)$/gm)) s.observe(name, value);
   },
 
   async "task-files"(s) {

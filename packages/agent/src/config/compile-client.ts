@@ -60,8 +60,10 @@ function forTasks(options: ClientOptions, checks: Checks): ClientConfig["forTask
   const folder = (name: "common_plugin_dir" | "host_volumes_dir" | "host_volume_plugin_dir") =>
     options[name] === undefined ? "" : checks.absolute(`client.${name}`, options[name]);
   const { set_environment_variables: names = "", decompression_file_count_limit: filesMax } = options.artifact ?? {};
+  const denied = options.options?.["env.denylist"] ?? options.options?.["env.blacklist"];
   return {
     pluginDir: folder("common_plugin_dir"),
+    envDenylist: denied?.split(",").map((it) => it.trim()),
     volumeFolders: { volumesDir: folder("host_volumes_dir"), pluginDir: folder("host_volume_plugin_dir") },
     refusalsMax: options.template?.vault_retry?.attempts,
     artifacts: { environment: names.split(",").map((it) => it.trim()), filesMax: filesMax === 0 ? Infinity : filesMax },

@@ -121,7 +121,7 @@ export interface ClientConfig {
   readonly cni: { readonly path: string; readonly configDir: string };
   readonly gc: ClientGcConfig;
   /** As the node agent takes them; folders are empty where they are below `dataDir`. */
-  readonly forTasks: Pick<NodeAgentConfig, "pluginDir" | "refusalsMax" | "artifacts" | "volumeFolders">;
+  readonly forTasks: Pick<NodeAgentConfig, "pluginDir" | "envDenylist" | "refusalsMax" | "artifacts" | "volumeFolders">;
   /** By name. */
   readonly hostVolumes: Readonly<Record<string, HostVolumeConfig>>;
   /** By name. */

@@ -32,6 +32,7 @@ import {
   readResetIndex,
   watchCutOff,
 } from "@steppe/server";
+import { INTERPOLATION_LOG_VERSION } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 
 export interface ServedParts {
@@ -95,6 +96,7 @@ export function createServed(
     store: opened.local?.store,
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
+    keepsInterpolation: () => Math.max(replica.view.logVersion, membership.logVersion()) >= INTERPOLATION_LOG_VERSION,
     feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
     forward,
     peers,

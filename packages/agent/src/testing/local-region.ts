@@ -97,6 +97,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     resetIndex: async () => 0,
     nodes,
     keepsWrites: () => true,
+    keepsInterpolation: () => true,
     forward,
     peers: () => ["127.0.0.1:4647"],
     nearestFirst: (names) => [...others.keys()].filter((name) => names.includes(name)),

@@ -13,6 +13,7 @@ import { inSlices } from "@steppe/server";
 import { type JobView, REGIONAL_JOBS_LOG_VERSION, type StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import { admitJob, keptSource } from "../jobs/admit.ts";
+import { chooseInterpolation } from "../jobs/interpolation.ts";
 import type { Region } from "../region.ts";
 import { prepareSingleton, requireLogVersion, requireLongerThanElection } from "./singleton.ts";
 import type { Submission } from "./submission.ts";
@@ -26,10 +27,12 @@ type Options = Omit<JobRegisterRequest, "Write" | "Job" | "PreserveCounts">;
 export async function admitRegional(
   { Job: submitted, Counts }: Pick<Submission, "Job" | "Counts">,
   call: WriteCall,
-  { config, view, clock, globalWrites, jobLimits }: Region,
+  here: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
+  const { config, view, clock, globalWrites, jobLimits } = here;
   const job = { ...globalWrites.here(submitted), Rollout: 0 };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
+  warnings.push(...chooseInterpolation(job, here));
   requireLongerThanElection(job, config.server.leaseTtlMs);
   return { job, PreserveCounts: applyCounts(view, view.jobs.get(job.Namespace, job.ID), job, Counts), warnings };
 }

@@ -20,6 +20,7 @@ import { deregisterJson, planBody, registerJson, validateJson } from "../http/jo
 import { boolParam, intParam } from "../http/params.ts";
 import { requiredBody, resolveRegion, targetOf, writeOptions } from "../http/target.ts";
 import { admitJob, keptSource, warningsOf } from "../jobs/admit.ts";
+import { chooseInterpolation } from "../jobs/interpolation.ts";
 import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
@@ -63,6 +64,7 @@ export const jobRegistration = {
       }
       const job = { ...given, SubmittedBy: call.author, Rollout: 0 };
       const warnings = await inSlices(admitJob(job, request.Write, view, jobLimits), clock);
+      warnings.push(...chooseInterpolation(job, region));
       const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
       const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources } = request;
       const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };
@@ -109,6 +111,7 @@ export const jobRegistration = {
       const { job, warnings } = submission
         ? await admitRegional(submission, call, region)
         : { job: given, warnings: await inSlices(admitJob(given, Write, view, jobLimits), clock) };
+      if (submission === undefined) warnings.push(...chooseInterpolation(job, region));
       // As fresh as any read: of the state that a registration would meet.
       const planned = await reader.readLong(call, () => planJob(job, { view, random, now: clock.wallNs() }));
       const response = Diff ? await withDiff(planned, clock) : planned.response;

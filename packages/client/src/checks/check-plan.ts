@@ -2,7 +2,8 @@
 import { checkedService, type GivenPort, givenPorts, own } from "@steppe/model";
 import type { AssignedAllocation, Node, Service, ServiceCheck, TaskGroup } from "@steppe/proto";
 import type { DriverNetwork } from "../drivers/driver.ts";
-import { interpolate, type Variables } from "../drivers/interpolate.ts";
+import type { Variables } from "../drivers/interpolate.ts";
+import { interpolateService } from "./interpolate-service.ts";
 
 /** What is asked, of whom. An empty `host` is the allocation's own address in the group's network. */
 export type Question =
@@ -71,14 +72,16 @@ export interface RestartOnFailure {
 const INTERVAL_NS = 10e9;
 const TIMEOUT_NS = 2e9;
 
-/** A service of a group or of one of its tasks, with what its texts and ports are read by. */
+/** A service of a group or of one of its tasks, with what its ports are read by. */
 export interface PlacedService {
+  /** Interpolated. */
   readonly service: Service;
+  /** As the job has it, and servers know it. */
+  readonly written: Service;
   /** Empty for the group's own. */
   readonly task: string;
   readonly ports: readonly GivenPort[];
   readonly node: Node;
-  readonly fill: (text: string) => string;
   /** Of its task, while that runs. */
   readonly driver?: DriverNetwork | undefined;
   /** The older form of `to`, in the task's `config`. */
@@ -93,19 +96,14 @@ export function servicesIn(
   variablesOf: (task: string) => Variables,
   driverOf: (task: string) => DriverNetwork | undefined = () => undefined,
 ): PlacedService[] {
-  const placed = (service: Service, task: string): PlacedService => {
+  const placed = (written: Service, task: string): PlacedService => {
     const ports = givenPorts(group, allocation.Claims);
-    let variables: Variables | undefined;
-    const fill = (text: string) => {
-      if (!text.includes("${")) return text;
-      variables ??= variablesOf(task);
-      return interpolate(text, variables);
-    };
+    const service = interpolateService(written, task, variablesOf);
     const portMaps = [group.Tasks.find(({ Name }) => Name === task)?.Config?.port_map ?? []].flat();
     const portMap: Record<string, string> = Object.fromEntries(portMaps.flatMap(Object.entries));
     // The ports of a task's own network come first.
     const near = [...ports.filter((it) => it.task !== "" && it.task === task), ...ports.filter((it) => it.task === "")];
-    return { service, task, ports: near, node, fill, driver: driverOf(task), portMap };
+    return { service, written, task, ports: near, node, driver: driverOf(task), portMap };
   };
   return [
     ...group.Services.map((service) => placed(service, "")),
@@ -118,13 +116,13 @@ export function plansOf(placed: PlacedService): CheckPlan[] {
 }
 
 function planOf(placed: PlacedService, check: ServiceCheck): CheckPlan {
-  const { service, task, fill } = placed;
+  const { service, written, task } = placed;
   const { Limit = 0, Grace = 0, IgnoreWarnings: ignoresWarnings = false } = check.CheckRestart ?? {};
   const runsIn = check.TaskName || service.TaskName || task;
   const plan = {
-    check: fill(check.Name),
-    service: fill(service.Name),
-    serviceKey: checkedService(task, service),
+    check: check.Name,
+    service: service.Name,
+    serviceKey: checkedService(task, written),
     provider: service.Provider,
     task,
     mode: check.OnUpdate === "ignore" ? ("readiness" as const) : ("healthiness" as const),
@@ -142,17 +140,16 @@ interface Place {
 }
 
 function questionOf(check: ServiceCheck, task: string, placed: PlacedService): Question {
-  const { service, fill } = placed;
   const place = addressOf(placed, check);
   switch (check.Type.toLowerCase()) {
     case "http":
-      return httpQuestion(check, place, fill, service.Provider === "consul");
+      return httpQuestion(check, place, placed.service.Provider === "consul");
     case "grpc": {
       const { GRPCUseTLS: tls, GRPCService, TLSSkipVerify } = check;
-      return { kind: "grpc", ...place, tls, verify: !TLSSkipVerify, service: fill(GRPCService) };
+      return { kind: "grpc", ...place, tls, verify: !TLSSkipVerify, service: GRPCService };
     }
     case "script": {
-      const command = [check.Command, ...check.Args].map(fill);
+      const command = [check.Command, ...check.Args];
       return { kind: "script", task, command, warningIsWell: check.OnUpdate === "ignore_warnings" };
     }
     default:
@@ -160,18 +157,18 @@ function questionOf(check: ServiceCheck, task: string, placed: PlacedService): Q
   }
 }
 
-function httpQuestion(check: ServiceCheck, place: Place, fill: (text: string) => string, isStrict: boolean): Question {
-  const headers = Object.entries(check.Header).map(([name, { Values }]) => [fill(name), Values.map(fill)] as const);
+function httpQuestion(check: ServiceCheck, place: Place, isStrict: boolean): Question {
+  const headers = Object.entries(check.Header).map(([name, { Values }]) => [name, Values] as const);
   return {
     kind: "http",
     ...place,
     tls: check.Protocol === "https",
     method: check.Method || "GET",
     verify: !check.TLSSkipVerify,
-    path: fill(check.Path) || "/",
+    path: check.Path || "/",
     headers: Object.fromEntries(headers),
-    body: fill(check.Body),
-    serverName: fill(check.TLSServerName),
+    body: check.Body,
+    serverName: check.TLSServerName,
     isStrict,
   };
 }
@@ -185,8 +182,22 @@ export function driverPlace(placed: PlacedService, mode: string, label: string):
   return { host: driver.address, port: Number(own(portMap, label)) || port?.to || port?.value || Number(label) || 0 };
 }
 
+/** What a service is registered with. `inside`: the address in the group's own network, if it has one. */
+export function servicePlace(placed: PlacedService, inside: string): Place {
+  const { service, ports, node } = placed;
+  const ofDriver = driverPlace(placed, service.AddressMode, service.PortLabel);
+  if (ofDriver !== undefined) return ofDriver;
+  const port = ports.find(({ label }) => label === service.PortLabel);
+  const isInside = inside !== "" && ["alloc", "driver"].includes(service.AddressMode);
+  const number = /^\d+$/.test(service.PortLabel) ? Number(service.PortLabel) : 0;
+  return {
+    host: service.Address || (isInside ? inside : (port?.hostIp ?? nodeAddress(node))),
+    port: port === undefined ? number : isInside && port.to > 0 ? port.to : port.value,
+  };
+}
+
 function addressOf(placed: PlacedService, check: ServiceCheck): Place {
-  const { service, ports, node, fill } = placed;
+  const { service, ports, node } = placed;
   const label = check.PortLabel || service.PortLabel;
   const ofDriver = driverPlace(placed, check.AddressMode || "host", label);
   if (ofDriver !== undefined) return ofDriver;
@@ -194,7 +205,7 @@ function addressOf(placed: PlacedService, check: ServiceCheck): Place {
   const number = /^\d+$/.test(label) ? Number(label) : 0;
   // A check that says nothing asks the host, also where others are told the allocation's address.
   if (check.AddressMode.startsWith("alloc")) return { host: "", port: port?.to || port?.value || number };
-  return { host: fill(service.Address) || port?.hostIp || nodeAddress(node), port: port?.value ?? number };
+  return { host: service.Address || port?.hostIp || nodeAddress(node), port: port?.value ?? number };
 }
 
 export function nodeAddress({ Attributes }: Node): string {

@@ -52,7 +52,7 @@ export class ConsulOffers {
   }
 
   has(serviceKey: string): boolean {
-    return this.#offered.some(({ placed }) => checkedService(placed.task, placed.service) === serviceKey);
+    return this.#offered.some(({ placed }) => checkedService(placed.task, placed.written) === serviceKey);
   }
 
   answered(plan: CheckPlan, { ok, isWarning, output }: Answer): void {
@@ -65,8 +65,8 @@ export class ConsulOffers {
   }
 
   standing(): CheckStanding[] {
-    return this.#offered.map(({ placed: { service, task, fill }, entry }) => ({
-      service: fill(service.Name),
+    return this.#offered.map(({ placed: { service, task }, entry }) => ({
+      service: service.Name,
       task,
       passingSinceNs: entry && this.#passingSinceNs.get(entry.ID),
     }));

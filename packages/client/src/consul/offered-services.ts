@@ -1,7 +1,7 @@
 // What an allocation offers in Consul, as its agent is told of it. Pure.
 import { createHash } from "node:crypto";
 import type { ServiceCheck } from "@steppe/proto";
-import { type CheckPlan, driverPlace, nodeAddress, type PlacedService, plansOf } from "../checks/check-plan.ts";
+import { type CheckPlan, nodeAddress, type PlacedService, plansOf, servicePlace } from "../checks/check-plan.ts";
 
 /** The body of a registration. */
 export interface ConsulService {
@@ -31,21 +31,22 @@ export const DIGEST_META = "steppe-digest";
 const SCRIPT_GRACE_MS = 31_000;
 
 export function consulService(placed: PlacedService, offer: Offer): ConsulService {
-  const { service, task, node, fill } = placed;
-  const name = fill(service.Name);
+  const { service, task, node } = placed;
+  const name = service.Name;
   const owner = task === "" ? `group-${offer.group}` : task;
   const ID = `_nomad-task-${offer.allocId}-${owner}-${name}-${service.PortLabel}`;
   const useCanary = offer.isCanary && service.CanaryTags.length > 0;
   const meta = offer.isCanary && Object.keys(service.CanaryMeta).length > 0 ? service.CanaryMeta : service.Meta;
   const plans = plansOf(placed);
-  const place = placeOf(placed, offer.address);
-  const tagged = Object.entries(service.TaggedAddresses).map(([tag, text]) => [tag, addressIn(fill(text), place.Port)]);
+  const { host: Address, port: Port } = servicePlace(placed, offer.address);
+  const tagged = Object.entries(service.TaggedAddresses).map(([tag, text]) => [tag, addressIn(text, Port)]);
   const body = {
     ID,
     Name: name,
-    Tags: (useCanary ? service.CanaryTags : service.Tags).map(fill),
+    Tags: useCanary ? service.CanaryTags : service.Tags,
     EnableTagOverride: service.EnableTagOverride,
-    ...place,
+    Address,
+    Port,
     ...(tagged.length > 0 && { TaggedAddresses: Object.fromEntries(tagged) }),
     ...(service.Kind !== "" && { Kind: service.Kind }),
     ...(service.Weights && {
@@ -57,7 +58,7 @@ export function consulService(placed: PlacedService, offer: Offer): ConsulServic
   };
   const Meta = {
     "external-source": "nomad",
-    ...Object.fromEntries(Object.entries(meta).map(([key, value]) => [fill(key), fill(value)])),
+    ...meta,
     [NODE_META]: node.ID,
   };
   const digest = createHash("sha256")
@@ -76,19 +77,6 @@ interface ConsulAddress {
 function addressIn(text: string, otherwise: number): ConsulAddress {
   const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(text) ?? [];
   return { Address: bracketed ?? plain ?? text, Port: port === undefined ? otherwise : Number(port) };
-}
-
-function placeOf(placed: PlacedService, inside: string): ConsulAddress {
-  const { service, ports, node, fill } = placed;
-  const ofDriver = driverPlace(placed, service.AddressMode, service.PortLabel);
-  if (ofDriver !== undefined) return { Address: ofDriver.host, Port: ofDriver.port };
-  const port = ports.find(({ label }) => label === service.PortLabel);
-  const isInside = inside !== "" && ["alloc", "driver"].includes(service.AddressMode);
-  const number = /^\d+$/.test(service.PortLabel) ? Number(service.PortLabel) : 0;
-  return {
-    Address: fill(service.Address) || (isInside ? inside : (port?.hostIp ?? nodeAddress(node))),
-    Port: port === undefined ? number : isInside && port.to > 0 ? port.to : port.value,
-  };
 }
 
 /** By which its answers are reported. */

@@ -1,9 +1,11 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: references as jobs write them, not JavaScript's
-import { Claims, Node, Resources, type Task, type TaskGroup } from "@steppe/proto";
+import { Claims, Node, Resources, Task, type TaskGroup } from "@steppe/proto";
 import { expect, test } from "vitest";
 import { assignedTo, jobOf } from "../testing/fixtures.ts";
 import { taskEnvironment } from "./environment.ts";
-import { interpolateValue } from "./interpolate.ts";
+import { inheritedVariables } from "./inherited-variables.ts";
+import { interpolateBlock } from "./interpolate.ts";
+import { taskConfig } from "./task-config.ts";
 
 const job = jobOf(
   [
@@ -30,8 +32,8 @@ const { env, variables } = taskEnvironment({
   sharedDir: "/a/alloc",
   taskDir: "/a/main",
   filesystem: "host",
-  hostEnv: { PATH: "/bin", HOME: "/root", VAULT_TOKEN: "secret" },
-  added: { FROM_TEMPLATE: "yes" },
+  hostEnv: inheritedVariables({ PATH: "/bin", HOME: "/root", VAULT_TOKEN: "secret", NODE_COMPILE_CACHE: "/cache" }),
+  templateEnv: { FROM_TEMPLATE: "yes" },
 });
 
 test("environment: what the task is, where it may write, what it may use", () => {
@@ -66,7 +68,6 @@ test("environment: whole cores are told with their numbers and their speed", () 
     taskDir: "/a/main",
     filesystem: "host",
     hostEnv: {},
-    added: {},
   });
   expect(known.env).toMatchObject({ NOMAD_CPU_LIMIT: "4000", NOMAD_CPU_CORES: "0,2" });
 });
@@ -79,15 +80,40 @@ test("environment: the task's own values are interpolated and win; credentials o
   expect(env).toMatchObject({ GREETING: "from main on linux in dc1", NOMAD_DC: "mine", PATH: "/own", HOME: "/root" });
   expect(env.FROM_TEMPLATE).toBe("yes");
   expect(env.VAULT_TOKEN).toBeUndefined();
+  expect(env.NODE_COMPILE_CACHE).toBeUndefined();
+});
+
+test("environment: a denylist replaces the default one", () => {
+  expect(inheritedVariables({ A: "1", VAULT_TOKEN: "2" }, ["A"])).toEqual({ VAULT_TOKEN: "2" });
+});
+
+test("a block's values refer to each other in any order, and a cycle ends", () => {
+  const block = { A: "${B}/a", B: "${PATH}/b", PATH: "${PATH}:/opt", X: "${Y}x", Y: "${X}y" };
+  const resolved = { A: "/bin:/opt/b/a", B: "/bin:/opt/b", PATH: "/bin:/opt", X: "${X}yx", Y: "${X}y" };
+  expect(interpolateBlock(block, {}, { PATH: "/bin" })).toEqual(resolved);
+});
+
+test("a long chain of values that double exhausts neither the stack nor the memory", () => {
+  const name = (n: number) => `V${String(n).padStart(5, "0")}`;
+  const block = Object.fromEntries(Array.from({ length: 20_000 }, (_, n) => [name(n), `\${${name(n + 1)}}`.repeat(8)]));
+  const total = Object.values(interpolateBlock(block, {})).reduce((sum, value) => sum + value.length, 0);
+  expect(total).toBeLessThan(8 * 2 ** 20);
+});
+
+test("config: a template that loops without end is passed on", () => {
+  const loop = `%{ for a in jsondecode("[${"1,".repeat(999)}1]") }`;
+  const command = `${loop.repeat(4)}x${"%{ endfor }".repeat(4)}`;
+  const task = Task.create({ Config: { command }, InterpolatesAsNomad: true });
+  expect(taskConfig(task, { env, variables })).toEqual({ command });
 });
 
 test("interpolation: through lists and objects; what is not known stays", () => {
   const config = {
     args: ["${meta.rack}", "${env.HOME}", "${nobody.knows}", 5],
-    nested: { name: "${NOMAD_ALLOC_NAME}" },
+    nested: { "${NOMAD_GROUP_NAME}": "${NOMAD_ALLOC_NAME}" },
   };
-  expect(interpolateValue(config, variables)).toEqual({
+  expect(taskConfig(Task.create({ Config: config }), { env, variables })).toEqual({
     args: ["r1", "/root", "${nobody.knows}", 5],
-    nested: { name: "example.web[3]" },
+    nested: { web: "example.web[3]" },
   });
 });

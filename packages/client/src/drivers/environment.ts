@@ -1,10 +1,17 @@
-// The environment of a task: NOMAD_* variables, then the task's own, which win. Pure.
-import { wholeCores } from "@steppe/model";
+// The environment of a task, in Nomad's layers. Pure. Each layer overrides those before it, and may refer to them:
+//
+// 1. the node agent's own variables;
+// 2. the allocation's: its names, directories, limits and ports, and the task's credentials;
+// 3. `meta`, which cannot refer to the first layer;
+// 4. the `env` block;
+// 5. the variables of templates, which are taken as they are.
+import { combinedMeta, wholeCores } from "@steppe/model";
 import type { AssignedAllocation, Job, Node, Task, TaskGroup } from "@steppe/proto";
 import { CGROUP_PARENT } from "./cgroups.ts";
 import type { Filesystem, GroupNetwork } from "./driver.ts";
-import { interpolate, nodeVariables, type Variables } from "./interpolate.ts";
+import { interpolate, interpolateBlock, nodeVariables, type Variables } from "./interpolate.ts";
 import { portVariables } from "./port-variables.ts";
+import { cleanNames, withAliases } from "./variable-names.ts";
 
 export interface EnvironmentInput {
   readonly allocation: AssignedAllocation;
@@ -17,10 +24,11 @@ export interface EnvironmentInput {
   readonly sharedDir: string;
   readonly taskDir: string;
   readonly filesystem: Filesystem;
-  /** What the agent itself was started with; an image knows nothing of it. */
+  /** What tasks inherit from the agent, unless they run in an image. */
   readonly hostEnv: Variables;
-  /** What was found out for the task before its start; outweighs all else. */
-  readonly added: Variables;
+  /** Tokens, and where they are used. */
+  readonly credentials?: Variables | undefined;
+  readonly templateEnv?: Variables | undefined;
   /** As `secret.NAME.KEY`: only for references, and not in the environment by themselves. */
   readonly secrets?: Variables | undefined;
   readonly network?: GroupNetwork | undefined;
@@ -37,61 +45,48 @@ export interface TaskEnvironment {
 /** Where a task with a root of its own finds its directories. */
 export const OWN_ROOT = { NOMAD_ALLOC_DIR: "/alloc", NOMAD_TASK_DIR: "/local", NOMAD_SECRETS_DIR: "/secrets" } as const;
 
-/** Credentials of the agent that no task inherits. */
-const HOST_DENIED = new Set([
-  "AWS_ACCESS_KEY_ID",
-  "AWS_METADATA_URL",
-  "AWS_SECRET_ACCESS_KEY",
-  "AWS_SESSION_TOKEN",
-  "CONSUL_HTTP_AUTH",
-  "CONSUL_HTTP_TOKEN",
-  "CONSUL_HTTP_TOKEN_FILE",
-  "CONSUL_LICENSE",
-  "CONSUL_LICENSE_PATH",
-  "CONSUL_TOKEN",
-  "GOOGLE_APPLICATION_CREDENTIALS",
-  "GOOGLE_OAUTH_ACCESS_TOKEN",
-  "NOMAD_LICENSE",
-  "NOMAD_LICENSE_PATH",
-  "NOMAD_TOKEN",
-  "VAULT_LICENSE",
-  "VAULT_LICENSE_PATH",
-  "VAULT_TOKEN",
-]);
-
-/** For a task of another user, its driver sets them. */
-const OF_ACCOUNT = new Set(["HOME", "USER", "LOGNAME"]);
+/** They describe the agent's user, and would send a task of another user to directories that it cannot write. */
+const OF_ACCOUNT = /^(HOME|USER|LOGNAME|XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR)$/;
 
 export function taskEnvironment(input: EnvironmentInput): TaskEnvironment {
-  const ports = portVariables(input.group, input.task, input.allocation.Claims, isMapped(input), input.network);
+  const { task, filesystem, credentials, secrets } = input;
   const ofNode = nodeVariables(input.node, input.region);
   const epoch: Variables = input.epoch === undefined ? {} : { STEPPE_EPOCH: String(input.epoch) };
-  const given = { ...identity(input), ...directories(input), ...limits(input), ...ports, ...epoch };
-  const own = { ...given, ...metaVariables(input, { ...ofNode, ...given }) };
-  const known = { ...ofNode, ...input.secrets, ...own };
-  const inherited = input.filesystem === "image" ? {} : input.hostEnv;
-  const isOtherUser = input.filesystem === "chroot" || input.task.User !== "";
-  const fromHost = Object.entries(inherited).filter(
-    ([key]) => !HOST_DENIED.has(key) && !(isOtherUser && OF_ACCOUNT.has(key)),
-  );
-  const asked = Object.entries(input.task.Env).map(([key, value]) => [
-    interpolate(key, known),
-    interpolate(value, known),
-  ]);
-  const env: Record<string, string> = {
-    ...Object.fromEntries(fromHost),
-    ...own,
-    ...Object.fromEntries(asked),
-    ...input.added,
+  const given = {
+    ...identity(input),
+    ...directories(input),
+    ...limits(input),
+    ...ports(input),
+    ...credentials,
     ...epoch,
   };
-  return { env, variables: { ...known, ...env } };
+  const own = { ...given, ...withAliases(interpolateBlock(metaVariables(input), { ...ofNode, ...given })) };
+  const known = { ...ofNode, ...own };
+
+  const inherited = Object.entries(filesystem === "image" ? {} : input.hostEnv).map(
+    ([name, value]) => [name, interpolate(value, known)] as const,
+  );
+  const host = Object.fromEntries(inherited);
+  const isOtherUser = filesystem === "chroot" || task.User !== "";
+
+  const env = cleanNames([
+    Object.fromEntries(inherited.filter(([name]) => !(isOtherUser && OF_ACCOUNT.test(name)))),
+    own,
+    interpolateBlock(task.Env, { ...known, ...secrets }, host),
+    // In earlier releases, credentials overrode the `env` block.
+    task.InterpolatesAsNomad ? undefined : credentials,
+    input.templateEnv,
+    epoch,
+  ]);
+  // As on Nomad, `${HOME}` is the agent's even for another user. Earlier releases left it to the task's shell.
+  return { env, variables: { ...(task.InterpolatesAsNomad && host), ...ofNode, ...secrets, ...env } };
 }
 
-/** Whether the task listens on the ports that those of the host are mapped to. */
-function isMapped({ group, task, filesystem }: EnvironmentInput): boolean {
-  const mode = group.Networks[0]?.Mode || "host";
-  return mode !== "host" || (filesystem === "image" && task.Config?.network_mode !== "host");
+function ports({ group, task, allocation, filesystem, network }: EnvironmentInput): Variables {
+  const hasOwnNetwork =
+    (group.Networks[0]?.Mode || "host") !== "host" || (filesystem === "image" && task.Config?.network_mode !== "host");
+  // Earlier releases ignored `to` in the host's network, so the tasks that they stored listen on the host port.
+  return withAliases(portVariables(group, task, allocation.Claims, task.InterpolatesAsNomad || hasOwnNetwork, network));
 }
 
 function identity({ allocation, job, group, task, node, region }: EnvironmentInput): Record<string, string> {
@@ -133,14 +128,20 @@ function limits({ group, task: { Name, Resources }, allocation, node }: Environm
   return result;
 }
 
-/** Each key as it is and in upper case; the task's over the group's over the job's. */
-function metaVariables({ job, group, task }: EnvironmentInput, known: Variables): Record<string, string> {
-  const result: Record<string, string> = {};
-  for (const [key, written] of Object.entries({ ...job.Meta, ...group.Meta, ...task.Meta })) {
-    const value = interpolate(written, known);
-    const name = key.replaceAll(/[^a-zA-Z0-9_]/g, "_");
-    result[`NOMAD_META_${name}`] = value;
-    result[`NOMAD_META_${name.toUpperCase()}`] = value;
-  }
-  return result;
+/** Each key as it is and in upper case. An optional key that a dispatch left out is empty. */
+function metaVariables({ job, group, task }: EnvironmentInput): Variables {
+  const optional = job.Dispatched ? (job.ParameterizedJob?.MetaOptional ?? []) : [];
+  const levels = [optional.map((key) => [key, ""] as const), Object.entries(combinedMeta([job, group, task]))];
+  const named = levels.flatMap((entries) => [
+    ...entries.map(([key, value]) => [`NOMAD_META_${upperCase(key)}`, value]),
+    ...entries.map(([key, value]) => [`NOMAD_META_${key}`, value]),
+  ]);
+  return Object.fromEntries(named);
+}
+
+/** Letter by letter, as in Go: `ß` does not become `SS`. */
+function upperCase(text: string): string {
+  return text.replace(/./gsu, (letter) =>
+    letter.toUpperCase().length === letter.length ? letter.toUpperCase() : letter,
+  );
 }

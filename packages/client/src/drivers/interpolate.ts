@@ -1,8 +1,8 @@
-// `${…}` in a task's environment and configuration. Pure. What is not known stays as written.
+// References such as `${NOMAD_PORT_http}`, as every field of a job reads them but `config`: see task-config.ts. Pure.
 import { own } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 
-const REFERENCE = /\$\{([a-zA-Z0-9_\-.]+)\}/g;
+const REFERENCE = /\$\{([\w.-]+)\}/g;
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -21,21 +21,51 @@ export function nodeVariables(node: Node, region: string): Variables {
   return result;
 }
 
+/** An unknown reference stays as written, and nothing is an escape. */
 export function interpolate(text: string, variables: Variables): string {
+  return replaceReferences(text, (name) => own(variables, name));
+}
+
+export function replaceReferences(text: string, find: (name: string) => string | undefined): string {
   if (!text.includes("${")) return text;
-  return text.replace(REFERENCE, (whole, name: string) => lookUp(name, variables) ?? whole);
+  return text.replace(REFERENCE, (whole, name: string) => find(name) ?? find(name.replace(/^env\./, "")) ?? whole);
 }
 
-function lookUp(name: string, variables: Variables): string | undefined {
-  return own(variables, name) ?? (name.startsWith("env.") ? own(variables, name.slice("env.".length)) : undefined);
+/** Keys and values. */
+export function interpolateMap(map: Variables, variables: Variables): Record<string, string> {
+  const fill = (text: string) => interpolate(text, variables);
+  return Object.fromEntries(Object.entries(map).map(([key, value]) => [fill(key), fill(value)]));
 }
 
-/** Every string within a configuration value; keys stay. */
-export function interpolateValue(value: unknown, variables: Variables): unknown {
-  if (typeof value === "string") return interpolate(value, variables);
-  if (Array.isArray(value)) return value.map((item) => interpolateValue(item, variables));
-  if (typeof value === "object" && value !== null) {
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, interpolateValue(item, variables)]));
-  }
-  return value;
+/** How far a chain of references within one block is followed. It bounds the stack. */
+const CHAIN_MAX = 16;
+/** Characters that a block's values may copy from each other. They could double with each reference. */
+const COPIED_MAX = 2 ** 21;
+
+/**
+ * A block whose values may refer to `known`, else to each other, else to `inherited`. A value that refers to its own
+ * name, as in `PATH = "${PATH}:/opt/bin"`, extends the inherited one.
+ */
+export function interpolateBlock(block: Variables, known: Variables, inherited: Variables = {}): Variables {
+  const done = new Map<string, string>();
+  const begun = new Set<string>();
+  let room = COPIED_MAX;
+  const resolve = (key: string): string | undefined => {
+    const written = own(block, key);
+    if (written === undefined || done.has(key) || begun.has(key) || begun.size === CHAIN_MAX) return done.get(key);
+    begun.add(key);
+    const value = replaceReferences(written, (name) => {
+      const given = own(known, name);
+      if (given !== undefined) return given;
+      const found = resolve(name) ?? own(inherited, name);
+      room -= found?.length ?? 0;
+      return room < 0 ? undefined : found;
+    });
+    begun.delete(key);
+    done.set(key, value);
+    return value;
+  };
+  // Sorted, so that a cycle is cut at the same place on every node.
+  const keys = Object.keys(block).sort();
+  return Object.fromEntries(keys.map((key) => [interpolate(key, known), resolve(key) as string]));
 }

@@ -5,7 +5,7 @@ import type { GroupNetwork } from "./driver.ts";
 
 /**
  * Ports of the group's network and of the task's own, and under their task's name those of other
- * tasks. `mapped`: the task has a network of its own; in the host's it listens on the host port, whatever the mapping says.
+ * tasks. `mapped`: the task listens on a port's `to`. Labels stay as they are written.
  */
 export function portVariables(
   group: TaskGroup,
@@ -24,31 +24,29 @@ export function portVariables(
   return Object.fromEntries(variables);
 }
 
-function ownVariables({ label, value, to, hostIp }: GivenPort, mapped: boolean): Record<string, string> {
+function ownVariables({ task, label, value, to, hostIp }: GivenPort, mapped: boolean): Record<string, string> {
   const inside = mapped && to > 0 ? to : value;
   return {
     ...addresses("", label, hostIp, value),
     ...addresses("HOST_", label, hostIp, value),
-    [`NOMAD_PORT_${variableName(label)}`]: String(inside),
-    [`NOMAD_ALLOC_PORT_${variableName(label)}`]: String(inside),
+    ...(task !== "" && { [`NOMAD_IPv${hostIp.includes(":") ? 6 : 4}_${label}`]: hostIp }),
+    [`NOMAD_PORT_${label}`]: String(inside),
+    [`NOMAD_ALLOC_PORT_${label}`]: String(inside),
   };
 }
 
 function insideVariables({ label, value, to }: GivenPort, { address, device }: GroupNetwork): Record<string, string> {
   return {
     ...addresses("ALLOC_", label, address, to > 0 ? to : value),
-    [`NOMAD_ALLOC_INTERFACE_${variableName(label)}`]: device ?? "eth0",
+    [`NOMAD_ALLOC_INTERFACE_${label}`]: device ?? "eth0",
   };
 }
 
 function addresses(kind: string, label: string, ip: string, port: number): Record<string, string> {
-  const name = variableName(label);
   const host = ip.includes(":") ? `[${ip}]` : ip;
   return {
-    [`NOMAD_${kind}IP_${name}`]: ip,
-    [`NOMAD_${kind}PORT_${name}`]: String(port),
-    [`NOMAD_${kind}ADDR_${name}`]: `${host}:${port}`,
+    [`NOMAD_${kind}IP_${label}`]: ip,
+    [`NOMAD_${kind}PORT_${label}`]: String(port),
+    [`NOMAD_${kind}ADDR_${label}`]: `${host}:${port}`,
   };
 }
-
-const variableName = (label: string): string => label.replaceAll(/[^a-zA-Z0-9_]/g, "_");

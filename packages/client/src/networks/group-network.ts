@@ -10,7 +10,7 @@ import {
   type GroupNetworkRequest,
   type NetworkMaker,
 } from "../drivers/driver.ts";
-import { interpolate, type Variables } from "../drivers/interpolate.ts";
+import { interpolate, interpolateMap, type Variables } from "../drivers/interpolate.ts";
 import type { PrestartStep } from "../task/prestart.ts";
 import type { CniNetworks } from "./cni-networks.ts";
 
@@ -80,7 +80,6 @@ export class AllocationNetwork {
   }
 }
 
-/** `variables`: what the group's first task knows. */
 export function networkRequest(
   group: TaskGroup,
   assigned: AssignedAllocation,
@@ -93,7 +92,7 @@ export function networkRequest(
     allocId: assigned.ID,
     nodeId: node.ID,
     mode: Mode,
-    args: { ...CNI?.Args, ...workloadArgs(assigned, variables) },
+    args: { ...interpolateMap(CNI?.Args ?? {}, variables), ...workloadArgs(assigned, variables) },
     ports: givenPorts(group, assigned.Claims).filter(({ task, label }) => task === "" && !elsewhere.has(label)),
     hostname: interpolate(Hostname, variables),
     dns: dnsOf(group, variables) ?? { servers: [], searches: [], options: [] },

@@ -34,7 +34,14 @@ import { HealthJudge } from "./health-judge.ts";
 import { type KillCause, killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
 import { RUN_TOO_LONG, RunLimit } from "./run-limit.ts";
 import { type StepParts, stepsOf, tokenOf } from "./steps.ts";
-import { environmentOf, resourcesOf, type TaskPlace, taskContext } from "./task-context.ts";
+import {
+  addedServiceVariables,
+  environmentOf,
+  groupVariables,
+  resourcesOf,
+  type TaskPlace,
+  taskContext,
+} from "./task-context.ts";
 import { TaskRequests } from "./task-requests.ts";
 import { TaskRunner } from "./task-runner.ts";
 
@@ -111,10 +118,7 @@ export class AllocRunner {
       (task, reason) => this.#tasks.get(task)?.noteUnhealthy(reason),
     );
     this.#services = new AllocationServices(this.#asServiceOwner(), parts);
-    const request = () => {
-      const { variables } = environmentOf(this.#group.Tasks[0] as Task, this.#place);
-      return networkRequest(this.#group, assigned, parts.node, variables);
-    };
+    const request = () => networkRequest(this.#group, assigned, parts.node, groupVariables(this.#place));
     const settle = () => this.#settle();
     this.#network = new AllocationNetwork(this.#group, parts.drivers, parts.networks, request, settle);
     for (const task of this.#group.Tasks) this.#tasks.set(task.Name, this.#taskRunner(task));
@@ -452,10 +456,9 @@ export class AllocRunner {
         !this.#stopping &&
         (task === "" ? clientStatus(this.#states()).status : this.#tasks.get(task)?.state.State) === "running",
       variables: (name) => {
-        // A group's own services know what its first task knows.
-        const task = this.#tasks.get(name)?.task ?? (this.#group.Tasks[0] as Task);
-        const env = this.#tasks.get(name)?.serviceVariables ?? {};
-        return environmentOf(task, this.#place, { env, network: this.#network.current }).variables;
+        const [runner, network] = [this.#tasks.get(name), this.#network.current];
+        if (runner === undefined) return groupVariables(this.#place, network);
+        return { ...environmentOf(runner.task, this.#place, { network }).variables, ...runner.serviceVariables };
       },
       driverNetwork: (task) => this.#tasks.get(task)?.driverNetwork,
       exec: (task, command) => this.requests.exec(task, command, false).process,
@@ -557,6 +560,7 @@ export class AllocRunner {
       steps: [this.#network.step(), ...stepsOf(first, this.#place, this.#parts)],
       fence: this.#fence?.forTask(task, driverOf(first, drivers)),
       context: (attempt, additions) => taskContext(task(), attempt, this.#place, additions),
+      serviceVariables: (additions) => addedServiceVariables(task(), this.#place, additions),
       changed: () => this.#settle(),
       maxKillTimeoutMs: this.#parts.maxKillTimeoutMs,
       clock,

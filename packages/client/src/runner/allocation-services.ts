@@ -2,7 +2,14 @@
 import { type Clock, checkedService } from "@steppe/model";
 import type { AssignedAllocation, Node, ResolvedService, TaskGroup } from "@steppe/proto";
 import { AllocationChecks, type CheckStanding } from "../checks/allocation-checks.ts";
-import { driverPlace, nodeAddress, type PlacedService, plansOf, servicesIn } from "../checks/check-plan.ts";
+import {
+  driverPlace,
+  nodeAddress,
+  type PlacedService,
+  plansOf,
+  servicePlace,
+  servicesIn,
+} from "../checks/check-plan.ts";
 import type { NetworkProbe, Probe } from "../checks/probe.ts";
 import { probeScript } from "../checks/script-probe.ts";
 import { ConsulOffers } from "../consul/consul-offers.ts";
@@ -64,7 +71,7 @@ export class AllocationServices {
     const [group, assigned] = [owner.group(), owner.assigned()];
     const placed = servicesIn(group, assigned, this.#parts.node, owner.variables, owner.driverNetwork);
     const running = placed.filter(({ task }) => owner.runs(task));
-    this.resolved = running.flatMap((it) => (it.service.Provider === "nomad" && resolve(it)) || []);
+    this.resolved = running.flatMap((it) => (it.service.Provider === "nomad" && resolve(it, owner.address())) || []);
     this.#offers?.follow(group, assigned, owner.address(), placed, owner.runs);
     const isChecked = ({ service }: PlacedService) => service.Provider === "nomad" || this.#offers !== undefined;
     const plans = placed.filter(isChecked).flatMap(plansOf);
@@ -101,17 +108,13 @@ export class AllocationServices {
 }
 
 /** Undefined where the job says it all. */
-function resolve(placed: PlacedService): ResolvedService | undefined {
-  const { service, task, fill } = placed;
-  const { Name, Tags, CanaryTags, Address } = service;
-  const ofDriver = driverPlace(placed, service.AddressMode, service.PortLabel);
-  if (ofDriver === undefined && ![Name, Address, ...Tags, ...CanaryTags].some((it) => it.includes("${"))) return;
-  return {
-    Key: checkedService(task, service),
-    Name: fill(Name),
-    Tags: Tags.map(fill),
-    CanaryTags: CanaryTags.map(fill),
-    Address: ofDriver?.host ?? fill(Address),
-    Port: ofDriver?.port ?? 0,
-  };
+function resolve(placed: PlacedService, inside: string): ResolvedService | undefined {
+  const { service, written, task } = placed;
+  const { Name, Tags, CanaryTags, Address, AddressMode, PortLabel } = service;
+  const place =
+    PortLabel === written.PortLabel ? driverPlace(placed, AddressMode, PortLabel) : servicePlace(placed, inside);
+  const texts = [written.Name, written.Address, ...written.Tags, ...written.CanaryTags];
+  if (place === undefined && !texts.some((it) => it.includes("${"))) return;
+  const Key = checkedService(task, written);
+  return { Key, Name, Tags, CanaryTags, Address: place?.host ?? Address, Port: place?.port ?? 0 };
 }

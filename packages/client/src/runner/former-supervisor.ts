@@ -20,8 +20,8 @@ import type { Logger } from "@steppe/model";
 import { removeFilesSync } from "@steppe/runtime/remove-tree";
 import { entriesBelow } from "../artifacts/place.ts";
 import { driverOf, FORMER_SUPERVISOR } from "../drivers/driver.ts";
-import { interpolateValue } from "../drivers/interpolate.ts";
 import { signalGroup, signalProcess } from "../drivers/process-table.ts";
+import { taskConfig } from "../drivers/task-config.ts";
 import { isInside, Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
 import { environmentOf, type TaskPlace } from "./task-context.ts";
 
@@ -60,8 +60,8 @@ function mayBeMounted(place: TaskPlace, former: string): boolean {
     }
   };
   return place.group.Tasks.filter((task) => driverOf(task, place.drivers)?.filesystem === "image").some((task) => {
-    const { volumes, mount, mounts } = task.Config ?? {};
-    const texts = textsIn(interpolateValue([volumes, mount, mounts], environmentOf(task, place).variables));
+    const { volumes, mount, mounts } = taskConfig(task, environmentOf(task, place));
+    const texts = textsIn([volumes, mount, mounts]);
     return texts.some((text) => {
       const [source = ""] = text.split(":");
       const path = resolve(place.dir.task(task.Name), source);

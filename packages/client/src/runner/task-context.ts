@@ -1,9 +1,10 @@
 // What a driver is given of a task: where it lives, what it is told, what it may write.
-import { givenPorts, wholeCores } from "@steppe/model";
+import { givenPorts, own, wholeCores } from "@steppe/model";
 import type { AssignedAllocation, Job, Node, Task, TaskGroup } from "@steppe/proto";
-import { type Driver, driverOf, type TaskContext, type TaskResources } from "../drivers/driver.ts";
+import { type Driver, driverOf, type GroupNetwork, type TaskContext, type TaskResources } from "../drivers/driver.ts";
 import { type TaskEnvironment, taskEnvironment } from "../drivers/environment.ts";
-import { interpolate, interpolateValue, type Variables } from "../drivers/interpolate.ts";
+import { interpolate, type Variables } from "../drivers/interpolate.ts";
+import { taskConfig } from "../drivers/task-config.ts";
 import { dnsOf } from "../networks/group-network.ts";
 import type { Additions } from "../task/prestart.ts";
 import type { AllocationDir } from "./allocation-files.ts";
@@ -37,11 +38,28 @@ export function environmentOf(task: Task, place: TaskPlace, additions: Additions
     sharedDir: dir.shared,
     taskDir: dir.task(task.Name),
     filesystem: driverOf(task, place.drivers)?.filesystem ?? "host",
-    added: additions.env ?? {},
+    credentials: additions.env,
+    templateEnv: additions.templateEnv,
     secrets: additions.secrets,
     network: additions.network,
     epoch: place.epoch,
   });
+}
+
+/** For the group's services and network. What only a task has comes from the first one, as in earlier releases. */
+export function groupVariables(place: TaskPlace, network?: GroupNetwork): Variables {
+  const first = place.group.Tasks[0] as Task;
+  const variablesOf = (task: Task) => environmentOf(task, place, { network }).variables;
+  return { ...variablesOf(first), ...variablesOf({ ...first, Env: {}, Meta: {} }) };
+}
+
+/** The variables that services refer to, and that the task has only with `additions`. */
+export function addedServiceVariables(task: Task, place: TaskPlace, additions: Additions): Variables {
+  const text = JSON.stringify([...task.Services, ...place.group.Services.flatMap(({ Checks }) => Checks)]);
+  if (!text.includes("${")) return {};
+  const without = environmentOf(task, place, { network: additions.network }).variables;
+  const all = Object.entries(environmentOf(task, place, additions).variables);
+  return Object.fromEntries(all.filter(([name, value]) => text.includes(`${name}}`) && own(without, name) !== value));
 }
 
 export function taskContext(
@@ -66,7 +84,7 @@ export function taskContext(
     mounts: additions.mounts,
     network: additions.network,
     dns: dnsOf(place.group, variables) ?? additions.network?.dns,
-    config: interpolateValue(task.Config ?? {}, variables) as Record<string, unknown>,
+    config: taskConfig(task, { env, variables }),
     logs: {
       disabled: task.LogConfig?.Disabled === true,
       filesMax: task.LogConfig?.MaxFiles ?? LOG_FILES,

@@ -40,6 +40,7 @@ export interface TaskRunnerParts {
   /** For a singleton. */
   readonly fence?: TaskFence | undefined;
   readonly context: (attempt: number, additions: Required<Additions>) => TaskContext;
+  readonly serviceVariables: (additions: Additions) => Variables;
   readonly changed: () => void;
   /** No task may ask for longer. */
   readonly maxKillTimeoutMs: number;
@@ -123,11 +124,7 @@ export class TaskRunner {
 
   /** What the steps before its start gave it, as far as its services refer to it. */
   get serviceVariables(): Variables {
-    if (this.task.Services.length === 0) return {};
-    const { env, secrets } = this.#prestart.additions;
-    const text = JSON.stringify(this.task.Services);
-    const all = Object.entries({ ...this.#storedVariables, ...secrets, ...env });
-    return Object.fromEntries(all.filter(([name]) => text.includes(`${name}}`)));
+    return { ...this.#storedVariables, ...this.#parts.serviceVariables(this.#prestart.additions) };
   }
 
   get driverNetwork(): DriverNetwork | undefined {

@@ -9,7 +9,9 @@ import * as happen from "./events.ts";
 
 /** What a step gives the task. Replaces what the same step gave before. */
 export interface Additions {
+  /** Tokens, and where they are used. */
   readonly env?: Variables;
+  readonly templateEnv?: Variables;
   readonly secrets?: Variables;
   readonly mounts?: readonly Mount[];
   readonly network?: GroupNetwork | undefined;
@@ -73,6 +75,7 @@ export class Prestart {
     const given = [...this.#given.values()];
     return {
       env: Object.fromEntries(given.flatMap(({ env = {} }) => Object.entries(env))),
+      templateEnv: Object.fromEntries(given.flatMap(({ templateEnv = {} }) => Object.entries(templateEnv))),
       secrets: Object.fromEntries(given.flatMap(({ secrets = {} }) => Object.entries(secrets))),
       mounts: given.flatMap(({ mounts = [] }) => mounts),
       network: given.find(({ network }) => network !== undefined)?.network,

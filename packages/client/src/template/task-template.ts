@@ -1,6 +1,6 @@
 // One `template` block of a task: its text, made again from what is known, and its file.
 import type { Clock } from "@steppe/model";
-import type { Template as TemplateBlock } from "@steppe/proto";
+import type { Task, Template as TemplateBlock } from "@steppe/proto";
 import { bytesOf, parseTemplate, type Template, TemplateError, textOfBytes } from "@steppe/template";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import type { TaskContext } from "../drivers/driver.ts";
@@ -25,6 +25,7 @@ import { regionAsConsul } from "./region-as-consul.ts";
 import { vaultFunctions } from "./vault-functions.ts";
 
 export interface TemplateParts {
+  readonly task: Task;
   readonly context: TaskContext;
   readonly queries: Queries;
   readonly consul: ConsulApi | undefined;
@@ -57,7 +58,10 @@ export class TaskTemplate {
   #missing = new Set<string>();
 
   /** Throws when the template cannot be read, or its file would be outside of the task's directories. */
-  constructor(block: TemplateBlock, { context, queries, consul, vault, answers, lastKnown, clock }: TemplateParts) {
+  constructor(
+    block: TemplateBlock,
+    { task, context, queries, consul, vault, answers, lastKnown, clock }: TemplateParts,
+  ) {
     const wallNs = () => clock.wallNs();
     this.block = block;
     this.#file = taskPath(block.DestPath ?? "", context);
@@ -86,7 +90,7 @@ export class TaskTemplate {
         ...sockaddrFunction(),
         ...scratchFunction(this.#scratch),
         ...SPEW_FUNCTIONS,
-        ...environmentFunctions(context.variables, read),
+        ...environmentFunctions(task, context.variables, read),
         ...REFUSED_FUNCTIONS,
         ...dataFunctions(queries, ask, lastKnown),
         ...consulFunctions(consul === undefined ? regionAsConsul(queries, ask) : consulData(consul, ask)),

@@ -92,7 +92,7 @@ class TemplateStep implements PrestartStep {
     const queries = new Queries(this.#parts);
     const lastKnown = new LastKnown(context, logger);
     try {
-      const shared = { context, queries, consul, vault, answers: this.#answers, lastKnown, clock };
+      const shared = { task, context, queries, consul, vault, answers: this.#answers, lastKnown, clock };
       const templates = task.Templates.map((block) => new TaskTemplate(block, shared));
       await this.#untilRendered(templates, request);
       if (signal.aborted) return;
@@ -161,7 +161,7 @@ class TemplateStep implements PrestartStep {
 
   #additions(): Additions {
     const variables = this.#templates.flatMap((template) => Object.entries(this.#env.get(template) ?? {}));
-    return { env: Object.fromEntries(variables) };
+    return { templateEnv: Object.fromEntries(variables) };
   }
 
   async #follow(): Promise<void> {

@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { quote } from "@steppe/model";
 import { isInside, readInside } from "../../inside-dir.ts";
 import { DriverError, type TaskContext } from "../driver.ts";
+import { cleanNames, withAliases } from "../variable-names.ts";
 import { capability, DEFAULT_CAPS, type DockerOptions } from "./plugin-options.ts";
 import { type PortBindings, publishedPorts } from "./published-ports.ts";
 import type { ContainerTask, DockerTask } from "./task-options.ts";
@@ -128,9 +129,8 @@ function commandOf({ command, args }: DockerTask): readonly string[] | undefined
 
 /** The older form of mapping tells the task its own port. */
 function mappedPorts({ port_map: map = {} }: DockerTask): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(map).map(([label, port]) => [`NOMAD_PORT_${label.replaceAll(/[^a-zA-Z0-9_]/g, "_")}`, port]),
-  );
+  const ports = Object.entries(map).map(([label, port]) => [`NOMAD_PORT_${label}`, port]);
+  return cleanNames([withAliases(Object.fromEntries(ports))]);
 }
 
 function labelsOf(context: TaskContext, task: DockerTask, options: DockerOptions): Record<string, string> {

@@ -1,14 +1,16 @@
 import { own } from "@steppe/model";
+import type { Task } from "@steppe/proto";
 import type { Functions } from "@steppe/template";
 import type { Variables } from "../../drivers/interpolate.ts";
 import { textOf } from "./arguments.ts";
 
 /** What the task's environment, the node's facts and files of the task say. `read` throws for files outside. */
-export function environmentFunctions(variables: Variables, read: (path: string) => string): Functions {
+export function environmentFunctions(task: Task, variables: Variables, read: (path: string) => string): Functions {
   const find = (name: unknown) => own(variables, textOf(name));
   return {
     env: (name) => find(name) ?? "",
-    envOrDefault: (name, other) => find(name) || textOf(other),
+    // Earlier releases gave the default for an empty variable too.
+    envOrDefault: (name, other) => (task.InterpolatesAsNomad ? find(name) : find(name) || undefined) ?? textOf(other),
     file: (path) => read(textOf(path)),
     mustEnv: (name) => {
       const value = find(name);

@@ -1,0 +1,25 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: references as jobs write them, not JavaScript's
+import { Job } from "@steppe/proto";
+import { expect, test } from "vitest";
+import { chooseInterpolation } from "./interpolation.ts";
+
+const jobWith = (command: string, InterpolatesAsNomad = false) =>
+  Job.create({ TaskGroups: [{ Name: "g", Tasks: [{ Name: "t", Config: { command }, InterpolatesAsNomad }] }] });
+
+const ESCAPE = "echo $${A}";
+
+test.each([
+  ["a new task", undefined, ESCAPE, true, true, undefined],
+  ["a new task beside an older server", undefined, ESCAPE, false, false, "after all servers"],
+  ["an earlier release's task, unchanged", jobWith(ESCAPE), ESCAPE, true, false, "until the task is changed"],
+  ["an earlier release's task, changed", jobWith("true"), ESCAPE, true, true, "are now read as on Nomad"],
+  ["an earlier release's task with plain references", jobWith("${A}"), "${A}", true, false, undefined],
+  ["a current task, when an older server appears", jobWith(ESCAPE, true), ESCAPE, false, true, undefined],
+])("%s", (_, stored, command, isUpgraded, isAsNomad, warning) => {
+  // A client over gRPC can set the field, which must not count.
+  const job = jobWith(command, !isAsNomad);
+  const view = { jobs: { get: () => stored && { job: stored } } } as never;
+  const warnings = chooseInterpolation(job, { view, keepsInterpolation: () => isUpgraded });
+  expect(job.TaskGroups[0]?.Tasks[0]?.InterpolatesAsNomad).toBe(isAsNomad);
+  expect(warnings).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
+});

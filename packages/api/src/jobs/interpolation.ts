@@ -1,0 +1,32 @@
+// Which tasks get their values as on Nomad. One that an earlier release stored may rely on how that release read it, so
+// it is read that way until an update replaces it. docs/environment.md lists what differs.
+import { hasTemplateSyntax, isRestarted, quote } from "@steppe/model";
+import type { Job, Task, TaskGroup } from "@steppe/proto";
+import type { Region } from "../region.ts";
+
+/** Sets `InterpolatesAsNomad` on the tasks of an admitted job, and returns warnings. */
+export function chooseInterpolation(job: Job, region: Pick<Region, "view" | "keepsInterpolation">): string[] {
+  const stored = region.view.jobs.get(job.Namespace, job.ID)?.job;
+  const storedGroups = new Map(stored?.TaskGroups.map((group) => [group.Name, group]));
+  const isKept = region.keepsInterpolation();
+  return job.TaskGroups.flatMap((group) => {
+    const storedGroup = storedGroups.get(group.Name);
+    const storedTasks = new Map(storedGroup?.Tasks.map((task) => [task.Name, task]));
+    return group.Tasks.flatMap((task) => {
+      const before = storedTasks.get(task.Name);
+      const wasEarlier = before?.InterpolatesAsNomad === false;
+      const staysEarlier =
+        wasEarlier && !isRestarted([stored as Job, storedGroup as TaskGroup, before], [job, group, task]);
+      task.InterpolatesAsNomad = !staysEarlier && (isKept || before?.InterpolatesAsNomad === true);
+      if ((!wasEarlier && task.InterpolatesAsNomad) || !hasTemplates(task)) return [];
+      const reading = task.InterpolatesAsNomad
+        ? "are now read as on Nomad; an earlier release passed them on as written"
+        : `are passed on as written, as by earlier releases, until the task is changed${isKept ? "" : " after all servers of the region are upgraded"}`;
+      return `task ${quote(task.Name)} in group ${quote(group.Name)}: escapes and expressions in config ${reading}`;
+    });
+  });
+}
+
+function hasTemplates({ Config = {} }: Task): boolean {
+  return hasTemplateSyntax(JSON.stringify(Config));
+}
