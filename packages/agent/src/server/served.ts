@@ -81,7 +81,7 @@ export function createServed(
     inspector,
     replica,
     writer,
-    clientCalls: createClientCalls({ view: replica.view, calls, channels, region, peers }),
+    clientCalls: createClientCalls({ view: replica.view, calls, channels, region, clock, peers }),
     serverCalls: createServerCalls({
       region,
       channels,

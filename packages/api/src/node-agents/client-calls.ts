@@ -1,4 +1,4 @@
-import { quote, type Service, SteppeError } from "@steppe/model";
+import { type Clock, quote, type Service, SteppeError } from "@steppe/model";
 import type { ClientCallFrame, ClientCallRequest, ClientCallsDefinition } from "@steppe/proto";
 import { type Channels, connectClientCalls } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
@@ -9,34 +9,41 @@ export interface ClientCallParts {
   readonly calls: NodeCalls;
   readonly channels: Channels;
   readonly region: string;
+  readonly clock: Clock;
   /** gRPC addresses of the region's live servers. */
   peers(): string[];
 }
+
+/**
+ * A node is ready before it opens its request stream, and stays ready while it moves to another server. Shorter than
+ * the timeout of a request from another region.
+ */
+const CONNECT_WAIT_MS = 3_000;
+const RETRY_MS = 100;
 
 /**
  * Requests to the node agents of this region. A node is connected to one server: where that is not this
  * one, the others are asked in turn, and none of them passes the request on again.
  */
 export function createClientCalls(parts: ClientCallParts): Service<ClientCallsDefinition> {
-  const { view, calls, channels, region } = parts;
+  const { view, calls, channels, region, clock } = parts;
   const others = () => parts.peers().map((address) => connectClientCalls(address, region, channels));
 
   return {
     async *open(request, call) {
-      const nodeId = nodeOf(view, request);
-      if (request.Local || calls.reaches(nodeId)) {
-        const { CallID, Method, AllocID, Arguments } = request;
-        for await (const Data of calls.open(CallID, nodeId, { Method, AllocID, Arguments }, call.signal))
-          yield { Data };
-        return;
+      // The server that passed it on has found the node, which this replica may not have applied yet.
+      const nodeId = (request.Local && request.NodeID) || nodeOf(view, request);
+      const deadline = clock.monotonicMs() + CONNECT_WAIT_MS;
+      while (!request.Local && !calls.reaches(nodeId)) {
+        for (const other of others()) {
+          const answer = await begin(other.open({ ...request, NodeID: nodeId, Local: true }, call));
+          if (answer !== undefined) return yield* answer;
+        }
+        if (view.nodes.get(nodeId)?.Status !== "ready" || clock.monotonicMs() >= deadline) throw noPathToNode();
+        await clock.after(RETRY_MS, call.signal);
       }
-      for (const other of others()) {
-        const answer = await begin(other.open({ ...request, NodeID: nodeId, Local: true }, call));
-        if (answer === undefined) continue;
-        yield* answer;
-        return;
-      }
-      throw noPathToNode();
+      const { CallID, Method, AllocID, Arguments } = request;
+      for await (const Data of calls.open(CallID, nodeId, { Method, AllocID, Arguments }, call.signal)) yield { Data };
     },
 
     async input(request, call) {
