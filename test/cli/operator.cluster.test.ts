@@ -107,7 +107,20 @@ test("root keys, autopilot, peers and metrics", async () => {
   expect(await steppe(`operator root keyring remove ${id}`)).toContain(id);
   expect(await steppe("operator root keyring rotate -now")).toContain("active");
   await steppe("operator autopilot set-config -max-trailing-logs 7");
-  expect(await steppe("operator autopilot get-config")).toMatch(/MaxTrailingLogs += 7/);
+  await steppe("operator autopilot set-config -cleanup-dead-servers=false -min-quorum 3 -server-stabilization-time 1m");
+  await steppe(
+    "operator autopilot set-config -enable-redundancy-zones -disable-upgrade-migration -enable-custom-upgrades",
+  );
+  expect((await steppe("operator autopilot get-config")).replace(/ +/g, " ").trim().split("\n")).toEqual([
+    "CleanupDeadServers = false",
+    "LastContactThreshold = 200ms",
+    "MaxTrailingLogs = 7",
+    "MinQuorum = 3",
+    "ServerStabilizationTime = 1m0s",
+    "EnableRedundancyZones = true",
+    "DisableUpgradeMigration = true",
+    "EnableCustomUpgrades = true",
+  ]);
   expect(await steppe("operator raft list-peers")).toContain("leader");
   await steppe(`operator raft transfer-leadership -peer-address ${await read("status/leader")}`);
   expect(await steppe("operator metrics -format prometheus")).toMatch(/^nomad_nomad_autopilot_healthy.* 1$/m);

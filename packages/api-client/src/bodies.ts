@@ -74,7 +74,10 @@ export interface Member {
   readonly Tags: { readonly region: string; readonly build: string; readonly [name: string]: string };
 }
 
-export type AutopilotConfiguration = Reshaped<proto.AutopilotConfiguration, { LastContactThreshold: string }>;
+export type AutopilotConfiguration = Reshaped<
+  proto.AutopilotConfiguration,
+  { LastContactThreshold: string; ServerStabilizationTime: string }
+>;
 
 interface PeerHealth {
   readonly Name: string;

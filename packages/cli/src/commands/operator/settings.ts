@@ -5,6 +5,7 @@ import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { facts, print } from "../../output/print.ts";
 
 const CONFLICT = "the configuration was not updated, because its modify index does not match; read it again and retry";
+const NO_EFFECT = "A Nomad Enterprise setting. It is stored, and has no effect.";
 
 export const getScheduler = apiCommand({
   usage: "operator scheduler get-config [options]",
@@ -72,13 +73,19 @@ export const setScheduler = apiCommand({
 
 export const getAutopilot = apiCommand({
   usage: "operator autopilot get-config [options]",
-  description: "Shows the thresholds that determine whether a log replica is healthy.",
+  description: "Shows when a log replica counts as healthy, and when servers are removed from or added to the log.",
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const config = await api.call("GET /v1/operator/autopilot/configuration");
     const about = facts([
+      ["CleanupDeadServers", config.CleanupDeadServers],
       ["LastContactThreshold", config.LastContactThreshold],
       ["MaxTrailingLogs", config.MaxTrailingLogs],
+      ["MinQuorum", config.MinQuorum],
+      ["ServerStabilizationTime", config.ServerStabilizationTime],
+      ["EnableRedundancyZones", config.EnableRedundancyZones],
+      ["DisableUpgradeMigration", config.DisableUpgradeMigration],
+      ["EnableCustomUpgrades", config.EnableCustomUpgrades],
     ]);
     if (!(await printFormatted(flags, config))) print(about);
     return 0;
@@ -87,21 +94,36 @@ export const getAutopilot = apiCommand({
 
 export const setAutopilot = apiCommand({
   usage: "operator autopilot set-config [options]",
-  description: `Updates the thresholds that determine whether a log replica is healthy. Settings that are not
-  specified keep their values.`,
+  description: `Updates a region's autopilot configuration. Settings that are not specified keep their values. Disable
+  a setting with false, as in -cleanup-dead-servers=false.`,
   flags: {
+    "cleanup-dead-servers": flag.toggle("Remove dead servers from the log."),
     "last-contact-threshold": flag.text(
       "DURATION",
       "Maximum time since the last contact with a healthy log replica. Values below 10s are treated as 10s.",
     ),
     "max-trailing-logs": flag.number("N", "Maximum number of log entries that a healthy log replica may lag behind."),
+    "min-quorum": flag.number("N", "Remove no dead server unless at least N others run."),
+    "server-stabilization-time": flag.text(
+      "DURATION",
+      "How long five servers must have run before the log gets five replicas.",
+    ),
+    "enable-redundancy-zones": flag.toggle(NO_EFFECT),
+    "disable-upgrade-migration": flag.toggle(NO_EFFECT),
+    "enable-custom-upgrades": flag.toggle(NO_EFFECT),
   },
   maxNames: 0,
   async run({ api, flags }) {
     const before = await api.call("GET /v1/operator/autopilot/configuration");
     const body = merged(before, {
+      CleanupDeadServers: flags["cleanup-dead-servers"],
       LastContactThreshold: flags["last-contact-threshold"],
       MaxTrailingLogs: flags["max-trailing-logs"],
+      MinQuorum: flags["min-quorum"],
+      ServerStabilizationTime: flags["server-stabilization-time"],
+      EnableRedundancyZones: flags["enable-redundancy-zones"],
+      DisableUpgradeMigration: flags["disable-upgrade-migration"],
+      EnableCustomUpgrades: flags["enable-custom-upgrades"],
     });
     const query = { cas: before.ModifyIndex };
     if (!(await api.call("PUT /v1/operator/autopilot/configuration", { body, query }))) throw new Error(CONFLICT);
