@@ -148,6 +148,7 @@ describe("exchange", () => {
       joined: 1,
       error: "Failed to join none:4648: no response to the membership exchange",
     });
+    expect((await ap.exchange.join(["none:5648"])).error).toContain("use its gRPC port (ports.rpc)");
     expect(ap.regions()).toEqual(expect.arrayContaining(["ap", "us"]));
   });
 

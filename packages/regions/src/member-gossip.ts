@@ -130,7 +130,7 @@ class Rounds {
     this.#join = [...new Set([...this.#join, ...wanted])];
     const answered = await Promise.all(wanted.map((address) => this.#exchangeAt(address, timeoutMs)));
     const failures = wanted.flatMap((address, i) => {
-      if (!answered[i]) return `Failed to join ${address}: no response to the membership exchange`;
+      if (!answered[i]) return `Failed to join ${address}: no response to the membership exchange${portHint(address)}`;
       const answerer = this.#joined.get(address);
       if (answerer === undefined || !isRival(answerer, this.#options.directory.self())) return [];
       return `Failed to join ${address}: ${describeRival(answerer)}`;
@@ -268,6 +268,12 @@ function listOf({ directory, clock, departures }: MemberGossipOptions, Brief: bo
 
 function isRival(member: Member, self: Member): boolean {
   return member.Region === self.Region && followDifferentLogs(member, self);
+}
+
+/** Only the default gossip port implies a gRPC port. */
+function portHint(address: string): string {
+  if (address.endsWith(`:${GRPC_PORT}`) || NOMAD_GOSSIP.test(address)) return "";
+  return "; if that is the server's gossip port (ports.serf), use its gRPC port (ports.rpc)";
 }
 
 const NEVER = new AbortController().signal;

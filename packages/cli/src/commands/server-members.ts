@@ -81,8 +81,8 @@ async function leadersOf(api: Api, regions: readonly string[]): Promise<Readonly
 
 export const join = apiCommand({
   usage: "server join [options] ADDRESS …",
-  description: `Joins the server at -address to other servers. Each ADDRESS is the gossip address of a server of the same
-  region, or the gRPC address of a server of any region.`,
+  description: `Joins the server at -address to other servers. Each ADDRESS is the gRPC address of a server of any
+  region, or its gossip address. A gossip port other than 4648 works only within a replicated region.`,
   flags: {},
   async run({ api, names }) {
     if (names.length === 0) throw new UsageError("ADDRESS is required");
