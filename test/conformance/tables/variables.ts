@@ -91,10 +91,9 @@ const table: Table = {
       expect: { body: { Path: "$id" }, headers: WRITE_HEADERS },
     },
     {
-      name: "PUT lock-acquire without a lock: 400",
+      name: "PUT lock-acquire without a lock, takes the defaults",
       request: { line: "PUT /v1/var/$id?lock-acquire", body: { Items: { key: "value" } } },
-      expect: { status: 400, text: "missing lock information" },
-      differs: "6.3",
+      expect: { body: { Lock: { ID: a.uuid, TTL: "15s", LockDelay: "15s" } } },
     },
   ],
 };

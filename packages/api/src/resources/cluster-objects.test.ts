@@ -167,9 +167,9 @@ describe("variables", () => {
 
   test.each([
     ["no items", "x", {}, 400, "variable missing required Items object"],
-    ["too much", "x", { a: "x".repeat(70_000) }, 500, "variables are limited to 64KiB in total size"],
-    ["a path with a space", "a%20b", { a: "b" }, 500, 'invalid path "a b"'],
-    ["a reserved path", "nomad/other", { a: "b" }, 500, 'only paths at "nomad/jobs"'],
+    ["too much", "x", { a: "x".repeat(70_000) }, 400, "variables are limited to 64KiB in total size"],
+    ["a path with a space", "a%20b", { a: "b" }, 400, 'invalid path "a b"'],
+    ["a reserved path", "nomad/other", { a: "b" }, 400, 'only paths at "nomad/jobs"'],
   ] as const)("%s, is refused", async (_case, path, items, status, text) => {
     const answer = await put(path, items);
     expect([answer.status, answer.text]).toEqual([status, expect.stringContaining(text)]);
@@ -293,7 +293,7 @@ describe("locks of variables", () => {
     const renewed = await put("?lock-renew", { Lock });
     expect([renewed.status, renewed.json.Items]).toEqual([200, { a: "3" }]);
     expect((await put("?lock-release", { Lock })).json.Lock).toBeUndefined();
-    expect((await put("?lock-renew", { Lock })).status).toBe(400);
+    expect((await put("?lock-renew", { Lock })).status).toBe(409);
     expect((await acquire()).json.Items).toEqual({ a: "1" });
   });
 
@@ -303,7 +303,7 @@ describe("locks of variables", () => {
   });
 
   test.each([
-    ["?lock-acquire", {}, 400, "missing lock information"],
+    ["?lock-release", {}, 400, "missing lock information"],
     ["?lock-acquire", { Lock: { TTL: "1s" } }, 400, "lock TTL must be between 10s and 24h0m0s"],
     ["?lock-acquire", { Lock: { TTL: "soon" } }, 400, 'time: invalid duration "soon"'],
     ["?lock-acquire&lock-renew", { Lock: {} }, 400, "multiple lock operations"],

@@ -2,7 +2,7 @@ import { type Access, variableName } from "@steppe/access";
 import { type Call, orderBy, SteppeError } from "@steppe/model";
 import {
   Variable,
-  type VariableLock,
+  VariableLock,
   type VariableLockRequest,
   type VariableWriteRequest,
   type VariableWriteResponse,
@@ -16,7 +16,7 @@ import { hasParam, type Params } from "../http/params.ts";
 import { indexHeader, one, rows, withoutSchema } from "../http/replies.ts";
 import { variableStub } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
-import { checkLock, checkPath, checkSize, checkVariable } from "../variables/checks.ts";
+import { checkLock, checkNamespace, checkPath, checkSize, checkVariable } from "../variables/checks.ts";
 import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
 import { variableJson, variableOf } from "../variables/json.ts";
 import { checkLockLeavesItems, prepareReplication, withRegions } from "../variables/regions.ts";
@@ -52,7 +52,8 @@ export const variables: Methods<"variables"> = {
         const stored = view.variables.get(call.namespace, Path);
         return foundAt(view, "variables", stored?.ModifyIndex, { stored });
       });
-      const Lock = stored && shownLock(stored, call);
+      // Without access control everybody is an operator, who needs the ID to release a lock by force.
+      const Lock = region.config.acl.enabled ? stored && shownLock(stored, call) : stored?.Lock;
       return { Variable: stored && { ...(await cipherOf(region).opened(stored)), Lock }, Meta };
     },
   },
@@ -152,11 +153,13 @@ export const variables: Methods<"variables"> = {
     },
     async handle({ Variable: given, Operation, CheckIndex, ModifyIndex }, call, region) {
       const cipher = cipherOf(region);
-      if (given?.Lock === undefined) throw new SteppeError("invalid", "missing lock information");
-      const Lock = { ...given.Lock, TTL: given.Lock.TTL || LOCK_TTL, LockDelay: given.Lock.LockDelay || LOCK_DELAY };
+      const asked = given?.Lock ?? (Operation === "acquire" ? VariableLock.create() : undefined);
+      if (given === undefined || asked === undefined) throw new SteppeError("invalid", "missing lock information");
+      const Lock = { ...asked, TTL: asked.TTL || LOCK_TTL, LockDelay: asked.LockDelay || LOCK_DELAY };
       const named = withRegions({ ...given, Sealed: undefined, Lock, Namespace: given.Namespace || call.namespace });
       const variable = { ...named, Regions: [], RegionsItem: "" };
       checkPath(variable.Path);
+      checkNamespace(variable);
       checkSize(variable);
       if (Operation === "acquire") checkLock(Lock);
       else if (Lock.ID === "") throw new SteppeError("invalid", "missing lock ID");
@@ -167,7 +170,12 @@ export const variables: Methods<"variables"> = {
         CheckIndex,
         ModifyIndex,
       };
-      const { Index, Conflict } = await call.write("LockVariable", value);
+      const { Index, Conflict } = await call.write("LockVariable", value).catch((error: unknown) => {
+        // The lock has run out. Only a conflict tells Nomad's Go client that it has lost it.
+        const isLost = Operation === "renew" && error instanceof SteppeError && error.code === "invalid";
+        if (!isLost) throw error;
+        return { Index: call.view.index, Conflict: true };
+      });
       const stored = call.view.variables.get(variable.Namespace, variable.Path);
       if (Conflict || stored === undefined) return { Variable: await found(cipher, stored, call), Conflict, Index };
       const shown = isAllowed(call, stored, "read")

@@ -12,15 +12,20 @@ const BYTES_MAX = 65_536;
 export function checkVariable(variable: Variable): void {
   const { Path, Items } = variable;
   checkPath(Path);
+  checkNamespace(variable);
   if (Object.entries(Items).every(([key, value]) => key + value === "")) {
-    throw new SteppeError("refused", "empty variables are invalid");
+    throw new SteppeError("invalid", "empty variables are invalid");
   }
   checkSize(variable);
 }
 
+export function checkNamespace({ Namespace }: Variable): void {
+  if (Namespace === "*") throw new SteppeError("invalid", 'can not target wildcard ("*") namespace');
+}
+
 export function checkSize({ Items }: Variable): void {
   const bytes = Object.entries(Items).reduce((sum, [key, value]) => sum + Buffer.byteLength(key + value), 0);
-  if (bytes > BYTES_MAX) throw new SteppeError("refused", "variables are limited to 64KiB in total size");
+  if (bytes > BYTES_MAX) throw new SteppeError("invalid", "variables are limited to 64KiB in total size");
 }
 
 export function checkLock({ TTL, LockDelay }: VariableLock): void {
@@ -30,19 +35,19 @@ export function checkLock({ TTL, LockDelay }: VariableLock): void {
 }
 
 export function checkPath(path: string): void {
-  if (path === "") throw new SteppeError("refused", "variable requires path");
-  if (!VALID_PATH.test(path)) throw new SteppeError("refused", `invalid path ${quote(path)}`);
+  if (path === "") throw new SteppeError("invalid", "variable requires path");
+  if (!VALID_PATH.test(path)) throw new SteppeError("invalid", `invalid path ${quote(path)}`);
   const [root, section] = path.split("/");
   if (root !== "nomad") return;
   if (section === undefined || section === "") {
     throw new SteppeError(
-      "refused",
+      "invalid",
       `${quote(path)} is a reserved top-level directory path, but you may write variables at "nomad/jobs", "nomad/job-templates", or below`,
     );
   }
   if (section === "jobs" || section === "job-templates") return;
   throw new SteppeError(
-    "refused",
+    "invalid",
     `only paths at "nomad/jobs" or "nomad/job-templates" and below are valid paths under the top-level directory "nomad"`,
   );
 }
