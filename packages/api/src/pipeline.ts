@@ -94,7 +94,8 @@ const authorize: Step = (here, method, request, call) => {
   if (here.config.acl.enabled) {
     return authorized(here, method, request, call, (it, access) => authoritative(here, method, it, call, access));
   }
-  if (method.name.startsWith("acl.")) throw new SteppeError("invalid", "ACL support disabled");
+  if (method.name.startsWith("acl.") && method.name !== "acl.ownToken")
+    throw new SteppeError("invalid", "ACL support disabled");
   // Without access control regions share nothing, and none is authoritative.
   return handle(here, method, request, call);
 };

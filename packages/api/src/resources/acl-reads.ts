@@ -29,6 +29,9 @@ const ANONYMOUS = AclToken.create({
   Policies: ["anonymous"],
 });
 
+/** Without access control. Nomad's web UI disables most of its buttons unless it reads this accessor ID. */
+const ACLS_DISABLED = AclToken.create({ AccessorID: "acls-disabled", Name: "ACLs disabled token", Type: "client" });
+
 /** Nomad's errors for a path without an ID. */
 export const MISSING = {
   Policies: "Missing Policy Name",
@@ -140,8 +143,8 @@ export const aclReads = {
     merged: false,
     fromReplica: false,
     http: { route: "GET /v1/acl/token/self", reply: TOKEN_REPLY },
-    handle(_, call, { callers }) {
-      const { token = ANONYMOUS } = callers.of(call.query.AuthToken);
+    handle(_, call, { callers, config }) {
+      const token = config.acl.enabled ? (callers.of(call.query.AuthToken).token ?? ANONYMOUS) : ACLS_DISABLED;
       return call.readTables(["acl"], (view) => ({ Token: withRoleNames(token, view) }));
     },
   },
