@@ -126,6 +126,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
         ["every-write/PUT v1 client metadata", 400, 405],
         ["every-write/PUT v1 client allocation {id} pause", 404, 400],
         ["every-write/DELETE v1 service {id}", 400, 405],
+        ["locks/release twice", 400, 500],
       ],
     },
     {
@@ -188,6 +189,19 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [['filter-grammar/Meta.path == "/srv"', "idle"]],
     },
     {
+      subject: "fields that only the list shows, such as a node's `Address` or an allocation's `JobType`",
+      steppe: "accepted",
+      nomad: "400",
+      reason: "What a list shows can be filtered.",
+      evidence: [
+        ["filter-lists/shown by nodes", "east-client-1"],
+        ["filter-lists/shown by node pool default nodes", ""],
+        ["filter-lists/shown by allocations", "app.g[0]"],
+        ["filter-lists/shown by jobs", "app"],
+        ["filter-lists/shown by jobs statuses", "app"],
+      ],
+    },
+    {
       subject: "field names for variables",
       steppe: "`Path` or `VariableMetadata.Path`",
       nomad: "only `VariableMetadata.Path`",
@@ -203,6 +217,23 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       nomad: "a delete checks for use in all regions",
       reason: "A region keeps working while others are unreachable.",
       evidence: [],
+    },
+    {
+      subject: "`/v1/var/:path?lock-acquire` without items",
+      steppe: "keeps the variable's items",
+      nomad: "deletes them",
+      reason: "Taking a lock should not destroy data.",
+      evidence: [["locks/items after a bare acquire", "w"]],
+    },
+    {
+      subject: "`cas` with a lock operation, and items with `lock-release`",
+      steppe: "the index is checked, and the items are ignored",
+      nomad: "400",
+      reason: "Kept for clients of earlier Steppe releases.",
+      evidence: [
+        ["locks/check-and-set", 200, 400],
+        ["locks/release with items", 200, 400],
+      ],
     },
     {
       subject: "`/v1/event/stream`",
@@ -245,6 +276,14 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       steppe: "omits environment variables",
       nomad: "includes most environment variables",
       reason: "They may contain secrets.",
+      evidence: [],
+    },
+    {
+      subject: "`/v1/agent/join`, `server join`",
+      steppe:
+        "takes a server's gRPC address, or its gossip address on port 4648; another gossip port works only within a [replicated region](replicated-region.md)",
+      nomad: "takes any gossip address",
+      reason: "Regions talk over gRPC, and a single server does not listen on `ports.serf`.",
       evidence: [],
     },
     {
@@ -531,13 +570,10 @@ export const KNOWN_FAULTS: readonly Difference[] = [
     evidence: [["every-read/v1 client identity", 501]],
   },
   {
-    subject: "`/v1/acl/token/self` and `/v1/acl/policy/self` without access control",
+    subject: "`/v1/acl/policy/self` without access control",
     steppe: "400",
-    nomad: "a placeholder token and 403, respectively",
-    evidence: [
-      ["every-read/v1 acl token self", 400],
-      ["every-read/v1 acl policy self", 400],
-    ],
+    nomad: "403",
+    evidence: [["every-read/v1 acl policy self", 400]],
   },
   {
     subject: "the field name of a `ui` link's address in the response of `/v1/jobs/parse`",

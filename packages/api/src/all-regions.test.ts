@@ -139,6 +139,6 @@ test("events: of both regions, each batch with its region", async () => {
 
 test("a pool's jobs: paged as in one region", async () => {
   const Query = QueryOptions.create({ Region: "*", PerPage: 2 });
-  const { Jobs, Meta } = await all.nodePools.jobs({ Query, Name: "default" }, call);
+  const { Jobs, Meta } = await all.nodePools.jobs({ Query, Name: "default", Meta: false }, call);
   expect([placed(Jobs, Meta?.Regions?.OfRows), Meta?.NextToken]).toEqual([IN_ORDER.slice(0, 2), "eu/default.b"]);
 });

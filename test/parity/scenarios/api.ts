@@ -38,6 +38,16 @@ export const scenarios: Scenarios = {
     s.observe("source after stop", (await s.request("GET", "/v1/job/app/submission?version=1")).status);
   },
 
+  async "source-after-canary"(s) {
+    const job = QUICK_UPDATE.replace("{", "{\ncanary = 1\nauto_promote = true");
+    for (const [version, script] of ["exec sleep 600", "exec sleep 601"].entries()) {
+      await s.command("job run -detach -", { stdin: jobFile({ job, script }), ownCommand: true });
+      await s.until("/v1/job/app/deployment", (it) => it?.JobVersion === version && it.Status === "successful");
+    }
+    await s.api("PUT", "/v1/job/app/scale", { Count: 0, Target: { Group: "g" } });
+    s.observe("source", (await s.api("GET", "/v1/job/app/submission?version=2")).Source);
+  },
+
   async details(s) {
     const file = jobFile({ group: "scaling { max = 2 }" }).replace("memory = 64", "memory = 1000000");
     const { EvalID, Index } = await s.register(file);
@@ -152,6 +162,11 @@ export const scenarios: Scenarios = {
       "own metrics",
       Gauges.some((it: Json) => it.Name.startsWith("steppe.")),
     );
+    s.observe("own token", await s.api("GET", "/v1/acl/token/self"));
+    const [{ Attributes, NodeResources }] = await s.api("GET", "/v1/node/pool/default/nodes?os=true&resources=true");
+    s.observe("pool's node", [Object.keys(Attributes), NodeResources !== null]);
+    await s.register(jobFile({ job: 'meta { a = "b" }', group: "count = 0" }));
+    s.observe("pool's job", (await s.api("GET", "/v1/node/pool/default/jobs?meta=true"))[0].Meta);
     s.observe("pool", await s.api("GET", "/v1/node/pool/default"));
   },
 };

@@ -73,6 +73,15 @@ const LISTS: readonly (readonly [list: string, filter: string])[] = [
   ["vars", "VariableMetadata.Lock is nil"],
 ];
 
+/** Fields that a list shows, and that Nomad's filter cannot see. */
+const SHOWN: readonly (readonly [list: string, filter: string])[] = [
+  ["nodes", 'Address == "127.0.0.1" and Version != "" and Name == "east-client-1"'],
+  ["node/pool/default/nodes", 'Address != "127.0.0.1"'],
+  ["allocations", "JobType == service and JobVersion == 0"],
+  ["jobs", "Periodic == false and ParameterizedJob != true and JobSummary.Summary.g.Running == 1"],
+  ["jobs/statuses", "GroupCountSum == 1 and LatestDeployment.Status == successful"],
+];
+
 /** The items that pass, or the refusal. The wording of a syntax error is the parser's own, and is cut off. */
 async function filtered(s: Session, list: string, filter: string): Promise<string> {
   const { status, body, text } = await s.request("GET", `/v1/${list}?filter=${encodeURIComponent(filter)}`);
@@ -97,5 +106,7 @@ export const scenarios: Scenarios = {
     await s.api("PUT", "/v1/var/settings", { Items: { a: "b" } });
     await s.until("/v1/job/app/deployment", (it) => it?.Status === "successful");
     for (const [list, filter] of LISTS) s.observe(`${list}: ${filter}`, await filtered(s, list, filter));
+    for (const [list, filter] of SHOWN)
+      s.observe(`shown by ${list.replaceAll("/", " ")}`, await filtered(s, list, filter));
   },
 };

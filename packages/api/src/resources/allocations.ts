@@ -103,7 +103,8 @@ export function foundAllocations<Row>(
 
 function filterSubject(view: StateView): FilterSubject<AllocationView> {
   const derived = DERIVED.map((name) => [name, (it: AllocationView) => fullAllocation(view, it)[name]] as const);
-  return { message: "Allocation", fields: Object.fromEntries(derived) };
+  const row = { message: "AllocListStub", of: (it: AllocationView) => new AllocationRow(view, it) };
+  return { message: "Allocation", fields: Object.fromEntries(derived), row };
 }
 
 function isTurnedOff(params: Params, name: string): boolean {

@@ -1,5 +1,5 @@
 import { progressOf } from "@steppe/federation";
-import { fromJson, orderBy, SteppeError, toJson } from "@steppe/model";
+import { type FilterSubject, fromJson, orderBy, SteppeError, toJson } from "@steppe/model";
 import type {
   Job,
   JobAction,
@@ -11,7 +11,7 @@ import type {
   JobStatusesResponse,
 } from "@steppe/proto";
 import { foundAt, foundIn, inNamespace } from "@steppe/server";
-import { type JobView, jobKey } from "@steppe/state";
+import { type JobView, jobKey, type StateView } from "@steppe/state";
 import { management, may } from "../access/rules.ts";
 import type { ListCall } from "../calls.ts";
 import type { Binding, Param } from "../http/binding.ts";
@@ -28,7 +28,10 @@ import { perView } from "../lists/per-view.ts";
 import { AllocationRow, JobRow, shownEvaluation, shownSummary } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
 import { ALLOCATION_ROWS } from "./allocations.ts";
-export const JOB_PAGING: Paging<JobListStub> = { filter: "Job", order: JOB_ORDER };
+export const JOB_PAGING: Paging<JobListStub> = {
+  filter: (view) => jobFilter(view, "JobListStub", (it) => new JobRow(it, false)),
+  order: JOB_ORDER,
+};
 
 const All: Param<boolean> = [
   "all",
@@ -73,7 +76,11 @@ export const jobReads = {
     summary: "List jobs with their allocation and deployment status; POST selects the jobs named in the body",
     access: may("read-job"),
     rows: "Jobs",
-    paging: { filter: "Job", order: orderBy("ModifyIndex", "Namespace", "ID"), newestFirst: true },
+    paging: {
+      filter: (view) => jobFilter(view, "JobStatusesJob", (it) => statusOf(view, it).status),
+      order: orderBy("ModifyIndex", "Namespace", "ID"),
+      newestFirst: true,
+    },
     merged: true,
     fromReplica: true,
     http: [statusesBinding("GET", async () => ({})), statusesBinding("POST", requiredBody)],
@@ -241,6 +248,11 @@ export function listJobs(
 }
 
 const jobOf = ({ job }: JobView): Job => job;
+
+function jobFilter(view: StateView, message: string, rowOf: (job: JobView) => object): FilterSubject<Job> {
+  const of = ({ Namespace, ID }: Job) => rowOf(view.jobs.get(Namespace, ID) as JobView);
+  return { message: "Job", row: { message, of } };
+}
 
 function actionsOf(job: Job): JobAction[] {
   return job.TaskGroups.flatMap((group) =>

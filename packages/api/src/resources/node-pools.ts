@@ -1,16 +1,17 @@
 import { sharedTables } from "@steppe/federation";
 import { fromJson, multiError, orderBy, parseDuration, quote, SteppeError } from "@steppe/model";
-import type { NodePool, NodePoolGetRequest, NodePoolGetResponse } from "@steppe/proto";
+import type { NodePool, NodePoolGetResponse, NodePoolJobsRequest } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
 import { type AccessRule, allOf, anybody, may, on } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
 import type { HttpRequest } from "../http/exchange.ts";
+import { boolParam } from "../http/params.ts";
 import { noBody, one, rows } from "../http/replies.ts";
 import { requiredBody } from "../http/target.ts";
-import { nodeStub } from "../lists/stubs.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import { JOB_PAGING, listJobs } from "./job-reads.ts";
+import { listNodes, NODE_LIST_PARAMS, NODE_PAGING } from "./nodes.ts";
 
 const VALID_NAME = /^[a-zA-Z0-9-_]{1,128}$/;
 const DESCRIPTION_MAX = 256;
@@ -54,27 +55,36 @@ export const nodePools: Methods<"nodePools"> = {
     summary: "List a pool's nodes",
     access: allOf(on("node", "read"), mayRead),
     rows: "Nodes",
-    paging: { filter: "Node", order: orderBy("ID") },
+    paging: NODE_PAGING,
     merged: true,
     fromReplica: true,
-    http: { route: "GET /v1/node/pool/{id}/nodes", id: "Name", check: noPrefix, reply: rows("Nodes", "NodeListStub") },
-    handle: ({ Name }, call) =>
-      call.listTable("nodes", (view, page) => {
-        const all = view.nodes.nodes.filter((node) => node !== undefined);
-        return page(all, { where: (node) => Name === "all" || (node.NodePool || "default") === Name, row: nodeStub });
-      }),
+    http: {
+      route: "GET /v1/node/pool/{id}/nodes",
+      id: "Name",
+      params: NODE_LIST_PARAMS,
+      check: noPrefix,
+      reply: rows("Nodes", "NodeListStub"),
+    },
+    handle: ({ Name, ...shown }, call) =>
+      listNodes(call, (node) => Name === "all" || (node.NodePool || "default") === Name, shown),
   },
 
   jobs: {
     kind: "list",
     summary: "List a pool's jobs",
-    access: allOf<NodePoolGetRequest>(mayRead, may("list-jobs")),
+    access: allOf<NodePoolJobsRequest>(mayRead, may("list-jobs")),
     rows: "Jobs",
     paging: JOB_PAGING,
     merged: true,
     fromReplica: true,
-    http: { route: "GET /v1/node/pool/{id}/jobs", id: "Name", check: noPrefix, reply: rows("Jobs", "JobListStub") },
-    handle: ({ Name }, call) => listJobs(call, (job) => job.NodePool === Name, false),
+    http: {
+      route: "GET /v1/node/pool/{id}/jobs",
+      id: "Name",
+      params: { Meta: ["meta", boolParam, "Include each job's metadata."] },
+      check: noPrefix,
+      reply: rows("Jobs", "JobListStub"),
+    },
+    handle: ({ Name, Meta }, call) => listJobs(call, (job) => job.NodePool === Name, Meta),
   },
 
   upsert: {

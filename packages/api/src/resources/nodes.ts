@@ -1,18 +1,39 @@
 import { fromJson, NODE_ELIGIBILITIES, type NodeEligibility, orderBy, own, quote, SteppeError } from "@steppe/model";
-import type { DrainSpec, Node, NodeDrainRequest, NodeListStub, NodeWriteResponse, Outcome } from "@steppe/proto";
+import type {
+  DrainSpec,
+  Node,
+  NodeDrainRequest,
+  NodeListRequest,
+  NodeListResponse,
+  NodeListStub,
+  NodeWriteResponse,
+  Outcome,
+} from "@steppe/proto";
 import { foundAt } from "@steppe/server";
 import { on } from "../access/rules.ts";
+import type { ListCall } from "../calls.ts";
 import { boolField, type Fields, mapField, objectField, stringField } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { allocationJson } from "../http/job-payload.ts";
 import { boolParam, parseBool } from "../http/params.ts";
 import { one, rows, UNFILLED } from "../http/replies.ts";
 import { requiredBody, writeOptions } from "../http/target.ts";
+import type { Paging } from "../lists/paging.ts";
 import { fullAllocation, nodeStub, shownNode } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
 import { foundAllocations } from "./allocations.ts";
 
 const BY_NODE = { subject: ({ NodeID }: { readonly NodeID: string }) => NodeID };
+
+export const NODE_PAGING: Paging<NodeListStub> = {
+  filter: () => ({ message: "Node", row: { message: "NodeListStub", of: nodeStub } }),
+  order: orderBy("ID"),
+};
+
+export const NODE_LIST_PARAMS = {
+  Resources: ["resources", boolParam, "Include resources."],
+  OS: ["os", boolParam, "Include the `os.name` attribute."],
+} as const;
 
 export const nodes: Methods<"nodes"> = {
   get: {
@@ -34,23 +55,11 @@ export const nodes: Methods<"nodes"> = {
     summary: "List nodes",
     access: on("node", "read"),
     rows: "Nodes",
-    paging: { filter: "Node", order: orderBy("ID") },
+    paging: NODE_PAGING,
     merged: true,
     fromReplica: true,
-    http: {
-      route: "GET /v1/nodes",
-      params: {
-        Resources: ["resources", boolParam, "Include resources."],
-        OS: ["os", boolParam, "Include the `os.name` attribute."],
-      },
-      reply: rows("Nodes", "NodeListStub"),
-    },
-    handle: ({ Resources, OS }, call) =>
-      call.listTable("nodes", (view, page) => {
-        const all = view.nodes.nodes.filter((node) => node !== undefined);
-        const row = (node: Node) => ({ ...nodeStub(node), ...asked(node, Resources, OS) });
-        return page(all, { where: ({ ID }) => ID.startsWith(call.query.Prefix), row });
-      }),
+    http: { route: "GET /v1/nodes", params: NODE_LIST_PARAMS, reply: rows("Nodes", "NodeListStub") },
+    handle: (request, call) => listNodes(call, ({ ID }) => ID.startsWith(call.query.Prefix), request),
   },
 
   allocations: {
@@ -140,6 +149,19 @@ export const nodes: Methods<"nodes"> = {
     },
   },
 };
+
+/** For methods that declare `NODE_PAGING`. */
+export function listNodes(
+  call: ListCall<NodeListResponse>,
+  where: (node: Node) => boolean,
+  { Resources, OS }: Pick<NodeListRequest, "Resources" | "OS">,
+): Promise<NodeListResponse> {
+  const row = (node: Node) => ({ ...nodeStub(node), ...asked(node, Resources, OS) });
+  return call.listTable("nodes", (view, page) => {
+    const all = view.nodes.nodes.filter((node) => node !== undefined);
+    return page(all, { where, row });
+  });
+}
 
 /** What lists leave out unless it is asked for. */
 function asked(node: Node, resources: boolean, os: boolean): Partial<NodeListStub> {

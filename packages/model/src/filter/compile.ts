@@ -1,8 +1,8 @@
-import type { Binding, Expression } from "./expression.ts";
+import type { Binding, Expression, Operator, Selector } from "./expression.ts";
 import type { FieldType } from "./field-type.ts";
 import { compileMatch, WITHOUT_VALUE } from "./match.ts";
 import { parseExpression } from "./parse.ts";
-import { resolveSelector, type Scope, type Target, unusable, withoutWrapper } from "./selector.ts";
+import { resolveSelector, rowField, type Scope, type Target, unusable, withoutWrapper } from "./selector.ts";
 
 /** What a list's filter is applied to: items that have the fields of a message of the contract. */
 export interface FilterSubject<T> {
@@ -11,6 +11,8 @@ export interface FilterSubject<T> {
   readonly isEmbedded?: boolean;
   /** Of fields that the items do not have as they are, or not cheaply. */
   readonly fields?: Readonly<Record<string, (item: T) => unknown>>;
+  /** The row that the list shows for an item. A filter also sees the fields that only the row has. */
+  readonly row?: { readonly message: string; of(item: T): unknown };
 }
 
 type Test = (item: unknown, locals: readonly unknown[]) => boolean;
@@ -21,9 +23,9 @@ type Test = (item: unknown, locals: readonly unknown[]) => boolean;
  * An object on the way that is null, and an index beyond a list, are as a key that a map has not.
  */
 export function compileFilter<T>(expression: string, subject: FilterSubject<T>): (item: T) => boolean {
-  const { message, fields = {}, isEmbedded } = subject;
+  const { message, fields = {}, row, isEmbedded } = subject;
   const whole: Target = { type: { kind: "message", message }, get: (item) => item };
-  const scope: Scope = { message, fields, names: isEmbedded ? [{ name: message, target: whole }] : [] };
+  const scope: Scope = { message, fields, row, names: isEmbedded ? [{ name: message, target: whole }] : [] };
   const test = compile(parseExpression(expression), scope, 0);
   const none: readonly unknown[] = [];
   return (item) => test(item, none);
@@ -44,7 +46,7 @@ function compile(expression: Expression, scope: Scope, depth: number): Test {
       return (item, locals) => !operand(item, locals);
     }
     case "match": {
-      const { get, type } = resolveSelector(expression.selector, scope);
+      const { get, type } = operandOf(expression.selector, expression.operator, scope);
       const test = compileMatch(expression, type);
       const { negated } = expression;
       const without = WITHOUT_VALUE[expression.operator] !== negated;
@@ -56,6 +58,13 @@ function compile(expression: Expression, scope: Scope, depth: number): Test {
     default:
       return compileCollection(expression, scope, depth);
   }
+}
+
+/** An object cannot equal a value, but the flag that a row shows in its place can: `Periodic == true`. */
+function operandOf(selector: Selector, operator: Operator, scope: Scope): Target {
+  const target = resolveSelector(selector, scope);
+  const isObjectCompared = operator === "equal" && target.type.kind === "message";
+  return (isObjectCompared && rowField(selector.text, scope)) || target;
 }
 
 /** Of nothing, `all` holds and `any` does not. */

@@ -21,6 +21,8 @@ export interface Scope {
   readonly message: string;
   /** Of fields that the items do not have as they are. */
   readonly fields: Readonly<Record<string, (item: never) => unknown>>;
+  /** The row that a list makes of an item. */
+  readonly row?: { readonly message: string; of(item: never): unknown } | undefined;
   /** Innermost last. */
   readonly names: readonly { readonly name: string; readonly target: Target }[];
 }
@@ -34,10 +36,20 @@ export function resolveSelector(selector: Selector, scope: Scope): Target {
   return target;
 }
 
-function rootField(path: readonly string[], { message, fields }: Scope): Target {
+export function rowField(name: string, { row }: Scope): Target | undefined {
+  const type = row && fieldType(row.message, name);
+  return type && withoutWrapper({ type, get: (item) => (row.of(item as never) as Fields)[name as FieldName] });
+}
+
+function rootField(path: readonly string[], scope: Scope): Target {
+  const { message, fields } = scope;
   const name = path[0] as string;
   const type = fieldType(message, name);
-  if (type === undefined) throw noField(path, 0);
+  if (type === undefined) {
+    const shown = rowField(name, scope);
+    if (shown === undefined) throw noField(path, 0);
+    return shown;
+  }
   const given = own(fields, name) as ((item: unknown) => unknown) | undefined;
   const get: Get = given ?? ((item) => (item as Fields)[name as FieldName]);
   return withoutWrapper({ type, get });
