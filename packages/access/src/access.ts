@@ -18,7 +18,7 @@ interface Grants {
 /** The allocation that a task, or the node that runs it, asks for. */
 export interface Workload {
   readonly allocId: string;
-  /** Whose disk the node may take over; empty: none. */
+  /** Whose end the node may wait for, and whose disk it may take over; empty: none. */
   readonly previousAllocId: string;
 }
 

@@ -40,6 +40,7 @@ export { type AppendFile, FileError, type FileErrorCode, type Files } from "./fi
 export { compileFilter, type FilterSubject } from "./filter/compile.ts";
 export { globMatcher, matchesGlob } from "./glob.ts";
 export { compareText, quote, quoteList } from "./go-text.ts";
+export { type GroupEnd, groupEnd } from "./group-end.ts";
 export { deriveId, formatId, parseId } from "./ids.ts";
 export { annotateDiff, diffJobs } from "./job-diff.ts";
 export { fromJson, listToJson, toJson } from "./json.ts";

@@ -34,6 +34,10 @@ export const SINGLETON_LOG_VERSION = 10;
 export const REPLICATED_VARIABLES_LOG_VERSION = 10;
 /** Added `Task.InterpolatesAsNomad`. Older readers skip it, so it only waits for the region's own servers. */
 export const INTERPOLATION_LOG_VERSION = 11;
+/** A dispatched job is evaluated like any other, and only a job that launches by itself can be forced to. */
+export const LAUNCHES_LOG_VERSION = 11;
+/** An allocation's services are withdrawn as soon as one task's end takes the others along. */
+export const GROUP_END_LOG_VERSION = 11;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -29,6 +29,7 @@ import { defaultSchedulerConfiguration } from "./commands/scheduler-configuratio
 import { distrustSingletons } from "./commands/singleton-votes.ts";
 import { Digest, DigestHistory } from "./digest.ts";
 import { CHILD_BUCKETS, copySummary, countAs, groupSummary } from "./job-summary.ts";
+import { GROUP_END_LOG_VERSION } from "./log-version.ts";
 import type { Step } from "./step.ts";
 import { AclTable } from "./tables/acl.ts";
 import { type AllocationState, AllocationTable, type Ask, groupOf } from "./tables/allocations.ts";
@@ -43,7 +44,7 @@ import { NodePoolTable } from "./tables/node-pools.ts";
 import { isUsable, NodeTable } from "./tables/nodes.ts";
 import { OutcomeTable, REMEMBER_LONG_NS } from "./tables/outcomes.ts";
 import { OwedCopiesTable } from "./tables/owed-copies.ts";
-import { failingServicesOf, NO_SERVICES, offersServices, servicesOf } from "./tables/registrations.ts";
+import { failingServicesOf, isWindingDown, NO_SERVICES, offersServices, servicesOf } from "./tables/registrations.ts";
 import { RootKeyTable } from "./tables/root-keys.ts";
 import { ServiceTable, serviceKey } from "./tables/services.ts";
 import { SharedParts } from "./tables/shared-parts.ts";
@@ -278,7 +279,9 @@ export class State {
     allocation: AllocationState,
     before: ReadonlyMap<string, ServiceRegistration> = NO_SERVICES,
   ): void {
-    const after = this.#offered(allocation) ?? NO_SERVICES;
+    const all = this.#offered(allocation) ?? NO_SERVICES;
+    const isWithdrawn = all.size > 0 && this.logVersion >= GROUP_END_LOG_VERSION && isWindingDown(allocation);
+    const after = isWithdrawn ? NO_SERVICES : all;
     for (const [id, offered] of after) {
       if (same(offered, before.get(id))) continue;
       const CreateIndex = this.services.byId.get(id)?.CreateIndex ?? step.index;

@@ -25,13 +25,14 @@ async function identityOf(job: string, name = "default"): Promise<string> {
 }
 
 /** One allocation of a new job. */
-async function place(ID: string, n: number): Promise<void> {
+async function place(ID: string, n: number, previous?: string): Promise<void> {
   const job = mockJob({ ID });
   for (const task of job.TaskGroups[0]?.Tasks ?? []) Object.assign(task, { Name: "web", Identities: [CLOUD] });
   const { EvalID } = await region.run({ $case: "RegisterJob", value: RegisterJob.create({ Job: job }) });
   let minted = 100 * n;
   const id = () => `00000000-0000-4000-8000-${String(minted++).padStart(12, "0")}`;
   const plan = planFor({ state: region.replica.state, id }, EvalID, ID, "web", [[0, NODE.ID]]);
+  if (previous !== undefined) for (const it of plan.Placements) it.PreviousAllocations = { 0: previous };
   await region.run({ $case: "ApplyPlan", value: plan });
   const placed = [...region.replica.view.allocations.byId.values()].find(({ JobID }) => JobID === ID);
   allocations.set(ID, placed?.ID ?? "");
@@ -80,6 +81,14 @@ test.each([
   const listed = await as(token, "GET", "/v1/vars");
   expect(listed.json.map(({ Path }: { Path: string }) => Path)).toEqual(["nomad/jobs/shop", "nomad/jobs/shop/web/web"]);
   expect(await as(token, "PUT", "/v1/var/nomad/jobs/shop", { Items: { a: "b" } })).toMatchObject({ status: 403 });
+});
+
+test("a node reads the allocation that its own replaces; the task does not, and neither reads another", async () => {
+  await place("next", 4, allocations.get("*"));
+  const ofNode = `alloc:${allocations.get("next")}:${NODE.SecretID}`;
+  expect(await statusOf(ofNode, `/v1/allocation/${allocations.get("*")}`)).toBe(200);
+  expect(await statusOf(ofNode, `/v1/allocation/${allocations.get("shop")}`)).toBe(404);
+  expect(await statusOf(await identityOf("next"), `/v1/allocation/${allocations.get("*")}`)).toBe(404);
 });
 
 test("a policy for a job, holds for the job's tasks alone", async () => {

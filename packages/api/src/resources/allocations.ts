@@ -3,7 +3,7 @@ import type { AllocationListResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
 import type { AllocationView, StateView } from "@steppe/state";
 import type { Found } from "@steppe/watch";
-import { may, ofAllocation } from "../access/rules.ts";
+import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import { allocationJson } from "../http/job-payload.ts";
 import { boolParam, type Params, textParam } from "../http/params.ts";
 import { fields, one, rows } from "../http/replies.ts";
@@ -24,13 +24,19 @@ const DERIVED = [
   "SigningKeyID",
 ] as const;
 
+/** A node waits for the end of the allocation that one of its own replaces. */
+const readAllocation: AccessRule<{ readonly AllocID: string }> = (access, request, view) => {
+  const replacesIt = request.AllocID !== "" && request.AllocID === access.workload?.previousAllocId;
+  return replacesIt ? undefined : ofAllocation("read-job")(access, request, view);
+};
+
 export const ALLOCATION_ROWS = rows<AllocationListResponse>("Allocations", "AllocListStub");
 
 export const allocations: Methods<"allocations"> = {
   get: {
     kind: "read",
     summary: "Read an allocation",
-    access: ofAllocation("read-job"),
+    access: readAllocation,
     merged: false,
     fromReplica: true,
     http: {

@@ -205,6 +205,19 @@ test("allocation: shutdown delay of the group passes before the kill", async () 
   await stopping;
 });
 
+test("allocation: a task fails, the others end after the group's delay, sidecars last, and only then it has failed", async () => {
+  const lasting = { Config: { run_for: "1h", kill_after: "1s" } };
+  const proxy = { ...lasting, Name: "proxy", Lifecycle: { Hook: "prestart", Sidecar: true } };
+  const tasks = [{ Config: { run_for: "1s", exit_code: 2 } }, { ...lasting, Name: "other" }, proxy];
+  await run(jobOf(tasks, {}, { ShutdownDelay: 5e9 }));
+  await clock.advance(5999);
+  expect([types("other").at(-1), types("proxy").at(-1)]).toEqual(["Sibling Task Failed", "Sibling Task Failed"]);
+  await clock.advance(1001);
+  expect([task("other").State, task("proxy").State, statuses().at(-1)]).toEqual(["dead", "running", "running"]);
+  await clock.advance(1000);
+  expect(statuses().at(-1)).toBe("failed");
+});
+
 test("health: running for the minimum time, healthy; without an update block, not told", async () => {
   await run(jobOf([{ Config: { run_for: "1h" } }], {}, { Update: { MinHealthyTime: 10e9 } }));
   await clock.advance(9999);

@@ -1,11 +1,22 @@
 // One allocation: its tasks in their order, its status, its health, its files.
 //
-// 1. The status is a function of the tasks' states; terminal once every task is dead, and for a singleton no sooner.
+// 1. The status is a function of the tasks' states; terminal once every task is dead. A failure shows when only
+//    poststop tasks are left, and for a singleton when none is.
 // 2. `report` is called after every change, with all there is to tell; the newest outweighs older ones.
 // 3. What is needed to take the allocation up again is on disk before `report` is called. If the disk refuses it, a
 //    new allocation fails; one that runs goes on, and is written as soon as it can be.
 
-import { coreSpeed, MILLISECOND, own, STOPPED_BY_NODE, SteppeError, setOwn, singletonPolicyOf } from "@steppe/model";
+import {
+  coreSpeed,
+  type GroupEnd,
+  groupEnd,
+  MILLISECOND,
+  own,
+  STOPPED_BY_NODE,
+  SteppeError,
+  setOwn,
+  singletonPolicyOf,
+} from "@steppe/model";
 import {
   AllocationUpdate,
   AllocNetworkStatus,
@@ -31,7 +42,8 @@ import type { AllocationSnapshot, AllocationStore } from "./allocation-store.ts"
 import { type ClientStatus, clientStatus, type StatusAndReason } from "./client-status.ts";
 import { adoptFormerSupervisor } from "./former-supervisor.ts";
 import { HealthJudge } from "./health-judge.ts";
-import { type KillCause, killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
+import { killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
+import { awaitRemoteEnd } from "./previous-allocation.ts";
 import { RUN_TOO_LONG, RunLimit } from "./run-limit.ts";
 import { type StepParts, stepsOf, tokenOf } from "./steps.ts";
 import {
@@ -77,6 +89,8 @@ export class AllocRunner {
   /** Before its tasks begin: for the allocation that it replaces to end, and then for that one's disk. */
   waitsFor: "previous" | "disk" | undefined;
   #stopping = false;
+  /** The end of one task is taking the others along. */
+  #isWindingDown = false;
   #detached = false;
   #settling = false;
   #isHeld = false;
@@ -166,7 +180,7 @@ export class AllocRunner {
     return this.#ended.promise;
   }
 
-  /** `previous`: an allocation on this node that this one replaces, which is to end first. */
+  /** The allocation that this one replaces is to end first. `previous`: that one, if it is on this node. */
   async start(previous?: Pick<AllocRunner, "ended" | "root">): Promise<void> {
     const refusal = this.#store();
     this.waitsFor = "previous";
@@ -174,7 +188,7 @@ export class AllocRunner {
       const ttl = this.#assigned.ClientStatus === "pending" ? 0 : (singletonPolicyOf(this.#job)?.ttl ?? 0);
       await this.#fence.outwaitPredecessor(ttl / MILLISECOND);
     }
-    await Promise.race([previous?.ended, this.#stopAsked.promise]);
+    await Promise.race([previous?.ended ?? this.#awaitRemoteEnd(), this.#stopAsked.promise]);
     this.waitsFor = "disk";
     const problem = this.#stopping || this.#detached || refusal ? undefined : await this.#takeDisk(previous?.root);
     this.waitsFor = undefined;
@@ -189,6 +203,19 @@ export class AllocRunner {
     }
     this.#settling = false;
     this.#settle();
+  }
+
+  /** A singleton's lease already keeps two allocations apart. */
+  async #awaitRemoteEnd(): Promise<void> {
+    const { reads, node, clock } = this.#parts;
+    const previous = { id: this.#assigned.PreviousAllocation, token: tokenOf(this.#assigned, node) };
+    if (previous.id === "" || this.#fence !== undefined) return;
+    await awaitRemoteEnd(
+      previous,
+      reads.allocations,
+      clock,
+      AbortSignal.any([this.#stopped.signal, this.#closing.signal]),
+    );
   }
 
   /** Resolves with why nothing came of a sticky disk that the allocation before it had. */
@@ -416,14 +443,19 @@ export class AllocRunner {
       await Promise.race([this.ended, this.#parts.clock.after(delayNs / 1e6, this.#closing.signal).catch(() => {})]);
     }
     for (const wave of killWaves(this.#standings())) {
+      if (this.#detached) return;
       await Promise.all(wave.map((name) => this.#tasks.get(name)?.kill(because, this.#assigned.NoShutdownDelay)));
     }
   }
 
-  /** A terminal status releases a singleton's lease, so a failed task does not count while others are alive. */
+  /**
+   * A terminal status frees the allocation's ports and lets its replacement start, so a failed task does not count while
+   * others are being stopped. It also releases a singleton's lease, which poststop tasks need too.
+   */
   #status(): StatusAndReason {
     const states = this.#states();
-    const alive = this.#fence === undefined ? [] : states.filter(({ State }) => State !== "dead");
+    const waits = this.#fence !== undefined || killWaves(this.#standings()).length > 0;
+    const alive = waits ? states.filter(({ State }) => State !== "dead") : [];
     return clientStatus(alive.length > 0 ? alive : states);
   }
 
@@ -454,6 +486,7 @@ export class AllocRunner {
       address: () => this.#network.current?.address ?? "",
       runs: (task) =>
         !this.#stopping &&
+        groupEnd(this.#standings()) === undefined &&
         (task === "" ? clientStatus(this.#states()).status : this.#tasks.get(task)?.state.State) === "running",
       variables: (name) => {
         const [runner, network] = [this.#tasks.get(name), this.#network.current];
@@ -480,9 +513,10 @@ export class AllocRunner {
       // While stopping, only what runs after all others is still started.
       if (!stopping || runner?.task.Lifecycle?.Hook === "poststop") runner?.release();
     }
-    if (step.kill === undefined || stopping) return;
-    const because = eventOf(step.kill.cause);
-    for (const name of step.kill.names) void this.#tasks.get(name)?.kill(because);
+    if (step.kill === undefined || stopping || this.#isWindingDown) return;
+    this.#isWindingDown = true;
+    for (const name of step.kill.names) this.#tasks.get(name)?.tell(eventOf(step.kill.cause));
+    void this.#killInOrder();
   }
 
   /** Returns why it failed, if it did. */
@@ -524,7 +558,8 @@ export class AllocRunner {
   }
 
   #judgeHealth(): void {
-    if (this.#stopping) return;
+    // As with the status, the verdict waits for the tasks that a failure takes along.
+    if (this.#stopping || nextStep(this.#standings()).kill !== undefined) return;
     const states = new Map([...this.#tasks].map(([name, task]) => [name, task.state]));
     const inDeployment = this.#assigned.DeploymentID !== "";
     const checks = this.#services.standing();
@@ -593,7 +628,7 @@ function groupOf(job: Job, assigned: AssignedAllocation): TaskGroup {
   return group;
 }
 
-function eventOf(cause: KillCause): happen.Happening {
+function eventOf(cause: GroupEnd): happen.Happening {
   switch (cause.kind) {
     case "sibling":
       return happen.siblingFailed(cause.task);

@@ -61,6 +61,15 @@ test("lifecycle: the last main task's end takes the sidecars along", () => {
   expect(step.kill).toEqual({ names: ["proxy"], cause: { kind: "main-dead" } });
 });
 
+test("lifecycle: sidecars stay while a poststart task runs", () => {
+  const tasks = [
+    standing("a", "done"),
+    standing("up", "running", "poststart"),
+    standing("proxy", "running", "prestart", true),
+  ];
+  expect(nextStep(tasks).kill).toBeUndefined();
+});
+
 test("kill order: leader, then the others, then sidecars", () => {
   const tasks = [
     standing("proxy", "running", "prestart", true),

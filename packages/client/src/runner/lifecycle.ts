@@ -1,4 +1,5 @@
 // Which tasks of a group may start and which must end, given where all of them stand. Pure.
+import { type GroupEnd, groupEnd } from "@steppe/model";
 import type { Task, TaskState } from "@steppe/proto";
 
 export interface TaskStanding {
@@ -8,13 +9,11 @@ export interface TaskStanding {
   readonly released: boolean;
 }
 
-export type KillCause = { readonly kind: "sibling"; readonly task: string } | { readonly kind: "leader" | "main-dead" };
-
 export interface LifecycleStep {
   /** Names of tasks to let go. */
   readonly release: readonly string[];
   /** Tasks that others' ends take along. */
-  readonly kill?: { readonly names: readonly string[]; readonly cause: KillCause };
+  readonly kill?: { readonly names: readonly string[]; readonly cause: GroupEnd };
 }
 
 const hook = (standing: TaskStanding) => standing.task.Lifecycle?.Hook ?? "";
@@ -54,22 +53,12 @@ function succeeded(task: TaskStanding): boolean {
   return isDead(task) && !task.state.Failed;
 }
 
-/** First match decides: a failure takes all others along, a leader's end too, and the last main task's end the sidecars. */
 function decideKill(tasks: readonly TaskStanding[]): LifecycleStep["kill"] {
-  const alive = tasks.filter((task) => !isDead(task) && hook(task) !== "poststop");
-  if (alive.length === 0) return undefined;
-  const names = (some: readonly TaskStanding[]) => some.map((task) => task.task.Name);
-  const failed = tasks.find((task) => isDead(task) && task.state.Failed && hook(task) !== "poststop");
-  if (failed !== undefined) return { names: names(alive), cause: { kind: "sibling", task: failed.task.Name } };
-  if (tasks.some((task) => task.task.Leader && isDead(task))) return { names: names(alive), cause: { kind: "leader" } };
-  const mains = tasks.filter((task) => hook(task) === "");
-  if (mains.length === 0 || !mains.every(isDead)) return undefined;
-  // A poststart task that runs to its end is left to do so.
-  const lingering = alive.filter((task) => isSidecar(task) || !task.released);
-  return lingering.length === 0 ? undefined : { names: names(lingering), cause: { kind: "main-dead" } };
+  const [names, cause] = [killWaves(tasks).flat(), groupEnd(tasks)];
+  return cause === undefined || names.length === 0 ? undefined : { names, cause };
 }
 
-/** The order in which a stopped allocation's tasks are killed: each wave ends before the next begins. */
+/** The order in which an allocation's tasks are killed, for any reason: each wave ends before the next begins. */
 export function killWaves(tasks: readonly TaskStanding[]): readonly (readonly string[])[] {
   const alive = tasks.filter((task) => !isDead(task) && hook(task) !== "poststop");
   const wave = (test: (task: TaskStanding) => boolean) => alive.filter(test).map((task) => task.task.Name);

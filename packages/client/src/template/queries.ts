@@ -12,7 +12,9 @@ import type { Query } from "../query.ts";
 import type { LastKnown, RegionInstance } from "./last-known.ts";
 
 /** The region's variables and services, and other nodes. */
-export type RegionReads = Pick<RegionServices, "variables" | "services" | "clientCalls">;
+export type RegionReads = Pick<RegionServices, "variables" | "services" | "clientCalls"> & {
+  readonly allocations: Pick<RegionServices["allocations"], "get">;
+};
 
 export interface ReadContext {
   readonly reads: RegionReads;

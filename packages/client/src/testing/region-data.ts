@@ -60,6 +60,7 @@ export function createRegionData(): RegionData {
       changed();
     },
     reads: {
+      allocations: { get: async () => ({ Meta: undefined, Allocation: undefined }) },
       clientCalls: {
         async *open() {
           yield await unused();

@@ -61,6 +61,19 @@ const offered = (ledger: Ledger) =>
   [...ledger.state.services.byId.values()].map((it) => `${it.ServiceName}@${it.AllocID}`).sort();
 
 describe("services", () => {
+  test.each([
+    [10, 1],
+    [11, 0],
+  ])("at log version %i, an allocation whose leader has ended offers %i while it still runs", (Version, count) => {
+    const job = offeringJob();
+    for (const task of job.TaskGroups[0]?.Tasks ?? []) task.Leader = true;
+    const { ledger, report } = world(job);
+    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    report(0, "running");
+    report(0, "running", "dead");
+    expect(offered(ledger)).toHaveLength(count);
+  });
+
   test("an allocation that runs: offers its group's and its running tasks', with address, port and filled tags", () => {
     const { ledger, allocations, nodes, report } = world();
     expect(offered(ledger)).toEqual([]);

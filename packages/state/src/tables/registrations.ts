@@ -2,7 +2,7 @@
 // Which services of the provider `nomad` an allocation offers. They follow from the state alone: what runs, where,
 // and what its job says. So no node agent can forget to take one back. A node reports only the texts and addresses that
 // it alone knows; for an older agent, references are filled in here as far as the state allows.
-import { checkedService, type GivenPort, givenPorts, own, resolveTarget } from "@steppe/model";
+import { checkedService, type GivenPort, givenPorts, groupEnd, own, resolveTarget } from "@steppe/model";
 import { type Node, type ResolvedService, type Service, ServiceRegistration, type TaskGroup } from "@steppe/proto";
 import type { AllocationView, StateView } from "../view.ts";
 import { groupOf } from "./allocations.ts";
@@ -45,6 +45,12 @@ export function servicesOf(
     }
   }
   return found;
+}
+
+/** Its node is stopping the remaining tasks, and their shutdown delays are meant to pass without traffic. */
+export function isWindingDown({ Job, TaskGroup, TaskStates }: AllocationView): boolean {
+  const tasks = groupOf(Job, TaskGroup)?.Tasks ?? [];
+  return groupEnd(tasks.map((task) => ({ task, state: own(TaskStates, task.Name) }))) !== undefined;
 }
 
 export const NO_SERVICES: ReadonlyMap<string, ServiceRegistration> = new Map();

@@ -1,0 +1,42 @@
+// Waits for the allocation that a new one replaces, when that one is on another node.
+import { type Clock, MILLISECOND, pause, type RegionServices, SteppeError } from "@steppe/model";
+import { type Allocation, QueryOptions } from "@steppe/proto";
+
+/** For the other node to hear of the stop, and to report the end. */
+const REPORT_MS = 15_000;
+const RETRY_MS = 1_000;
+
+/**
+ * Resolves once it has ended, or should have: a node that has died reports nothing, and must not hold up the replacement.
+ * Never rejects. Servers of earlier releases deny the read if access control is on, and then nothing is waited for.
+ */
+export async function awaitRemoteEnd(
+  previous: { readonly id: string; readonly token: string },
+  allocations: Pick<RegionServices["allocations"], "get">,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<void> {
+  const beganMs = clock.monotonicMs();
+  let limitMs = REPORT_MS;
+  let MinQueryIndex = 0;
+  for (let leftMs = limitMs; leftMs > 0 && !signal.aborted; leftMs = beganMs + limitMs - clock.monotonicMs()) {
+    const MaxQueryTime = Math.ceil(leftMs) * MILLISECOND;
+    const Query = QueryOptions.create({ AuthToken: previous.token, MinQueryIndex, MaxQueryTime });
+    try {
+      const call = { signal, timeoutMs: leftMs + RETRY_MS };
+      const { Allocation, Meta } = await allocations.get({ Query, AllocID: previous.id }, call);
+      if (Allocation?.ClientStatus !== "pending" && Allocation?.ClientStatus !== "running") return;
+      limitMs = REPORT_MS + longestStopMs(Allocation);
+      MinQueryIndex = Meta?.Index ?? 0;
+    } catch (error) {
+      if (error instanceof SteppeError && ["permission-denied", "not-found"].includes(error.code)) return;
+      await pause(clock, RETRY_MS, signal);
+    }
+  }
+}
+
+/** As if its tasks were stopped one after another. */
+function longestStopMs({ Job, TaskGroup }: Allocation): number {
+  const { ShutdownDelay = 0, Tasks = [] } = Job?.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
+  return Tasks.reduce((sum, task) => sum + task.ShutdownDelay + (task.KillTimeout ?? 0), ShutdownDelay) / MILLISECOND;
+}
