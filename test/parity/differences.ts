@@ -359,6 +359,23 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
+      subject: "a replacement whose predecessor is on another node",
+      steppe: "waits for it to end, but at most for its shutdown delays, its kill timeouts and 15 s",
+      nomad: "waits until it has ended or its node is down",
+      reason: "A node that has died must not hold up the replacement.",
+      evidence: [],
+    },
+    {
+      subject: "reverting a dispatched job",
+      steppe: "allowed",
+      nomad: "refused, with a message about its payload",
+      reason: "A dispatched job that was stopped by mistake can run again.",
+      evidence: [
+        ["calls-dispatched/revert", { evaluates: true }],
+        ["calls-periodic-dispatched/revert", { evaluates: false }],
+      ],
+    },
+    {
       subject: "periodic jobs and daylight saving time",
       steppe:
         "no launch at a time that the clocks skip; one launch at a time that occurs twice, unless the schedule repeats within the hour",

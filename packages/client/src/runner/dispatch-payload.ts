@@ -11,7 +11,8 @@ export function dispatchPayloadStep(job: Job, task: Task, local: string): Presta
     name: "dispatch_payload",
     run: async ({ recovered }) => {
       const file = task.DispatchPayload?.File ?? "";
-      if (!written && !recovered && file !== "" && job.Payload.length > 0) {
+      // As in Nomad, a dispatch without a payload gives an empty file.
+      if (!written && !recovered && file !== "" && (job.Dispatched || job.Payload.length > 0)) {
         const path = join(local, file);
         if (!isInside(local, path)) throw new EscapeError(path);
         writeInside(dirname(local), path, job.Payload, { mode: 0o777 });

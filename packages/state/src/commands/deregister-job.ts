@@ -6,7 +6,7 @@ import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { cancelWaiting } from "./blocked-evaluations.ts";
 import { cancelActive } from "./deployment-course.ts";
-import { createEvaluation } from "./evaluations.ts";
+import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carrySource } from "./register-job.ts";
 
 /** Stops a job, or with Purge removes it and all it had. An unknown job is no error. */
@@ -20,7 +20,7 @@ export function deregisterJob(state: State, step: Step, command: DeregisterJob):
   else stop(state, step, job);
   // A stopped job waits for neither room nor time, and would not be dead while it did.
   cancelWaiting(state, step, command, `job ${command.JobID} stopped`);
-  const evaluates = spec.Periodic === undefined && spec.ParameterizedJob === undefined;
+  const evaluates = spec.Periodic === undefined && !isDispatchable(state, spec);
   const current = command.Purge ? { ...spec, JobModifyIndex: step.index } : job.job;
   const evaluation = evaluates
     ? createEvaluation(state, step, current, "job-deregister", { Priority: command.EvalPriority || spec.Priority })

@@ -1,4 +1,6 @@
+import { isParameterized } from "@steppe/model";
 import { type EvaluateJob, Evaluation, type Job, type Outcome, type UpsertEvaluations } from "@steppe/proto";
+import { LAUNCHES_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
@@ -32,12 +34,17 @@ export function createEvaluation(
   return evaluation;
 }
 
+/** Whether it is a template for dispatches. Earlier log versions took its children for templates too. */
+export function isDispatchable({ logVersion }: Pick<State, "logVersion">, job: Job): boolean {
+  return logVersion >= LAUNCHES_LOG_VERSION ? isParameterized(job) : job.ParameterizedJob !== undefined;
+}
+
 /** Makes a new evaluation of a job as it stands. */
 export function evaluateJob(state: State, step: Step, command: EvaluateJob): Outcome {
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job === undefined) return refuse(step, "refused", "job not found");
   if (job.job.Periodic !== undefined) return refuse(step, "refused", "can't evaluate periodic job");
-  if (job.job.ParameterizedJob !== undefined) return refuse(step, "refused", "can't evaluate parameterized job");
+  if (isDispatchable(state, job.job)) return refuse(step, "refused", "can't evaluate parameterized job");
   if (command.ForceReschedule) {
     for (const allocation of job.allocations) {
       if (allocation.ClientStatus !== "failed" || allocation.DesiredStatus !== "run") continue;

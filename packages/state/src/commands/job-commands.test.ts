@@ -1,5 +1,13 @@
 import { mockBatchJob, mockJob } from "@steppe/model/internal";
-import { DispatchJob, type Job, JobSubmission, RegisterJob, ScaleJob, TagJobVersion } from "@steppe/proto";
+import {
+  DeregisterJob,
+  DispatchJob,
+  type Job,
+  JobSubmission,
+  RegisterJob,
+  ScaleJob,
+  TagJobVersion,
+} from "@steppe/proto";
 import { describe, expect, test } from "vitest";
 import { decodeSnapshot } from "../decode-snapshot.ts";
 import { encodeSnapshot } from "../encode-snapshot.ts";
@@ -36,6 +44,16 @@ describe("dispatch job", () => {
     );
     return ledger;
   }
+
+  test.each([
+    [10, false],
+    [11, true],
+  ])("at log version %i, stopping a child makes an evaluation: %s", (Version, evaluates) => {
+    const ledger = world();
+    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    const value = DeregisterJob.create({ Namespace: "default", JobID: ledger.run(dispatch({})).JobID });
+    expect(ledger.run({ $case: "DeregisterJob", value }).EvalID !== "").toBe(evaluates);
+  });
 
   test("a parameterized job: starts a child of its own with an evaluation, in one step", () => {
     const ledger = world();

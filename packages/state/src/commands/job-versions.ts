@@ -3,7 +3,7 @@ import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { markStable } from "./deployment-course.ts";
-import { createEvaluation } from "./evaluations.ts";
+import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carrySource, putJob, singletonConflict } from "./register-job.ts";
 
 /** Registers an older version again. Its specification becomes the newest version. */
@@ -23,7 +23,7 @@ export function revertJob(state: State, step: Step, command: RevertJob): Outcome
   const source = job.sourceOf(JobVersion);
   const stored = putJob(state, step, target, job);
   carrySource(state, stored, source);
-  const evaluates = stored.job.Periodic === undefined && stored.job.ParameterizedJob === undefined;
+  const evaluates = stored.job.Periodic === undefined && !isDispatchable(state, stored.job);
   const evaluation = evaluates ? createEvaluation(state, step, stored.job, "job-register") : undefined;
   state.refreshStatus(step, stored);
   return done(step, {

@@ -1,5 +1,6 @@
-import { periodicChild } from "@steppe/model";
+import { isPeriodicActive, periodicChild } from "@steppe/model";
 import type { LaunchPeriodic, Outcome } from "@steppe/proto";
+import { LAUNCHES_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
@@ -17,12 +18,12 @@ export function launchPeriodic(state: State, step: Step, command: LaunchPeriodic
     return refuse(step, "stale-term", "the lease term has passed");
   if (parent === undefined) return refuse(step, "refused", "job not found");
   if (parent.job.Periodic === undefined) return refuse(step, "refused", "can't force launch non-periodic job");
-  if (parent.job.Stop) {
-    const { ID, Namespace } = parent.job;
+  if (state.logVersion >= LAUNCHES_LOG_VERSION ? !isPeriodicActive(parent.job) : parent.job.Stop) {
+    const [id, namespace] = [JSON.stringify(parent.job.ID), parent.job.Namespace];
     return refuse(
       step,
       "refused",
-      `force launch for job ${JSON.stringify(ID)} failed: can't force run non-tracked job ${ID} (${Namespace})`,
+      `force launch for job ${id} failed: can't force run non-tracked job ${id} (${namespace})`,
     );
   }
   if (isSingleton(state, parent.job) && !(command.Forced && state.singletons.get(parent.key)?.Status === "held")) {

@@ -8,7 +8,7 @@ import { groupOf } from "../tables/allocations.ts";
 import { JobState } from "../tables/jobs.ts";
 import type { StateView } from "../view.ts";
 import { cancelActive } from "./deployment-course.ts";
-import { createEvaluation } from "./evaluations.ts";
+import { createEvaluation, isDispatchable } from "./evaluations.ts";
 
 /** Creates or updates a job, with its evaluation, as one step. An unchanged specification makes no new version. */
 export function registerJob(state: State, step: Step, command: RegisterJob): Outcome {
@@ -127,7 +127,7 @@ export function transitionConflict(state: StateView, job: Job, before: Job): str
   if (before.Type !== job.Type) return `cannot update job from type ${quote(before.Type)} to ${quote(job.Type)}`;
   return (
     formConflict("periodic", before.Periodic !== undefined, job.Periodic !== undefined) ??
-    formConflict("parameterized", before.ParameterizedJob !== undefined, job.ParameterizedJob !== undefined) ??
+    formConflict("parameterized", isDispatchable(state, before), isDispatchable(state, job)) ??
     singletonConflict(state, job, before)
   );
 }
