@@ -17,6 +17,7 @@ attempt env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
 attempt npm run sim -- --seeds 300 --first "$STEPPE_SEED"
 attempt npm run sim -- --failover --seeds 200 --first "$STEPPE_SEED"
 attempt npm run sim -- --singleton --seeds 200 --first "$STEPPE_SEED"
+attempt env STEPPE_JOBS=500 scripts/isolated.sh npm run test:parity -- scenarios -t generated
 attempt vitest run --project release
 attempt scripts/isolated.sh npm run test:slow
 # What a newcomer runs, on a machine that has a network.

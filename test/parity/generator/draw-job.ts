@@ -1,0 +1,133 @@
+// Draws a job and its releases from a seed. Pure.
+import { type SeededRandom, seededRandom } from "../../../packages/sim/src/kernel/random.ts";
+import { drawTasks } from "./draw-tasks.ts";
+import { drawMeta, drawTags, PORT_LABELS, type Scope, some } from "./draw-values.ts";
+import type { Dispatch, Ending, JobPlan, Release, Update } from "./plan.ts";
+
+export function drawJob(seed: number): JobPlan {
+  const random = seededRandom(`job ${seed}`);
+  const type = random.pick([
+    "service",
+    "service",
+    "service",
+    "service",
+    "batch",
+    "batch",
+    "batch",
+    "system",
+    "sysbatch",
+  ] as const);
+  const isBatch = type.endsWith("batch");
+  const dispatch = isBatch && random.chance(0.5) ? drawDispatch(random.child("dispatch")) : undefined;
+  const [jobMeta, groupMeta] = [drawMeta(random, "job"), drawMeta(random, "group")];
+  const scope = {
+    isPinned: type.startsWith("sys") || random.chance(0.5),
+    ports: some(random, PORT_LABELS, 0.4),
+    metaKeys: [
+      ...Object.keys({ ...jobMeta, ...groupMeta }),
+      ...(dispatch?.required ?? []),
+      ...(dispatch?.optional ?? []),
+    ],
+  };
+  const reschedules = type.startsWith("sys") ? 0 : random.pick([0, 0, 0, 1, 1, 2]);
+  const drawReleases = {
+    service: serviceReleases,
+    system: systemReleases,
+    batch: batchRelease,
+    sysbatch: batchRelease,
+  };
+  const releases = drawReleases[type](random.child("releases"), scope, reschedules);
+  return {
+    id: random.pick(["app", "my-app", "shop.api", "Report_2"]),
+    type,
+    group: random.pick(["g", "web-tier", "cache.v1"]),
+    isPinned: scope.isPinned,
+    jobMeta,
+    groupMeta,
+    ports: scope.ports,
+    reschedules,
+    rulesIn: random.pick(["job", "group"]),
+    isPeriodic: isBatch && random.chance(0.2),
+    dispatch,
+    releases: type === "sysbatch" ? releases.map((it) => ({ ...it, count: 1 })) : releases,
+  };
+}
+
+function drawDispatch(random: SeededRandom): Dispatch {
+  const required = some(random, ["user", "input-file"], 0.5);
+  const optional = some(random, ["limit", "dry-run", "out.format", "owner"], 0.5);
+  const given = [...required, ...some(random, optional, 0.5)];
+  return {
+    required,
+    optional,
+    meta: Object.fromEntries(given.map((key) => [key, random.pick(["ada", "a b", "", "$HOME", "50%"])])),
+    payload: random.pick([undefined, "payload\n", '{"ü": 1}']),
+  };
+}
+
+function batchRelease(random: SeededRandom, scope: Scope, reschedules: number): Release[] {
+  const ending = random.pick<Ending>([
+    "mains end",
+    "mains end",
+    "leader ends",
+    "leader ends",
+    "task fails",
+    "task fails",
+    "poststop fails",
+    "stopped",
+  ]);
+  const mayHavePoststop = ending !== "task fails" || reschedules === 0;
+  const tasks = drawTasks(random, scope, { ending, isBatch: true, mayFailEarly: true, mayHavePoststop });
+  return [{ ...tasks, name: "first", count: random.pick([1, 1, 1, 1, 2]), tags: [], update: undefined, isBad: false }];
+}
+
+function systemReleases(random: SeededRandom, scope: Scope): Release[] {
+  const update = { maxParallel: 1, canary: 0, autoPromote: false, autoRevert: random.chance(0.5) };
+  const names = random.chance(0.5) ? ["first"] : ["first", "second"];
+  return names.map((name) => lasting(random.child(name), scope, "stopped", { name, count: 1, update, isBad: false }));
+}
+
+function serviceReleases(random: SeededRandom, scope: Scope): Release[] {
+  const story = random.pick([
+    "stop",
+    "crash",
+    "crash",
+    "bad start",
+    "in place",
+    "update",
+    "update",
+    "bad update",
+    "bad update",
+  ]);
+  const canary = random.pick([0, 0, 1]);
+  const update: Update = {
+    maxParallel: random.pick([1, 2]),
+    canary,
+    autoPromote: canary > 0 && random.chance(0.5),
+    autoRevert: random.chance(0.5),
+  };
+  const count = random.pick([1, 1, 2]);
+  const release = (name: string, ending: Ending, more: Partial<Release> = {}) =>
+    lasting(random.child(name), scope, ending, { name, count, update, isBad: false, ...more });
+  // One allocation at a time, or a second one would be stopped at a moment that nothing defines.
+  const bad = { isBad: true, update: { ...update, maxParallel: 1 } };
+  if (story === "crash") return [release("first", "task fails")];
+  if (story === "bad start") return [release("first", "task fails", { ...bad, count: 1 })];
+  const first = release("first", "stopped");
+  if (story === "in place") return [first, { ...first, count: random.pick([1, 2]), tags: [...first.tags, "changed"] }];
+  if (story === "update")
+    return [first, release("second", "stopped", { count: random.pick([count, count, 3 - count]) })];
+  if (story === "bad update")
+    return [first, release("second", random.pick(["task fails", "task fails", "stuck"]), bad)];
+  return [first];
+}
+
+function lasting(
+  random: SeededRandom,
+  scope: Scope,
+  ending: Ending,
+  rest: Pick<Release, "name" | "count" | "update" | "isBad">,
+): Release {
+  const wanted = { ending, isBatch: false, mayFailEarly: rest.isBad, mayHavePoststop: ending === "stopped" };
+  return { ...drawTasks(random, scope, wanted), tags: drawTags(random, scope), ...rest };
+}
