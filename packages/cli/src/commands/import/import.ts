@@ -19,7 +19,10 @@ const SOURCE_FLAGS = section("Source options", {
   "from-tls-server-name": flag.text("NAME", "Server name to expect in the certificate of Nomad's agent."),
 });
 
-type Outcome = Finding["state"] | "written" | "failed";
+const PARTIAL_VIEW =
+  "Warning: Nomad lists only what the token may see, so objects may be missing above. Pass a management token with -from-token or STEPPE_IMPORT_TOKEN.";
+
+type Outcome = Finding["state"] | "written" | "partial" | "failed";
 
 export const importFromNomad = apiCommand({
   usage: "import -from URL [-apply] [options]",
@@ -27,7 +30,8 @@ export const importFromNomad = apiCommand({
   a running Nomad cluster. Nomad is only read. Without -apply, this is a dry run that shows what would be imported and
   whether each job can run on Steppe. It is safe to run the import again.
 
-  Exit codes: 0 success; 1 an object failed to import; 2 an object differs in Steppe and was not overwritten.`,
+  Exit codes: 0 success; 1 an object failed to import; 2 an object differs in Steppe and was not overwritten; 3 the
+  import is incomplete, because the token may not see everything or Steppe cannot store a field.`,
   flags: {
     apply: flag.switch("Perform the import. Imported jobs start on Steppe, and keep running on Nomad."),
     overwrite: flag.switch("With -apply, also replace objects that already exist in Steppe and differ."),
@@ -39,6 +43,7 @@ export const importFromNomad = apiCommand({
     await requireSteppe(api);
     // Fails at once, and only once, if there is no Nomad at that address.
     await source.call("GET /v1/status/leader");
+    const isAllVisible = await seesEverything(source);
     const outcomes: Outcome[] = [];
     for (const kind of [...KINDS, jobs]) outcomes.push(...(await importKind(kind, source, api, flags)));
     const counts = [...Map.groupBy(outcomes, (it) => it)].map(([name, { length }]) => `${length} ${name}`);
@@ -46,7 +51,10 @@ export const importFromNomad = apiCommand({
     if (!flags.apply) print("Nothing was written; add -apply to import.");
     if (outcomes.includes("differs"))
       print("Objects that differ were left unchanged; add -apply -overwrite to replace them.");
-    return outcomes.includes("failed") ? 1 : outcomes.includes("differs") ? 2 : 0;
+    if (!isAllVisible) print(styled("bold", PARTIAL_VIEW));
+    if (outcomes.includes("failed")) return 1;
+    if (outcomes.includes("differs")) return 2;
+    return isAllVisible && !outcomes.includes("partial") ? 0 : 3;
   },
 });
 
@@ -69,6 +77,17 @@ function connectSource(flags: Flags<typeof SOURCE_FLAGS>): Api {
     return source.connection.transport(request);
   };
   return source.with({ transport });
+}
+
+/** Nomad filters its lists by the token's policies without saying so. */
+async function seesEverything(source: Api): Promise<boolean> {
+  try {
+    const { Type, AccessorID } = await source.call("GET /v1/acl/token/self");
+    return Type === "management" || AccessorID === "acls-disabled";
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return isAclOff(error);
+  }
 }
 
 /** NOMAD_ADDR is likely to still name Nomad, which must not be written to. */
@@ -103,10 +122,12 @@ async function importKind(kind: Kind, source: Api, target: Api, choices: Choices
 
 async function importItem({ name, compare }: Item, { apply, overwrite }: Choices): Promise<Outcome> {
   try {
-    const { state, notes = [], write } = await compare();
-    if (!apply || !(state === "new" || (state === "differs" && overwrite))) return report(name, state, notes);
-    await write?.();
-    return report(name, "written", notes);
+    const { state, notes = [], dropped = [], write } = await compare();
+    const writes = apply && (state === "new" || (state === "differs" && overwrite));
+    if (writes) await write?.();
+    const outcome = writes ? "written" : state;
+    if (dropped.length === 0 || outcome === "differs") return report(name, outcome, [...notes, ...dropped]);
+    return report(name, "partial", [...notes, ...dropped, `the rest is ${outcome}`]);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return isAclOff(error)

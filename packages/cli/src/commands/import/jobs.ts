@@ -3,6 +3,8 @@ import { ignoreStatus, type Job, type JobListStub, type JobPlan } from "@steppe/
 import type { Api } from "../../api/connection.ts";
 import { failuresByGroup } from "../../output/placement.ts";
 import type { Finding, Kind } from "./kinds.ts";
+import { withoutAdditions } from "./nomad-additions.ts";
+import { unknownFields } from "./unknown-fields.ts";
 
 export const jobs: Kind = {
   title: "Jobs",
@@ -27,34 +29,24 @@ async function compare({ ID: id, Stop, Status, Type }: JobListStub, source: Api,
     .catch(ignoreStatus(404));
   const here = await target.call("GET /v1/job/{id}", { id }).catch(ignoreStatus(404));
   // The server needs to know whose count and meta a multiregion job shows.
-  const Job = { ...there, Region: there.Multiregion ? there.Region : "", VersionTag: null };
-  dropImplicitIdentities(Job);
+  const Region = there.Multiregion ? there.Region : "";
+  const Job = { ...withoutAdditions(there, Submission?.Source || undefined), Region, VersionTag: null };
+  const dropped = unknownFields("Job", Job);
   const { plan, notes } = await planOf(Job, target);
   const body = { Job, Submission, EnforceIndex: true, JobModifyIndex: here?.JobModifyIndex ?? 0 };
   const write = () => target.call("PUT /v1/job/{id}", { id, body });
   if (Submission === undefined) notes.push("Nomad has not stored its job file");
-  if (here === undefined) return { state: "new", notes, write };
-  if (plan.Diff == null || plan.Diff.Type === "None") return { state: "unchanged", notes };
+  if (there.VersionTag != null) notes.push(`its version tag "${there.VersionTag.Name}" stays in Nomad`);
+  if (here === undefined) return { state: "new", notes, dropped, write };
+  if (plan.Diff == null || plan.Diff.Type === "None") return { state: "unchanged", notes, dropped };
   const groups = (plan.Diff.TaskGroups ?? []).filter(({ Type }) => Type !== "None").map(({ Name }) => `group ${Name}`);
   const parts = [...(plan.Diff.Fields ?? []), ...(plan.Diff.Objects ?? [])].filter(({ Type }) => Type !== "None");
   return {
     state: "differs",
     notes: [`in ${[...parts.map(({ Name }) => Name), ...groups].join(", ")}`, ...notes],
+    dropped,
     write,
   };
-}
-
-/**
- * Nomad gives each task that it stores a default identity with its own audience, and Steppe does not. If that were
- * imported, running the unchanged job file afterwards would replace every allocation.
- */
-function dropImplicitIdentities(job: Job): void {
-  for (const task of (job.TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? [])) {
-    const { Identity } = task;
-    if (Identity?.Audience?.join() !== "nomadproject.io") continue;
-    const isInFile = Identity.Env || Identity.File || Identity.TTL || Identity.ChangeMode;
-    Object.assign(task, { Identity: isInFile ? { ...Identity, Audience: null } : null });
-  }
 }
 
 /** Before the import, the job's namespace and node pool may not exist here: the default ones stand in for them. */

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type AclRole, ApiError, ignoreStatus, type NodePool } from "@steppe/api-client";
 import type { Api } from "../../api/connection.ts";
+import { unknownFields } from "./unknown-fields.ts";
 
 export interface Kind {
   readonly title: string;
@@ -18,6 +19,8 @@ export interface Item {
 export interface Finding {
   readonly state: "new" | "unchanged" | "differs" | "skipped";
   readonly notes?: readonly string[];
+  /** Notes on settings that Steppe cannot store. */
+  readonly dropped?: readonly string[];
   write?(): Promise<unknown>;
 }
 
@@ -29,7 +32,7 @@ const namespaces: Kind = {
       name: body.Name,
       compare: async () => {
         const here = await target.call("GET /v1/namespace/{id}", { id: body.Name }).catch(ignoreStatus(404));
-        return compared(body, here, () => target.call("PUT /v1/namespace", { body }));
+        return compared("Namespace", body, here, () => target.call("PUT /v1/namespace", { body }));
       },
     }));
   },
@@ -43,7 +46,7 @@ const nodePools: Kind = {
       name: pool.Name,
       compare: async () => {
         const here = await target.call("GET /v1/node/pool/{id}", { id: pool.Name }).catch(ignoreStatus(404));
-        const finding = compared(pool, here, () => target.call("PUT /v1/node/pools", { body: pool }));
+        const finding = compared("NodePool", pool, here, () => target.call("PUT /v1/node/pools", { body: pool }));
         return finding.state === "differs" && here !== undefined && isBare(here)
           ? { ...finding, state: "new" }
           : finding;
@@ -63,10 +66,9 @@ const policies: Kind = {
     (await source.call("GET /v1/acl/policies")).map(({ Name: id }) => ({
       name: id,
       compare: async () => {
-        const { Name, Description, Rules, JobACL } = await source.call("GET /v1/acl/policy/{id}", { id });
-        const body = { Name, Description, Rules, JobACL };
+        const body = settingsIn(await source.call("GET /v1/acl/policy/{id}", { id }));
         const here = await target.call("GET /v1/acl/policy/{id}", { id }).catch(ignoreStatus(404));
-        return compared(body, here, () => target.call("PUT /v1/acl/policy/{id}", { id, body }));
+        return compared("AclPolicy", body, here, () => target.call("PUT /v1/acl/policy/{id}", { id, body }));
       },
     })),
 };
@@ -83,13 +85,13 @@ const roles: Kind = {
           here
             ? target.call("PUT /v1/acl/role/{id}", { id: here.ID, body })
             : target.call("PUT /v1/acl/role", { body });
-        return compared(roleSettings(role), here && roleSettings(here), write);
+        return compared("AclRole", roleSettings(role), here && roleSettings(here), write);
       },
     })),
 };
 
-function roleSettings({ Name, Description, Policies }: AclRole): object {
-  return { Name, Description, Policies: Policies?.toSorted((a, b) => (a.Name < b.Name ? -1 : 1)) };
+function roleSettings({ ID: _id, Policies, ...settings }: AclRole): object {
+  return { ...settingsIn(settings), Policies: Policies?.toSorted((a, b) => (a.Name < b.Name ? -1 : 1)) };
 }
 
 const variables: Kind = {
@@ -98,7 +100,8 @@ const variables: Kind = {
     (await source.call("GET /v1/vars", { namespace: asked })).map(({ Namespace: namespace, Path: id }) => ({
       name: `${id} (namespace ${namespace})`,
       compare: async () => {
-        const { Items } = await source.call("GET /v1/var/{id}", { id, namespace });
+        const there = await source.call("GET /v1/var/{id}", { id, namespace });
+        const { Items } = there;
         if (Object.keys(Items ?? {}).length === 0)
           return { state: "skipped", notes: ["the variable has no items, only a lock"] };
         const here = await target.call("GET /v1/var/{id}", { id, namespace }).catch(ignoreStatus(404));
@@ -106,7 +109,8 @@ const variables: Kind = {
         const state = here === undefined ? "new" : isDeepStrictEqual(Items, here.Items) ? "unchanged" : "differs";
         // A conflict's text would be the variable, with its secrets.
         const write = () => target.call("PUT /v1/var/{id}", request).catch(hideConflict);
-        return { state, write };
+        const notes = there.Lock == null ? [] : ["its lock stays in Nomad"];
+        return { state, notes, dropped: unknownFields("Variable", there), write };
       },
     })),
 };
@@ -119,19 +123,25 @@ function hideConflict(error: unknown): never {
 
 export const KINDS: readonly Kind[] = [namespaces, nodePools, policies, roles, variables];
 
-const BOOKKEEPING = ["CreateIndex", "ModifyIndex", "Hash"];
+/** Each server derives these itself. */
+const BOOKKEEPING = ["CreateIndex", "ModifyIndex", "Hash", "RulesJSON"];
 
-/** Goes by the fields that both sides have. */
-function compared(there: object, here: object | undefined, write: () => Promise<unknown>): Finding {
-  if (here === undefined) return { state: "new", write };
+/** Goes by the fields that both sides have, and names the others. */
+function compared(message: string, there: object, here: object | undefined, write: () => Promise<unknown>): Finding {
+  const dropped = unknownFields(message, settingsIn(there), here);
+  if (here === undefined) return { state: "new", dropped, write };
   const ours = new Map(Object.entries(here));
-  const differing = Object.entries(there)
-    .filter(([name]) => ours.has(name) && !BOOKKEEPING.includes(name))
+  const differing = Object.entries(settingsIn(there))
+    .filter(([name]) => ours.has(name))
     .filter(([name, value]) => !isDeepStrictEqual(settingsOf(value), settingsOf(ours.get(name))))
     .map(([name]) => name);
   return differing.length === 0
-    ? { state: "unchanged" }
-    : { state: "differs", notes: [`in ${differing.join(", ")}`], write };
+    ? { state: "unchanged", dropped }
+    : { state: "differs", notes: [`in ${differing.join(", ")}`], dropped, write };
+}
+
+function settingsIn(object: object): object {
+  return Object.fromEntries(Object.entries(object).filter(([name]) => !BOOKKEEPING.includes(name)));
 }
 
 /** Without what is empty or null, which the two systems write differently. */

@@ -1,0 +1,154 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
+// What Nomad's servers add to a job when they store it. The additions describe Nomad's nodes and defaults: on Steppe
+// they would keep the job from being placed, or make its unchanged job file count as an update.
+import type { Job } from "@steppe/api-client";
+
+type Group = NonNullable<Job["TaskGroups"]>[number];
+type Task = NonNullable<Group["Tasks"]>[number];
+type Service = NonNullable<Group["Services"]>[number];
+type Constraint = NonNullable<Group["Constraints"]>[number];
+
+type Implied = readonly [attribute: string, operand: string, value: string];
+/** Whether the job's source has all these texts. Undefined if Nomad has not stored the source. */
+type IsWritten = (...texts: readonly string[]) => boolean | undefined;
+
+const UNSTORED = { ID: "", CreateIndex: 0, ModifyIndex: 0 };
+const BRIDGE_PLUGINS = ["bridge", "firewall", "host-local", "loopback", "portmap"];
+
+/** The job as its author submitted it. `source` settles whether something that Nomad would add was written by hand. */
+export function withoutAdditions(job: Job, source: string | undefined): Job {
+  const isWritten: IsWritten = (...texts) =>
+    source === undefined ? undefined : texts.every((it) => source.includes(it));
+  // A secret in one group constrains all groups.
+  const secrets = (job.TaskGroups ?? []).flatMap(tasksOf).flatMap(({ Secrets }) => Secrets ?? []);
+  const ofJob = secrets.map(({ Provider }): Implied => [`plugins.secrets.${Provider}.version`, "is_set", ""]);
+  return { ...job, TaskGroups: (job.TaskGroups ?? []).map((group) => groupWithout(group, ofJob, isWritten)) };
+}
+
+function groupWithout(group: Group, ofJob: readonly Implied[], isWritten: IsWritten): Group {
+  return {
+    ...group,
+    Constraints: ownConstraints(group, [...ofJob, ...impliedByGroup(group)], isWritten),
+    Networks: (group.Networks ?? []).map((network) => ({
+      ...network,
+      DynamicPorts: (network.DynamicPorts ?? []).filter(({ Label }) => !isProxyPort(Label, group)),
+    })),
+    Scaling: group.Scaling && { ...group.Scaling, ...UNSTORED },
+    Services: (group.Services ?? []).map((it) => serviceWithout(it, isWritten)),
+    Tasks: tasksOf(group)
+      .filter((it) => !isProxyTask(it))
+      .map((it) => taskWithout(it, isWritten)),
+  };
+}
+
+/** A Vault identity stays, even if Nomad's configuration added it: Vault's roles are bound to its audience. */
+function taskWithout(task: Task, isWritten: IsWritten): Task {
+  return {
+    ...task,
+    Kind: task.Kind.startsWith("connect-native:") ? "" : task.Kind,
+    Constraints: ownConstraints(task, impliedByConsul(task.Services ?? [], task.Consul), isWritten),
+    Services: (task.Services ?? []).map((it) => serviceWithout(it, isWritten)),
+    ScalingPolicies: (task.ScalingPolicies ?? []).map((it) => ({ ...it, ...UNSTORED })),
+    Identity: ownIdentity(task.Identity),
+    Identities: (task.Identities ?? []).filter(({ Name }) => !Name.startsWith("consul_") || isWritten(Name) !== false),
+  };
+}
+
+function serviceWithout(service: Service, isWritten: IsWritten): Service {
+  const { Identity } = service;
+  if (service.Provider === "nomad") return { ...service, Cluster: "" };
+  if (Identity == null) return service;
+  const isOwn = isWritten(...(Identity.Audience ?? [])) !== false;
+  return { ...service, Identity: isOwn ? { ...Identity, Name: "", ServiceName: "" } : null };
+}
+
+/** Every stored task has a default identity with Nomad's own audience. */
+function ownIdentity(identity: Task["Identity"]): Task["Identity"] {
+  if (identity?.Audience?.join() !== "nomadproject.io") return identity;
+  const isInFile = identity.Env || identity.File || identity.TTL || identity.ChangeMode || identity.ExtraClaims?.length;
+  return isInFile ? { ...identity, Audience: null } : null;
+}
+
+function ownConstraints(
+  { Constraints }: Group | Task,
+  implied: readonly Implied[],
+  isWritten: IsWritten,
+): Constraint[] {
+  return (Constraints ?? []).filter(({ LTarget, Operand, RTarget }) => {
+    const match = implied.find(
+      ([name, op, value]) => LTarget === `\${attr.${name}}` && Operand === op && RTarget === value,
+    );
+    return match === undefined || isWritten(`attr.${match[0]}`, RTarget) === true;
+  });
+}
+
+/** Only a feature that the group uses implies a constraint; without the feature, the same constraint is the author's. */
+function impliedByGroup(group: Group): Implied[] {
+  const tasks = tasksOf(group);
+  const services = [group, ...tasks].flatMap(({ Services }) => Services ?? []);
+  const native = services.filter(({ Provider }) => Provider === "nomad");
+  const when = (isUsed: boolean, ...implied: Implied[]) => (isUsed ? implied : []);
+  const version = (minimum: string): Implied => ["nomad.version", "semver", `>= ${minimum}`];
+  const plugin = (name: string, minimum: string): Implied => [`plugins.cni.version.${name}`, "semver", `>= ${minimum}`];
+  const signals = [...new Set(tasks.flatMap(signalsOf))].sort();
+  const hasIdentities = services.some((it) => it.Identity != null) || tasks.some((it) => it.Identities?.length);
+  const isTransparent = services.some((it) => it.Connect?.SidecarService?.Proxy?.TransparentProxy != null);
+  const isBridged = (group.Networks ?? []).some(({ Mode }) => Mode === "bridge");
+  const hasNuma = tasks.some(({ Resources }) => Resources?.NUMA != null);
+  return [
+    ...impliedByConsul(services, group.Consul),
+    ...tasks.flatMap(({ Vault }) => (Vault == null ? [] : [vaultVersion(Vault.Cluster)])),
+    ...when(signals.length > 0, ["os.signals", "set_contains", signals.join()]),
+    ...when(native.length > 0, ["nomad.service_discovery", "=", "true"]),
+    ...when(
+      native.some(({ Checks }) => Checks?.length),
+      version("1.4.0"),
+    ),
+    ...when(hasIdentities, version("1.7.0-a")),
+    ...when(isBridged, ...BRIDGE_PLUGINS.map((name) => plugin(name, "0.4.0"))),
+    ...when(isTransparent, plugin("consul-cni", "1.4.2"), version("1.8.0-dev")),
+    ...when(
+      tasks.some(({ Schedule }) => Schedule != null),
+      version("1.8.0-dev"),
+    ),
+    ...when(hasNuma, version("1.6.3-dev"), ["kernel.name", "=", "linux"]),
+  ];
+}
+
+function impliedByConsul(services: readonly Service[], block: Group["Consul"]): Implied[] {
+  const clusters = services.filter(({ Provider }) => ["", "consul"].includes(Provider)).map(({ Cluster }) => Cluster);
+  // A job keeps the constraint of the release that stored it.
+  const versions = clusters.flatMap((cluster) =>
+    [">= 1.7.0", ">= 1.8.0"].map((value): Implied => [attributeOf("consul", cluster, "version"), "semver", value]),
+  );
+  if (!block?.Partition) return versions;
+  return [...versions, [attributeOf("consul", block.Cluster, "partition"), "=", block.Partition]];
+}
+
+function vaultVersion(cluster: string): Implied {
+  return [attributeOf("vault", cluster, "version"), "semver", isDefault(cluster) ? ">= 0.6.1" : ">= 1.11.0"];
+}
+
+function attributeOf(product: string, cluster: string, name: string): string {
+  return isDefault(cluster) ? `${product}.${name}` : `${product}.${cluster}.${name}`;
+}
+
+function signalsOf({ KillSignal, Vault, Templates }: Task): string[] {
+  const changes = [Vault, ...(Templates ?? [])].map((it) => (it?.ChangeMode === "signal" ? it.ChangeSignal : ""));
+  return [KillSignal, ...changes].flatMap((it) => it || []);
+}
+
+/** An Envoy task for Consul Connect. One that the author wrote has no constraint on Consul's gRPC port. */
+function isProxyTask({ Kind, Constraints }: Task): boolean {
+  const needsGrpc = (Constraints ?? []).some(({ LTarget }) => /^\$\{attr\.consul\.(.+\.)?grpc\}$/.test(LTarget));
+  return Kind.startsWith("connect-") && needsGrpc;
+}
+
+function isProxyPort(label: string, group: Group): boolean {
+  return tasksOf(group).some(
+    (task) => isProxyTask(task) && task.Kind.replace(":", "-") === label && label.startsWith("connect-proxy-"),
+  );
+}
+
+const isDefault = (cluster: string | undefined): boolean => !cluster || cluster === "default";
+const tasksOf = ({ Tasks }: Group): readonly Task[] => Tasks ?? [];
