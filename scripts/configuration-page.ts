@@ -330,6 +330,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "vault.default_identity.aud":
     "Audience of the default workload identity for Vault. If it is unset, tasks get no default identity.",
   "vault.default_identity.ttl": ["TTL of the default identity.", "no expiry"],
+  "vault.default_identity.extra_claims":
+    "[Extra claims](access-control.md#extra-claims) of every identity for Vault. It requires `aud`.",
   "vault.ca_file": "CA certificate for verifying Vault.",
   "vault.cert_file": "Client certificate to present to Vault.",
   "vault.key_file": "Private key of the client certificate.",

@@ -64,6 +64,7 @@ export const vaultBlock = ({ address }: RealProgram): string => `vault {
   default_identity {
     aud = ["vault.io"]
     ttl = "1h"
+    extra_claims { workload = "\${job.id}:\${group.name}:\${task.name}:\${node.pool}:\${vault.role}:\${other}" }
   }
 }
 `;

@@ -238,7 +238,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "`/v1/event/stream`",
       steppe:
-        "one line per log entry, starting at any index still in the journal; also accepts `index=now` and `payload=false`",
+        "one line per log entry, which can hold the events of several writes, starting at any index still in the journal; also accepts `index=now` and `payload=false`",
       nomad: "only the events still in an in-memory buffer",
       reason: "A consumer can resume without missing events.",
       evidence: [],
@@ -374,6 +374,20 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
         ["calls-dispatched/revert", { evaluates: true }],
         ["calls-periodic-dispatched/revert", { evaluates: false }],
       ],
+    },
+    {
+      subject: "stopping one allocation of a system job",
+      steppe: "a replacement is placed at once",
+      nomad: "the node stays without one until the job's next evaluation",
+      reason: "A system job runs on every eligible node.",
+      evidence: [["stop-system/replaced", true]],
+    },
+    {
+      subject: "`steppe alloc stop` on a batch allocation",
+      steppe: "replaces it at once; the API's `reschedule=true` applies the group's reschedule policy instead",
+      nomad: "`nomad alloc stop` always sends `reschedule=true`",
+      reason: "It moves unfinished work off a node, whatever the policy for failures is.",
+      evidence: [],
     },
     {
       subject: "periodic jobs and daylight saving time",

@@ -121,7 +121,7 @@ function evaluations(it: Recorder): void {
   const running = [...it.state.allocations.byId.values()].filter(({ terminal }) => !terminal);
   it.run({
     $case: "StopAllocation",
-    value: { AllocID: it.pick(running)?.ID ?? "none", NoShutdownDelay: it.draw(2) === 0 },
+    value: { AllocID: it.pick(running)?.ID ?? "none", NoShutdownDelay: it.draw(2) === 0, Reschedule: false },
   });
 }
 

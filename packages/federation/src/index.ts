@@ -1,5 +1,5 @@
 export { checkFirstBootstrap } from "./authoritative/bootstrap.ts";
-export { sharedTables } from "./authoritative/namespaces-and-pools.ts";
+export { hasExtraClaims, sharedTables } from "./authoritative/namespaces-and-pools.ts";
 export { describeCommand, planReplication, type ReplicationParts, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
 export { createSingletons, federationDuties } from "./duties.ts";

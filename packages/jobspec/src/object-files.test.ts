@@ -21,6 +21,14 @@ it("a namespace, has what its file says", () => {
   });
 });
 
+it("a namespace's extra claims, keep their references", () => {
+  const text = `required_extra_claims { team = "a" }\noptional_extra_claims { job = "\${job.id}" }`;
+  expect(parseNamespace(text, "ns.hcl")).toEqual({
+    RequiredExtraClaims: { team: "a" },
+    OptionalExtraClaims: { job: `\${job.id}` },
+  });
+});
+
 it("a node pool, has its label as its name", () => {
   const text = `
     node_pool "gpu" {

@@ -28,6 +28,8 @@ const NAMESPACE: BlockSchema = {
     description: ["Description", "string"],
     quota: ["Quota", "string"],
     meta: ["Meta", "texts"],
+    required_extra_claims: ["RequiredExtraClaims", "texts"],
+    optional_extra_claims: ["OptionalExtraClaims", "texts"],
   },
   blocks: {
     capabilities: one("Capabilities", () => CAPABILITIES),
@@ -56,8 +58,13 @@ const NODE_POOL: BlockSchema = {
 const NODE_POOL_FILE: BlockSchema = { attributes: {}, blocks: { node_pool: named("NodePools", () => NODE_POOL) } };
 
 /** The API's JSON. Throws with the place of what is wrong. */
+/** Nomad reads it as HCL 1, in which the `${job.id}` of a claim is text. Earlier Steppe releases read it as HCL 2. */
 export function parseNamespace(text: string, filename: string): Json {
-  return decodeBody(parseHcl(text, filename), NAMESPACE, EMPTY_SCOPE);
+  try {
+    return decodeBody(parseHcl(text, filename), NAMESPACE, EMPTY_SCOPE);
+  } catch {
+    return decodeBody(parseHcl(text, filename, { dialect: "hcl1" }), NAMESPACE, EMPTY_SCOPE);
+  }
 }
 
 export function parseNodePool(text: string, filename: string): Json {

@@ -40,6 +40,8 @@ export interface VaultIdentity {
   readonly audience: readonly string[];
   /** 0: it does not expire. */
   readonly ttlMs: number;
+  /** Added to the `extra_claims` of every identity for Vault. */
+  readonly extraClaims?: Readonly<Record<string, string>> | undefined;
 }
 
 /** How a server deals with other regions. */

@@ -15,6 +15,7 @@ export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
 export {
   AUTHORS_LOG_VERSION,
   DRAIN_ID_LOG_VERSION,
+  EXTRA_CLAIMS_LOG_VERSION,
   FAILOVER_LOG_VERSION,
   HOST_VOLUMES_LOG_VERSION,
   INTERPOLATION_LOG_VERSION,
@@ -25,6 +26,7 @@ export {
   SCALING_INDEX_LOG_VERSION,
   SINGLETON_LOG_VERSION,
   STOP_REGIONS_LOG_VERSION,
+  STOP_RESCHEDULE_LOG_VERSION,
 } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";

@@ -38,6 +38,12 @@ export const INTERPOLATION_LOG_VERSION = 11;
 export const LAUNCHES_LOG_VERSION = 11;
 /** An allocation's services are withdrawn as soon as one task's end takes the others along. */
 export const GROUP_END_LOG_VERSION = 11;
+/** Added the extra claims of namespaces. */
+export const EXTRA_CLAIMS_LOG_VERSION = 11;
+/** Added `StopAllocation.Reschedule`. */
+export const STOP_RESCHEDULE_LOG_VERSION = 11;
+/** A lock takes the ID and the times that its holder asks for, and a renewal keeps the variable's index. */
+export const LOCK_TERMS_LOG_VERSION = 11;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -13,7 +13,13 @@ export const scenarios: Scenarios = {
     for (const query of ["?lock-renew", "?lock-release"]) await status(`by another${query}`, `a${query}`, other);
     s.observe("delete", (await s.request("DELETE", "/v1/var/a")).status);
     await status("write by the holder", "a", { ...own, Items: { k: "w" } });
-    await status("renew", "a?lock-renew", own);
+    const { ModifyIndex } = await s.api("GET", "/v1/var/a");
+    s.observe("renewal keeps the index", (await s.api("PUT", "/v1/var/a?lock-renew", own)).ModifyIndex === ModifyIndex);
+    s.observe(
+      "new TTL",
+      (await s.api("PUT", "/v1/var/a?lock-acquire", { Lock: { ...own.Lock, TTL: "1m" }, Items: { k: "w" } })).Lock,
+    );
+    s.observe("chosen ID", (await s.api("PUT", "/v1/var/d?lock-acquire", other)).Lock);
     await status("release without an ID", "a?lock-release", {});
     await status("release", "a?lock-release", own);
     await status("renew after the release", "a?lock-renew", own);

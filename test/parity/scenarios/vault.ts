@@ -9,7 +9,8 @@ export const scenarios: Scenarios = {
   async "vault-paths"(s) {
     const { vault } = s.system;
     for (const n of ["one", "two"]) await vault.api("PUT", "secret/data/paths/a", { data: { n } });
-    await vault.api("PUT", "auth/jwt-nomad/role/bound", { ...TASK_ROLE, bound_claims: { vault_role: "bound" } });
+    const bound_claims = { vault_role: "bound", "/extra_claims/workload": `app:g:main:default:bound:\${other}` };
+    await vault.api("PUT", "auth/jwt-nomad/role/bound", { ...TASK_ROLE, bound_claims });
     const expressions = [
       '(secret "secret/paths/a").Data.data.n',
       '(secret "secret/data/paths/a?version=1").Data.data.n',

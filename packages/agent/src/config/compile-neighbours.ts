@@ -38,8 +38,8 @@ export function compileVault({ vault: options }: FileOptions, checks: Checks): V
 
 /** Of tasks that use Vault; undefined: only those that their job names. */
 export function compileVaultIdentity({ vault }: FileOptions): VaultIdentity | undefined {
-  const { aud, ttl = 0 } = vault?.default_identity ?? {};
-  return vault?.enabled === true && aud !== undefined ? { audience: aud, ttlMs: ttl } : undefined;
+  const { aud, ttl = 0, extra_claims: extraClaims } = vault?.default_identity ?? {};
+  return vault?.enabled === true && aud !== undefined ? { audience: aud, ttlMs: ttl, extraClaims } : undefined;
 }
 
 /** With `scheme` where none is written. */

@@ -277,7 +277,7 @@ const VAULT = {
   tls_server_name: "string",
   tls_skip_verify: "bool",
   default_identity: {
-    block: { aud: "strings", ttl: "duration", ...(unsupported("env", "file", "extra_claims") as object) },
+    block: { aud: "strings", ttl: "duration", extra_claims: "map", ...(unsupported("env", "file") as object) },
   },
   ...(unsupported("name", "ca_path", "allow_unauthenticated", "task_token_ttl") as object),
 } as const satisfies Table;

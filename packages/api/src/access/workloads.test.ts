@@ -3,12 +3,19 @@
 import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, WorkloadIdentity } from "@steppe/proto";
+import { EXTRA_CLAIMS_LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
-import { createLocalJWKSet, generateKeyPair, jwtVerify, SignJWT } from "jose";
+import { createLocalJWKSet, decodeJwt, generateKeyPair, jwtVerify, SignJWT } from "jose";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 
 const NODE = { ID: "n1", SecretID: "node-secret" };
-const CLOUD = WorkloadIdentity.create({ Name: "cloud", Audience: ["cloud.test"], TTL: 3600e9, Env: true });
+const CLOUD = WorkloadIdentity.create({
+  Name: "cloud",
+  Audience: ["cloud.test"],
+  TTL: 3600e9,
+  Env: true,
+  ExtraClaims: ["place", "unknown"],
+});
 
 let region: HttpRegion;
 let management: string;
@@ -65,6 +72,23 @@ test("an identity, says what Nomad's do, and is checked by the keys that everybo
   });
   expect((payload.exp ?? 0) - (payload.iat ?? 0)).toBe(3600);
   await expect(identityOf("shop", "none")).rejects.toThrow("identity not found");
+});
+
+test("an identity, has its namespace's required claims, and the optional ones that it asks for", async () => {
+  const claimsOf = async (name: string) => decodeJwt(await identityOf("shop", name)).extra_claims;
+  expect(await claimsOf("cloud")).toBeUndefined();
+  const namespace = {
+    Name: "default",
+    RequiredExtraClaims: { team: `of \${job.id} \${job.meta.absent}` },
+    OptionalExtraClaims: { place: `\${node.id}/\${task.name}`, unasked: "x" },
+  };
+  const early = await as(management, "PUT", "/v1/namespace", namespace);
+  expect(early.text).toBe("extra claims require all servers and workers to be upgraded");
+  await region.run({ $case: "RaiseLogVersion", value: { Version: EXTRA_CLAIMS_LOG_VERSION } });
+  await as(management, "PUT", "/v1/namespace", namespace);
+  const team = `of shop \${job.meta.absent}`;
+  expect(await claimsOf("default")).toEqual({ team });
+  expect(await claimsOf("cloud")).toEqual({ team, place: "n1/web" });
 });
 
 test.each([

@@ -1,7 +1,7 @@
 import type { FilterSubject } from "@steppe/model";
 import type { AllocationListResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import type { AllocationView, StateView } from "@steppe/state";
+import { type AllocationView, STOP_RESCHEDULE_LOG_VERSION, type StateView } from "@steppe/state";
 import type { Found } from "@steppe/watch";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import { allocationJson } from "../http/job-payload.ts";
@@ -86,10 +86,21 @@ export const allocations: Methods<"allocations"> = {
     http: {
       route: "PUT|POST /v1/allocation/{id}/stop",
       id: "AllocID",
-      params: { NoShutdownDelay: ["no_shutdown_delay", boolParam, "Do not wait for the shutdown delay."] },
+      params: {
+        NoShutdownDelay: ["no_shutdown_delay", boolParam, "Do not wait for the shutdown delay."],
+        Reschedule: [
+          "reschedule",
+          boolParam,
+          "Replace a batch allocation only if and when its reschedule policy allows.",
+        ],
+      },
       reply: fields("EvalID", "Index"),
     },
-    handle: ({ AllocID, NoShutdownDelay }, call) => call.write("StopAllocation", { AllocID, NoShutdownDelay }),
+    handle({ AllocID, NoShutdownDelay, Reschedule: isAsked }, call) {
+      // Nomad's CLI always asks for it with batch jobs, so it is not refused during an upgrade.
+      const Reschedule = isAsked && call.view.logVersion >= STOP_RESCHEDULE_LOG_VERSION;
+      return call.write("StopAllocation", { AllocID, NoShutdownDelay, Reschedule });
+    },
   },
 };
 

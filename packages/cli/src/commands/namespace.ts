@@ -27,7 +27,7 @@ export const list = apiCommand({
 export const apply = queueableCommand({
   usage: "namespace apply [options] NAMESPACE\nnamespace apply [options] FILE|-",
   description: `Creates or updates a namespace, by name or from a specification file. The file may set name,
-  description, meta, capabilities and node_pool_config.`,
+  description, meta, capabilities, node_pool_config, required_extra_claims and optional_extra_claims.`,
   flags: {
     description: flag.text("TEXT", "Description of the namespace."),
     json: flag.switch("Parse the file as JSON, in the format of the HTTP API."),

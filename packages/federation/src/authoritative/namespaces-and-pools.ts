@@ -10,7 +10,7 @@
 import { createHash } from "node:crypto";
 import { type AclRevision, type AclSharedResponse, type Command, Namespace, NodePool } from "@steppe/proto";
 import type { ServerSettings } from "@steppe/server";
-import type { StateView } from "@steppe/state";
+import { EXTRA_CLAIMS_LOG_VERSION, type StateView } from "@steppe/state";
 import type { Codec } from "../remote-call.ts";
 
 type NamespaceOrPool = Namespace | NodePool;
@@ -66,6 +66,10 @@ export function haveSameHash<T extends { readonly Hash: Uint8Array }>(one: T, ot
   return other !== undefined && Buffer.compare(one.Hash, other.Hash) === 0;
 }
 
+export function hasExtraClaims({ RequiredExtraClaims, OptionalExtraClaims }: Namespace): boolean {
+  return Object.keys({ ...RequiredExtraClaims, ...OptionalExtraClaims }).length > 0;
+}
+
 interface SharedTables {
   readonly namespaces: SharedTable<Namespace>;
   readonly pools: SharedTable<NodePool>;
@@ -92,7 +96,12 @@ export function* namespaceAndPoolCommands(
   const { namespaces, pools } = tablesOf(view, regions.authoritative, there.Objects?.Revisions);
   const NodePools = pools.toPut(there.NodePools);
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
-  const Namespaces = namespaces.toPut(there.Namespaces);
+  // This region's older servers would drop the claims. The hashes differ after the upgrade, so the claims follow then.
+  const storable = (it: Namespace) =>
+    hasExtraClaims(it) && view.logVersion < EXTRA_CLAIMS_LOG_VERSION
+      ? namespaces.asShared({ ...it, RequiredExtraClaims: {}, OptionalExtraClaims: {} })
+      : it;
+  const Namespaces = namespaces.toPut(there.Namespaces.map(storable));
   if (Namespaces.length > 0) yield { $case: "UpsertNamespaces", value: { Namespaces } };
   for (const name of namespaces.toRemove(there.Namespaces)) {
     yield { $case: "DeleteNamespaces", value: { Names: [name], Region: regions.own } };

@@ -3,6 +3,7 @@ import { STOP } from "../plan/stop-reasons.ts";
 import type { GroupChanges, Stop, Wanted } from "./changes.ts";
 import { present } from "./disconnect.ts";
 import type { Sorted } from "./group.ts";
+import { followsPolicy } from "./rules.ts";
 
 type Counted = Omit<GroupChanges, "desired" | "complete">;
 
@@ -12,7 +13,8 @@ type Counted = Omit<GroupChanges, "desired" | "complete">;
  */
 export function desiredUpdates(changes: Counted, sorted: readonly Sorted[]): DesiredUpdates {
   const { stops, inPlace, staying, wanted, later, disconnects, reconnects } = changes;
-  const leaving = new Set(stops.filter(({ reason }) => reason === STOP.migrating).map(({ allocation }) => allocation));
+  const moved = stops.filter(({ reason, allocation }) => reason === STOP.migrating && !followsPolicy(allocation));
+  const leaving = new Set(moved.map(({ allocation }) => allocation));
   const destructive = wanted.filter(isUpdate).length;
   const canaries = wanted.filter((it) => it.canary === true && !(it.previous && leaving.has(it.previous))).length;
   return DesiredUpdates.create({

@@ -10,9 +10,9 @@ import { type GroupFailover, missingInstance } from "./failover.ts";
 import { firstPlacements } from "./first-placements.ts";
 import { NameIndexes } from "./names.ts";
 import { isComplete, type Pace, paceOf } from "./pace.ts";
-import { dueTime, replacementOf } from "./replacement.ts";
+import { dueTime, mayReschedule, replacementOf } from "./replacement.ts";
 import { beginGroup, isCanarying, isCanaryOf } from "./rollout.ts";
-import { type Bucket, classify, isGone } from "./rules.ts";
+import { type Bucket, classify, followsPolicy, isGone } from "./rules.ts";
 import { takeSurplus } from "./surplus.ts";
 
 /** What a group of a service or batch job is compared under. */
@@ -217,12 +217,14 @@ function updatesOf(replaced: readonly AllocationView[], sorted: Sorted, { curren
 
 /** What leaves a draining node is placed elsewhere under its name, its history of failures with it. */
 function moves({ migrate }: Sorted, pace: Pace, options: GroupOptions): Wanted[] {
-  return migrate.map((previous) => ({
-    nameIndex: previous.NameIndex,
-    previous,
-    tracker: previous.RescheduleTracker,
-    ...versionFor(previous, pace, options),
-  }));
+  return migrate
+    .filter((it) => !followsPolicy(it))
+    .map((previous) => ({
+      nameIndex: previous.NameIndex,
+      previous,
+      tracker: previous.RescheduleTracker,
+      ...versionFor(previous, pace, options),
+    }));
 }
 
 /**
@@ -266,11 +268,12 @@ function versionFor(
 }
 
 /** Those that no open evaluation waits for yet. */
-function laterOf({ wait, lost }: Sorted, options: GroupOptions): Later[] {
+function laterOf({ wait, lost, migrate }: Sorted, options: GroupOptions): Later[] {
   const { view } = options;
   const unwatched = wait.filter(({ FollowupEvalID }) => view.evaluations.get(FollowupEvalID)?.Status !== "pending");
+  const stopped = migrate.filter((it) => followsPolicy(it) && mayReschedule(it, options));
   return [
-    ...unwatched.map((allocation) => ({ allocation, at: dueTime(allocation, options) })),
+    ...[...unwatched, ...stopped].map((allocation) => ({ allocation, at: dueTime(allocation, options) })),
     ...lost.filter(isStoppedAtLeisure).map((allocation) => stoppedLater(allocation, options)),
   ];
 }

@@ -25,6 +25,10 @@ export function dueTime(allocation: AllocationView, of: GroupCase): number {
   return nextOf(allocation, of).at;
 }
 
+export function mayReschedule(allocation: AllocationView, of: GroupCase): boolean {
+  return nextOf(allocation, of).eligible;
+}
+
 function eventOf(previous: AllocationView, of: GroupCase): RescheduleEvent {
   return RescheduleEvent.create({
     RescheduleTime: of.now,

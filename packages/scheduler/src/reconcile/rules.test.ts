@@ -288,7 +288,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
         .sort(),
     ).toEqual([0, 1, 2]);
   },
-  "lost, and its node is given time to stop it first": () => {
+  "lost, or stopped by a user to be rescheduled, and its time has not come": () => {
     const { world, job } = running(mockJob, setDisconnect({ StopOnClientAfter: 60 * SECOND }));
     const before = first(world, job);
     world.setStatus(before.NodeID, "down");
@@ -296,7 +296,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
     world.process(world.evaluate(job));
     expect([before.ClientStatus, world.names(job)]).toEqual(["lost", ["web[1]", "web[2]"]]);
   },
-  "lost, and this is the evaluation it waited for": () => {
+  "lost or stopped so, and this is the evaluation it waited for": () => {
     const { world, job } = running(mockJob, setDisconnect({ StopOnClientAfter: 60 * SECOND }));
     const before = first(world, job);
     world.setStatus(before.NodeID, "down");

@@ -46,8 +46,8 @@ export const RULES: readonly Rule[] = [
   ["batch, stopped by the drain of its node: not begun again in this version", isRetired, "done"],
   ["told to stop, but a batch task of this version ended well first", isDoneThoughTold, "done"],
   ["told to stop for a replacement that was then refused", isAwaitingReplacement, "replace"],
-  ["lost, and its node is given time to stop it first", isLeftToNode, "wait"],
-  ["lost, and this is the evaluation it waited for", isLeftLongEnough, "replace"],
+  ["lost, or stopped by a user to be rescheduled, and its time has not come", isAwaitingFollowUp, "wait"],
+  ["lost or stopped so, and this is the evaluation it waited for", isLeftLongEnough, "replace"],
   ["told to stop", (it) => it.isTold, "ignore"],
   ["ended, and no longer wanted", (it) => it.allocation.clientTerminal && !it.wanted, "ignore"],
   ["ended, batch, of an older version: a new version starts again", isOldBatch, "ignore"],
@@ -164,22 +164,28 @@ function isAway(it: Case): boolean {
   return it.isUnknown && (it.allocation.ClientStatus === "unknown" || it.node?.Status !== "ready");
 }
 
-function isLost(it: Case): boolean {
+/** A user stopped it with `reschedule=true`: the group's reschedule policy says whether and when it is replaced. */
+export function followsPolicy({ Job, Migrate, Reschedule }: AllocationView): boolean {
+  return Job.Type === "batch" && Migrate && Reschedule;
+}
+
+function isUnreplaced(it: Case): boolean {
   const { ClientStatus, NextAllocation } = it.allocation;
-  const isOpen = ClientStatus === "lost" && NextAllocation === "" && !isLeftCanary(it);
+  const hasEnded = ClientStatus === "lost" || (it.isTold && followsPolicy(it.allocation));
+  const isOpen = hasEnded && NextAllocation === "" && !isLeftCanary(it);
   return isOpen && it.wanted && (!it.isBatch || it.isCurrent);
 }
 
-/** Its group asks the node to stop it when it is cut off; until then two might run. */
-function isLeftToNode(it: Case): boolean {
+/** Such as while its node, which is cut off, has time to stop it; until then two might run. */
+function isAwaitingFollowUp(it: Case): boolean {
   const { evaluation, view, now } = it.of;
-  if (!isLost(it) || it.allocation.FollowupEvalID === evaluation.ID) return false;
+  if (!isUnreplaced(it) || it.allocation.FollowupEvalID === evaluation.ID) return false;
   const followUp = view.evaluations.get(it.allocation.FollowupEvalID);
   return followUp?.Status === "pending" && followUp.WaitUntil > now;
 }
 
 function isLeftLongEnough(it: Case): boolean {
-  return isLost(it) && it.allocation.FollowupEvalID === it.of.evaluation.ID;
+  return isUnreplaced(it) && it.allocation.FollowupEvalID === it.of.evaluation.ID;
 }
 
 function isLeftCanary(it: Case): boolean {

@@ -5,12 +5,15 @@ import { type Clock, type Random, SteppeError } from "@steppe/model";
 import { type Task, WorkloadIdentity } from "@steppe/proto";
 import type { AllocationView, StateView } from "@steppe/state";
 import { errors, type JWTHeaderParameters, type JWTPayload, jwtVerify, SignJWT } from "jose";
+import { extraClaims } from "./extra-claims.ts";
 import type { Keyring } from "./keyring.ts";
 
 export interface IdentityParts {
   readonly region: string;
   /** `iss`; empty: none. */
   readonly issuer: string;
+  /** Extra claims of identities for Vault. */
+  readonly vaultClaims?: Readonly<Record<string, string>> | undefined;
   readonly view: StateView;
   readonly keyring: Keyring;
   readonly clock: Clock;
@@ -64,6 +67,7 @@ export class Identities {
       nomad_allocation_id: allocation.ID,
       nomad_task: taskName,
       // Vault's roles may be bound to these.
+      extra_claims: extraClaims(this.#parts.view, { allocation, task, identity }, this.#parts.vaultClaims),
       ...(task.Vault?.Role && { vault_role: task.Vault.Role }),
       ...(task.Vault?.Namespace && { vault_namespace: task.Vault.Namespace }),
     };
@@ -128,8 +132,8 @@ export class Identities {
 }
 
 function identityOf(task: Task, name: string): WorkloadIdentity {
-  if (name === DEFAULT.Name) return DEFAULT;
   const found = task.Identities.find(({ Name }) => Name === name);
+  if (name === DEFAULT.Name) return { ...DEFAULT, ExtraClaims: (found ?? task.Identity)?.ExtraClaims ?? [] };
   if (found === undefined) throw new SteppeError("not-found", "identity not found");
   return found;
 }

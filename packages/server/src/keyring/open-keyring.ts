@@ -11,7 +11,7 @@ import { KeyringMonitor } from "./status.ts";
 import { WrappingKeys } from "./wrapping-keys.ts";
 
 export interface KeyringNeeds {
-  readonly config: Pick<ServerSettings, "region" | "keyring">;
+  readonly config: Pick<ServerSettings, "region" | "keyring"> & Partial<Pick<ServerSettings, "vaultIdentity">>;
   /** Name of this server. */
   readonly self: string;
   readonly folder: KeyFolder;
@@ -45,6 +45,11 @@ export async function openKeyring(needs: KeyringNeeds): Promise<RegionKeys> {
   const wrapping = new WrappingKeys({ ...needs, configured: config.keyring.wrappingKeys, isAlone: peers === NO_PEERS });
   await wrapping.load();
   const keyring = new Keyring({ ...needs, wrapping });
-  const identities = new Identities({ ...needs, region: config.region, issuer: config.keyring.issuer, keyring });
+  const signing = {
+    region: config.region,
+    issuer: config.keyring.issuer,
+    vaultClaims: config.vaultIdentity?.extraClaims,
+  };
+  const identities = new Identities({ ...needs, ...signing, keyring });
   return { wrapping, keyring, identities, peers, monitor: new KeyringMonitor({ ...needs, wrapping }) };
 }

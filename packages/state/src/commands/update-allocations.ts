@@ -130,13 +130,14 @@ function judgeOnce(
 }
 
 /** The allocation is to leave its node; the scheduler stops it and places another, as it does when a node drains. */
-export function stopAllocation(state: State, step: Step, { AllocID, NoShutdownDelay }: StopAllocation): Outcome {
+export function stopAllocation(state: State, step: Step, command: StopAllocation): Outcome {
+  const { AllocID, NoShutdownDelay, Reschedule } = command;
   const allocation = state.allocations.get(AllocID);
   const job = allocation && state.jobs.get(allocation.Namespace, allocation.JobID);
   if (allocation === undefined || job === undefined) return refuse(step, "not-found", "allocation not found");
   if (!allocation.terminal) {
     state.changeAllocation(step, allocation, false, (it) => {
-      it.amend({ Migrate: true, NoShutdownDelay });
+      it.amend({ Migrate: true, NoShutdownDelay, Reschedule: Reschedule || it.Reschedule });
     });
   }
   const evaluation = createEvaluation(state, step, job.job, "alloc-stop");

@@ -8,6 +8,7 @@ import type {
   VariableLock,
   WriteVariable,
 } from "@steppe/proto";
+import { LOCK_TERMS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isNewer, mergeVersions, namedAt, nextVersion, replicatesTo } from "../variable-versions.ts";
@@ -91,7 +92,9 @@ export function lockVariable(state: State, step: Step, command: LockVariable): O
   if (before.Lock.ID !== given.Lock.ID) return done(step, { Conflict: true });
   if (command.Operation === "renew") {
     const Lock = { ...before.Lock, Expires: step.time + before.Lock.TTL };
-    state.putVariable(step, { ...before, Lock, ModifyIndex: step.index, ModifyTime: step.time });
+    // A renewal must not fail the holder's own check-and-set, or wake those who watch the variable.
+    const modified = state.logVersion < LOCK_TERMS_LOG_VERSION && { ModifyIndex: step.index, ModifyTime: step.time };
+    state.putVariable(step, { ...before, Lock, ...modified });
   } else state.putVariable(step, unlocked(before, step, 0));
   return done(step);
 }
@@ -107,7 +110,11 @@ function acquire(
   // Whoever holds it already, and has lost the answer, may ask again.
   if (held !== undefined && held.ID !== ID) return done(step, { Conflict: true });
   if (before !== undefined && before.LockDelayUntil > step.time) return done(step, { Conflict: true });
-  const Lock = held ?? { ID: step.mint(), TTL, LockDelay, Expires: step.time + TTL };
+  const times = { TTL, LockDelay, Expires: step.time + TTL };
+  const Lock =
+    state.logVersion >= LOCK_TERMS_LOG_VERSION
+      ? { ID: ID || step.mint(), ...times }
+      : (held ?? { ID: step.mint(), ...times });
   // A lock is local, so it must not change what other regions keep too.
   const keepsItems = before !== undefined && (Object.keys(given.Items).length === 0 || isReplica(before));
   state.putVariable(step, { ...written(keepsItems ? before : given, before, step), Lock, LockDelayUntil: 0 });
