@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { afterEach, describe, expect, test } from "vitest";
 import { JobFileReader } from "./job-file-reader.ts";
 
@@ -10,6 +11,13 @@ const groups = Array.from({ length: 6_500 }, (_, i) => `group "g${i}" {\n  task 
 const large = { ...small, text: `job "j" {\n${groups.join("")}}` };
 
 const jobOf = (json: Uint8Array): object => JSON.parse(new TextDecoder().decode(json));
+
+/** The parser's processes among the children of this one. */
+function parserPids(): number[] {
+  const lines = execFileSync("ps", ["-A", "-ww", "-o", "ppid=,pid=,args="], { encoding: "utf8" }).split("\n");
+  const rows = lines.filter((line) => line.includes("job-file-process")).map((line) => line.trim().split(/ +/));
+  return rows.filter(([parent]) => Number(parent) === process.pid).map(([, pid]) => Number(pid));
+}
 
 describe("a job file reader", () => {
   test("gives answers in the order of the files, errors too", async () => {
@@ -40,5 +48,25 @@ describe("a job file reader", () => {
       message: "the job file is too complex: parsing used more than 30 MB of memory",
     });
     expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j", Region: null });
+  });
+
+  test("a fatal error of the engine fails only the file that was being read", async () => {
+    reader = new JobFileReader("eu");
+    await reader.read(small);
+    const [pid] = parserPids();
+    const reading = reader.read(large);
+    // How V8 ends a process when one of its own checks fails.
+    process.kill(pid as number, "SIGTRAP");
+
+    await expect(reading).rejects.toThrow("the process that parses job files exited with SIGTRAP");
+    expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j" });
+  });
+
+  test("no process is kept while there is nothing to read", async () => {
+    reader = new JobFileReader("eu", { idleMs: 1 });
+    await reader.read(small);
+
+    await expect.poll(parserPids).toEqual([]);
+    expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j" });
   });
 });

@@ -1,7 +1,8 @@
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { Worker } from "node:worker_threads";
+import { fileURLToPath } from "node:url";
 import { SteppeError } from "@steppe/model";
-import type { FileCall, FromThread } from "./job-file-thread.ts";
+import type { FileAnswer, FileCall } from "./job-file-process.ts";
 
 export interface JobFile {
   readonly text: string;
@@ -11,82 +12,101 @@ export interface JobFile {
   readonly canonicalize: boolean;
 }
 
-/** The largest file takes a second on a quiet machine; this is for a very busy one. */
-const LIMITS = { timeMs: 30_000, heapMb: 512 };
+const LIMITS = {
+  /** The largest file takes a second on a quiet machine; this is for a very busy one. */
+  timeMs: 30_000,
+  heapMb: 512,
+  /** Long enough for one process to serve a session of edits, or a tool that submits many jobs. */
+  idleMs: 60_000,
+};
 
 /**
- * Reads job files in a thread of its own, one after the other: whatever a file asks for, other requests of this agent
- * are answered meanwhile. A file that takes too long or too much memory ends the thread, and the next one gets another.
- * The thread begins with the first file, since it takes some 20 MB and most agents never read one.
+ * Reads job files in a child process, one after the other: whatever a file asks for, other requests of this agent are
+ * answered meanwhile. A file that takes too long or too much memory ends the process, and the next one gets another.
+ * A thread would not do: when its heap is full, V8 may abort the whole process.
+ *
+ * The process starts with the first file and ends when idle, since most agents rarely read one.
  */
 export class JobFileReader {
   readonly #region: string;
   readonly #limits: typeof LIMITS;
-  #thread: Worker | undefined;
+  #child: ChildProcess | undefined;
+  #idleTimer: NodeJS.Timeout | undefined;
   /** Resolves when the last file that was given is read. */
   #last: Promise<unknown> = Promise.resolve();
 
   /** Region: the agent's own, which is that of jobs that name none. */
-  constructor(region: string, limits = LIMITS) {
+  constructor(region: string, limits: Partial<typeof LIMITS> = {}) {
     this.#region = region;
-    this.#limits = limits;
+    this.#limits = { ...LIMITS, ...limits };
   }
 
   /** The job's JSON, as text in UTF-8. Rejects with `invalid`. */
   read({ text, variables, canonicalize }: JobFile): Promise<Uint8Array> {
-    const call: FileCall = { text, variables, region: canonicalize ? this.#region : undefined };
+    const call = { text, variables, region: canonicalize ? this.#region : undefined, timeMs: this.#limits.timeMs };
     const answer = this.#last.then(() => this.#ask(call));
     this.#last = answer.catch(() => undefined);
     return answer;
   }
 
+  /** Ends the process. A later file starts another. */
   async close(): Promise<void> {
-    await this.#thread?.terminate();
+    clearTimeout(this.#idleTimer);
+    const child = this.#child;
+    this.#child = undefined;
+    if (child?.kill("SIGKILL")) await once(child, "exit");
   }
 
   async #ask(call: FileCall): Promise<Uint8Array> {
-    const thread = this.#running();
-    const { timeMs, heapMb } = this.#limits;
-    const timeout = AbortSignal.timeout(timeMs);
-    try {
-      const answered = once(thread, "message", { signal: timeout }) as Promise<[FromThread]>;
-      thread.postMessage(call);
-      const [answer] = await answered;
-      if ("json" in answer) return answer.json;
-      throw new SteppeError("invalid", answer.error);
-    } catch (cause) {
-      if (cause instanceof SteppeError) throw cause;
-      await thread.terminate();
-      if (timeout.aborted) throw tooMuch(`parsing took more than ${timeMs / 1000} s`, cause);
-      if (isOutOfMemory(cause)) throw tooMuch(`parsing used more than ${heapMb} MB of memory`, cause);
-      throw cause;
-    }
+    clearTimeout(this.#idleTimer);
+    const child = this.#child ?? this.#start();
+    const { timeMs, heapMb, idleMs } = this.#limits;
+    const { promise, resolve, reject } = Promise.withResolvers<FileAnswer>();
+    const timer = setTimeout(() => reject(tooMuch(`parsing took more than ${timeMs / 1000} s`)), timeMs);
+    // Node aborts when its heap is full.
+    const onExit = (code: number | null, signal: string | null) =>
+      reject(
+        signal === "SIGABRT"
+          ? tooMuch(`parsing used more than ${heapMb} MB of memory`)
+          : new Error(`the process that parses job files exited with ${signal ?? code}`),
+      );
+    child.on("message", resolve).on("error", reject).on("exit", onExit);
+    // A failure is reported by one of the events.
+    if (child.connected) child.send(call, () => undefined);
+    const answer = await promise
+      .catch(async (error: unknown) => {
+        await this.close();
+        throw error;
+      })
+      .finally(() => {
+        clearTimeout(timer);
+        child.off("message", resolve).off("error", reject).off("exit", onExit);
+      });
+    this.#idleTimer = setTimeout(() => void this.close(), idleMs).unref();
+    if ("json" in answer) return answer.json;
+    throw "error" in answer ? new SteppeError("invalid", answer.error) : answer.bug;
   }
 
-  #running(): Worker {
-    if (this.#thread !== undefined) return this.#thread;
-    // Sources run as TypeScript, builds as JavaScript; the thread's file has the extension of this one.
+  #start(): ChildProcess {
+    // Sources run as TypeScript, builds as JavaScript; the program has the extension of this file.
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-    const thread = new Worker(new URL(`./job-file-thread.${extension}`, import.meta.url), {
-      name: "job files",
-      execArgv: ["--disable-warning=ExperimentalWarning"],
-      resourceLimits: { maxOldGenerationSizeMb: this.#limits.heapMb },
+    const program = fileURLToPath(new URL(`./job-file-process.${extension}`, import.meta.url));
+    const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
+    const heap = `--max-old-space-size=${this.#limits.heapMb}`;
+    // Without the limit, each abort could leave a core dump of the size of the heap.
+    const child = spawn("/bin/sh", ["-c", 'ulimit -c 0; exec "$@"', "steppe-job-files", ...node, heap, program], {
+      // V8's report of a full heap would break up the agent's log.
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+      serialization: "advanced",
     });
-    thread.unref();
-    // Told to who waits for an answer.
-    thread.on("error", () => undefined);
-    thread.once("exit", () => {
-      if (this.#thread === thread) this.#thread = undefined;
+    child.once("exit", () => {
+      if (this.#child === child) this.#child = undefined;
     });
-    this.#thread = thread;
-    return thread;
+    this.#child = child;
+    return child;
   }
 }
 
-function tooMuch(reason: string, cause: unknown): SteppeError {
-  return new SteppeError("invalid", `the job file is too complex: ${reason}`, { cause });
-}
-
-function isOutOfMemory(error: unknown): boolean {
-  return error instanceof Error && "code" in error && error.code === "ERR_WORKER_OUT_OF_MEMORY";
+function tooMuch(reason: string): SteppeError {
+  return new SteppeError("invalid", `the job file is too complex: ${reason}`);
 }
