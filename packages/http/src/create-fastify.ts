@@ -1,9 +1,9 @@
-import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import type { HttpTls } from "./options.ts";
 import { isUpgrade } from "./plugins/websockets.ts";
 import { RawResponse } from "./reply/raw-response.ts";
+import { upgradeOptions } from "./upgrade-options.ts";
 
 export function createFastify(tls: HttpTls | undefined): FastifyInstance {
   if (tls === undefined) return Fastify(FASTIFY_OPTIONS);
@@ -29,8 +29,7 @@ const FASTIFY_OPTIONS = {
     ServerResponse: RawResponse,
     // A URL of 64 KiB, as IDs of any script in a filter make it, and as much of headers.
     maxHeaderSize: 128 * 1024,
-    // Java's client offers to switch to HTTP/2 with each request: only websockets are upgraded, others just answered.
-    shouldUpgradeCallback: ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === "websocket",
+    ...upgradeOptions(process.versions.node),
     // A request without a body has no stream of one to make and to drain: a fifth of the CPU of a bare GET.
     optimizeEmptyRequests: true,
     // How often connections are looked through for requests that are late.
