@@ -1,12 +1,12 @@
 // Makes dist/, or the folder given, which is what npm packs and what images hold: the command as a few joined files of
 // plain JavaScript with all they depend on, since finding and reading hundreds took most of its start.
-import { execFileSync } from "node:child_process";
-import { globSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { buildPage, refuseUsedFolder } from "../packages/ui/build.js";
+import { writePackageTypes } from "./package-types.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = resolve(process.argv[2] ?? join(root, "dist"));
@@ -24,7 +24,7 @@ const bundle = await rolldown({
     "copies-process": join(root, "packages/agent/src/copies-process.ts"),
     "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
     "watchdog-process": join(root, "packages/client/src/fence/watchdog-process.ts"),
-    "job-file-thread": join(root, "packages/job-files/src/job-file-thread.ts"),
+    "job-file-process": join(root, "packages/job-files/src/job-file-process.ts"),
     "router-process": join(root, "packages/cluster/src/backends/docker/router/router-process.ts"),
     "emulator-process": join(root, "packages/cluster/src/backends/docker/emulator/emulator-process.ts"),
     "emulator-thread": join(root, "packages/cluster/src/network/emulator-thread.ts"),
@@ -57,21 +57,7 @@ const joined = await bundle.write({
 const ofPage = await buildPage(join(dist, "ui"));
 const modules = joined.output.flatMap(({ moduleIds = [] }) => moduleIds);
 writeFileSync(join(dist, "LICENSES"), licencesOf([...modules, ...ofPage]));
-if (process.argv[2] === undefined) writeTypes();
-
-/** The declarations of "steppe/testing". Workspace packages are not published, so their names become relative paths. */
-function writeTypes() {
-  execFileSync(join(root, "node_modules/.bin/tsc"), ["-p", join(root, "packages/library")], { stdio: "inherit" });
-  for (const file of globSync(join(dist, "types/**/*.d.ts"))) {
-    const types = relative(dirname(file), join(dist, "types"));
-    const pathOf = (_, name, entry = "/index") => `"${types}/${name}/src${entry}.ts"`;
-    const text = readFileSync(file, "utf8")
-      .replace(/"@steppe\/(chaos|checkers|cluster)(\/\w+)?"/g, pathOf)
-      // Where the optional peer dependency is not installed, its types become `any` instead of an error.
-      .replace(/^import .* from "testcontainers";$/gm, "// @ts-ignore\n$&");
-    writeFileSync(file, text);
-  }
-}
+if (process.argv[2] === undefined) writePackageTypes(join(dist, "types"));
 
 /**
  * Builtins without the module that Node makes for an `import`: it reads every export, and some of these are made when

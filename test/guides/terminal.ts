@@ -123,7 +123,7 @@ function readProc(pid: string, file: string): string {
 async function install(modules: string): Promise<void> {
   const target = join(modules, "steppe");
   mkdirSync(join(modules, ".bin"), { recursive: true });
-  symlinkSync("../steppe/bin/steppe", join(modules, ".bin/steppe"));
+  symlinkSync("../steppe/bin/steppe.bin", join(modules, ".bin/steppe"));
   if (process.env.STEPPE_PACKAGE) return symlinkSync(resolve(process.env.STEPPE_PACKAGE), target);
   for (const name of ["package.json", "bin", "examples"]) {
     cpSync(join(ROOT, name), join(target, name), { recursive: true });

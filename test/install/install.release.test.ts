@@ -9,7 +9,7 @@ const TOOLS = [
   { npm: 12, node: 24 },
 ];
 
-async function machineWith(tools: { npm: number; node: number }): Promise<Machine> {
+async function machineWith(tools: { npm: number; node: number | string }): Promise<Machine> {
   const machine = new Machine();
   onTestFinished(() => machine.remove());
   await machine.setUp(tools);
@@ -43,4 +43,40 @@ test("without libatomic, as on slim images, the package and the checkout run on 
   for (const steppe of ["npx --no steppe", "../checkout/bin/steppe"]) {
     expect(await machine.offline(`${hideLibatomic}; ${steppe} demo`)).toContain(DEMO_END);
   }
+});
+
+test("Yarn 4 with either linker, and pnpm, run the command and the library", async () => {
+  const machine = await machineWith({ npm: 11, node: 24 });
+  await machine.online(`npm pack ../checkout
+    npm install --prefix ../managers @yarnpkg/cli-dist@4 pnpm@10`);
+  const managers = {
+    pnp: "env YARN_NODE_LINKER=pnp yarn",
+    "node-modules": "env YARN_NODE_LINKER=node-modules yarn",
+    pnpm: "pnpm",
+  };
+
+  for (const [name, manager] of Object.entries(managers)) {
+    const output = await machine.offline(`export PATH="$(realpath ../managers/node_modules/.bin):$PATH"
+      export YARN_ENABLE_TELEMETRY=0 YARN_GLOBAL_FOLDER="$XDG_CACHE_HOME/yarn"
+      mkdir "../with ${name}" && cd "../with ${name}" && echo {} >package.json
+      ${manager} add steppe@file:../project/steppe-0.1.0.tgz
+      ${manager} steppe demo
+      cp "$ROOT/examples/testing/crash.test.mjs" . && ${manager} node crash.test.mjs
+      ${manager} steppe no-such-command || echo "exit code $?"`);
+
+    expect(output, name).toContain(DEMO_END);
+    expect(output, name).toContain("exit code 127");
+  }
+});
+
+test("on Node 24.0, requests that offer HTTP/2 are answered", async () => {
+  const machine = await machineWith({ npm: 11, node: "24.0.2" });
+  await machine.online(README_INSTALL);
+
+  const output = await machine.offline(`node_modules/.bin/steppe agent -dev >/dev/null 2>&1 &
+    ask() { curl --silent --fail --http2 --retry 60 --retry-delay 1 --retry-connrefused "$@"; }
+    ask -X PUT -d '{"Items": {"k": "offered"}}' http://127.0.0.1:4646/v1/var/a >/dev/null
+    ask http://127.0.0.1:4646/v1/var/a`);
+
+  expect(output).toContain('"k":"offered"');
 });

@@ -18,7 +18,7 @@ export class Machine {
   /** Empty at first. `../checkout` is a fresh clone of the last commit. */
   readonly project = join(this.#folder, "project");
 
-  async setUp({ node, npm }: { node: number; npm: number }): Promise<void> {
+  async setUp({ node, npm }: { node: number | string; npm: number }): Promise<void> {
     chmodSync(this.#folder, 0o755);
     mkdirSync(this.project);
     writeFileSync(join(this.project, "package.json"), "{}");

@@ -42,7 +42,7 @@ export class Run {
       // divides the processors among sessions first, so a low priority counts only within one.
       const child = spawn(command, args, {
         stdio: [fifo?.fd ?? "ignore", log, log],
-        env: { ...process.env, ...env },
+        env: withoutYarnHooks({ ...process.env, ...env }),
         detached: !isDaemonized(join(folder, "../..")),
       });
       const identity = { ...identify(child.pid ?? 0), fifo: fifo?.path };
@@ -71,4 +71,10 @@ export class Run {
     while (isRunning(this.saved)) await sleep(EXIT_POLL_MS);
     this.exit = "exited";
   }
+}
+
+/** Yarn's Plug'n'Play replaces Node's file handles with ones that cannot sync. bin/steppe removes the same options. */
+function withoutYarnHooks(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const hooks = /--[a-z-]+ ("[^"]*\.pnp\.cjs"|\S*\.pnp\.(cjs|loader\.mjs))/g;
+  return { ...env, NODE_OPTIONS: env.NODE_OPTIONS?.replace(hooks, "") };
 }

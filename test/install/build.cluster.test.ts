@@ -1,0 +1,81 @@
+// The package's files, laid out away from the checkout and its dependencies. The release tests pack and install them.
+import { execFile, fork } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { steppeCommand } from "@steppe/cluster/internal";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { writePackageTypes } from "../../scripts/package-types.ts";
+import { ROOT } from "./machine.ts";
+
+const run = promisify(execFile);
+const project = mkdtempSync(join(tmpdir(), "steppe build-"));
+const installed = join(project, "node_modules/steppe");
+const dist = join(installed, "dist");
+
+beforeAll(async () => {
+  cpSync(dirname((await steppeCommand()).at(-1) as string), dist, { recursive: true });
+  for (const name of ["package.json", "bin"]) cpSync(join(ROOT, name), join(installed, name), { recursive: true });
+});
+
+afterAll(() => rmSync(project, { recursive: true }));
+
+test("the types compile without skipLibCheck", async () => {
+  writePackageTypes(join(dist, "types"));
+  cpSync(join(import.meta.dirname, "use-library.js"), join(project, "use-library.mjs"));
+  mkdirSync(join(project, "node_modules/@types"));
+  symlinkSync(join(ROOT, "node_modules/@types/node"), join(project, "node_modules/@types/node"));
+  const args = "--noEmit --strict --checkJs --module nodenext --target es2022 --types node use-library.mjs".split(" ");
+
+  const { stdout } = await run(join(ROOT, "node_modules/.bin/tsc"), args, { cwd: project }).catch((error) => error);
+
+  expect(stdout).toBe("");
+});
+
+test("every process and thread of the sources has its own file", () => {
+  const packages = readdirSync(join(ROOT, "packages")).filter((name) => !name.includes("."));
+  const sources = packages.flatMap((name) => readdirSync(join(ROOT, "packages", name, "src"), { recursive: true }));
+  const names = sources.flatMap((path) => /([\w-]+-(?:process|thread))\.ts$/.exec(String(path))?.[1] ?? []);
+  const code = readdirSync(dist)
+    .filter((name) => name.endsWith(".js"))
+    .map((name) => readFileSync(join(dist, name), "utf8").replace(/^\/\/#.*/gm, ""))
+    .join("");
+  // Other files with such a name are ordinary modules, which the build has joined with their importers.
+  const started = names.filter((name) => new RegExp(`[/"]${name}\\.(\\$\\{|js")`).test(code));
+
+  expect(started).toContain("watchdog-process");
+  expect(readdirSync(dist)).toEqual(expect.arrayContaining(started.map((name) => `${name}.js`)));
+});
+
+test("the singleton watchdog starts and confirms its orders", async () => {
+  const watchdog = fork(join(dist, "watchdog-process.js"), { execArgv: [] });
+  onTestFinished(() => void watchdog.kill("SIGKILL"));
+
+  watchdog.send({ serial: 7, signalAtMs: 0, killAtMs: 0, tasks: [] });
+
+  expect((await Promise.race([once(watchdog, "message"), once(watchdog, "exit")]))[0]).toBe(7);
+});
+
+test("the command does not load Yarn's hooks, and keeps Node's other options", async () => {
+  const hooks =
+    '--require "/no such/.pnp.cjs" --require /none/.pnp.cjs --experimental-loader file:///none/.pnp.loader.mjs';
+  const NODE_OPTIONS = `${hooks} --import=data:text/javascript,console.log(42)`;
+  const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, XDG_CACHE_HOME: project, NODE_OPTIONS };
+
+  expect((await run(join(installed, "bin/steppe"), ["version"], { env })).stdout).toMatch(/^42\nSteppe v/);
+});
+
+test("the command runs directly and through a package manager's link, and passes on its exit code", async () => {
+  const { bin } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
+  symlinkSync(join(installed, bin.steppe), join(project, "link"));
+  const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, XDG_CACHE_HOME: project };
+
+  for (const command of [join(installed, "bin/steppe"), join(project, "link")]) {
+    await expect(run(command, ["no such", "command"], { env })).rejects.toMatchObject({
+      code: 127,
+      stderr: expect.stringContaining('unknown command "no such command"'),
+    });
+  }
+});
