@@ -9,6 +9,9 @@ export interface TemplateContext {
   readonly functions: Functions;
   /** Fail where a map lacks a key, rather than go on without a value. */
   readonly failsOnMissingKey: boolean;
+  readonly zeroForMissingKey: boolean;
+  /** Work and text are not limited. */
+  readonly isTrusted: boolean;
 }
 
 /** Steps, and hundreds of characters that functions read and return: some tenths of a second. */
@@ -50,7 +53,8 @@ class Evaluation {
 
   #spend(work: number): void {
     this.#work += work;
-    if (this.#work > WORK_MAX) throw this.#fail(`template exceeded ${WORK_MAX.toLocaleString("en-US")} steps`);
+    if (this.#work > WORK_MAX && !this.#in.isTrusted)
+      throw this.#fail(`template exceeded ${WORK_MAX.toLocaleString("en-US")} steps`);
   }
 
   #write(text: string): void {
@@ -60,7 +64,8 @@ class Evaluation {
   }
 
   #limit(length: number): void {
-    if (length > TEXT_MAX) throw this.#fail(`template produced more than ${TEXT_MAX / 2 ** 20} MiB of text`);
+    if (length > TEXT_MAX && !this.#in.isTrusted)
+      throw this.#fail(`template produced more than ${TEXT_MAX / 2 ** 20} MiB of text`);
   }
 
   #walk(nodes: readonly Node[], dot: unknown): Leap {
@@ -236,7 +241,7 @@ class Evaluation {
       if (value instanceof GoMap && Object.hasOwn(value.methods, name)) return value.methods[name];
       if (value.has(name)) return value.get(name);
       if (this.#in.failsOnMissingKey) throw this.#fail(`map has no entry for key ${JSON.stringify(name)}`);
-      return value instanceof GoMap ? value.zero : undefined;
+      return value instanceof GoMap && this.#in.zeroForMissingKey ? value.zero : undefined;
     }
     if (value === undefined || value === null) {
       if (this.#in.failsOnMissingKey) throw this.#fail(`nil data; no entry for key ${JSON.stringify(name)}`);
@@ -248,7 +253,7 @@ class Evaluation {
 }
 
 function shown(value: unknown): string {
-  return value === undefined || value === null ? "<no value>" : goString(value);
+  return value === undefined ? "<no value>" : goString(value);
 }
 
 function workOf(value: unknown): number {

@@ -12,6 +12,10 @@ export interface TemplateOptions {
   readonly rightDelimiter?: string;
   /** Fail where a map lacks a key, rather than go on without a value; default false. */
   readonly failsOnMissingKey?: boolean;
+  /** Whether `.key` gives a `GoMap`'s zero value for a missing key, as `index` always does; default true. */
+  readonly zeroForMissingKey?: boolean;
+  /** The user's own template, which may take any time and memory; default false. */
+  readonly isTrusted?: boolean;
 }
 
 export interface Template {
@@ -27,6 +31,7 @@ export function parseTemplate(source: string, options: TemplateOptions = {}): Te
     right: options.rightDelimiter || "}}",
     isFunction: (name) => Object.hasOwn(functions, name),
   });
-  const surroundings = { parsed, functions, failsOnMissingKey: options.failsOnMissingKey ?? false };
+  const { failsOnMissingKey = false, zeroForMissingKey = true, isTrusted = false } = options;
+  const surroundings = { parsed, functions, failsOnMissingKey, zeroForMissingKey, isTrusted };
   return { render: (data) => evaluate(surroundings, data) };
 }

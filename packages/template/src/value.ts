@@ -3,6 +3,7 @@
 //   Go       nil        bool     string  int, uint  float   slice  map           struct        func
 //   here     undefined  boolean  string  bigint     number  array  Map or GoMap  plain object  function
 //
+// A nil pointer is null, which differs from undefined only in how it is printed.
 // Fields are own properties, and nothing else of an object can be reached.
 export type Kind = "nil" | "bool" | "string" | "int" | "float" | "list" | "map" | "struct" | "func";
 

@@ -10,7 +10,7 @@ export const info = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const self = await api.call("GET /v1/agent/self");
-    if (await printFormatted(flags, self)) return 0;
+    if (await printFormatted(flags, self, { member: {} })) return 0;
     for (const [name, values] of Object.entries(self.stats).sort(([a], [b]) => (a < b ? -1 : 1))) {
       print(
         [

@@ -6,7 +6,7 @@ import { monitorEvaluation } from "../api/monitor.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { type Flags, UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
-import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
+import { FORMAT_FLAGS, newestFirst, printFormatted } from "../output/formatted.ts";
 import { scores } from "../output/placement.ts";
 import { facts, print, printSection, shortId, tableOf } from "../output/print.ts";
 import { formatSize } from "../output/size.ts";
@@ -29,11 +29,12 @@ export const status = apiCommand({
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) {
-      if (await printFormatted(flags, () => api.call("GET /v1/allocations"))) return 0;
+      if (await printFormatted(flags, () => api.call("GET /v1/allocations").then(newestFirst), "AllocListStub"))
+        return 0;
       throw new UsageError("ALLOC is required");
     }
     const allocation = await findAllocation(api, name);
-    if (await printFormatted(flags, allocation)) return 0;
+    if (await printFormatted(flags, allocation, "Allocation")) return 0;
     print(facts(about(allocation, flags)));
     const tasks = Object.entries(allocation.TaskStates ?? {});
     if (flags.short) {
@@ -293,7 +294,9 @@ export const checks = apiCommand({
     if (name === undefined) throw new UsageError("ALLOC is required");
     const { ID, Namespace: namespace } = await findAllocation(api, name);
     const byId = await api.call("GET /v1/client/allocation/{id}/checks", { id: ID, namespace });
-    if (await printFormatted(flags, byId)) return 0;
+    // The API leaves out what is empty.
+    const complete = Object.entries(byId ?? {}).map(([id, it]) => [id, Object.assign({ Task: "", StatusCode: 0 }, it)]);
+    if (await printFormatted(flags, Object.fromEntries(complete), "map")) return 0;
     const results = Object.values(byId ?? {});
     print(`Status of ${results.length} Nomad Service Checks`);
     for (const it of results) {
@@ -341,7 +344,7 @@ export const fs = apiCommand({
     }
     const files =
       file.IsDir && !flags.stat ? await target.call("GET /v1/client/fs/ls/{id}", { id: ID, query: { path } }) : [file];
-    if (await printFormatted(flags, files)) return 0;
+    if (await printFormatted(flags, files, { ModTime: "time" })) return 0;
     const listed = tableOf(files, [
       ["Mode", (it) => it.FileMode],
       ["Size", (it) => (flags.H ? it.Size : formatSize(it.Size))],

@@ -30,7 +30,7 @@ export async function printDeployments(
   deployments: readonly (Deployment & { readonly Region?: string })[],
   flags: Flags<typeof FORMAT_FLAGS> & { readonly verbose: boolean },
 ): Promise<number> {
-  if (await printFormatted(flags, deployments)) return 0;
+  if (await printFormatted(flags, deployments, "Deployment")) return 0;
   const listed = tableOf(deployments, [
     ["Region", (it) => it.Region, api.connection.region === "*"],
     ["ID", (it) => shortId(it.ID, flags.verbose)],
@@ -57,7 +57,7 @@ export const status = apiCommand({
       return await printDeployments(api, await api.call("GET /v1/deployments", { query: { reverse: true } }), flags);
     }
     const deployment: Deployment = await findDeployment(api, names[0]);
-    if (await printFormatted(flags, deployment)) return 0;
+    if (await printFormatted(flags, deployment, "Deployment")) return 0;
     if (flags.monitor) return (await monitorDeployment(api, deployment.ID, flags.verbose)) === "successful" ? 0 : 1;
     print(facts(deploymentFacts(deployment, flags.verbose)));
     printSection("Deployed", deployedGroups(deployment));

@@ -27,7 +27,7 @@ export const status = apiCommand({
     const target = api.with({ namespace: found.Namespace });
     if (flags.monitor) return await monitorEvaluation(target, found.ID, flags.verbose);
     const evaluation = await target.call("GET /v1/evaluation/{id}", { id: found.ID });
-    if (await printFormatted(flags, evaluation)) return 0;
+    if (await printFormatted(flags, evaluation, "Evaluation")) return 0;
     const failures = failuresByGroup(evaluation);
     const about = facts([
       ["ID", shortId(evaluation.ID, flags.verbose)],
@@ -67,7 +67,7 @@ export const list = apiCommand({
   async run({ api, flags }) {
     const query = { job: flags.job, status: flags.status, ...pageQuery(flags), reverse: true };
     const evaluations = await api.call("GET /v1/evaluations", { query });
-    if (await printFormatted(flags, evaluations)) return 0;
+    if (await printFormatted(flags, evaluations, "Evaluation")) return 0;
     const listed = tableOf(evaluations, [
       ["Region", (it) => it.Region, api.connection.region === "*"],
       ["ID", (it) => shortId(it.ID, flags.verbose)],

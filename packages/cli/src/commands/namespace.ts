@@ -4,7 +4,7 @@ import { type Api, apiCommand } from "../api/connection.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
-import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
+import { FORMAT_FLAGS, newestFirst, printFormatted } from "../output/formatted.ts";
 import { facts, print, printSection, tableOf } from "../output/print.ts";
 import { parseJson, readInput } from "../read-input.ts";
 
@@ -14,7 +14,7 @@ export const list = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const namespaces = await api.call("GET /v1/namespaces");
-    if (await printFormatted(flags, namespaces)) return 0;
+    if (await printFormatted(flags, newestFirst(namespaces), "Namespace")) return 0;
     const listed = tableOf(namespaces, [
       ["Name", (it) => it.Name],
       ["Description", (it) => it.Description],
@@ -66,7 +66,7 @@ export const status = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAMESPACE is required");
     const namespace = await api.call("GET /v1/namespace/{id}", { id: name });
-    if (await printFormatted(flags, namespace)) return 0;
+    if (await printFormatted(flags, namespace, "Namespace")) return 0;
     const { Capabilities: may, NodePoolConfiguration: pools } = namespace;
     const list = (names: readonly string[] | null | undefined, otherwise = "") => names?.join(",") || otherwise;
     const about = facts([
@@ -100,7 +100,7 @@ export const inspect = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAMESPACE is required");
     const namespace = await api.call("GET /v1/namespace/{id}", { id: name });
-    await printFormatted({ json: true, t: flags.t }, namespace);
+    await printFormatted({ json: true, t: flags.t }, namespace, "Namespace");
     return 0;
   },
 });

@@ -38,7 +38,7 @@ export const list = apiCommand({
   flags: { ...PAGE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags }) {
     const pools = await api.call("GET /v1/node/pools", { query: pageQuery(flags) });
-    if (await printFormatted(flags, pools)) return 0;
+    if (await printFormatted(flags, pools, "NodePool")) return 0;
     const listed = tableOf(pools, [
       ["Name", (it) => it.Name],
       ["Description", (it) => it.Description],
@@ -55,7 +55,7 @@ export const info = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is required");
     const pool = await api.call("GET /v1/node/pool/{id}", { id: name });
-    if (await printFormatted(flags, pool)) return 0;
+    if (await printFormatted(flags, pool, "NodePool")) return 0;
     const { NodeIdentityTTL: ttl, SchedulerConfiguration: scheduler } = pool;
     const about = facts([
       ["Name", pool.Name],
@@ -84,7 +84,7 @@ export const nodes = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POOL is required");
     const nodes = await api.call("GET /v1/node/pool/{id}/nodes", { id: name, query: pageQuery(flags) });
-    if (await printFormatted(flags, nodes)) return 0;
+    if (await printFormatted(flags, nodes, "NodeListStub")) return 0;
     print(nodes.length === 0 ? "No nodes registered" : nodeTable(nodes, api.connection, flags));
     return 0;
   },
@@ -100,7 +100,7 @@ export const jobs = apiCommand({
       id: name,
       query: pageQuery(flags),
     });
-    if (await printFormatted(flags, jobs)) return 0;
+    if (await printFormatted(flags, jobs, "JobListStub")) return 0;
     print(
       jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await regionsOfJobs(api, jobs), copied),
     );

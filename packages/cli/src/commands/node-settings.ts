@@ -37,7 +37,7 @@ export const readMeta = apiCommand({
   flags: { ...NODE_FLAGS, ...FORMAT_FLAGS },
   async run({ api, flags }) {
     const meta = await api.call("GET /v1/client/metadata", { query: { node_id: await idOf(api, flags["node-id"]) } });
-    if (await printFormatted(flags, meta)) return 0;
+    if (await printFormatted(flags, meta, { Meta: "map", Dynamic: "map", Static: "map" })) return 0;
     const listed = (values: NodeMeta["Meta"]) =>
       facts(
         Object.entries(values ?? {})

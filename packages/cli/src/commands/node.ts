@@ -6,7 +6,7 @@ import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { secondsOf } from "../duration.ts";
 import { flag } from "../flag.ts";
 import { type AllocationRow, allocationTable } from "../output/allocations.ts";
-import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
+import { FORMAT_FLAGS, newestFirst, printFormatted } from "../output/formatted.ts";
 import { nodeTable } from "../output/nodes.ts";
 import { facts, print, printSection, shortId, table, tableOf } from "../output/print.ts";
 import { formatSpan, formatTime } from "../output/time.ts";
@@ -34,7 +34,7 @@ export const status = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined && !flags.self) return await list(api, flags);
     const node = await findNode(api, name, flags.self);
-    if (await printFormatted(flags, node)) return 0;
+    if (await printFormatted(flags, node, "Node")) return 0;
     const [allocations, stats] = await Promise.all([
       allocationsOf(api, node),
       // A node that is down tells nothing.
@@ -56,7 +56,7 @@ async function allocationsOf(api: Api, { ID }: Node): Promise<AllocationRow[]> {
 async function list(api: Api, flags: StatusFlags): Promise<number> {
   const query = { ...pageQuery(flags), resources: flags.verbose, os: flags.os };
   const nodes = await api.call("GET /v1/nodes", { query });
-  if (await printFormatted(flags, nodes)) return 0;
+  if (await printFormatted(flags, newestFirst(nodes), "NodeListStub")) return 0;
   if (flags.quiet) {
     for (const { ID } of nodes) print(ID);
     return 0;

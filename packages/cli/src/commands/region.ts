@@ -19,7 +19,7 @@ export const list = apiCommand({
     const regions: readonly { Name: string; Reachable: boolean; Status?: string }[] =
       (await api.call("GET /v1/operator/regions/status").catch(ignoreApiError)) ??
       (await api.call("GET /v1/operator/regions"));
-    if (await printFormatted(flags, regions)) return 0;
+    if (await printFormatted(flags, regions, "RegionStatus")) return 0;
     const rows = regions.map(({ Name, Reachable, Status }) => [Name, Status ?? (Reachable ? "reachable" : "missing")]);
     print(table(["Name", "Status"], rows));
     return 0;
@@ -33,7 +33,7 @@ export const status = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags, names }) {
     const region = await api.call("GET /v1/operator/region/{id}", { id: onlyRegion(names) });
-    if (await printFormatted(flags, region)) return 0;
+    if (await printFormatted(flags, region, "RegionStatus")) return 0;
     const { Name, Status, Majority, Problem, Reachable } = region;
     const votes = (region.Votes ?? []).map((it) => `${it.Region} (${formatDuration(it.For - (it.For % SECOND))})`);
     print(

@@ -43,7 +43,7 @@ export const list = apiCommand({
   },
   async run({ api, flags }) {
     const policies = await api.call("GET /v1/scaling/policies", { query: { job: flags.job, type: flags.type } });
-    if (await printFormatted(flags, policies)) return 0;
+    if (await printFormatted(flags, policies, "ScalingPolicyListStub")) return 0;
     const listed = tableOf(policies, [
       ["ID", (it) => shortId(it.ID, flags.verbose)],
       ["Enabled", (it) => it.Enabled],
@@ -65,7 +65,7 @@ export const info = apiCommand({
     if (found[0] === undefined || found.length > 1)
       throw new Error(`prefix "${prefix}" matches ${found.length} scaling policies, expected exactly one`);
     const policy = await api.call("GET /v1/scaling/policy/{id}", { id: found[0].ID });
-    if (await printFormatted(flags, policy)) return 0;
+    if (await printFormatted(flags, policy, "ScalingPolicy")) return 0;
     const about = facts([
       ["ID", shortId(policy.ID, flags.verbose)],
       ["Enabled", policy.Enabled ?? true],

@@ -11,7 +11,7 @@ export const list = apiCommand({
   flags: { name: flag.text("NAME", "Show only the service with this name."), ...FORMAT_FLAGS },
   async run({ api, flags }) {
     const namespaces = await api.call("GET /v1/services");
-    if (await printFormatted(flags, namespaces)) return 0;
+    if (await printFormatted(flags, namespaces, { Services: "ServiceStub" })) return 0;
     const services = namespaces.flatMap(({ Services, ...where }) => Services.map((it) => ({ ...it, ...where })));
     const named = services.filter(({ ServiceName }) => flags.name === undefined || ServiceName === flags.name);
     const listed = tableOf(named, [
@@ -44,7 +44,7 @@ export const info = apiCommand({
       id: name,
       query: { ...pageQuery(flags), passing, nearest, all },
     });
-    if (await printFormatted(flags, places)) return 0;
+    if (await printFormatted(flags, places, "ServiceRegistration")) return 0;
     if (places.length === 0 && (passing || nearest)) throw new Error(`service "${name}" has no passing instance`);
     if (places.length === 0) throw new Error(`no registrations found for service "${name}"`);
     const listed = tableOf(places, [

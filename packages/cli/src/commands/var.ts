@@ -91,7 +91,7 @@ async function show(variable: Variable, form: string, { template, t }: FormFlags
   switch (form) {
     case "go-template":
     case "json":
-      await printFormatted({ json: true, t: template ?? t }, variable);
+      await printFormatted({ json: true, t: template ?? t }, variable, "Variable");
       return;
     case "hcl": {
       const lines = items.map(([name, value]) => `  ${name} = ${hclText(value)}`);
@@ -162,7 +162,8 @@ export const list = apiCommand({
   async run({ api, flags, names }) {
     const variables = await api.call("GET /v1/vars", { query: { prefix: names[0], ...pageQuery(flags) } });
     const form = flags.q ? "terse" : formOf(flags, "table");
-    if (await printFormatted({ json: form === "json", t: flags.template ?? flags.t }, variables)) return 0;
+    if (await printFormatted({ json: form === "json", t: flags.template ?? flags.t }, variables, "VariableMetadata"))
+      return 0;
     const listed = tableOf(variables, [
       ["Namespace", (it) => it.Namespace],
       ["Path", (it) => it.Path],
@@ -184,7 +185,7 @@ export const status = apiCommand({
     if (path === undefined) throw new UsageError("PATH is required");
     const found = await api.call("GET /v1/var-status/{id}", { id: path });
     const regions = found.Regions ?? [];
-    if (!(await printFormatted(flags, found))) {
+    if (!(await printFormatted(flags, found, "VariableStatus"))) {
       const about = facts([
         ["Namespace", found.Namespace],
         ["Path", found.Path],

@@ -63,7 +63,7 @@ export const status = apiCommand({
     if (name !== undefined) {
       const { ID: id, Namespace: namespace } = await findVolume(api, name);
       const volume = await api.call("GET /v1/volume/host/{id}", { id, namespace });
-      if (await printFormatted(flags, volume)) return 0;
+      if (await printFormatted(flags, volume, "HostVolume")) return 0;
       print(volumeFacts(volume, true));
       const users = volume.Allocations ?? [];
       if (!flags.short)
@@ -74,7 +74,7 @@ export const status = apiCommand({
     const volumes = await api.call("GET /v1/volumes", {
       query: { type: "host", node_id, node_pool: flags["node-pool"] },
     });
-    if (await printFormatted(flags, volumes)) return 0;
+    if (await printFormatted(flags, volumes, "HostVolumeStub")) return 0;
     const listed = tableOf(volumes, [
       ["Region", (it) => it.Region, api.connection.region === "*"],
       ["ID", (it) => shortId(it.ID, flags.verbose)],

@@ -94,7 +94,7 @@ export const create = apiCommand({
     if (flags.name === undefined) throw new UsageError("-name is required");
     const body = { Name: flags.name, ...(await fieldsOf(flags)) };
     const method = await api.call("PUT /v1/acl/auth-method", { body });
-    if (!(await printFormatted(flags, method))) printMethod(method);
+    if (!(await printFormatted(flags, method, "AclAuthMethod"))) printMethod(method);
     return 0;
   },
 });
@@ -108,7 +108,7 @@ export const update = apiCommand({
     const before = await api.call("GET /v1/acl/auth-method/{id}", { id: Name });
     const fields = await fieldsOf({ ...flags, default: flags.default ?? before.Default });
     const method = await api.call("PUT /v1/acl/auth-method/{id}", { id: Name, body: { Name, ...fields } });
-    if (!(await printFormatted(flags, method))) printMethod(method);
+    if (!(await printFormatted(flags, method, "AclAuthMethod"))) printMethod(method);
     return 0;
   },
 });
@@ -119,7 +119,7 @@ export const list = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const methods = await api.call("GET /v1/acl/auth-methods");
-    if (await printFormatted(flags, methods)) return 0;
+    if (await printFormatted(flags, methods, "AclAuthMethodListStub")) return 0;
     const listed = tableOf(methods, [
       ["Name", (it) => it.Name],
       ["Type", (it) => it.Type],
@@ -137,7 +137,7 @@ export const info = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("METHOD is required");
     const method = await api.call("GET /v1/acl/auth-method/{id}", { id: name });
-    if (!(await printFormatted(flags, method))) printMethod(method);
+    if (!(await printFormatted(flags, method, "AclAuthMethod"))) printMethod(method);
     return 0;
   },
 });

@@ -50,7 +50,7 @@ export const create = apiCommand({
     const AuthMethod = flags["auth-method"];
     if (AuthMethod === undefined) throw new UsageError("-auth-method is required");
     const rule = await api.call("PUT /v1/acl/binding-rule", { body: { AuthMethod, ...fieldsOf(flags) } });
-    if (!(await printFormatted(flags, rule))) printRule(rule);
+    if (!(await printFormatted(flags, rule, "AclBindingRule"))) printRule(rule);
     return 0;
   },
 });
@@ -65,7 +65,7 @@ export const update = apiCommand({
     const given = Object.entries(fieldsOf(flags)).filter(([, value]) => value !== undefined);
     const body = { ID, Description, Selector, ...Object.fromEntries(given) };
     const rule = await api.call("PUT /v1/acl/binding-rule/{id}", { id: ID, body });
-    if (!(await printFormatted(flags, rule))) printRule(rule);
+    if (!(await printFormatted(flags, rule, "AclBindingRule"))) printRule(rule);
     return 0;
   },
 });
@@ -76,7 +76,7 @@ export const list = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const rules = await api.call("GET /v1/acl/binding-rules");
-    if (await printFormatted(flags, rules)) return 0;
+    if (await printFormatted(flags, rules, "AclBindingRuleListStub")) return 0;
     const listed = tableOf(rules, [
       ["ID", (it) => it.ID],
       ["Description", (it) => it.Description],
@@ -94,7 +94,7 @@ export const info = apiCommand({
   async run({ api, flags, names: [id] }) {
     if (id === undefined) throw new UsageError("RULE is required");
     const rule = await api.call("GET /v1/acl/binding-rule/{id}", { id });
-    if (!(await printFormatted(flags, rule))) printRule(rule);
+    if (!(await printFormatted(flags, rule, "AclBindingRule"))) printRule(rule);
     return 0;
   },
 });

@@ -34,7 +34,7 @@ export const list = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const policies = await api.call("GET /v1/acl/policies");
-    if (await printFormatted(flags, policies)) return 0;
+    if (await printFormatted(flags, policies, "AclPolicyListStub")) return 0;
     const listed = tableOf(policies, [
       ["Name", (it) => it.Name],
       ["Description", (it) => it.Description],
@@ -51,7 +51,7 @@ export const info = apiCommand({
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("POLICY is required");
     const policy = await api.call("GET /v1/acl/policy/{id}", { id: name });
-    if (await printFormatted(flags, policy)) return 0;
+    if (await printFormatted(flags, policy, "AclPolicy")) return 0;
     const about = facts([
       ["Name", policy.Name],
       ["Description", policy.Description],
@@ -85,7 +85,7 @@ export const self = apiCommand({
       return 0;
     }
     const policies = await api.call("GET /v1/acl/policy/self");
-    if (await printFormatted(flags, policies)) return 0;
+    if (await printFormatted(flags, policies, "AclPolicyListStub")) return 0;
     const workload = (of: "JobID" | "Group" | "Task") => (it: AclPolicyListStub) =>
       it.JobACL ? it.JobACL[of] || "<not specified>" : "<unavailable>";
     const listed = tableOf(policies, [

@@ -14,7 +14,8 @@ export const status = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const replication = await api.call("GET /v1/acl/replication");
-    if (!(await printFormatted(flags, replication))) printReplication(replication, "Pending Changes");
+    if (!(await printFormatted(flags, replication, "AclReplicationStatus")))
+      printReplication(replication, "Pending Changes");
     return ["paused", "failing"].includes(replication.Status) ? 2 : 0;
   },
 });

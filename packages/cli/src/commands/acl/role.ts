@@ -36,7 +36,7 @@ export const create = apiCommand({
     const Policies = flags.policy.map((Name) => ({ Name }));
     const fields = { Name: flags.name, Description: flags.description ?? "", Policies };
     const role = await api.call("PUT /v1/acl/role", { body: fields });
-    if (!(await printFormatted(flags, role))) print(roleFacts(role));
+    if (!(await printFormatted(flags, role, "AclRole"))) print(roleFacts(role));
     return 0;
   },
 });
@@ -47,7 +47,7 @@ export const list = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const roles = await api.call("GET /v1/acl/roles");
-    if (await printFormatted(flags, roles)) return 0;
+    if (await printFormatted(flags, roles, "AclRole")) return 0;
     const listed = tableOf(roles, [
       ["ID", (it) => it.ID],
       ["Name", (it) => it.Name],
@@ -67,7 +67,7 @@ export const info = apiCommand({
     if (name === undefined) throw new UsageError("ROLE is required");
     const route = flags["by-name"] ? "GET /v1/acl/role/name/{id}" : "GET /v1/acl/role/{id}";
     const role = await api.call(route, { id: name });
-    if (!(await printFormatted(flags, role))) print(roleFacts(role));
+    if (!(await printFormatted(flags, role, "AclRole"))) print(roleFacts(role));
     return 0;
   },
 });
@@ -99,7 +99,7 @@ export const update = apiCommand({
       Policies: [...policies].map((Name) => ({ Name })),
     };
     const role = await api.call("PUT /v1/acl/role/{id}", { id: ID, body });
-    if (!(await printFormatted(flags, role))) print(roleFacts(role));
+    if (!(await printFormatted(flags, role, "AclRole"))) print(roleFacts(role));
     return 0;
   },
 });

@@ -45,7 +45,7 @@ export const bootstrap = apiCommand({
   async run({ api, flags, names: [file] }) {
     const secret = file === undefined ? "" : await readInput(file);
     const token = await api.call("PUT /v1/acl/bootstrap", { body: { BootstrapSecret: secret.trim() } });
-    if (!(await printFormatted(flags, token))) printToken(token);
+    if (!(await printFormatted(flags, token, "AclToken"))) printToken(token);
     return 0;
   },
 });
@@ -73,7 +73,7 @@ export const create = apiCommand({
       Global: flags.global,
     };
     const token = await api.call("PUT /v1/acl/token", { body });
-    if (!(await printFormatted(flags, token))) printToken(token);
+    if (!(await printFormatted(flags, token, "AclToken"))) printToken(token);
     return 0;
   },
 });
@@ -84,7 +84,7 @@ export const list = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const tokens = await api.call("GET /v1/acl/tokens");
-    if (await printFormatted(flags, tokens)) return 0;
+    if (await printFormatted(flags, tokens, "AclTokenListStub")) return 0;
     const listed = tableOf(tokens, [
       ["Name", (it) => it.Name],
       ["Type", (it) => it.Type],
@@ -104,7 +104,7 @@ export const info = apiCommand({
   async run({ api, flags, names: [accessor] }) {
     if (accessor === undefined) throw new UsageError("ACCESSOR is required");
     const token = await api.call("GET /v1/acl/token/{id}", { id: accessor });
-    if (!(await printFormatted(flags, token))) printToken(token);
+    if (!(await printFormatted(flags, token, "AclToken"))) printToken(token);
     return 0;
   },
 });
@@ -116,7 +116,7 @@ export const self = apiCommand({
   async run({ api, flags }) {
     if (api.connection.token === "") throw new Error("no ACL token is set; use -token or NOMAD_TOKEN");
     const token = await api.call("GET /v1/acl/token/self");
-    if (!(await printFormatted(flags, token))) printToken(token);
+    if (!(await printFormatted(flags, token, "AclToken"))) printToken(token);
     return 0;
   },
 });
@@ -144,7 +144,7 @@ export const update = apiCommand({
       Roles: roles.length > 0 ? roles : before.Roles,
     };
     const token = await api.call("PUT /v1/acl/token/{id}", { id: accessor, body });
-    if (!(await printFormatted(flags, token))) printToken(token);
+    if (!(await printFormatted(flags, token, "AclToken"))) printToken(token);
     return 0;
   },
 });

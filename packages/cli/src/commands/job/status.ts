@@ -14,7 +14,7 @@ import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
 import { deployedGroups, deploymentFacts } from "../../output/deployment.ts";
-import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
+import { FORMAT_FLAGS, newestFirst, printFormatted } from "../../output/formatted.ts";
 import { overallHealth, regionsTable, regionsWithHealth } from "../../output/job-regions.ts";
 import { jobStatus, jobTable } from "../../output/jobs.ts";
 import { failuresByGroup, whyWaiting } from "../../output/placement.ts";
@@ -57,14 +57,24 @@ export const status = apiCommand({
   },
 });
 
-const isForPeople = ({ json, t }: StatusFlags): boolean => !json && t === undefined;
+const isForPeople = ({ json, t }: StatusFlags): boolean => !json && !t;
+
+const DETAILS = {
+  Summary: "JobSummary",
+  Allocations: "AllocListStub",
+  LatestDeployment: "Deployment",
+  Evaluations: "Evaluation",
+  JobSummary: "JobSummary",
+  Meta: "map",
+};
 
 async function show(api: Api, name: string, flags: StatusFlags): Promise<number> {
   const { ID, Namespace, Region = api.connection.region } = await findJob(api, name);
   const target = api.with({ namespace: Namespace, region: Region });
   const told = await all(target, ID, flags["all-allocs"]);
-  const { job, Summary, Allocations, LatestDeployment, Evaluations } = told;
-  if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }])) return 0;
+  const { job, Summary, LatestDeployment } = told;
+  const [Allocations, Evaluations] = [newestFirst(told.Allocations), newestFirst(told.Evaluations)];
+  if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }], DETAILS)) return 0;
   describe(told, job.Multiregion ? await regionsOfJob(target, ID) : undefined, flags);
   if (!flags.short && (job.Periodic != null || job.ParameterizedJob != null)) await printChildren(target, job);
   return 0;
@@ -72,7 +82,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
 
 async function list(api: Api, flags: StatusFlags): Promise<number> {
   const reply = await api.reply("GET /v1/jobs", { query: { meta: flags.t !== undefined } });
-  if (await printFormatted(flags, () => withDetails(api, reply.body))) return 0;
+  if (await printFormatted(flags, () => withDetails(api, reply.body), DETAILS)) return 0;
   // The table marks the rows of a copy, so it can show them unasked.
   const { body: jobs, copied } = reply.missing.length === 0 ? reply : await api.reply("GET /v1/jobs", { stale: true });
   print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await regionsOfJobs(api, jobs), copied));
@@ -95,13 +105,12 @@ async function withDetails(api: Api, jobs: readonly OfRegion<JobListStub>[]): Pr
   const [Allocations, Deployments, Evaluations] = [byJob(allocations), byJob(deployments), byJob(evaluations)];
   return jobs.map((job) => {
     const key = keyOf(job, job.ID);
-    const newest = (Deployments.get(key) ?? []).toSorted((a, b) => b.CreateIndex - a.CreateIndex);
     return {
       ...job,
       Summary: job.JobSummary,
-      Allocations: Allocations.get(key) ?? [],
-      LatestDeployment: newest[0] ?? null,
-      Evaluations: Evaluations.get(key) ?? [],
+      Allocations: newestFirst(Allocations.get(key) ?? []),
+      LatestDeployment: newestFirst(Deployments.get(key) ?? [])[0] ?? null,
+      Evaluations: newestFirst(Evaluations.get(key) ?? []),
     };
   });
 }
@@ -236,7 +245,8 @@ export const allocs = apiCommand({
       namespace: Namespace,
       query: { all: flags.all },
     });
-    if (!(await printFormatted(flags, allocations))) print(allocationTable(allocations, flags.verbose));
+    if (!(await printFormatted(flags, newestFirst(allocations), "AllocListStub")))
+      print(allocationTable(allocations, flags.verbose));
     return 0;
   },
 });
@@ -256,14 +266,10 @@ export const deployments = apiCommand({
     const target = api.with({ namespace: Namespace });
     if (!flags.latest) {
       const found = await target.call("GET /v1/job/{id}/deployments", { id: ID, query: { all: flags.all } });
-      return await printDeployments(
-        target,
-        found.toSorted((a, b) => b.CreateIndex - a.CreateIndex),
-        flags,
-      );
+      return await printDeployments(target, newestFirst(found), flags);
     }
     const latest = await target.call("GET /v1/job/{id}/deployment", { id: ID });
-    if (await printFormatted(flags, latest)) return 0;
+    if (await printFormatted(flags, latest, "Deployment")) return 0;
     if (latest === null) throw new Error(`job "${ID}" has no deployment`);
     print(facts(deploymentFacts(latest, flags.verbose)));
     printSection("Deployed", deployedGroups(latest));

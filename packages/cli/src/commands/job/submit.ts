@@ -107,7 +107,7 @@ const planJob = apiCommand({
     const answer = await target.call("PUT /v1/job/{id}/plan", { id: Job.ID, body });
     const groups = Object.values(answer.Annotations?.DesiredTGUpdates ?? {});
     const isChange = groups.some((it) => it.Place + it.Stop + it.Migrate + it.DestructiveUpdate + it.Canary > 0);
-    if (!(await printFormatted({ json: flags["json-output"], t: flags.t }, answer)))
+    if (!(await printFormatted({ json: flags["json-output"], t: flags.t }, answer, "JobPlanResponse")))
       describe(answer, path as string, flags.verbose);
     return isChange ? 1 : 0;
   },

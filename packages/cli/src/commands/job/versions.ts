@@ -33,7 +33,7 @@ export const history = apiCommand({
     );
     if (told.length === 0) throw new Error(`version ${flags.version} of job "${ID}" not found`);
     const jobs = told.map(({ job }) => job);
-    if (await printFormatted(flags, flags.version === undefined ? jobs : jobs[0])) return 0;
+    if (await printFormatted(flags, flags.version === undefined ? jobs : jobs[0], "Job")) return 0;
     const texts = told.map(({ job, diff }) => {
       const about = facts([
         ["Version", job.Version],
@@ -61,7 +61,7 @@ export const inspect = apiCommand({
   },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) {
-      if (await printFormatted(flags, () => api.call("GET /v1/jobs"))) return 0;
+      if (await printFormatted(flags, () => api.call("GET /v1/jobs"), "JobListStub")) return 0;
       throw new UsageError("JOB is required");
     }
     const { ID, Namespace } = await findJob(api, name);
@@ -80,7 +80,7 @@ export const inspect = apiCommand({
         : await target.call("GET /v1/job/{id}/versions", { id: ID });
     const Job = Versions.find((it) => it.Version === version);
     if (Job === undefined) throw new Error(`version ${version} of job "${ID}" not found`);
-    if (!(await printFormatted(flags, Job))) print(JSON.stringify({ Job }, null, 4));
+    if (!(await printFormatted(flags, Job, "Job"))) print(JSON.stringify({ Job }, null, 4));
     return 0;
   },
 });

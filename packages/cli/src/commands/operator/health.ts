@@ -5,6 +5,8 @@ import { flag } from "../../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../../output/formatted.ts";
 import { type Column, facts, print, printSection, tableOf } from "../../output/print.ts";
 
+const METRICS = { Gauges: {}, Points: {}, Counters: {}, Samples: {} };
+
 export const metrics = apiCommand({
   usage: "operator metrics [options]",
   description: "Prints an agent's metrics, by default as JSON.",
@@ -16,7 +18,7 @@ export const metrics = apiCommand({
   async run({ api, flags }) {
     const text = await readText(await api.stream("GET /v1/metrics", { query: { format: flags.format } }));
     const json = flags.format === undefined && (flags.json || flags.pretty);
-    if (!(await printFormatted({ json, t: flags.t }, () => JSON.parse(text)))) print(text.trimEnd());
+    if (!(await printFormatted({ json, t: flags.t }, () => JSON.parse(text), METRICS))) print(text.trimEnd());
     return 0;
   },
 });

@@ -13,7 +13,7 @@ export const getScheduler = apiCommand({
   flags: FORMAT_FLAGS,
   async run({ api, flags }) {
     const reply = await api.call("GET /v1/operator/scheduler/configuration");
-    if (await printFormatted(flags, reply)) return 0;
+    if (await printFormatted(flags, reply, { SchedulerConfig: "SchedulerConfiguration" })) return 0;
     const { PreemptionConfig: preemption, ...config } = reply.SchedulerConfig;
     const about = facts([
       ["Scheduler Algorithm", config.SchedulerAlgorithm],

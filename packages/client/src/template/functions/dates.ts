@@ -7,14 +7,26 @@ const hour12 = (date: Date) => date.getUTCHours() % 12 || 12;
 const fraction = (date: Date, digits: number) =>
   String(date.getUTCMilliseconds()).padStart(3, "0").padEnd(9, "0").slice(0, digits);
 
-/** Longest first where one begins like another. All in UTC. */
-const PARTS: readonly (readonly [RegExp, (date: Date, part: string) => string])[] = [
+interface Zone {
+  readonly name: string;
+  /** Such as `+01:00`. */
+  readonly offset: string;
+}
+
+const UTC: Zone = { name: "UTC", offset: "+00:00" };
+
+/** As many digits as the layout has, with or without its colon. */
+const offsetText = ({ offset }: Zone, part: string) =>
+  (part.includes(":") ? offset : offset.replace(":", "")).slice(0, part.length);
+
+/** Longest first where one begins like another. The date's UTC fields are those of the zone's clock. */
+const PARTS: readonly (readonly [RegExp, (date: Date, part: string, zone: Zone) => string])[] = [
   [/January/y, (date) => MONTHS[date.getUTCMonth()] ?? ""],
   [/Jan/y, (date) => (MONTHS[date.getUTCMonth()] ?? "").slice(0, 3)],
   [/Monday/y, (date) => DAYS[date.getUTCDay()] ?? ""],
   [/Mon/y, (date) => (DAYS[date.getUTCDay()] ?? "").slice(0, 3)],
-  [/MST/y, () => "UTC"],
-  [/2006/y, (date) => String(date.getUTCFullYear())],
+  [/MST/y, (_date, _part, zone) => zone.name],
+  [/2006/y, (date) => String(date.getUTCFullYear()).padStart(4, "0")],
   [/01/y, (date) => two(date.getUTCMonth() + 1)],
   [/02/y, (date) => two(date.getUTCDate())],
   [/03/y, (date) => two(hour12(date))],
@@ -24,10 +36,8 @@ const PARTS: readonly (readonly [RegExp, (date: Date, part: string) => string])[
   [/15/y, (date) => two(date.getUTCHours())],
   [/PM/y, (date) => (date.getUTCHours() < 12 ? "AM" : "PM")],
   [/pm/y, (date) => (date.getUTCHours() < 12 ? "am" : "pm")],
-  [/Z07:00|Z0700|Z07/y, () => "Z"],
-  [/-07:00/y, () => "+00:00"],
-  [/-0700/y, () => "+0000"],
-  [/-07/y, () => "+00"],
+  [/Z07:00|Z0700|Z07/y, (_, part, zone) => (zone.offset === UTC.offset ? "Z" : offsetText(zone, part))],
+  [/-07:00|-0700|-07/y, (_, part, zone) => offsetText(zone, part)],
   [/[.,]0+(?!\d)/y, (date, part) => part[0] + fraction(date, part.length - 1)],
   [/[.,]9+(?!\d)/y, (date, part) => (part[0] + fraction(date, part.length - 1)).replace(/[.,]?0*$/, "")],
   [/_2/y, (date) => String(date.getUTCDate()).padStart(2)],
@@ -40,11 +50,14 @@ const PARTS: readonly (readonly [RegExp, (date: Date, part: string) => string])[
 
 export const RFC3339 = "2006-01-02T15:04:05Z07:00";
 
-export function formatGoTime(layout: string, wallNs: number): string {
-  const date = new Date(wallNs / 1e6);
+export function formatGoTime(layout: string, wallNs: number, timeZone = "UTC"): string {
+  // A double holds today's times to a quarter of a microsecond, and may lie just below the millisecond that it stands for.
+  const wallMs = Math.floor(Math.round(wallNs / 1e3) / 1e3);
+  const zone = timeZone === "UTC" ? UTC : zoneAt(timeZone, wallMs);
+  const date = new Date(wallMs - Date.parse(`1970-01-01T00:00:00${zone.offset}`));
   let text = "";
   for (let at = 0; at < layout.length; ) {
-    const [part, value] = partAt(layout, at, date) ?? [layout[at] ?? "", layout[at]];
+    const [part, value] = partAt(layout, at, date, zone) ?? [layout[at] ?? "", layout[at]];
     text += value;
     at += part.length;
   }
@@ -89,11 +102,20 @@ export function parseGoTime(layout: string, text: string): number {
   return wholeMs * 1e6 + Number(at("second", "0")) * 1e9;
 }
 
-function partAt(layout: string, at: number, date: Date): readonly [string, string] | undefined {
+function partAt(layout: string, at: number, date: Date, zone: Zone): readonly [string, string] | undefined {
   for (const [pattern, value] of PARTS) {
     pattern.lastIndex = at;
     const [part] = pattern.exec(layout) ?? [];
-    if (part !== undefined) return [part, value(date, part)];
+    if (part !== undefined) return [part, value(date, part, zone)];
   }
   return undefined;
+}
+
+function zoneAt(timeZone: string, wallMs: number): Zone {
+  const nameIn = (locale: string, timeZoneName: "short" | "longOffset") =>
+    new Intl.DateTimeFormat(locale, { timeZone, timeZoneName }).formatToParts(wallMs).at(-1)?.value ?? "";
+  const offset = /[+-]\d\d:\d\d/.exec(nameIn("en-US", "longOffset"))?.[0] ?? UTC.offset;
+  // Each locale has abbreviations only for the zones near it.
+  const names = ["en-US", "en-GB", "en-AU", "en-IN"].map((locale) => nameIn(locale, "short"));
+  return { name: names.find((it) => /^[A-Z]+$/.test(it)) ?? offset.replace(/:(00)?/, ""), offset };
 }

@@ -2,6 +2,9 @@
 import { floatText, goString, kindOf, STRING, sortedEntries } from "@steppe/template";
 import { parse, Scalar, stringify } from "yaml";
 
+/** Of a struct that prints as text: what stands for it in JSON, if not that text. */
+export const AS_JSON = Symbol("MarshalJSON");
+
 /** Numbers are floats, as Go reads JSON; `ints`: whole ones are integers, as it reads YAML. */
 export function fromPlain(value: unknown, ints = false): unknown {
   if (Array.isArray(value)) return value.map((item) => fromPlain(item, ints));
@@ -36,6 +39,7 @@ export function toJson(value: unknown, indent = "", escapes = true): string {
 
 function jsonScalar(value: unknown): string {
   if (value === undefined || value === null) return "null";
+  if (typeof value === "object" && AS_JSON in value) return jsonScalar(value[AS_JSON]);
   return ["string", "struct"].includes(kindOf(value)) ? JSON.stringify(goString(value).toWellFormed()) : String(value);
 }
 

@@ -9,6 +9,8 @@ import { TEXTS } from "./texts.ts";
 import { timeFunctions } from "./times.ts";
 import { URLS, VERSIONS } from "./versions-and-urls.ts";
 
+export { durationValue, timeValue, zonedDateFunctions } from "./times.ts";
+
 const GO_KINDS: ReadonlyMap<string, string> = new Map([
   ["list", "slice"],
   ["float", "float64"],

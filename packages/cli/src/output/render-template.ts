@@ -1,0 +1,25 @@
+import { sprigFunctions, zonedDateFunctions } from "@steppe/client/sprig";
+import { MILLISECOND } from "@steppe/model";
+import { type Functions, goString, parseTemplate } from "@steppe/template";
+import { type Shape, templateData } from "./template-data.ts";
+
+const variable = (name: string): string => (Object.hasOwn(process.env, name) ? String(process.env[name]) : "");
+
+/** A task's templates do not have these. */
+const ENVIRONMENT_FUNCTIONS: Functions = {
+  sprig_env: (name) => variable(goString(name)),
+  sprig_expandenv: (text) =>
+    goString(text).replace(/\$(?:(\w+)|\{([^}]*)\})/g, (_, bare?: string, braced = "") => variable(bare ?? braced)),
+};
+
+/** The output of `-t`. */
+export function renderTemplate(source: string, value: unknown, shape: Shape): string {
+  const functions = {
+    ...sprigFunctions(() => Date.now() * MILLISECOND),
+    ...zonedDateFunctions(new Intl.DateTimeFormat().resolvedOptions().timeZone),
+    ...ENVIRONMENT_FUNCTIONS,
+  };
+  return parseTemplate(source, { functions, isTrusted: true, zeroForMissingKey: false }).render(
+    templateData(value, shape),
+  );
+}
