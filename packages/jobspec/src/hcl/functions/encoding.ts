@@ -5,7 +5,10 @@ import { type FunctionTable, refuse, taking } from "./function.ts";
 const JSON_DEPTH_MAX = 200;
 
 export const ENCODING_FUNCTIONS: FunctionTable = {
-  jsonencode: taking(1, 1, (value = null) => toJsonText(value)),
+  jsonencode: taking(1, 1, (value = null) =>
+    // Go escapes what would mean something in HTML or JavaScript.
+    toJsonText(value).replace(/[<>&\u2028\u2029]/g, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`),
+  ),
   jsondecode: taking(1, 1, (text = null) => {
     const json = toText(text);
     if (depthOf(json) > JSON_DEPTH_MAX) return refuse(`nested more than ${JSON_DEPTH_MAX} levels deep`);

@@ -75,15 +75,15 @@ describe("functions, with what they cannot take, say so", () => {
     ['timeadd("x", "1h")', "expected a time such as 2006-01-02T15:04:05Z"],
     ['yamldecode("a: [1")', "yamldecode: malformed YAML: "],
     ['yamldecode("a: *b")', "yamldecode: malformed YAML: "],
-    ['yamldecode("a: 1\\nb: 2\\na: 3")', 'malformed YAML: duplicate key "a"'],
+    ['yamldecode("a: 1\\n---\\nb: 2")', "malformed YAML: only a single document is allowed"],
     [`yamldecode("${"a".repeat(200_000)}")`, "more than 128 KiB of YAML in one file"],
-    ['yamldecode("a: .inf")', "unsupported YAML value; expected a string, finite number"],
+    ['yamldecode("a: .inf")', "unsupported YAML value .inf; numbers must be finite"],
     [`yamldecode("${"[".repeat(300)}${"]".repeat(300)}")`, "nested more than 200 levels deep"],
   ])("%.60s", (source, text) => expect(errorOf(source)).toContain(text));
 
   test("aliases that stand for millions of values, are refused before they are followed", () => {
     const rows = Array.from({ length: 12 }, (_, i) => `x${i + 1}: &x${i + 1} [${`*x${i},`.repeat(9)}]`);
     const bomb = ["x0: &x0 [a]", ...rows].join("\\n");
-    expect(errorOf(`yamldecode("${bomb}")`)).toContain("malformed YAML");
+    expect(errorOf(`yamldecode("${bomb}")`)).toContain("the aliases stand for more than 100000 values");
   });
 });
