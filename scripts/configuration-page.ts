@@ -8,7 +8,7 @@ const { server, client, acl, keyring, nats } = DEFAULTS;
 
 /** What each option does, and its default where there is one. An option without a row here fails the test. */
 const ABOUT: Readonly<Record<string, string | readonly [about: string, standard: string]>> = {
-  name: ["Name of the agent. It must be unique in its region.", "the host name"],
+  name: ["Name of the agent. It must be unique in its region, and may contain spaces.", "the host name"],
   region: ["Region that the agent belongs to.", DEFAULTS.region],
   datacenter: ["Datacenter that the agent belongs to.", DEFAULTS.datacenter],
   data_dir: "Absolute path of the data directory. Required for servers and node agents, except with `-dev`.",

@@ -39,7 +39,8 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await dead.crash();
   await put(one, "without");
 
-  const fresh = await machines.add("fresh");
+  // A name with a space, which NATS does not take as it is.
+  const fresh = await machines.add("fresh one");
   fresh.configure("global", 3, [one]);
   await fresh.start();
   await eventually("the peer is removed", SETTLED_MS, async () => {

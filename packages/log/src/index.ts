@@ -12,7 +12,7 @@ export { replaceFile } from "./durable-files.ts";
 export { type EmbeddedLog, type EmbeddedLogOptions, openEmbeddedLog } from "./embedded/embedded-log.ts";
 export { EMBEDDED_LOG, type LogIdentity, sameLog } from "./identity.ts";
 export type { FoundLog, RegionLogs } from "./jetstream/region-logs.ts";
-export { nodeSuffix, serverOfNode } from "./jetstream/region-name.ts";
+export { nodeOfServer, nodeSuffix, serverOfNode } from "./jetstream/region-name.ts";
 export { Journal, openJournal, readJournalFolder } from "./journal/journal.ts";
 export { journaledLog } from "./journal/journaled-log.ts";
 export { type JournalPart, readJournal, recordsIn, segmentNames } from "./journal/read-journal.ts";

@@ -47,6 +47,15 @@ export class Checks {
     );
   }
 
+  /** Names that are only shown and compared. */
+  label(path: string, value: string): string {
+    if (value.trim() === value && /^(?:[^\s*/\\\p{Cc}]| ){1,128}$/u.test(value)) return value;
+    return this.refuse(
+      path,
+      `must be 1 to 128 characters without "*", "/", "\\" or white space other than inner spaces, not ${JSON.stringify(value)}`,
+    );
+  }
+
   absolute(path: string, value: string): string {
     return isAbsolute(value) ? value : this.refuse(path, `must be an absolute path, not "${value}"`);
   }

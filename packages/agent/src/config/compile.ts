@@ -37,7 +37,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   const checks = new Checks(settings);
   const base = dev ? { ...DEFAULTS, ...DEV_DEFAULTS } : DEFAULTS;
   const dataDir = options.data_dir === undefined ? "" : checks.absolute("data_dir", options.data_dir);
-  const name = checks.name("name", options.name ?? machine.hostname);
+  const name = checks.label("name", options.name ?? machine.hostname);
   const region = checks.name("region", options.region ?? base.region);
   const addresses = listeners(options, base.bindAddr, checks, machine);
   const clientOptions = { ...(dev ? DEV_DEFAULTS.clientOptions : {}), ...options.client?.options };
@@ -51,7 +51,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     dev,
     name,
     region,
-    datacenter: checks.name("datacenter", options.datacenter ?? base.datacenter),
+    datacenter: checks.label("datacenter", options.datacenter ?? base.datacenter),
     dataDir,
     ...addresses,
     logLevel: options.log_level === undefined ? base.logLevel : logLevel(options.log_level, checks),

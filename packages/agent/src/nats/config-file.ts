@@ -1,4 +1,5 @@
 // The configuration file of the nats-server that an agent runs. Pure. NATS reads JSON.
+import { nodeOfServer } from "@steppe/log";
 import type { Endpoint } from "@steppe/server";
 import { formatEndpoint } from "../config/index.ts";
 import type { NodeIdentity } from "./store.ts";
@@ -55,7 +56,7 @@ export function configFile(
   const users = (...names: string[]) => ({ users: names.map((user) => ({ user, password })) });
   const [system, streams] = accountsOf(generation);
   const config = {
-    server_name: name + suffix,
+    server_name: nodeOfServer(name, suffix),
     host: "127.0.0.1",
     port: clientPort,
     logtime: false,

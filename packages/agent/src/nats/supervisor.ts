@@ -1,8 +1,9 @@
 // Keeps one nats-server running, on a configuration file that it writes for it.
+
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { replaceFile } from "@steppe/log";
+import { nodeOfServer, replaceFile } from "@steppe/log";
 import { type Clock, type Logger, pause, retry } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { formatEndpoint } from "../config/index.ts";
@@ -59,7 +60,7 @@ export class Supervisor {
 
   /** What NATS calls this node. */
   get nodeName(): string {
-    return this.#needs.settings.name + this.#needs.store.identity.suffix;
+    return nodeOfServer(this.#needs.settings.name, this.#needs.store.identity.suffix);
   }
 
   async start(): Promise<void> {

@@ -56,6 +56,11 @@ export function nodeSuffix(random: Buffer): string {
   return `~${random.toString("hex", 0, 4)}`;
 }
 
+/** NATS refuses spaces in its name. No server's name has a slash, so one can stand for a space. */
+export function nodeOfServer(server: string, suffix: string): string {
+  return server.replaceAll(" ", "/") + suffix;
+}
+
 export function serverOfNode(node: string): string {
-  return node.replace(/~[0-9a-f]{8}$/, "");
+  return node.replace(/~[0-9a-f]{8}$/, "").replaceAll("/", " ");
 }
