@@ -52,3 +52,18 @@ Some commands define their own codes, which their descriptions list: [\`job plan
 [\`acl replication status\`](#acl-replication-status), [\`cluster\`](#cluster) and [\`chaos\`](#chaos).
 [\`alloc exec\`](#alloc-exec), [\`job action\`](#job-action) and [\`var lock\`](#var-lock) exit with the code of the command
 that they run.`;
+
+export const TEMPLATES: string = `\`-t\` takes a Go template, with Sprig's functions under the prefix \`sprig_\`. It receives what \`-json\` prints, with the
+types that it has in Nomad's CLI.
+
+| value | in a template |
+| --- | --- |
+| map | \`{{index .Attributes "kernel.name"}}\`, \`{{range $name, $state := .TaskStates}}…{{end}}\` |
+| integer | \`{{if gt .Version 0}}…{{end}}\`, \`{{sprig_div .SubmitTime 1000000000}}\` |
+| time | \`{{.StartedAt.Format "15:04"}}\`; also \`After\`, \`Before\`, \`IsZero\`, \`Sub\`, \`Unix\`, \`UnixMilli\`, \`UTC\` and \`Year\`. \`sprig_date\` uses the local time zone. |
+| duration | prints as \`1m30s\`; has \`Hours\`, \`Minutes\`, \`Seconds\`, \`Milliseconds\` and \`Nanoseconds\` |`;
+
+export const JOB_FILE_PATHS: string = `\`file\`, \`filebase64\`, \`fileexists\`, \`fileset\` and \`abspath\` look for a relative path in the job file's directory first,
+and then in the working directory. Nomad looks only in the working directory. If both have a match and the results differ,
+the command uses the first and prints a warning. \`abspath\` resolves a path that exists in neither from the job file's
+directory, also with a warning. A job from standard input or a URL has only the working directory.`;

@@ -6,7 +6,7 @@ import type { Flag } from "../packages/cli/src/command-line.ts";
 import { CATEGORIES, commandsIn, GROUPS, summaryOf } from "../packages/cli/src/command-list.ts";
 import { COMMANDS, SHORT_FORMS } from "../packages/cli/src/commands.ts";
 import { oneLine, paragraphsOf, wrap } from "../packages/cli/src/help.ts";
-import { ENVIRONMENT, EXIT_CODES, INTRODUCTION, SYNTAX } from "./commands-page-texts.ts";
+import { ENVIRONMENT, EXIT_CODES, INTRODUCTION, JOB_FILE_PATHS, SYNTAX, TEMPLATES } from "./commands-page-texts.ts";
 
 type Row = readonly string[];
 
@@ -39,6 +39,10 @@ export async function commandsPage(): Promise<string> {
     ),
     "## Exit codes",
     EXIT_CODES,
+    "## Output templates",
+    TEMPLATES,
+    "## Paths in job files",
+    JOB_FILE_PATHS,
     "## Shared options",
     "Each command names the sets of options that it accepts.",
     ...shared.flatMap(({ heading, table }) => [`### ${heading}`, table]),

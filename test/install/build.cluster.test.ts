@@ -36,8 +36,10 @@ test("the types compile without skipLibCheck", async () => {
 
 test("every process and thread of the sources has its own file", () => {
   const packages = readdirSync(join(ROOT, "packages")).filter((name) => !name.includes("."));
-  const sources = packages.flatMap((name) => readdirSync(join(ROOT, "packages", name, "src"), { recursive: true }));
-  const names = sources.flatMap((path) => /([\w-]+-(?:process|thread))\.ts$/.exec(String(path))?.[1] ?? []);
+  const sources = packages.flatMap((name) =>
+    readdirSync(join(ROOT, "packages", name, "src"), { recursive: true, encoding: "utf8" }),
+  );
+  const names = sources.flatMap((path) => /([\w-]+-(?:process|thread))\.ts$/.exec(path)?.[1] ?? []);
   const code = readdirSync(dist)
     .filter((name) => name.endsWith(".js"))
     .map((name) => readFileSync(join(dist, name), "utf8").replace(/^\/\/#.*/gm, ""))

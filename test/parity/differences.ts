@@ -531,6 +531,43 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
   ],
+  "Job files and the command line": [
+    {
+      subject: "relative paths in `file`, `filebase64`, `fileexists`, `fileset` and `abspath`",
+      steppe:
+        "[the job file's directory, then the working directory](commands.md#paths-in-job-files); a warning if both match and differ",
+      nomad: "the working directory",
+      reason: "Job files written for Steppe rely on their own directory.",
+      evidence: [],
+    },
+    {
+      subject: "`file` of a file that is not in UTF-8; `fileexists` of a directory",
+      steppe: "a warning, and the bytes are replaced; `false`",
+      nomad: "errors",
+      reason: "Kept for job files of earlier Steppe releases.",
+      evidence: [],
+    },
+    {
+      subject: "`yamldecode` of an empty document, an unknown tag, an alias as a key, or the escape `\\/`",
+      steppe: "accepted; an empty document is `null`, and an unknown tag is ignored",
+      nomad: "errors",
+      reason: "Kept for job files of earlier Steppe releases.",
+      evidence: [
+        ["yamldecode/empty", "null"],
+        ["yamldecode/only a comment", "null"],
+        ["yamldecode/unknown tag", '{"a":"b"}'],
+        ["yamldecode/alias as a key", '{"a":"b","b":"c"}'],
+        ["yamldecode/escaped slash", '"a/b"'],
+      ],
+    },
+    {
+      subject: "`-json` together with `-t`",
+      steppe: "`-t` applies",
+      nomad: "an error",
+      reason: "Kept for scripts of earlier Steppe releases.",
+      evidence: [],
+    },
+  ],
   "Tasks and files": [
     {
       subject: "`memory` of a `raw_exec` task",
@@ -619,6 +656,23 @@ export const KNOWN_FAULTS: readonly Difference[] = [
     subject: "the Sprig template functions `buildCustomCert`, `derivePassword`, and `genCA` and related ones",
     steppe: "not supported: the task fails with an error that says so",
     nomad: "supported",
+    evidence: [],
+  },
+  {
+    subject: "`yamldecode` of `.inf`, of `-0`, and of a bracketed or quoted value whose further lines are not indented",
+    steppe: "an error; `0`; an error",
+    nomad: "accepted",
+    evidence: [
+      ["yamldecode/scalar -0", "[0]"],
+      ["yamldecode/unindented list items", "refused"],
+      ["yamldecode/unindented quoted text", "refused"],
+    ],
+  },
+  {
+    subject: "`-t` templates",
+    steppe:
+      "lack the methods of API objects such as `.IsPeriodic`; the fields `DiskSize` of a task event, `Services` of an allocation, `OIDCClientAssertion`, `LastIndex` and `RequestTime`; and Sprig's `getHostByName`, `randAscii`, `randBytes` and certificate functions. `Payload` is base64 text.",
+    nomad: "have them; `Payload` is a list of bytes",
     evidence: [],
   },
   {

@@ -1,19 +1,37 @@
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 
+/** What errors call a file that is named on the command line. */
+export function nameOfInput(file: string): string {
+  return file === "-" ? "standard input" : file;
+}
+
 /** A file that is named on the command line; `-` is standard input. Throws unless it is UTF-8. */
 export async function readInput(file: string): Promise<string> {
   const { decodeUtf8 } = await import("@steppe/job-files");
-  return decodeUtf8(file === "-" ? await buffer(process.stdin) : readFileSync(file));
+  return decodeUtf8(file === "-" ? await buffer(process.stdin) : readFileSync(file), nameOfInput(file));
 }
 
 /** `source` names the file or the flag in an error; `-` is standard input. */
-export function parseJson<T>(text: string, source: string): T {
+export async function parseJson<T>(text: string, source: string): Promise<T> {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new Error(`${source === "-" ? "standard input" : source} is not valid JSON: ${(cause as Error).message}`, {
-      cause,
-    });
+    const filename = nameOfInput(source);
+    throw new Error(
+      `${filename} is not valid JSON: ${(await placedProblem(text, filename)) ?? (cause as Error).message}`,
+      { cause },
+    );
+  }
+}
+
+/** Node's own messages often have no line, and show invisible characters as they are. */
+async function placedProblem(text: string, filename: string): Promise<string | undefined> {
+  const { parseJsonSource } = await import("@steppe/job-files");
+  try {
+    parseJsonSource({ text, filename });
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
   }
 }

@@ -1,6 +1,7 @@
 export {
   formatHcl,
   type HclFunction,
+  parseJsonSource,
   parseNamespace,
   parseNodePool,
   parseVariable,

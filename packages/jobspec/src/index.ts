@@ -15,6 +15,7 @@ export type { Dialect } from "./hcl/cursor.ts";
 export { EMPTY_SCOPE, evaluate, type Scope } from "./hcl/evaluate.ts";
 export { formatHcl } from "./hcl/format.ts";
 export { type HclFunction, PURE_FUNCTIONS } from "./hcl/functions.ts";
+export { parseJson as parseJsonSource } from "./hcl/json.ts";
 export { bodyOfObject, type ParseOptions, parseHcl, parseHclExpression } from "./hcl/parse.ts";
 export { BodyReader, type NamedPlace, type ReadBlock } from "./hcl/reader.ts";
 export {

@@ -71,7 +71,10 @@ function apiJsonOf(text: string): object | undefined {
 
 async function readText(file: string): Promise<string> {
   try {
-    return new TextDecoder().decode(await readFile(file));
+    const bytes = await readFile(file);
+    // Each ASCII character has a zero byte there, and the first follows the byte-order mark at the latest.
+    if (bytes.subarray(0, 4).includes(0)) throw new Error("the text is in UTF-16; save it as UTF-8");
+    return new TextDecoder().decode(bytes);
   } catch (cause) {
     throw new Error(`cannot read ${file}: ${messageOf(cause)}`, { cause });
   }

@@ -22,7 +22,7 @@ export const fmt = command({
   async run({ flags, names }) {
     const [writes, lists] = [!flags.check && flags.write, flags.list];
     if (names[0] === "-") {
-      process.stdout.write(formatHcl(decodeUtf8(readFileSync(0)), "standard input"));
+      process.stdout.write(formatHcl(decodeUtf8(readFileSync(0), "standard input"), "standard input"));
       return 0;
     }
     const pattern = `${flags.recursive ? "**/" : ""}*.{nomad,hcl}`;

@@ -52,7 +52,7 @@ export const apply = queueableCommand({
 async function readFile(file: string, isJson: boolean): Promise<{ readonly Name?: unknown }> {
   const text = await readInput(file);
   const { parseNamespace } = await import("@steppe/job-files");
-  return isJson ? parseJson(text, file) : parseNamespace(text, file);
+  return isJson ? await parseJson(text, file) : parseNamespace(text, file);
 }
 
 async function find(api: Api, name: string): Promise<Namespace | undefined> {

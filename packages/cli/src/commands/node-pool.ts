@@ -25,7 +25,7 @@ export const apply = queueableCommand({
     if (file === undefined) throw new UsageError("FILE is required");
     const text = await readInput(file);
     const { parseNodePool } = await import("@steppe/job-files");
-    const pool: { Name?: unknown } = flags.json ? parseJson<object>(text, file) : parseNodePool(text, file);
+    const pool: { Name?: unknown } = flags.json ? await parseJson<object>(text, file) : parseNodePool(text, file);
     await api.call("PUT /v1/node/pools", { body: pool });
     print(`Successfully applied node pool "${pool.Name}"!`);
     return 0;

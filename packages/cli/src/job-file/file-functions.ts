@@ -1,35 +1,93 @@
-import { existsSync, globSync, readFileSync, statSync } from "node:fs";
+// Functions of a job file that look at this machine's files. Nomad resolves a relative path from the working directory.
+// Job files written for Steppe rely on their own folder, so that comes first, and the working directory second.
+import { isUtf8 } from "node:buffer";
+import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import type { HclFunction } from "@steppe/job-files";
+import { SteppeError } from "@steppe/model";
+import { matchingFiles, statOf } from "./matching-files.ts";
 
-/** Functions of a job file that look at this machine's files, from the job file's own folder. */
-export function fileFunctions(folder: string): [string, HclFunction][] {
-  const path = (value: unknown) => resolve(folder, expand(String(value)));
+export interface Folders {
+  readonly jobFile: string;
+  readonly working: string;
+}
+
+type Warn = (message: string) => void;
+
+export function fileFunctions({ jobFile, working }: Folders, warn: Warn): [string, HclFunction][] {
+  const places = (name: string) => [...new Set([jobFile, working].map((folder) => resolve(folder, expand(name))))];
+  const filesAt = (name: string) => places(name).filter((path) => statOf(path)?.isFile());
+  const warnOfBoth = (call: string, [own, other]: readonly string[]) =>
+    warn(`${call} uses ${own}, beside the job file; Nomad would use ${other}, which differs`);
+
+  const read = (caller: string, name: string): Buffer => {
+    const found = filesAt(name);
+    // What is not a regular file may still be readable, such as a pipe.
+    const path = found[0] ?? places(name).find(statOf) ?? refuse(`no file exists at ${places(name).join(" or ")}`);
+    const bytes = bytesOf(path);
+    if (found[1] !== undefined && !hasContent(found[1], bytes)) warnOfBoth(`${caller}(${JSON.stringify(name)})`, found);
+    return bytes;
+  };
+  const file = (name: string): string => {
+    const bytes = read("file", name);
+    if (!isUtf8(bytes))
+      warn(`file(${JSON.stringify(name)}) is not in UTF-8, so some bytes are replaced; use filebase64`);
+    return bytes.toString();
+  };
+  const fileset = (name: string, pattern: string): string[] => {
+    const [own = [], other = []] = places(name).map((folder) => matchingFiles(folder, pattern));
+    if (own.length === 0) return other;
+    if (other.length > 0 && own.join("\0") !== other.join("\0")) {
+      warnOfBoth(`fileset(${JSON.stringify(name)}, ${JSON.stringify(pattern)})`, places(name));
+    }
+    return own;
+  };
+  const abspath = (name: string): string => {
+    const [own = "", other] = places(name);
+    if (other === undefined) return own;
+    if (statOf(own) === undefined && statOf(other) !== undefined) return other;
+    warnOfBoth(`abspath(${JSON.stringify(name)})`, [own, other]);
+    return own;
+  };
   return [
-    ["file", ([name]) => read(path(name), "utf8")],
-    ["filebase64", ([name]) => read(path(name), "base64")],
-    ["fileexists", ([name]) => existsSync(path(name)) && statSync(path(name)).isFile()],
-    ["fileset", ([name, pattern]) => filesIn(path(name), String(pattern))],
-    ["abspath", ([name]) => path(name)],
-    ["pathexpand", ([name]) => expand(String(name))],
+    ["file", ofTexts(file)],
+    ["filebase64", ofTexts((name) => read("filebase64", name).toString("base64"))],
+    ["fileexists", ofTexts((name) => filesAt(name).length > 0)],
+    ["fileset", ofTexts(fileset)],
+    ["abspath", ofTexts(abspath)],
+    ["pathexpand", ofTexts(expand)],
   ];
 }
 
-function expand(path: string): string {
-  return path.replace(/^~(?=\/|$)/, homedir());
+function ofTexts(compute: (...texts: string[]) => ReturnType<HclFunction>): HclFunction {
+  return (args) => {
+    if (args.length < compute.length) refuse(`takes ${compute.length === 1 ? "a path" : "a path and a pattern"}`);
+    return compute(...args.map((it) => (typeof it === "object" ? refuse("expected a string") : String(it))));
+  };
 }
 
-function read(path: string, encoding: "utf8" | "base64"): string {
+/** The evaluator adds the function's name and place, and `try` and `can` catch it. */
+function refuse(message: string, cause?: unknown): never {
+  throw new SteppeError("invalid", message, { cause });
+}
+
+function expand(path: string): string {
+  return path.replace(/^~(?=\/|$)/, homedir);
+}
+
+function bytesOf(path: string): Buffer {
   try {
-    return readFileSync(path, encoding);
+    return readFileSync(path);
   } catch (cause) {
-    throw new Error(`cannot read ${path}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    return refuse(`cannot read ${path}: ${cause instanceof Error ? cause.message : cause}`, cause);
   }
 }
 
-function filesIn(folder: string, pattern: string): string[] {
-  return globSync(pattern, { cwd: folder })
-    .filter((name) => statSync(resolve(folder, name)).isFile())
-    .sort();
+function hasContent(path: string, bytes: Buffer): boolean {
+  try {
+    return readFileSync(path).equals(bytes);
+  } catch {
+    return false;
+  }
 }

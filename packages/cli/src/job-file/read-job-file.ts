@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { buffer } from "node:stream/consumers";
 import { decodeUtf8, readJob } from "@steppe/job-files";
+import { fromJson } from "@steppe/model";
 import type { Job, JobSubmission } from "@steppe/proto";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
-import { parseJson } from "../read-input.ts";
+import { nameOfInput, parseJson, readInput } from "../read-input.ts";
 import { fileFunctions } from "./file-functions.ts";
 
 export const JOB_FILE_FLAGS = section("Job file options", {
@@ -36,36 +36,48 @@ export async function readJobFile(path: string | undefined, flags: Flags<typeof 
 
 async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<ReadJob> {
   const Source = await sourceOf(path);
-  if (flags.json) {
-    const given = parseJson<{ Job?: Job } & Job>(Source, path);
-    return { Job: given.Job ?? given, Submission: { Source, Format: "json" } };
-  }
+  if (flags.json) return { Job: await jobOfJson(Source, path), Submission: { Source, Format: "json" } };
   const texts = new Map(flags.var.map((text) => assignmentOf("var", text)));
   const environment = new Map(Object.entries(process.env).flatMap(([name, value]) => fromEnvironment(name, value)));
-  const files = flags["var-file"].map((filename) => ({ filename, text: decodeUtf8(readFileSync(filename)) }));
-  const folder = isAlone(path) ? process.cwd() : dirname(resolve(path));
+  const files = flags["var-file"].map((filename) => ({ filename, text: decodeUtf8(readFileSync(filename), filename) }));
+  const working = process.cwd();
+  const jobFile = path === "-" || isUrl(path) ? working : dirname(resolve(path));
+  const warned = new Set<string>();
+  const warn = (message: string) => {
+    if (warned.size < warned.add(message).size) process.stderr.write(`Warning: ${message}\n`);
+  };
   const Job = readJob({
     text: Source,
-    filename: path === "-" ? "standard input" : path,
+    filename: nameOfInput(path),
     variables: { files, texts, environment, isStrict: flags["hcl2-strict"] },
-    functions: new Map(fileFunctions(folder)),
+    functions: new Map(fileFunctions({ jobFile, working }, warn)),
   }) as Job;
   const VariableFlags = Object.fromEntries([...environment, ...texts]);
   const Variables = files.map(({ text }) => text).join("\n");
   return { Job, Submission: { Source, Format: "hcl2", VariableFlags, Variables } };
 }
 
-/** Without a folder of its own. */
-function isAlone(path: string): boolean {
-  return path === "-" || /^https?:\/\//.test(path);
+/** The job as it is written, with or without a key "Job" around it. Its fields' types are checked. */
+async function jobOfJson(text: string, path: string): Promise<Job> {
+  const given = await parseJson<object | null>(text, path);
+  const job = Object.entries(given ?? {}).find(([key]) => key.toLowerCase() === "job")?.[1] ?? given;
+  try {
+    fromJson("Job", job);
+  } catch (cause) {
+    throw new Error(`${nameOfInput(path)}: ${(cause as Error).message}`, { cause });
+  }
+  return job;
+}
+
+function isUrl(path: string): boolean {
+  return /^https?:\/\//.test(path);
 }
 
 async function sourceOf(path: string): Promise<string> {
-  if (path === "-") return decodeUtf8(await buffer(process.stdin));
-  if (!isAlone(path)) return decodeUtf8(readFileSync(path));
+  if (!isUrl(path)) return await readInput(path);
   const response = await fetch(path);
   if (!response.ok) throw new Error(`cannot download ${path}: ${response.status} ${response.statusText}`);
-  return await response.text();
+  return decodeUtf8(await response.bytes(), path);
 }
 
 function fromEnvironment(name: string, value = ""): [string, string][] {

@@ -1,5 +1,6 @@
 import type { Expression, ObjectEntry } from "./ast.ts";
 import { errorAt, type Place, type Source } from "./source.ts";
+import { strayCharacterError } from "./stray-character.ts";
 import { type Numeric, parseNumber } from "./value.ts";
 
 const NESTING_MAX = 200;
@@ -9,11 +10,13 @@ const SPACE = /[ \t\r\n\ufeff]*/y;
 export interface JsonOptions {
   /** What a string that is no name means. Default: its text. */
   readonly stringOf?: (text: string, at: Place) => Expression;
+  /** Default false. */
+  readonly allowsTrailingCommas?: boolean;
 }
 
 /** Strict JSON, as expressions that know their places. */
-export function parseJson(source: Source, { stringOf }: JsonOptions = {}): Expression {
-  const reader = new JsonReader(source, stringOf);
+export function parseJson(source: Source, options: JsonOptions = {}): Expression {
+  const reader = new JsonReader(source, options);
   const value = reader.value(0);
   if (reader.token !== "") throw reader.unexpected("expected the end of the file");
   return value;
@@ -26,11 +29,11 @@ class JsonReader {
   #start = 0;
   #end = 0;
 
-  readonly #stringOf: JsonOptions["stringOf"];
+  readonly #options: JsonOptions;
 
-  constructor(source: Source, stringOf: JsonOptions["stringOf"]) {
+  constructor(source: Source, options: JsonOptions) {
     this.#source = source;
-    this.#stringOf = stringOf;
+    this.#options = options;
     this.#advance();
   }
 
@@ -41,8 +44,8 @@ class JsonReader {
     if (this.token === "[") return { kind: "tuple", items: this.#list("]", () => this.value(depth + 1)), at };
     if (this.token === "" || /^[}\]:,]$/.test(this.token)) throw this.unexpected("expected a value");
     const value = this.#scalar();
-    return typeof value === "string" && this.#stringOf !== undefined
-      ? this.#stringOf(value, at)
+    return typeof value === "string" && this.#options.stringOf !== undefined
+      ? this.#options.stringOf(value, at)
       : { kind: "literal", value, at };
   }
 
@@ -59,7 +62,8 @@ class JsonReader {
       if (this.token === closer) break;
       if (this.token !== ",") throw this.unexpected(`expected "," or "${closer}"`);
       this.#advance();
-      if (this.token === closer) throw this.unexpected('expected an item after ","');
+      if (this.token === closer && !this.#options.allowsTrailingCommas)
+        throw this.unexpected('expected an item after ","');
     }
     this.#advance();
     return items;
@@ -75,13 +79,14 @@ class JsonReader {
   }
 
   #scalar(): string | Numeric | boolean | null {
+    let value: string | Numeric | boolean | null;
     try {
-      const value = parseNumber(this.token) ?? (JSON.parse(this.token) as string | number | boolean | null);
-      this.#advance();
-      return value;
+      value = parseNumber(this.token) ?? JSON.parse(this.token);
     } catch (cause) {
       throw errorAt({ source: this.#source, offset: this.#start }, `malformed value ${this.token}`, { cause });
     }
+    this.#advance();
+    return value;
   }
 
   #advance(): void {
@@ -91,9 +96,22 @@ class JsonReader {
     TOKEN.lastIndex = this.#start;
     const found = TOKEN.exec(this.#source.text);
     if (found === null && this.#start < this.#source.text.length) {
-      throw errorAt({ source: this.#source, offset: this.#start }, "malformed JSON");
+      throw malformed({ source: this.#source, offset: this.#start });
     }
     this.token = found?.[0] ?? "";
     this.#end = this.#start + this.token.length;
   }
+}
+
+/** The error for text with which no token begins. */
+function malformed(place: Place): Error {
+  const [start = ""] =
+    /^(?:-?[a-z_][\w.-]*|\/[/*]|[#"])/i.exec(place.source.text.slice(place.offset, place.offset + 40)) ?? [];
+  if (start === "") return strayCharacterError(place);
+  if (start === '"') return errorAt(place, "malformed JSON: the string is not closed on its line");
+  if (/^[/#]/.test(start)) return errorAt(place, "malformed JSON: comments are not allowed");
+  return errorAt(
+    place,
+    `malformed JSON: ${start} is not a value; write a number, true, false, null, or text in double quotes`,
+  );
 }

@@ -1,4 +1,5 @@
 import { errorAt, type Source } from "./source.ts";
+import { strayCharacterError } from "./stray-character.ts";
 
 export interface Token {
   /**
@@ -51,9 +52,7 @@ export class Lexer {
       const found = this.#match(pattern);
       if (found !== undefined) return token(kind, found[0], start + found[0].length);
     }
-    const character = String.fromCodePoint(this.#source.text.codePointAt(start) ?? 0);
-    const hint = character === "'" ? "; strings are written with double quotes" : "";
-    throw errorAt({ source: this.#source, offset: start }, `unexpected character ${JSON.stringify(character)}${hint}`);
+    throw strayCharacterError({ source: this.#source, offset: start });
   }
 
   #match(pattern: RegExp): RegExpExecArray | undefined {

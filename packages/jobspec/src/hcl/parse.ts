@@ -19,7 +19,9 @@ export interface ParseOptions {
  * @throws SteppeError `invalid`, with place, line and what was expected
  */
 export function parseHcl(text: string, filename: string, options: ParseOptions = {}): Body {
-  if (isJson(text)) return bodyOfObject(parseJson({ filename, text }));
+  // HCL 1 has a JSON parser of its own, which is that lenient.
+  const allowsTrailingCommas = options.dialect === "hcl1";
+  if (isJson(text)) return bodyOfObject(parseJson({ filename, text }, { allowsTrailingCommas }));
   // With carriage returns alone as line ends, the first comment would swallow the file.
   const source = { filename, text: text.includes("\n") ? text : text.replaceAll("\r", "\n") };
   const cursor = new Cursor(source, options.dialect ?? "hcl2");

@@ -77,7 +77,7 @@ async function fieldsOf(flags: Flags<typeof FLAGS>): Promise<object> {
     TokenLocality: flags["token-locality"],
     TokenNameFormat: flags["token-name-format"],
     Default: flags.default ?? false,
-    Config: flags.config === undefined ? undefined : parseJson(await configText(flags.config), "-config"),
+    Config: flags.config === undefined ? undefined : await parseJson(await configText(flags.config), "-config"),
   };
 }
 

@@ -1,0 +1,56 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { readJobFile } from "./read-job-file.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "steppe-read-job-file-"));
+
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function read(name: string, content: string | Buffer, variables: string | Buffer = "") {
+  const [path, varFile] = [join(folder, name), join(folder, "my.vars")];
+  writeFileSync(path, content);
+  writeFileSync(varFile, variables);
+  return readJobFile(path, {
+    json: name.endsWith(".json"),
+    var: [],
+    "var-file": [varFile],
+    "hcl2-strict": true,
+    "consul-namespace": undefined,
+    "vault-namespace": undefined,
+  });
+}
+
+test.each([
+  ["a.hcl", 'job "a" {\n\u00a0type = "batch"\n}', "a.hcl:2:1: unexpected no-break space (U+00A0); replace it with an"],
+  ["a.hcl", 'job "a" {\ntype\u200b = "batch"\n}', "a.hcl:2:5: unexpected zero-width space (U+200B); delete it"],
+  ["a.hcl", 'job\u3000"a" {}', "a.hcl:1:4: unexpected typographic space (U+3000)"],
+  ["a.hcl", 'job "a" {}\n\x1a', "a.hcl:2:1: unexpected control character (U+001A)"],
+  ["a.hcl", "job “a” {}", 'a.hcl:1:5: unexpected character "“"; replace typographic quotes'],
+  ["a.hcl", '```hcl\njob "a" {}\n```', 'a.hcl:1:1: unexpected character "`"; remove the Markdown code fence'],
+  ["a.json", '{"ID": "a",\n"Priority": NaN}', "a.json:2:13: malformed JSON: NaN is not a value"],
+  ["a.json", '{"ID": "a",\n"Stop": False}', "a.json:2:9: malformed JSON: False is not a value"],
+  ["a.json", '```json\n{"ID": "a"}\n```', 'a.json:1:1: unexpected character "`"; remove the Markdown code fence'],
+  ["a.json", '{\n// the ID\n"ID": "a"}', "a.json:2:1: malformed JSON: comments are not allowed"],
+  ["a.json", '{"ID":\u00a0"a"}', "a.json:1:7: unexpected no-break space (U+00A0)"],
+  ["a.json", '{"ID": "a",\n}', 'a.json:2:1: expected an item after ","'],
+  [
+    "a.json",
+    '{"Job": {"TaskGroups": [{"Count": "n/a"}]}}',
+    "a.json: json: cannot unmarshal string into Go struct field Job.TaskGroups.Count",
+  ],
+  ["a.json", "null", "a.json: json: cannot unmarshal null"],
+])("%s with %j is refused with its place", async (name, text, message) => {
+  await expect(read(name, text)).rejects.toThrow(message);
+});
+
+test("of a job file and its var-file, the one in another encoding is named", async () => {
+  const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, "utf16le");
+
+  await expect(read("a.hcl", utf16('job "a" {}'))).rejects.toThrow("a.hcl: the text is in UTF-16");
+  await expect(read("a.hcl", 'job "a" {}', utf16("a = 1"))).rejects.toThrow("my.vars: the text is in UTF-16");
+  await expect(read("a.hcl", 'job "a" {}', Buffer.from("\n# é", "latin1"))).rejects.toThrow(
+    "my.vars: the text is not in UTF-8 (line 2)",
+  );
+});
