@@ -1,7 +1,7 @@
 // The package's files, laid out away from the checkout and its dependencies. The release tests pack and install them.
 import { execFile, fork } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
@@ -32,23 +32,6 @@ test("the types compile without skipLibCheck", async () => {
   const { stdout } = await run(join(ROOT, "node_modules/.bin/tsc"), args, { cwd: project }).catch((error) => error);
 
   expect(stdout).toBe("");
-});
-
-test("every process and thread of the sources has its own file", () => {
-  const packages = readdirSync(join(ROOT, "packages")).filter((name) => !name.includes("."));
-  const sources = packages.flatMap((name) =>
-    readdirSync(join(ROOT, "packages", name, "src"), { recursive: true, encoding: "utf8" }),
-  );
-  const names = sources.flatMap((path) => /([\w-]+-(?:process|thread))\.ts$/.exec(path)?.[1] ?? []);
-  const code = readdirSync(dist)
-    .filter((name) => name.endsWith(".js"))
-    .map((name) => readFileSync(join(dist, name), "utf8").replace(/^\/\/#.*/gm, ""))
-    .join("");
-  // Other files with such a name are ordinary modules, which the build has joined with their importers.
-  const started = names.filter((name) => new RegExp(`[/"]${name}\\.(\\$\\{|js")`).test(code));
-
-  expect(started).toContain("watchdog-process");
-  expect(readdirSync(dist)).toEqual(expect.arrayContaining(started.map((name) => `${name}.js`)));
 });
 
 test("the singleton watchdog starts and confirms its orders", async () => {

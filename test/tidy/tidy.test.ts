@@ -45,7 +45,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   // Of `cluster`, only types and the table of operations: it runs in a browser.
   ui: ["cluster", "api-client"],
   certificates: [],
-  template: [],
+  template: ["model"],
   checkers: [],
   cluster: ["model", "api-client", "checkers"],
   chaos: ["jobspec", "api-client", "checkers", "cluster"],
@@ -125,7 +125,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -3,7 +3,7 @@
 //   parseTemplate("Hello {{ .Name | upper }}", { functions }).render({ Name: "ops" })
 //
 // It reaches nothing but the data and the functions it is given, and gives up on work without end. Functions of
-// consul-template are not here: the node agent adds them.
+// consul-template and Sprig are behind the doors `functions` and `sprig`; the node agent adds those that read data.
 
 export { bytesOf, goQuote, textOfBytes } from "./bytes.ts";
 export { type Functions, TemplateError } from "./errors.ts";

@@ -1,6 +1,6 @@
-import { sprigFunctions, zonedDateFunctions } from "@steppe/client/sprig";
 import { MILLISECOND } from "@steppe/model";
 import { type Functions, goString, parseTemplate } from "@steppe/template";
+import { sprigFunctions, zonedDateFunctions } from "@steppe/template/sprig";
 import { type Shape, templateData } from "./template-data.ts";
 
 const variable = (name: string): string => (Object.hasOwn(process.env, name) ? String(process.env[name]) : "");

@@ -1,8 +1,9 @@
 // A response as Nomad's command hands it to a template. JSON does not tell Go's types apart, so the contract does.
-import { durationValue, timeValue } from "@steppe/client/sprig";
+
 import { own, parseDuration, parseTime } from "@steppe/model";
 import { type FieldSchema, schema } from "@steppe/proto/schema";
 import { GoMap } from "@steppe/template";
+import { durationValue, timeValue } from "@steppe/template/sprig";
 
 /**
  * The type of a value, or of each item of a list: a message of the contract, `time`, `map`, or a

@@ -1,9 +1,9 @@
 // Consul's functions of templates, answered by Consul.
 import { type Functions, GoMap } from "@steppe/template";
+import { textOf } from "@steppe/template/functions";
 import type { CatalogNode, ConsulApi, ConsulPlace, HealthEntry } from "../consul/consul-api.ts";
 import type { ConsulData, FoundService } from "./consul-functions.ts";
 import type { Ask } from "./data-functions.ts";
-import { textOf } from "./functions/arguments.ts";
 
 export function consulData(consul: ConsulApi, ask: Ask): ConsulData {
   return {

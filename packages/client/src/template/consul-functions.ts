@@ -1,7 +1,6 @@
 // Consul's functions, whoever answers them.
 import type { Functions } from "@steppe/template";
-import { listOf, textOf, wholeOf } from "./functions/arguments.ts";
-import { exploded } from "./functions/general.ts";
+import { exploded, listOf, textOf, wholeOf } from "@steppe/template/functions";
 
 export interface Pair {
   readonly Path: string;

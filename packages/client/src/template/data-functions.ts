@@ -1,8 +1,8 @@
 // The functions that read what others change in the region: variables and services.
 import type { ServiceRegistration, Variable, VariableMetadata } from "@steppe/proto";
 import { type Functions, GoMap, STRING } from "@steppe/template";
+import { textOf, wholeOf } from "@steppe/template/functions";
 import type { Query } from "../query.ts";
-import { textOf, wholeOf } from "./functions/arguments.ts";
 import type { LastKnown } from "./last-known.ts";
 import type { Queries } from "./queries.ts";
 

@@ -5,6 +5,7 @@ import { promisify } from "node:util";
 import { quote } from "@steppe/model";
 import type { Secret } from "@steppe/proto";
 import { goString } from "@steppe/template";
+import { fromPlain } from "@steppe/template/functions";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
 import { excerpt, parseJson } from "../http-reply.ts";
 import type { Query } from "../query.ts";
@@ -13,7 +14,6 @@ import * as happen from "../task/events.ts";
 import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { SecretQueries } from "../vault/secret-queries.ts";
 import { Answers } from "./answers.ts";
-import { fromPlain } from "./functions/json.ts";
 import { Queries } from "./queries.ts";
 import type { TemplateStepParts } from "./template-step.ts";
 

@@ -1,10 +1,9 @@
 // `secret`, `secrets` and `pkiCert` of templates.
 import { type Functions, STRING } from "@steppe/template";
+import { fromPlain, textOf } from "@steppe/template/functions";
 import type { Certificate, SecretQueries } from "../vault/secret-queries.ts";
 import type { VaultSecret } from "../vault/vault-api.ts";
 import type { Ask } from "./data-functions.ts";
-import { textOf } from "./functions/arguments.ts";
-import { fromPlain } from "./functions/json.ts";
 
 export interface OwnFile {
   readonly path: string;

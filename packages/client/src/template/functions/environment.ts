@@ -1,8 +1,8 @@
 import { own } from "@steppe/model";
 import type { Task } from "@steppe/proto";
 import type { Functions } from "@steppe/template";
+import { textOf } from "@steppe/template/functions";
 import type { Variables } from "../../drivers/interpolate.ts";
-import { textOf } from "./arguments.ts";
 
 /** What the task's environment, the node's facts and files of the task say. `read` throws for files outside. */
 export function environmentFunctions(task: Task, variables: Variables, read: (path: string) => string): Functions {

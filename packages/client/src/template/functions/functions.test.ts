@@ -1,10 +1,15 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: as people write them, not JavaScript's
 import { type Functions, parseTemplate } from "@steppe/template";
+import {
+  formatGoTime,
+  MATH_FUNCTIONS,
+  TEXT_FUNCTIONS,
+  timeFunctions,
+  VALUE_FUNCTIONS,
+} from "@steppe/template/functions";
+import { sprigFunctions } from "@steppe/template/sprig";
 import { expect, test } from "vitest";
-import { formatGoTime } from "./dates.ts";
-import { MATH_FUNCTIONS, TEXT_FUNCTIONS, timeFunctions, VALUE_FUNCTIONS } from "./general.ts";
 import { type Interfaces, sockaddrFunction } from "./sockaddr.ts";
-import { sprigFunctions } from "./sprig/sprig.ts";
 
 /** 2026-03-05 14:07:09.12 UTC. */
 const wallNs = Date.UTC(2026, 2, 5, 14, 7, 9, 120) * 1e6;

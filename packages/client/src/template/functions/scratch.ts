@@ -1,6 +1,6 @@
 // `scratch`, where a template keeps values across its blocks, and the `spew_` functions, which show values for debugging.
 import { bytesOf, type Functions, goQuote, goString, sortedEntries, sprintf, typeName } from "@steppe/template";
-import { mapOf, textOf } from "./arguments.ts";
+import { mapOf, textOf } from "@steppe/template/functions";
 
 /** `values`: to be emptied before each rendering. */
 export function scratchFunction(values: Map<string, unknown>): Functions {

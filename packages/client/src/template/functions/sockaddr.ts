@@ -3,9 +3,8 @@ import { readFileSync } from "node:fs";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 import { own } from "@steppe/model";
 import { type Functions, parseTemplate } from "@steppe/template";
+import { listOf, regexp, textOf, wholeOf } from "@steppe/template/functions";
 import { isInNetwork } from "../../fingerprint/in-network.ts";
-import { listOf, textOf, wholeOf } from "./arguments.ts";
-import { regexp } from "./general.ts";
 
 /** An address of an interface, with its attributes by their names. */
 interface Address {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Functions, goString, isTrue, sortedEntries } from "@steppe/template";
-import { listOf, mapOf, textOf, wholeOf } from "../arguments.ts";
-import { countOf, mergeInto } from "../general.ts";
+import { listOf, mapOf, textOf, wholeOf } from "../functions/arguments.ts";
+import { countOf, mergeInto } from "../functions/general.ts";
+import { type Functions, goString, isTrue, sortedEntries } from "../index.ts";
 
 const has = (item: unknown, list: unknown): boolean => listOf(list).some((it) => isDeepStrictEqual(it, item));
 const append = (list: unknown, item: unknown): unknown[] => [...listOf(list), item];

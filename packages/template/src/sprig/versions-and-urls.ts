@@ -1,7 +1,7 @@
-import { type Functions, goString, STRING } from "@steppe/template";
 import coerce from "semver/functions/coerce.js";
 import satisfies from "semver/functions/satisfies.js";
-import { mapOf, textOf } from "../arguments.ts";
+import { mapOf, textOf } from "../functions/arguments.ts";
+import { type Functions, goString, STRING } from "../index.ts";
 
 function versionOf(text: unknown): NonNullable<ReturnType<typeof coerce>> {
   const version = /^v?\d/.test(textOf(text)) ? coerce(textOf(text), { includePrerelease: true }) : null;

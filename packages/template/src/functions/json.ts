@@ -1,6 +1,7 @@
 // Between template values and the JSON, YAML and TOML that they are read from and written as.
-import { floatText, goString, kindOf, STRING, sortedEntries } from "@steppe/template";
+
 import { parse, Scalar, stringify } from "yaml";
+import { floatText, goString, kindOf, STRING, sortedEntries } from "../index.ts";
 
 /** Of a struct that prints as text: what stands for it in JSON, if not that text. */
 export const AS_JSON = Symbol("MarshalJSON");

@@ -1,6 +1,6 @@
 // Sprig takes whatever is no number as 0.
 import { randomInt } from "node:crypto";
-import { compare, type Functions, goString } from "@steppe/template";
+import { compare, type Functions, goString } from "../index.ts";
 
 function float(value: unknown): number {
   return Number(typeof value === "object" ? goString(value) : value) || 0;

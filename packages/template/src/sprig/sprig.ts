@@ -1,7 +1,7 @@
 // The Sprig library, which consul-template offers with the prefix `sprig_`. Each function takes what is piped to it last.
 import { posix } from "node:path";
-import { type Functions, goString, isTrue, kindOf, typeName } from "@steppe/template";
-import { textOf } from "../arguments.ts";
+import { textOf } from "../functions/arguments.ts";
+import { type Functions, goString, isTrue, kindOf, typeName } from "../index.ts";
 import { LISTS, MAPS } from "./collections.ts";
 import { CRYPTO, ENCODINGS } from "./encodings.ts";
 import { NUMBERS } from "./numbers.ts";

@@ -1,5 +1,5 @@
 // Arguments of template functions, read as what the function wants.
-import { bytesOf, goString, kindOf } from "@steppe/template";
+import { bytesOf, goString, kindOf } from "../index.ts";
 
 export function textOf(value: unknown): string {
   if (value === undefined || value === null) throw new Error("invalid value; expected string");

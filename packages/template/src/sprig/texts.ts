@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
-import { type Functions, goQuote, goString, textOfBytes } from "@steppe/template";
-import { bufferOf, textOf, wholeOf } from "../arguments.ts";
-import { countOf, regexp, replaced, titled, trimmed, withoutPrefix, withoutSuffix } from "../general.ts";
+import { bufferOf, textOf, wholeOf } from "../functions/arguments.ts";
+import { countOf, regexp, replaced, titled, trimmed, withoutPrefix, withoutSuffix } from "../functions/general.ts";
+import { type Functions, goQuote, goString, textOfBytes } from "../index.ts";
 
 const numberOf = (value: unknown): number => Number(wholeOf(value));
 const trimAll = (marks: unknown, text: unknown): string => trimmed(textOf(text), textOf(marks));

@@ -1,8 +1,8 @@
 import { formatDuration, parseDuration } from "@steppe/model";
-import { type Functions, STRING } from "@steppe/template";
-import { textOf, wholeOf } from "../arguments.ts";
-import { formatGoTime, parseGoTime } from "../dates.ts";
-import { AS_JSON } from "../json.ts";
+import { textOf, wholeOf } from "../functions/arguments.ts";
+import { formatGoTime, parseGoTime } from "../functions/dates.ts";
+import { AS_JSON } from "../functions/json.ts";
+import { type Functions, STRING } from "../index.ts";
 
 const NANOSECONDS = Symbol("nanoseconds");
 const ROUNDED_UNITS = Object.entries({ y: 365 * 86_400, mo: 30 * 86_400, d: 86_400, h: 3600, m: 60, s: 1 });

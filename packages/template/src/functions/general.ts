@@ -1,16 +1,7 @@
 // The functions of consul-template that work on their arguments alone.
 import { createHmac, hash } from "node:crypto";
 import { compileRegexp, type Regexp } from "@steppe/model";
-import {
-  compare,
-  type Functions,
-  goString,
-  isEqual,
-  isTrue,
-  kindOf,
-  sortedEntries,
-  textOfBytes,
-} from "@steppe/template";
+import { compare, type Functions, goString, isEqual, isTrue, kindOf, sortedEntries, textOfBytes } from "../index.ts";
 import { bufferOf, floatOf, listOf, mapOf, textOf, wholeOf } from "./arguments.ts";
 import { formatGoTime, RFC3339 } from "./dates.ts";
 import { fromJson, fromYaml, toJson, toToml, toYaml } from "./json.ts";

@@ -7,11 +7,11 @@ import {
   randomInt,
   randomUUID,
 } from "node:crypto";
-import { type Functions, textOfBytes } from "@steppe/template";
 import { hashSync } from "bcryptjs";
-import { bufferOf, textOf, wholeOf } from "../arguments.ts";
-import { countOf, fromBase64 } from "../general.ts";
-import { fromJson, toJson } from "../json.ts";
+import { bufferOf, textOf, wholeOf } from "../functions/arguments.ts";
+import { countOf, fromBase64 } from "../functions/general.ts";
+import { fromJson, toJson } from "../functions/json.ts";
+import { type Functions, textOfBytes } from "../index.ts";
 
 const BASE32 = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 const ADLER_MODULUS = 65_521;
