@@ -40,6 +40,11 @@ export function jobKey(namespace: string, jobId: string): JobKey {
   return `${namespace}/${jobId}`;
 }
 
+export function splitJobKey(key: JobKey): [namespace: string, jobId: string] {
+  const slash = key.indexOf("/");
+  return [key.slice(0, slash), key.slice(slash + 1)];
+}
+
 /** A row before and after an entry; undefined where there is none. */
 export interface Change<Row> {
   readonly before: Row | undefined;

@@ -1,5 +1,5 @@
 export { type Applied, apply } from "./apply.ts";
-export { Changes, type JobKey, jobKey, type TableName, variableKey } from "./changes.ts";
+export { Changes, type JobKey, jobKey, splitJobKey, type TableName, variableKey } from "./changes.ts";
 export { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 export { runningDescription } from "./commands/deployment-course.ts";
 export { DigestMismatchError } from "./commands/lease.ts";

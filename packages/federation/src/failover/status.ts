@@ -10,7 +10,7 @@ import {
   type RegionStatus,
 } from "@steppe/proto";
 import { logVersionOf } from "@steppe/server";
-import { FAILOVER_LOG_VERSION, jobKey, type StateView } from "@steppe/state";
+import { FAILOVER_LOG_VERSION, jobKey, type StateView, splitJobKey } from "@steppe/state";
 import { isDraining, isVote, majorityOf, PROBLEMS } from "../view/view.ts";
 
 export function regionStatusOf(
@@ -66,7 +66,7 @@ function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): Regio
   const jobs = new Map<string, RegionJobStatus>();
   for (const { Key, Job, Lease } of reports.get(name)?.Singletons ?? []) {
     const Placed = Lease === undefined || Lease.Status === "ended" ? 0 : Math.max(1, Lease.Allocations.length);
-    const [Namespace, ID] = [Key.slice(0, Key.indexOf("/")), Key.slice(Key.indexOf("/") + 1)];
+    const [Namespace, ID] = splitJobKey(Key);
     if (Job === "singleton") jobs.set(Key, RegionJobStatus.create({ Namespace, ID, Placed }));
   }
   for (const [region, { Jobs }] of reports) {

@@ -2,7 +2,7 @@
 
 import { failoverPolicyOf, own, regionsOf, singletonPolicyOf } from "@steppe/model";
 import { type GroupReport, JobPart, type RegionalJob, type SingletonReport, UndeliveredWrite } from "@steppe/proto";
-import { isSingleton, type JobKey, type JobView, jobKey, type StateView } from "@steppe/state";
+import { isSingleton, type JobKey, type JobView, jobKey, type StateView, splitJobKey } from "@steppe/state";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
 import { localDifferences } from "../regional-jobs/differences.ts";
@@ -19,8 +19,7 @@ export function multiregionJobNames(view: StateView): JobName[] {
   const names = new Map<JobKey, JobName>();
   const add = (Namespace: string, ID: string) => names.set(jobKey(Namespace, ID), { Namespace, ID });
   for (const { job } of view.jobs.multiregion) add(job.Namespace, job.ID);
-  for (const key of [...view.registrations.keys(), ...view.votes.keys()])
-    add(key.slice(0, key.indexOf("/")), key.slice(key.indexOf("/") + 1));
+  for (const key of [...view.registrations.keys(), ...view.votes.keys()]) add(...splitJobKey(key));
   for (const { Namespace, JobID } of view.owed.byJob.values()) add(Namespace, JobID);
   for (const { Namespace, ID } of queuedJobWrites(view)) add(Namespace, ID);
   return [...names.values()];

@@ -5,7 +5,7 @@ import { cronTicks } from "@steppe/control";
 import { type Random, regionsOf, SECOND, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
 import { Ballot, UpdateLease } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { type Changes, isSingleton, type JobKey, type JobView, type StateView } from "@steppe/state";
+import { type Changes, isSingleton, type JobKey, type JobView, type StateView, splitJobKey } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
 import { placementFailure } from "../view/job-report.ts";
 import type { FederationView } from "../view/view.ts";
@@ -212,7 +212,7 @@ export class SingletonLeader {
   async #write(ballot: Ballot, Status: string, Reason: string, more: Partial<UpdateLease> = {}): Promise<void> {
     const { propose, state, logger } = this.#context;
     const { Key, Epoch } = ballot;
-    const [Namespace, JobID] = [Key.slice(0, Key.indexOf("/")), Key.slice(Key.indexOf("/") + 1)];
+    const [Namespace, JobID] = splitJobKey(Key);
     const isNews = state.singletons.get(Key)?.Status !== Status;
     const value = UpdateLease.create({ ...more, Term: this.#term, Namespace, JobID, Ballot: ballot, Status, Reason });
     settled(await propose({ $case: "UpdateLease", value }, { signal: this.#signal }), "");
