@@ -52,25 +52,35 @@ test("environment: what the task is, where it may write, what it may use", () =>
   });
 });
 
-test("environment: whole cores are told with their numbers and their speed", () => {
-  const cores = (Cores: number) => ({ Name: `with-${Cores}`, Resources: Resources.create({ Cores }) });
-  const pinned = jobOf([cores(1), cores(2)]);
-  const [shared] = pinned.TaskGroups as [TaskGroup];
-  const NodeResources = { Cpu: { CpuShares: 8000, TotalCpuCores: 4, ReservableCpuCores: [0, 1, 2, 3] } };
-  const known = taskEnvironment({
-    allocation: assignedTo(pinned, 0, { Claims: Claims.create({ Cores: [3, 0, 2] }) }),
-    job: pinned,
-    group: shared,
-    task: shared.Tasks[1] as Task,
-    node: Node.create({ NodeResources }),
-    region: "eu",
-    sharedDir: "/a/alloc",
-    taskDir: "/a/main",
-    filesystem: "host",
-    hostEnv: {},
-  });
-  expect(known.env).toMatchObject({ NOMAD_CPU_LIMIT: "4000", NOMAD_CPU_CORES: "0,2" });
-});
+test.each([
+  [true, "0,2-4"],
+  [false, "3,0,2,4"],
+])(
+  "environment: whole cores are told with their numbers and their speed (as Nomad: %s)",
+  (InterpolatesAsNomad, numbers) => {
+    const cores = (Cores: number) => ({
+      Name: `with-${Cores}`,
+      Resources: Resources.create({ Cores }),
+      InterpolatesAsNomad,
+    });
+    const pinned = jobOf([cores(1), cores(4)]);
+    const [shared] = pinned.TaskGroups as [TaskGroup];
+    const NodeResources = { Cpu: { CpuShares: 12_000, TotalCpuCores: 6, ReservableCpuCores: [0, 1, 2, 3, 4, 5] } };
+    const known = taskEnvironment({
+      allocation: assignedTo(pinned, 0, { Claims: Claims.create({ Cores: [5, 3, 0, 2, 4] }) }),
+      job: pinned,
+      group: shared,
+      task: shared.Tasks[1] as Task,
+      node: Node.create({ NodeResources }),
+      region: "eu",
+      sharedDir: "/a/alloc",
+      taskDir: "/a/main",
+      filesystem: "host",
+      hostEnv: {},
+    });
+    expect(known.env).toMatchObject({ NOMAD_CPU_LIMIT: "8000", NOMAD_CPU_CORES: numbers });
+  },
+);
 
 test("environment: meta of task over group over job, in both cases", () => {
   expect(env).toMatchObject({ NOMAD_META_owner: "ops", NOMAD_META_OWNER: "ops", NOMAD_META_LOG_LEVEL: "debug" });

@@ -116,16 +116,26 @@ function directories({ sharedDir, taskDir, filesystem }: EnvironmentInput): Reco
   };
 }
 
-function limits({ group, task: { Name, Resources }, allocation, node }: EnvironmentInput): Record<string, string> {
+function limits({ group, task, allocation, node }: EnvironmentInput): Record<string, string> {
+  const { Name, Resources } = task;
   const cores = wholeCores(group, Name, allocation.Claims, node.NodeResources);
+  const reserved = cores?.ReservedCores ?? [];
   const result: Record<string, string> = {
     NOMAD_CPU_LIMIT: String(cores?.CpuShares ?? Resources?.CPU ?? 0),
-    NOMAD_CPU_CORES: cores?.ReservedCores.join(",") ?? "",
+    NOMAD_CPU_CORES: (task.InterpolatesAsNomad ? rangesOf(reserved) : reserved).join(","),
     NOMAD_MEMORY_LIMIT: String(Resources?.MemoryMB ?? 0),
     NOMAD_PARENT_CGROUP: CGROUP_PARENT,
   };
   if (Resources?.MemoryMaxMB) result.NOMAD_MEMORY_MAX_LIMIT = String(Resources.MemoryMaxMB);
   return result;
+}
+
+/** As a cpuset writes them: `0-2`, `5`. */
+function rangesOf(cores: readonly number[]): string[] {
+  const numbers = cores.toSorted((a, b) => a - b);
+  const firsts = numbers.filter((number, n) => numbers[n - 1] !== number - 1);
+  const lasts = numbers.filter((number, n) => numbers[n + 1] !== number + 1);
+  return firsts.map((first, n) => (first === lasts[n] ? `${first}` : `${first}-${lasts[n]}`));
 }
 
 /** Each key as it is and in upper case. An optional key that a dispatch left out is empty. */
