@@ -1,9 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { freePort } from "@steppe/log/internal";
 import { Machines } from "../kit/machines.ts";
 import { Process } from "../kit/process.ts";
+import { removeFolder } from "../parity/systems.ts";
 
 export const WAIT_MS = 90_000;
 const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
@@ -62,6 +63,6 @@ export class Site implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#processes.values()].map((it) => it.kill()));
-    rmSync(this.folder, { recursive: true, force: true });
+    removeFolder(this.folder);
   }
 }
