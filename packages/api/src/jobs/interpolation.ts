@@ -2,10 +2,16 @@
 // it is read that way until an update replaces it. docs/environment.md lists what differs.
 import { hasTemplateSyntax, isRestarted, quote } from "@steppe/model";
 import type { Job, Task, TaskGroup } from "@steppe/proto";
-import type { Region } from "../region.ts";
+import type { StateView } from "@steppe/state";
+
+interface InterpolationParts {
+  readonly view: StateView;
+  /** Whether all servers of the region store the choice. */
+  keepsInterpolation(): boolean;
+}
 
 /** Sets `InterpolatesAsNomad` on the tasks of an admitted job, and returns warnings. */
-export function chooseInterpolation(job: Job, region: Pick<Region, "view" | "keepsInterpolation">): string[] {
+export function chooseInterpolation(job: Job, region: InterpolationParts): string[] {
   const stored = region.view.jobs.get(job.Namespace, job.ID)?.job;
   const storedGroups = new Map(stored?.TaskGroups.map((group) => [group.Name, group]));
   const isKept = region.keepsInterpolation();

@@ -86,7 +86,7 @@ function ports({ group, task, allocation, filesystem, network }: EnvironmentInpu
   const hasOwnNetwork =
     (group.Networks[0]?.Mode || "host") !== "host" || (filesystem === "image" && task.Config?.network_mode !== "host");
   // Earlier releases ignored `to` in the host's network, so the tasks that they stored listen on the host port.
-  return withAliases(portVariables(group, task, allocation.Claims, task.InterpolatesAsNomad || hasOwnNetwork, network));
+  return portVariables(group, task, allocation.Claims, task.InterpolatesAsNomad || hasOwnNetwork, network);
 }
 
 function identity({ allocation, job, group, task, node, region }: EnvironmentInput): Record<string, string> {

@@ -31,7 +31,7 @@ test("port variables: address and port of each label, static and dynamic", () =>
   });
 });
 
-test("port variables: behind a bridge a task listens on the mapped port, on the host's network on the host's", () => {
+test("port variables: a task listens on the mapped port, or else on the host's", () => {
   const bridged = variablesOf(groupOf("bridge", 8080), 1);
   expect(bridged).toMatchObject({ NOMAD_PORT_rpc_1: "8080", NOMAD_HOST_PORT_rpc_1: "23456" });
   expect(variablesOf(groupOf("bridge", -1), 1)).toMatchObject({ NOMAD_PORT_rpc_1: "23456" });

@@ -2,10 +2,11 @@
 import { type GivenPort, givenPorts } from "@steppe/model";
 import type { Claims, Task, TaskGroup } from "@steppe/proto";
 import type { GroupNetwork } from "./driver.ts";
+import { withAliases } from "./variable-names.ts";
 
 /**
  * Ports of the group's network and of the task's own, and under their task's name those of other
- * tasks. `mapped`: the task listens on a port's `to`. Labels stay as they are written.
+ * tasks. `mapped`: the task listens on a port's `to`.
  */
 export function portVariables(
   group: TaskGroup,
@@ -21,7 +22,7 @@ export function portVariables(
       : addresses("", `${port.task}_${port.label}`, port.hostIp, port.value);
     return Object.entries(network && port.task === "" ? { ...ofPort, ...insideVariables(port, network) } : ofPort);
   });
-  return Object.fromEntries(variables);
+  return withAliases(Object.fromEntries(variables));
 }
 
 function ownVariables({ task, label, value, to, hostIp }: GivenPort, mapped: boolean): Record<string, string> {

@@ -20,6 +20,7 @@ test("prestart: steps add to the task in their order, and again at the next star
   await prestart.run(() => context, request);
   expect(prestart.additions).toEqual({
     env: { A: "1", B: "2", STARTS: "2" },
+    templateEnv: {},
     mounts: [],
     network: undefined,
     secrets: {},
