@@ -12,7 +12,7 @@ type Strings = Readonly<Record<string, string>>;
 export type ConfigTemplates = (text: string) => Value | undefined;
 
 /** For all templates of one task, which run on the node agent's only thread. */
-const BUDGET = 200_000;
+const BUDGET = 10_000;
 
 const SHARED = "abs coalesce concat jsondecode jsonencode length lower max min strlen substr upper".split(" ");
 
@@ -34,6 +34,8 @@ export function configTemplates(variables: Strings, env: Strings): ConfigTemplat
     budget: { left: BUDGET },
   };
   return (text) => {
+    // One that cannot be parsed costs time too.
+    if (--scope.budget.left < 0) return undefined;
     try {
       const value = evaluate(parseTemplate(text, { source: { filename: "config", text }, offset: 0 }), scope);
       return isList(value) || isObject(value) ? value : toText(value);

@@ -110,9 +110,13 @@ test("a long chain of values that double exhausts neither the stack nor the memo
   expect(total).toBeLessThan(8 * 2 ** 20);
 });
 
-test("config: a template that loops without end is passed on", () => {
-  const loop = `%{ for a in jsondecode("[${"1,".repeat(999)}1]") }`;
-  const command = `${loop.repeat(4)}x${"%{ endfor }".repeat(4)}`;
+const LOOP = `%{ for a in jsondecode("[${"1,".repeat(999)}1]") }`;
+
+test.each([
+  ["loops too long", `${LOOP.repeat(4)}x${"%{ endfor }".repeat(4)}`],
+  ["nests directives too deeply", "%{ if true }".repeat(20_000)],
+  ["nests strings too deeply", '${"'.repeat(20_000)],
+])("config: a template that %s is passed on", (_, command) => {
   const task = Task.create({ Config: { command }, InterpolatesAsNomad: true });
   expect(taskConfig(task, { env, variables })).toEqual({ command });
 });

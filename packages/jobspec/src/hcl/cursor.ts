@@ -10,7 +10,7 @@ export type Dialect = "hcl1" | "hcl2";
 
 // Every level costs about a dozen stack frames in the parser and a few in the evaluator; nobody writes
 // fifty levels by hand, and a hostile body must get an answer, not a stack overflow.
-const NESTING_MAX = 200;
+export const NESTING_MAX = 200;
 
 /** The one token the parser looks at, and the two things that depend on where it stands: line breaks and depth. */
 export class Cursor {

@@ -1,4 +1,5 @@
 import type { Expression, TemplatePart } from "./ast.ts";
+import { NESTING_MAX } from "./cursor.ts";
 import { errorAt, type Place } from "./source.ts";
 
 export type Directive =
@@ -47,6 +48,7 @@ class Builder {
   readonly #segments: readonly Segment[];
   readonly #at: Place;
   #next = 0;
+  #depth = 0;
 
   constructor(segments: readonly Segment[], at: Place) {
     this.#segments = segments;
@@ -68,15 +70,22 @@ class Builder {
         parts.push({ kind, value, written });
       } else if (segment.directive.word === "if") parts.push(this.#condition(segment.directive.condition));
       else if (segment.directive.word === "for")
-        parts.push({ ...forHead(segment.directive), body: this.parts(["endfor"]).parts });
+        parts.push({ ...forHead(segment.directive), body: this.#nested(["endfor"]).parts });
       else if (closers.includes(segment.directive.word)) return { parts, closer: segment.directive.word };
       else throw errorAt(segment.at, `"%{ ${segment.directive.word} }" has no matching opening directive`);
     }
   }
 
+  #nested(closers: readonly Closer[]): ReturnType<Builder["parts"]> {
+    if (++this.#depth > NESTING_MAX) throw errorAt(this.#at, `nested more than ${NESTING_MAX} levels deep`);
+    const found = this.parts(closers);
+    this.#depth--;
+    return found;
+  }
+
   #condition(condition: Expression): TemplatePart {
-    const yes = this.parts(["else", "endif"]);
-    const no = yes.closer === "else" ? this.parts(["endif"]).parts : [];
+    const yes = this.#nested(["else", "endif"]);
+    const no = yes.closer === "else" ? this.#nested(["endif"]).parts : [];
     return { kind: "if", condition, yes: yes.parts, no };
   }
 }
