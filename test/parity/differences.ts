@@ -561,6 +561,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       ],
     },
     {
+      subject: "`*`, `/` or `\\` in an agent's `name`; a space in its `region`",
+      steppe: "refused; `name` and `datacenter` may contain spaces",
+      nomad: "accepted",
+      reason: "These names are also used in NATS.",
+      evidence: [],
+    },
+    {
       subject: "`-json` together with `-t`",
       steppe: "`-t` applies",
       nomad: "an error",

@@ -132,6 +132,10 @@ test.each([
   ],
   ["var get FORMAT a", '{{index .Items "db.user"}} {{range $key, $value := .Items}}{{$key}}={{$value}}{{end}}'],
   ["agent-info FORMAT", "{{.Config.Region}} {{.Member.Name}} {{.Stats.nomad.leader}}"],
+  [
+    "operator metrics FORMAT",
+    `{{range .Gauges}}{{if eq .Name "nomad.client.allocations.running"}}{{.Value}} {{len .DisplayLabels}}{{end}}{{end}}`,
+  ],
 ])("%s", expectSameOutput);
 
 /** Fields that the compatibility page lists as missing, and one that Go prints by a method of its own. */

@@ -17,21 +17,18 @@ export async function parseJson<T>(text: string, source: string): Promise<T> {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    const filename = nameOfInput(source);
-    throw new Error(
-      `${filename} is not valid JSON: ${(await placedProblem(text, filename)) ?? (cause as Error).message}`,
-      { cause },
-    );
+    const problem = (await placedProblem(text)) ?? (cause as Error).message;
+    throw new Error(`${nameOfInput(source)} is not valid JSON: ${problem}`, { cause });
   }
 }
 
 /** Node's own messages often have no line, and show invisible characters as they are. */
-async function placedProblem(text: string, filename: string): Promise<string | undefined> {
+async function placedProblem(text: string): Promise<string | undefined> {
   const { parseJsonSource } = await import("@steppe/job-files");
   try {
-    parseJsonSource({ text, filename });
+    parseJsonSource({ text, filename: "" });
     return undefined;
   } catch (error) {
-    return (error as Error).message;
+    return (error as Error).message.replace(/^:(\d+):(\d+): (malformed JSON: )?/, "line $1, column $2: ");
   }
 }
