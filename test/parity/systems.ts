@@ -116,8 +116,14 @@ export function nomadAgent(folder: string, region: string, name: string, blocks:
 }
 
 /** The only way to start Nomad, so that it never runs without the settings that keep it offline. */
-export function nomadFrom(file: string): Process {
-  return agentFrom([NOMAD], file, ["-config", join(import.meta.dirname, "nomad-offline.hcl")]);
+export function nomadFrom(file: string, pluginFile?: string): Process {
+  // A plugin's block replaces earlier ones whole, so one for Docker has to come last, and repeat the offline one.
+  const files = [join(import.meta.dirname, "nomad-offline.hcl"), ...(pluginFile === undefined ? [] : [pluginFile])];
+  return agentFrom(
+    [NOMAD],
+    file,
+    files.flatMap((it) => ["-config", it]),
+  );
 }
 
 export async function steppeFrom(file: string): Promise<Process> {

@@ -4,22 +4,20 @@
 // they ask for, and why the others do not. See stand-ins.ts for what of a file is replaced. Nothing outside of this machine
 // is reached.
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { crc32 } from "node:zlib";
 import { findEngine } from "../docker/engine.ts";
 import { importSmallImage } from "../docker/small-image.ts";
-import { type Answer, call, type Json } from "../kit/api.ts";
+import { call } from "../kit/api.ts";
 import { startAgent } from "../kit/steppe.ts";
+import { serveDownloads } from "./downloads.ts";
+import { jobFilesIn, parse } from "./job-files.ts";
 import { asksVault, hostNetworksOf, hostVolumesOf, namesInTemplates, outOfScope, variablesOf } from "./needs.ts";
 import { type StandIns, withStandIns } from "./stand-ins.ts";
 import { tryJob } from "./try-job.ts";
 import { type StandInVault, startVault } from "./vault.ts";
 
-const JOB_FILE = /\.(nomad|hcl|job)$/;
 const SMALL = "steppe-test/real-jobs";
 
 type Verdict =
@@ -51,13 +49,6 @@ async function main(folders: readonly string[]): Promise<void> {
   summarize(verdicts);
 }
 
-function jobFilesIn(folder: string): string[] {
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && JOB_FILE.test(entry.name))
-    .map((entry) => join(entry.parentPath, entry.name));
-  return files.filter((file) => /^\s*job\s+"?[^"\n]+"?\s*\{/m.test(readFileSync(file, "utf8"))).sort();
-}
-
 async function judge(http: string, JobHCL: string, standIns: StandIns, vault: StandInVault): Promise<Verdict> {
   const parsed = await parse(http, JobHCL);
   if (parsed.status !== 200) return { kind: "not-parsed", reasons: [parsed.text.slice(0, 150).replaceAll("\n", " ")] };
@@ -70,22 +61,6 @@ async function judge(http: string, JobHCL: string, standIns: StandIns, vault: St
   const reasons = await tryJob(http, withStandIns(parsed.body, standIns));
   const base = { asksVault: asksVault(parsed.body) };
   return reasons.length === 0 ? { kind: "runs", ...base } : { kind: "fails", ...base, reasons: [...new Set(reasons)] };
-}
-
-/** Variables that its author gives on the command line get some text: a path, a list of one, or a word. */
-async function parse(http: string, JobHCL: string): Promise<Answer<Json>> {
-  const given = new Map<string, string>();
-  for (;;) {
-    const Variables = [...given].map(([name, value]) => `${name} = ${value}\n`).join("");
-    const parsed = await call("POST", `${http}/v1/jobs/parse`, { JobHCL, Variables, Canonicalize: true });
-    const [, unset] = /Unset variable "([^"]+)"/.exec(parsed.text) ?? [];
-    const [, list] = /Invalid value for variable "([^"]+)": expected a list/.exec(parsed.text) ?? [];
-    const name = unset ?? list ?? "";
-    const word = `${/dir|path/.test(name) ? "/" : ""}some-${name.replaceAll("_", "-")}`;
-    const value = list === undefined ? `"${word}"` : `["${word}"]`;
-    if (parsed.status === 200 || name === "" || given.get(name) === value) return parsed;
-    given.set(name, value);
-  }
 }
 
 function summarize(verdicts: readonly Verdict[]): void {
@@ -125,48 +100,11 @@ async function prepare(scratch: string): Promise<{ readonly parts: StandIns; rea
   // Its arguments become the shell's, which looks at none of them.
   const sleeping = made("sleeping", ["/bin/sh", "-c", "trap exit TERM INT; sleep 100000 & wait"]);
   const ending = made("ending", ["/bin/true"]);
-  const server = createServer((request, response) => response.end(archiveFor(request.url ?? "", scratch)));
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const folder = join(scratch, "host");
   mkdirSync(folder);
-  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { address, close } = await serveDownloads(scratch);
   const privileged = spawnSync("docker", ["run", "--rm", "--privileged", ending]).status === 0;
-  return { parts: { sleeping, ending, folder, server: address, privileged }, close: () => server.close() };
-}
-
-const TAR_WAYS: readonly (readonly [RegExp, readonly string[]])[] = [
-  [/\.(tar\.gz|tgz)$/, ["-cz"]],
-  [/\.(tar\.bz2|tbz2)$/, ["-cj"]],
-  [/\.(tar\.xz|txz)$/, ["-cJ"]],
-  [/\.tar$/, ["-c"]],
-];
-
-function archiveFor(path: string, scratch: string): Buffer | string {
-  const folder = join(scratch, "archive");
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, "file"), "a file\n");
-  const way = TAR_WAYS.find(([pattern]) => pattern.test(path));
-  if (way !== undefined) return execFileSync("tar", [...way[1], "-C", folder, "file"]);
-  if (path.endsWith(".zip")) return zipOf("file", Buffer.from("a file\n"));
-  return path.endsWith(".gz") ? execFileSync("gzip", ["-c", join(folder, "file")]) : "a file\n";
-}
-
-/** One file as it is, by the format's own description: a head, the content, and the list of all there is. */
-function zipOf(name: string, content: Buffer): Buffer {
-  const facts = Buffer.alloc(26);
-  facts.writeUInt16LE(20, 0);
-  facts.writeUInt32LE(crc32(content), 10);
-  facts.writeUInt32LE(content.length, 14);
-  facts.writeUInt32LE(content.length, 18);
-  facts.writeUInt16LE(name.length, 22);
-  const file = Buffer.concat([Buffer.from("PK\x03\x04"), facts, Buffer.from(name), content]);
-  const listed = Buffer.concat([Buffer.from("PK\x01\x02\x14\0"), facts, Buffer.alloc(14), Buffer.from(name)]);
-  const end = Buffer.alloc(18);
-  end.writeUInt16LE(1, 4);
-  end.writeUInt16LE(1, 6);
-  end.writeUInt32LE(listed.length, 8);
-  end.writeUInt32LE(file.length, 12);
-  return Buffer.concat([file, listed, Buffer.from("PK\x05\x06"), end]);
+  return { parts: { sleeping, ending, folder, server: address, privileged }, close };
 }
 
 interface Wanted {

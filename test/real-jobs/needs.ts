@@ -62,3 +62,11 @@ export function hostVolumesOf(job: Json): string[] {
   const requests: Json[] = (job.TaskGroups ?? []).flatMap((group: Json) => Object.values(group.Volumes ?? {}));
   return requests.filter((it) => it.Type === "host").map((it) => (it.PerAlloc ? `${it.Source}[0]` : it.Source));
 }
+
+/** The first arguments with which its templates call a function, such as `service` or `key`. */
+export function argumentsOf(job: Json, functionName: string): string[] {
+  const tasks: Json[] = (job.TaskGroups ?? []).flatMap((group: Json) => group.Tasks ?? []);
+  const text = tasks.flatMap((task) => task.Templates ?? []).map((template: Json) => template.EmbeddedTmpl ?? "");
+  const calls = text.join("\n").matchAll(new RegExp(`\\b${functionName}\\s+"([^"]+)"`, "g"));
+  return [...new Set([...calls].map(([, argument = ""]) => argument))];
+}

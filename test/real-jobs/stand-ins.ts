@@ -82,7 +82,7 @@ function moved(volume: string, folder: string): string {
   return volume.startsWith("/") ? join(folder, volume) : volume;
 }
 
-function fetchHere(artifact: Json, server: string): void {
+export function fetchHere(artifact: Json, server: string): void {
   const [address = ""] = String(artifact.GetterSource).split("?");
   const isFile = /\.\w+$/.test(basename(address)) && !address.startsWith("git") && !address.endsWith(".git");
   artifact.GetterSource = `${server}/${isFile ? basename(address) : "repository.tar.gz"}`;
