@@ -70,4 +70,24 @@ export const scenarios: Scenarios = {
     const output = await s.output({ config: 'command = "local/server"', task: task.join("\n") });
     s.observe("output", output);
   },
+
+  async "artifact-modes"(s) {
+    const folder = join(s.system.folder, "artifact-modes");
+    mkdirSync(folder);
+    const pack = `mkdir -m 777 open; mkdir -m 750 group; touch open/666 open/775 open/600 open/4755
+      for mode in 666 775 600 4755; do chmod $mode open/$mode; done; tar cf app.tar ./open group`;
+    const zip = `import zipfile
+with zipfile.ZipFile("app.zip", "w") as z:
+  for name in ["open", "open/666", "open/775", "open/600"]: z.write(name)
+  for name, flags in [("dos", 32), ("dos-read-only", 33)]:
+    i = zipfile.ZipInfo(name); i.create_system = 0; i.external_attr = flags; z.writestr(i, "")`;
+    execFileSync("sh", ["-ec", pack], { cwd: folder });
+    execFileSync("python3", ["-c", zip], { cwd: folder });
+    using site = await serve(({ url = "" }, response) => void response.end(readFileSync(join(folder, url))));
+    const task = ["tar", "zip"].map(
+      (kind) => `artifact {\nsource = "${site.address}/app.${kind}"\ndestination = "local/${kind}"\n}`,
+    );
+    const output = await s.output({ task: task.join("\n"), script: "stat -c '%n %a' local/*/* local/*/*/*" });
+    for (const [, path = "", mode] of output.matchAll(/^local.(\S+) (\d+)$/gm)) s.observe(path, mode);
+  },
 };

@@ -1,6 +1,6 @@
 // Archives to files, in a folder that nobody else sees yet. What they hold is bounded while it is read.
 import { spawn } from "node:child_process";
-import { createReadStream, createWriteStream, mkdirSync, symlinkSync } from "node:fs";
+import { chmodSync, createReadStream, createWriteStream, mkdirSync, symlinkSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { PassThrough, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -9,6 +9,7 @@ import { Unpack } from "tar";
 import { type Entry, openPromise } from "yauzl";
 import { readBody } from "../http-reply.ts";
 import type { Limits } from "./limits.ts";
+import { entriesBelow } from "./place.ts";
 import type { ArchiveKind } from "./source.ts";
 
 /** Neither set-user-ID nor the like. */
@@ -24,12 +25,19 @@ export async function unpack(
 ): Promise<void> {
   const measure = new Measure(limits);
   if (packed === "zip") return unzip(archive, folder, measure);
-  const end = packed === "tar" ? untar(folder, measure) : createWriteStream(join(folder, name), { flags: "wx" });
+  const modes = new Map<string, number>();
+  const end = packed === "tar" ? untar(folder, measure, modes) : createWriteStream(join(folder, name), { flags: "wx" });
   const bounded = new Transform({
     transform: (data: Buffer, _, done) => done(measure.problem(data.length), data),
   });
   await pipeline(decompressed(createReadStream(archive), compressed), bounded, end);
   measure.add(0, 0);
+  // The umask has cut them, and a task of another user may have to write. The walk follows no link.
+  for (const entry of entriesBelow(folder)) {
+    const path = join(entry.parentPath, entry.name);
+    const mode = modes.get(path);
+    if (mode !== undefined && !entry.isSymbolicLink()) chmodSync(path, entry.isDirectory() ? mode | 0o700 : mode);
+  }
 }
 
 /** Counts what comes out of an archive. */
@@ -66,7 +74,8 @@ class Measure {
   }
 }
 
-function untar(folder: string, measure: Measure): NodeJS.WritableStream {
+/** Adds the mode of each file and directory to `modes`, by path. */
+function untar(folder: string, measure: Measure, modes: Map<string, number>): NodeJS.WritableStream {
   const unpack = new Unpack({
     cwd: folder,
     preserveOwner: false,
@@ -76,6 +85,7 @@ function untar(folder: string, measure: Measure): NodeJS.WritableStream {
     zstd: false,
     onReadEntry: (entry) => {
       entry.mode = (entry.mode ?? 0o644) & MODE;
+      if (!entry.linkpath) modes.set(join(folder, entry.path, "."), entry.mode);
       const problem = measure.problem(0, 1);
       if (problem !== null) measure.fail(problem);
       // Made relative by the library, it would lead to something else.
@@ -140,11 +150,11 @@ async function unzip(archive: string, folder: string, measure: Measure): Promise
       links.push([path, String(await readBody(await zip.openReadStreamPromise(entry), LINK_BYTES_MAX))]);
       continue;
     }
-    const mode = (entry.externalFileAttributes >>> 16) & MODE || 0o644;
     const bounded = new Transform({
       transform: (data: Buffer, _, done) => done(measure.problem(data.length), data),
     });
-    await pipeline(await zip.openReadStreamPromise(entry), bounded, createWriteStream(path, { flags: "wx", mode }));
+    await pipeline(await zip.openReadStreamPromise(entry), bounded, createWriteStream(path, { flags: "wx" }));
+    chmodSync(path, modeOf(entry));
   }
   // Last, when every folder is a real one, so that nothing is written through a link.
   for (const [path, target] of links) symlinkSync(target, path);
@@ -153,6 +163,13 @@ async function unzip(archive: string, folder: string, measure: Measure): Promise
 const LINK_BYTES_MAX = 4096;
 const FILE_KIND = 0o170000;
 const LINK = 0o120000;
+
+const DOS_READ_ONLY = 1;
+
+/** An archive from Windows has no modes, only a flag. */
+function modeOf({ externalFileAttributes }: Entry): number {
+  return (externalFileAttributes >>> 16) & MODE || (externalFileAttributes & DOS_READ_ONLY ? 0o444 : 0o666);
+}
 
 function isLink({ externalFileAttributes }: Entry): boolean {
   return ((externalFileAttributes >>> 16) & FILE_KIND) === LINK;
