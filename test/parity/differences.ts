@@ -523,6 +523,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["task-environment/NOMAD_CPU_CORES", "", " "]],
     },
     {
+      subject: "`PWD` of a `raw_exec` task",
+      steppe: "the task's working directory",
+      nomad: "the agent's",
+      reason: "Programs that trust it find their files.",
+      evidence: [["task-pwd/is the working directory", "true\n"]],
+    },
+    {
       subject: "a task that an earlier release stored",
       steppe:
         "[keeps some of that release's rules](environment.md#tasks-that-an-earlier-release-stored) until it is changed",
@@ -589,6 +596,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       nomad: "`nomad.slice`",
       reason: "Steppe and Nomad can run on the same machine.",
       evidence: [["task-environment/NOMAD_PARENT_CGROUP", "steppe"]],
+    },
+    {
+      subject: "the identity files of a `raw_exec` task without a `user`",
+      steppe: "only the agent's user can read them",
+      nomad: "every user can",
+      reason: "The task runs as that user, and nobody else needs its tokens.",
+      evidence: [["identity-file/raw_exec", "600\nreadable\n"]],
     },
     {
       subject: "host directories in the chroot of `exec` and `java` tasks",

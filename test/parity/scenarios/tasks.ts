@@ -22,7 +22,7 @@ export const scenarios: Scenarios = {
         perms       = "640"
       }`;
     const script =
-      "cat local/input secrets/login; ls -l secrets/login | cut -c1-10; ls -d tmp ../alloc/*; echo end of list";
+      "cat local/input secrets/login; ls -l local/input secrets/login | cut -c1-10; ls -d tmp ../alloc/*; echo end of list";
     await s.register(jobFile({ type: "batch", job: 'parameterized { meta_required = ["user"] }', task, script }));
     s.observe("without its meta", (await s.attempt("job dispatch app")).code);
     await s.command("job dispatch -meta user=ada app -", { stdin: "payload\n" });
@@ -35,6 +35,24 @@ export const scenarios: Scenarios = {
       (await s.api("GET", `/v1/client/fs/ls/${ID}`)).map((it: Json) => it.Name),
     );
     s.observe("missing file", (await s.request("GET", `/v1/client/fs/stat/${ID}?path=missing`)).status);
+  },
+
+  async "identity-file"(s) {
+    const task = "identity { file = true }";
+    const [mode, cat] = ["stat -c %a", "cat"].map((it) => `/usr/bin/busybox ${it} secrets/nomad_token`);
+    const script = `${mode}; ${cat} >tmp/copy && echo readable`;
+    s.observe("exec", await s.output({ id: "exec", driver: "exec", task, script }));
+    s.observe("raw_exec", await s.output({ id: "raw", task, script }));
+    s.observe(
+      "exec with a user",
+      await s.output({ id: "user", driver: "exec", task: `${task}\nuser = "nobody"`, script }),
+    );
+  },
+
+  async "task-pwd"(s) {
+    // The shell corrects its own PWD.
+    const script = `tr '\\0' '\\n' </proc/$$/environ | grep -qx "PWD=$(pwd)" && echo true || echo false`;
+    s.observe("is the working directory", await s.output({ script }));
   },
 
   async "task-signals"(s) {

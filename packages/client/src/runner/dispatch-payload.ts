@@ -15,7 +15,7 @@ export function dispatchPayloadStep(job: Job, task: Task, local: string): Presta
       if (!written && !recovered && file !== "" && (job.Dispatched || job.Payload.length > 0)) {
         const path = join(local, file);
         if (!isInside(local, path)) throw new EscapeError(path);
-        writeInside(dirname(local), path, job.Payload, { mode: 0o777 });
+        writeInside(dirname(local), path, job.Payload, { mode: 0o755 });
       }
       written = true;
       return {};

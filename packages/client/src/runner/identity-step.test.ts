@@ -38,14 +38,21 @@ async function start(task: Partial<Task>): Promise<Readonly<Record<string, strin
     const TTL = identities.find(({ Name }) => Name === name)?.TTL ?? 0;
     return { JWT: `${name}-${++signed}`, TTL };
   };
-  step = identityStep({ identities, sign, clock, random: seededRandom(), logger: silent });
+  step = identityStep({
+    identities,
+    driver: task.Driver ?? "raw_exec",
+    sign,
+    clock,
+    random: seededRandom(),
+    logger: silent,
+  });
   const running: Partial<RunningTask> = {
     isRunning: true,
     restart: async (reason) => void told.push(`restart: ${reason}`),
     signal: async (name, reason) => void told.push(`${name}: ${reason}`),
   };
   const request: PrestartRequest = {
-    context: contextOf(dir, {}),
+    context: contextOf(dir, { user: task.User ?? "" }),
     recovered: false,
     signal: new AbortController().signal,
     note: (happening) => void told.push(happening(0).DisplayMessage),
@@ -66,6 +73,14 @@ test("identities, are in the environment and in files that only the task reads",
   expect([contentOf("secrets/nomad_token"), contentOf("local/cloud.jwt")]).toEqual(["default-1", "cloud-2"]);
   expect(statSync(join(dir, "secrets/nomad_token")).mode & 0o777).toBe(0o600);
 });
+
+test.each(["", "1234:1234", "only-in-the-image"])(
+  "identities, a container's user %j can read the file",
+  async (User) => {
+    await start({ Driver: "docker", User, Identity: WorkloadIdentity.create({ Name: "default", File: true }) });
+    expect(statSync(join(dir, "secrets/nomad_token")).mode & 0o777).toBe(0o644);
+  },
+);
 
 test("an identity that expires, is replaced after half of its time, and the task told as the job wants it", async () => {
   const shared = { TTL: 3600e9, File: true };

@@ -2,7 +2,7 @@
 import { backoffMs, type Clock, type Logger, pause, type Random, retry } from "@steppe/model";
 import type { NodeSignIdentityResponse, Task, WorkloadIdentity } from "@steppe/proto";
 import type { TaskContext } from "../drivers/driver.ts";
-import { writeInside } from "../inside-dir.ts";
+import { type FileRights, writeInside } from "../inside-dir.ts";
 import * as happen from "../task/events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { taskPath } from "../task-path.ts";
@@ -17,6 +17,7 @@ export type SignIdentity = (
 
 export interface IdentityStepParts {
   readonly identities: readonly WorkloadIdentity[];
+  readonly driver: string;
   sign(identity: string, signal: AbortSignal): Promise<NodeSignIdentityResponse>;
   readonly clock: Clock;
   readonly random: Random;
@@ -53,7 +54,7 @@ class IdentityStep implements PrestartStep {
     const given = this.#parts.identities.map(async (identity) => {
       const signed = await this.#signed(identity, request, signal);
       if (signed === undefined) return [];
-      write(identity, signed.JWT, request.context);
+      write(identity, signed.JWT, request.context, this.#parts.driver);
       if (signed.TTL > 0) void this.#renew(identity, signed.TTL, request);
       return identity.Env ? [[variableOf(identity), signed.JWT] as const] : [];
     });
@@ -88,7 +89,7 @@ class IdentityStep implements PrestartStep {
       if (signed === undefined) return;
       ttl = signed.TTL;
       try {
-        write(identity, signed.JWT, request.context);
+        write(identity, signed.JWT, request.context, this.#parts.driver);
         await tell(identity, request);
       } catch (error) {
         logger.warn(
@@ -104,12 +105,21 @@ function variableOf({ Name }: WorkloadIdentity): string {
   return Name === DEFAULT ? "NOMAD_TOKEN" : `NOMAD_TOKEN_${Name}`;
 }
 
-function write({ Name, File, Filepath }: WorkloadIdentity, token: string, context: TaskContext): void {
+function write({ Name, File, Filepath }: WorkloadIdentity, token: string, context: TaskContext, driver: string): void {
   if (!File) return;
   const standard = Name === DEFAULT ? "nomad_token" : `nomad_${Name}.jwt`;
   const { root, path } = taskPath(Filepath || `secrets/${standard}`, context);
-  const owner = context.user === "" ? {} : userNamed(context.user);
-  writeInside(root, path, token, { mode: 0o600, ...owner });
+  writeInside(root, path, token, rightsFor(context.user, driver));
+}
+
+/** Only the task's user may read a token. As in Nomad, all may where that user is unknown here, such as an image's. */
+function rightsFor(user: string, driver: string): FileRights {
+  if (user === "") return { mode: driver === "raw_exec" ? 0o600 : 0o644 };
+  try {
+    return { mode: 0o600, ...userNamed(user) };
+  } catch {
+    return { mode: 0o644 };
+  }
 }
 
 /** As the job wants it: by default the task looks at its file itself. */

@@ -48,7 +48,7 @@ export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): Prestar
   const identities = shownIdentities(task);
   if (identities.length > 0) {
     const sign = (name: string, signal: AbortSignal) => parts.sign(assigned.ID, task.Name, name, signal);
-    steps.push(identityStep({ ...parts, identities, sign }));
+    steps.push(identityStep({ ...parts, identities, sign, driver: task.Driver }));
     // Of no use to the others, who could not say who they are.
     if (parts.serveTask !== undefined) steps.push(new TaskApiStep(parts.serveTask, parts.logger));
   }
