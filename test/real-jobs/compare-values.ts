@@ -3,18 +3,17 @@
 // Runs each job file below the folders on Steppe and on Nomad, and compares the arguments, environment, user, working
 // directory and files of every task. See recorder.ts for what of a file is replaced. Exits with 1 if a task differs in
 // a way that the compatibility page does not list.
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { networkInterfaces, tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { findEngine } from "../docker/engine.ts";
 import { importSmallImage } from "../docker/small-image.ts";
 import { call } from "../kit/api.ts";
 import { compare, type Mismatch } from "../parity/compare.ts";
-import { EVIDENCE } from "../parity/differences.ts";
 import { needNomad } from "../parity/systems.ts";
 import { serveDownloads } from "./downloads.ts";
-import { jobFilesIn, parse } from "./job-files.ts";
+import { jobFilesIn, parse, readWithFiles } from "./job-files.ts";
+import { listedAs } from "./listed.ts";
 import { argumentsOf, namesInTemplates } from "./needs.ts";
 import { IMAGE, type TaskRecord, withRecorders } from "./recorder.ts";
 import { runOn, type Side, startSide, taskNames } from "./side.ts";
@@ -35,6 +34,7 @@ type Verdict =
   | "file that neither parses";
 const FAULTS: readonly Verdict[] = ["different", "starts only on Nomad", "file that only Nomad parses"];
 const counts = new Map<Verdict, number>();
+const tasksBySubject = new Map<string, number>();
 
 async function main(folders: readonly string[]): Promise<void> {
   if (Object.keys(networkInterfaces()).join() !== "lo") throw new Error("run this under scripts/isolated.sh");
@@ -49,12 +49,12 @@ async function main(folders: readonly string[]): Promise<void> {
     startSide("Nomad", engine, vault.address),
   ]);
   const files = folders.flatMap((folder) =>
-    jobFilesIn(folder).map((path) => ({ path, name: relative(dirname(folder), path) })),
+    jobFilesIn(folder).map((path) => ({ path, folder, name: relative(dirname(folder), path) })),
   );
   try {
     const parsed = [];
-    for (const { path, name } of files) {
-      const jobs = await parseOnBoth(name, readFileSync(path, "utf8"), sides);
+    for (const { path, folder, name } of files) {
+      const jobs = await parseOnBoth(name, readWithFiles(path, folder), sides);
       if (jobs !== undefined) parsed.push({ name, jobs });
     }
     const withSecrets = parsed.map(({ jobs }) => jobs[1]).filter((job) => argumentsOf(job, "secret").length > 0);
@@ -77,8 +77,8 @@ async function main(folders: readonly string[]): Promise<void> {
     vault.close();
     rmSync(scratch, { recursive: true, force: true });
   }
-  console.log(`\n${files.length} files. Tasks, and files that were not run:`);
-  for (const [verdict, count] of [...counts].sort()) console.log(`${String(count).padStart(5)}  ${verdict}`);
+  print(`${files.length} files. Tasks, and files that were not run:`, counts);
+  print("Tasks with each listed difference:", tasksBySubject);
   process.exitCode = FAULTS.some((it) => counts.has(it)) ? 1 : 0;
 }
 
@@ -100,16 +100,12 @@ function judge(name: string, steppe: TaskRecord | string = "no such task", nomad
   else if (typeof nomad === "string") report("starts only on Steppe", name, [nomad]);
   else {
     const mismatches = compare("", steppe, nomad);
-    const unlisted = mismatches.filter((it) => !isListed(it));
+    const subjects = mismatches.map((it) => listedAs(it, steppe, nomad));
+    for (const subject of new Set(subjects)) if (subject !== undefined) increment(tasksBySubject, subject);
+    const unlisted = mismatches.filter((_, n) => subjects[n] === undefined);
     if (unlisted.length > 0) report("different", name, unlisted.map(describe));
     else report(mismatches.length > 0 ? "equal but for listed differences" : "equal", name, []);
   }
-}
-
-/** A parity scenario shows the same value under the same name. */
-function isListed({ path, steppe }: Mismatch): boolean {
-  const last = (it: string) => it.split("/").at(-1);
-  return EVIDENCE.some(([listed, value]) => last(listed) === last(path) && isDeepStrictEqual(value, steppe));
 }
 
 /** Of two long texts, shows the part where they begin to differ. */
@@ -120,9 +116,18 @@ function describe({ path, steppe, nomad }: Mismatch): string {
 }
 
 function report(verdict: Verdict, name: string, details: readonly string[]): void {
-  counts.set(verdict, (counts.get(verdict) ?? 0) + 1);
+  increment(counts, verdict);
   const lines = details.map((it) => `    ${it.replace(/\s*\n\s*/g, " ").slice(0, 500)}`);
   console.log([`${verdict}: ${name}`, ...lines].join("\n"));
+}
+
+function increment<Key>(map: Map<Key, number>, key: Key): void {
+  map.set(key, (map.get(key) ?? 0) + 1);
+}
+
+function print(title: string, map: ReadonlyMap<string, number>): void {
+  console.log(`\n${title}`);
+  for (const [key, count] of [...map].sort()) console.log(`${String(count).padStart(5)}  ${key}`);
 }
 
 const folders = process.argv.slice(2);

@@ -1,6 +1,6 @@
 // Finds the job files in somebody's repository, and parses them without their author's var-files.
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { type Answer, call, type Json } from "../kit/api.ts";
 
 const JOB_FILE = /\.(nomad|hcl|job)$/;
@@ -10,6 +10,15 @@ export function jobFilesIn(folder: string): string[] {
     .filter((entry) => entry.isFile() && JOB_FILE.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name));
   return files.filter((file) => /^\s*job\s+"?[^"\n]+"?\s*\{/m.test(readFileSync(file, "utf8"))).sort();
+}
+
+/** The API has no `file()`, so calls that name a file of the repository are replaced by its text. */
+export function readWithFiles(path: string, repository: string): string {
+  const isInside = (it: string) => existsSync(it) && realpathSync(it).startsWith(`${realpathSync(repository)}/`);
+  return readFileSync(path, "utf8").replace(/\bfile\("([^"$]+)"\)/g, (call, name: string) => {
+    const found = [dirname(path), repository].map((it) => join(it, name)).find(isInside);
+    return found === undefined ? call : JSON.stringify(readFileSync(found, "utf8")).replace(/([$%])\{/g, "$1$1{");
+  });
 }
 
 /** Variables that its author gives on the command line get some text: a path, a list of one, or a word. */

@@ -1,5 +1,5 @@
 // One of the two systems that are compared: a single agent with its own Consul, and what a job's tasks get on it.
-import { chmodSync, mkdtempSync, realpathSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
@@ -27,6 +27,7 @@ export async function startSide(name: "Steppe" | "Nomad", engine: string, vault:
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "steppe-real-jobs-")));
   // Tasks that run as another user reach their files through it.
   chmodSync(folder, 0o755);
+  mkdirSync(join(folder, "data"));
   const consul = await startConsul();
   const [port, rpc, serf] = [await freePort(), await freePort(), await freePort()];
   const number = name === "Steppe" ? 1 : 2;
@@ -120,6 +121,8 @@ export async function runOn(side: Side, job: Json): Promise<Outcomes> {
       if (!(await readOutcomes(side, job, outcomes))) throw new Error("some tasks have not started");
     };
     await eventually("all tasks have started or failed", RUN_MS, collect, 250).catch(() => undefined);
+    // Once more: a task's record includes the files that its siblings have added to the shared directory since.
+    await readOutcomes(side, job, outcomes);
   } catch (error) {
     whyNone = (error as Error).message;
   }
@@ -178,11 +181,11 @@ async function readOutcomes(side: Side, job: Json, outcomes: Map<string, TaskRec
     const group = job.TaskGroups.find((it: Json) => it.Name === allocation.TaskGroup);
     for (const [n, task] of group.Tasks.entries()) {
       const [name, state] = [`${group.Name}/${task.Name}`, allocation.TaskStates?.[task.Name]];
-      if (typeof outcomes.get(name) !== "object") {
-        const record = readRecord(join(side.folder, "data/alloc", allocation.ID), task, n);
-        outcomes.set(name, record === undefined ? reasonIn(state) : masked(record, side, allocation));
-      }
-      if (typeof outcomes.get(name) === "object" || state?.State === "dead") settled.add(name);
+      // A failed task ends its siblings at a moment that differs from run to run.
+      const failed = Object.values(allocation.TaskStates ?? {}).find((it: Json) => it.Failed);
+      const record = failed ? undefined : readRecord(join(side.folder, "data/alloc", allocation.ID), task, n);
+      outcomes.set(name, record === undefined ? reasonIn(failed ?? state) : masked(record, side, allocation));
+      if (record !== undefined || failed !== undefined) settled.add(name);
     }
   }
   return settled.size === taskNames(job).length;
@@ -190,8 +193,8 @@ async function readOutcomes(side: Side, job: Json, outcomes: Map<string, TaskRec
 
 function reasonIn(state: Json): string {
   const events: Json[] = state?.Events ?? [];
-  const event = events.find((it) => it.FailsTask || /Fail|Terminated|hook/.test(it.Type)) ?? events.at(-1);
-  return `${event?.Type ?? "no event"}: ${event?.DisplayMessage ?? ""}`;
+  const telling = events.filter((it) => !["Received", "Task Setup", "Downloading Artifacts"].includes(it.Type));
+  return telling.map((it) => `${it.Type}: ${it.DisplayMessage}`).join("; ") || "no event says why";
 }
 
 function masked(record: TaskRecord, { folder }: Side, { ID, AllocatedResources }: Json): TaskRecord {
