@@ -523,6 +523,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["task-environment/NOMAD_CPU_CORES", "", " "]],
     },
     {
+      subject: "`HOME`, `USER` and `LOGNAME` of a `raw_exec` task with a `user`",
+      steppe: "that user's",
+      nomad: "the agent's",
+      reason: "The task could not write to the agent's home directory.",
+      evidence: [],
+    },
+    {
       subject: "`PWD` of a `raw_exec` task",
       steppe: "the task's working directory",
       nomad: "the agent's",
@@ -591,11 +598,25 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
+      subject: "`memory_max` and `NOMAD_MEMORY_MAX_LIMIT`",
+      steppe: "always apply; the memory oversubscription setting is stored, but has no effect",
+      nomad: "apply only if memory oversubscription is enabled",
+      reason: "Tasks that ran on earlier releases must not be killed after an upgrade.",
+      evidence: [["memory-max/limit", "128\n", "\n"]],
+    },
+    {
       subject: "`NOMAD_PARENT_CGROUP`",
       steppe: "`steppe`",
       nomad: "`nomad.slice`",
       reason: "Steppe and Nomad can run on the same machine.",
       evidence: [["task-environment/NOMAD_PARENT_CGROUP", "steppe"]],
+    },
+    {
+      subject: "a destination `alloc/…` of a task that has no chroot",
+      steppe: "in the allocation's shared directory, to which `alloc` in the task's directory is a link",
+      nomad: "only in the task's directory",
+      reason: "The path means the same under every driver.",
+      evidence: [["template-below-alloc/raw_exec/shared", "hello", "missing"]],
     },
     {
       subject: "the identity files of a `raw_exec` task without a `user`",

@@ -49,6 +49,12 @@ export const scenarios: Scenarios = {
     );
   },
 
+  async "memory-max"(s) {
+    const job = jobFile({ type: "batch", script: "echo $NOMAD_MEMORY_MAX_LIMIT" });
+    await s.register(job.replace("memory = 64", "memory = 64\nmemory_max = 128"));
+    s.observe("limit", await s.file((await s.ended("app")).ID, STDOUT));
+  },
+
   async "task-pwd"(s) {
     // The shell corrects its own PWD.
     const script = `tr '\\0' '\\n' </proc/$$/environ | grep -qx "PWD=$(pwd)" && echo true || echo false`;

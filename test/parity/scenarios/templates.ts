@@ -71,6 +71,21 @@ export const scenarios: Scenarios = {
     s.observe("restarts", (await s.api("GET", `/v1/allocation/${ID}`)).TaskStates.main.Restarts);
   },
 
+  async "template-below-alloc"(s) {
+    const task = templateBlock("alloc/data/greeting", "hello\n");
+    const read = (path: string) => `/usr/bin/busybox cat ${path}/data/greeting || echo missing`;
+    for (const driver of ["raw_exec", "exec"]) {
+      const output = await s.output({
+        id: driver,
+        driver,
+        task,
+        script: `${read("alloc")}\n${read("$NOMAD_ALLOC_DIR")}`,
+      });
+      const [relative, shared] = output.split("\n");
+      s.observe(driver, { relative, shared });
+    }
+  },
+
   async "template-file"(s) {
     const task = templateBlock(
       "local/copy",

@@ -15,6 +15,7 @@ import { volumeStep } from "../volumes/host-volumes.ts";
 import { dispatchPayloadStep } from "./dispatch-payload.ts";
 import { identityStep, type SignIdentity, shownIdentities } from "./identity-step.ts";
 import { SecretsStep } from "./secrets-step.ts";
+import { sharedLinkStep, writesBelowAlloc } from "./shared-link-step.ts";
 import { type ServeTask, TaskApiStep } from "./task-api-step.ts";
 import type { TaskPlace } from "./task-context.ts";
 
@@ -40,7 +41,10 @@ export interface StepParts {
 export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): PrestartStep[] {
   const { job, group, node, dir, drivers, assigned } = place;
   const steps: PrestartStep[] = [];
-  const secrets = new SecretsStep(task, driverOf(task, drivers)?.filesystem, parts.logger);
+  const filesystem = driverOf(task, drivers)?.filesystem;
+  // A chroot has the shared directory mounted there.
+  if (filesystem !== "chroot" && writesBelowAlloc(task)) steps.push(sharedLinkStep);
+  const secrets = new SecretsStep(task, filesystem, parts.logger);
   // A mock task has no process, and load tests start thousands of them.
   if (parts.secretsTmpfs && task.Driver !== "mock_driver") steps.push(secrets);
   if (task.DispatchPayload !== undefined)
