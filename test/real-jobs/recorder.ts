@@ -30,6 +30,8 @@ export interface Surroundings {
 }
 
 export interface TaskRecord {
+  readonly driver: string;
+  readonly hasUser: boolean;
   readonly uid: string;
   readonly cwd: string;
   /** The author's image or program comes first. */
@@ -69,13 +71,13 @@ export function withRecorders(job: Json, { namespace, downloads, firstPort }: Su
   return changed;
 }
 
-/** Drivers that are plugins of Nomad are replaced by `docker` if they run an image, and otherwise by `raw_exec`. */
+/** Other drivers are replaced by `docker` if they run an image, and otherwise by `exec`. */
 function recorderFor({ Driver, Config }: Json, n: number): { Driver: string; Config: object } {
   const config = Config ?? {};
   const shell = ["sh", "-c", SCRIPT, recordName(n)];
   if (config.image === undefined) {
     const args = [...shell, config.command ?? config.jar_path ?? "", ...(config.args ?? [])];
-    return { Driver: Driver === "exec" ? Driver : "raw_exec", Config: { command: BUSYBOX, args } };
+    return { Driver: Driver === "raw_exec" ? Driver : "exec", Config: { command: BUSYBOX, args } };
   }
   const mounts: Json[] = [config.mount, config.mounts].flat();
   const Options = {
@@ -100,7 +102,8 @@ export function readRecord(allocationDir: string, task: Json, n: number): TaskRe
   const [uid = "", cwd = "", count, ...rest] = readFileSync(path, "utf8").split("\0").slice(0, -1);
   const variables = rest.slice(Number(count)).map((it) => it.split(/=(.*)/s, 2));
   const env = Object.fromEntries(variables);
-  return { uid, cwd, args: rest.slice(0, Number(count)), env, files: filesOf(join(allocationDir, task.Name), task) };
+  const files = filesOf(join(allocationDir, task.Name), task);
+  return { driver: task.Driver, hasUser: Boolean(task.User), uid, cwd, args: rest.slice(0, Number(count)), env, files };
 }
 
 function filesOf(taskDir: string, task: Json): TaskRecord["files"] {
@@ -108,10 +111,11 @@ function filesOf(taskDir: string, task: Json): TaskRecord["files"] {
     ...(task.Templates ?? []).map((it: Json) => it.DestPath),
     ...(task.Artifacts ?? []).map((it: Json) => it.RelativeDest ?? ""),
   ];
-  // Not the whole task directory, which may be a chroot. Destinations that refer to variables are in these three.
-  const literal = destinations.filter((it) => /^[./]*\w/.test(it) && !it.startsWith(".."));
-  const roots = ["local", "secrets", "../alloc/data", ...literal];
-  const shared = readdirSync(join(taskDir, "../alloc")).filter((it) => !["logs", "tmp", "data"].includes(it));
+  // Not the whole task directory, which may be a chroot. Destinations that refer to variables are in the others.
+  const literal = destinations.filter((it) => /^(\.?\/)?(?!alloc\b)\w/.test(it));
+  const roots = ["local", "secrets", ...literal];
+  // In `container`, Nomad's exec driver keeps its state.
+  const shared = readdirSync(join(taskDir, "../alloc")).filter((it) => !["logs", "tmp", "container"].includes(it));
   const filesBelow = (path: string): [string, TaskRecord["files"][string]][] => {
     const info = lstatSync(join(taskDir, path), { throwIfNoEntry: false });
     if (info?.isDirectory()) return readdirSync(join(taskDir, path)).flatMap((name) => filesBelow(join(path, name)));

@@ -184,17 +184,20 @@ async function readOutcomes(side: Side, job: Json, outcomes: Map<string, TaskRec
       // A failed task ends its siblings at a moment that differs from run to run.
       const failed = Object.values(allocation.TaskStates ?? {}).find((it: Json) => it.Failed);
       const record = failed ? undefined : readRecord(join(side.folder, "data/alloc", allocation.ID), task, n);
-      outcomes.set(name, record === undefined ? reasonIn(failed ?? state) : masked(record, side, allocation));
+      outcomes.set(
+        name,
+        record === undefined ? reasonIn(failed ?? state, allocation) : masked(record, side, allocation),
+      );
       if (record !== undefined || failed !== undefined) settled.add(name);
     }
   }
   return settled.size === taskNames(job).length;
 }
 
-function reasonIn(state: Json): string {
+function reasonIn(state: Json, { ClientStatus, ClientDescription }: Json): string {
   const events: Json[] = state?.Events ?? [];
   const telling = events.filter((it) => !["Received", "Task Setup", "Downloading Artifacts"].includes(it.Type));
-  return telling.map((it) => `${it.Type}: ${it.DisplayMessage}`).join("; ") || "no event says why";
+  return telling.map((it) => `${it.Type}: ${it.DisplayMessage}`).join("; ") || `${ClientStatus} ${ClientDescription}`;
 }
 
 function masked(record: TaskRecord, { folder }: Side, { ID, AllocatedResources }: Json): TaskRecord {

@@ -22,6 +22,10 @@ export async function startVault(): Promise<StandInVault> {
     return { request_id: "r", lease_id: "", lease_duration: 0, renewable: false, data };
   };
   const server = createServer((request, response) => {
+    if (!request.headers["x-vault-token"] && !/^\/v1\/(sys|auth)\//.test(request.url ?? "")) {
+      response.writeHead(403).end(JSON.stringify({ errors: ["permission denied"] }));
+      return;
+    }
     const answer = answerTo(request.url ?? "");
     response.writeHead(answer === undefined ? 404 : 200).end(JSON.stringify(answer ?? { errors: [] }));
   });
