@@ -177,7 +177,9 @@ const PROVIDER = "services-for-templates";
 async function readOutcomes(side: Side, job: Json, outcomes: Map<string, TaskRecord | string>): Promise<boolean> {
   const listed = await call<Json[]>("GET", `${side.http}/v1/allocations?namespace=${job.Namespace}&resources=true`);
   const settled = new Set<string>();
-  for (const allocation of listed.body.filter((it) => it.JobID !== PROVIDER)) {
+  // The first of a group comes last, and so counts: a replacement would hide why it failed.
+  const newestFirst = listed.body.filter((it) => it.JobID !== PROVIDER).sort((a, b) => b.CreateIndex - a.CreateIndex);
+  for (const allocation of newestFirst) {
     const group = job.TaskGroups.find((it: Json) => it.Name === allocation.TaskGroup);
     for (const [n, task] of group.Tasks.entries()) {
       const [name, state] = [`${group.Name}/${task.Name}`, allocation.TaskStates?.[task.Name]];
