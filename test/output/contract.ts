@@ -90,6 +90,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
       sizes: () =>
         readdirSync(join(root, "alloc/logs"))
           .filter((name) => name.includes("stdout"))
+          .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))
           .map((name) => statSync(join(root, "alloc/logs", name)).size),
     };
   }
@@ -108,7 +109,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
       await task.ended();
       await task.has(bytes(stdout, stdout));
       await task.has(bytes(`err\n${seq(5000)}`.repeat(2)), "stderr");
-      expect(task.sizes()).toEqual([MIB, MIB, MIB, 2 * stdout.length - 3 * MIB]);
+      expect(task.sizes()).toEqual(fileSizes(bytes(stdout, stdout)));
     }
     const [command = "", ...first] = await steppeCommand();
     const args = [...first, "alloc", "logs", "-address", agent.http, "-stdout", tasks[0]?.id ?? ""];
@@ -124,7 +125,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
         task.give("go");
       }
       expect(summary(bytes(...pieces))).toBe(summary(bytes("prompt", NOISE)));
-      await task.has(bytes("prompt", NOISE).subarray(MIB));
+      await task.has(bytes("prompt", NOISE).subarray(fileSizes(bytes("prompt", NOISE))[0]));
     }
   });
 
@@ -151,9 +152,10 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
     for (const task of bursts) {
       task.give("back");
       await task.ended();
-      const [last = 0, ...others] = task.sizes().sort((a, b) => a - b);
-      expect(others).toEqual([MIB]);
-      await task.has(bytes(NOISE, NOISE).subarray(-MIB - last));
+      const kept = bytes(NOISE, NOISE).subarray(-sum(task.sizes()));
+      expect(task.sizes()).toHaveLength(2);
+      expect(task.sizes()).toEqual(fileSizes(kept));
+      await task.has(kept);
       await task.has(bytes("kept\n"), "stderr");
     }
   });
@@ -178,6 +180,13 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
 }
 
 const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
+
+/** A file ends with the first newline in the last 32 KiB before the limit, or else at the limit. */
+function fileSizes(output: Buffer): number[] {
+  const fitting = output.subarray(0, MIB);
+  const size = fitting.indexOf("\n", MIB - 32 * 1024) + 1 || fitting.length;
+  return size === 0 ? [] : [size, ...fileSizes(output.subarray(size))];
+}
 
 function treeBytes(root: string): number {
   const sizeOf = (it: Dirent) =>
