@@ -105,6 +105,7 @@ function sort(allocations: Iterable<AllocationView>, of: GroupCase): Sorted {
     spent: [],
     wait: [],
     replace: [],
+    outdated: [],
     lost: [],
     stop: [],
     disconnect: [],
@@ -242,14 +243,23 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
     wanted.push({ ...replacement, ...versionFor(previous, pace, options) });
     room -= 1;
   }
+  const outdated = new Map(sorted.outdated.map((it) => [it.NameIndex, it]));
+  const missing = (): Wanted => {
+    const nameIndex = names.lowest();
+    // The link hands on a sticky disk. A new version starts with no history of failures.
+    const previous = outdated.get(nameIndex);
+    return previous === undefined
+      ? { nameIndex }
+      : { nameIndex, previous, stop: { allocation: previous, reason: STOP.updating } };
+  };
   const { count, failover } = options;
   if (failover === undefined) {
-    while (!pace.held && room-- > 0) wanted.push({ nameIndex: names.lowest() });
+    while (!pace.held && room-- > 0) wanted.push(missing());
     return wanted;
   }
   for (let position = count - room; position < count; position++) {
     const instance = missingInstance(position, pace.held, failover);
-    if (instance !== undefined) wanted.push({ nameIndex: names.lowest(), ...instance });
+    if (instance !== undefined) wanted.push({ ...missing(), ...instance });
   }
   return wanted;
 }

@@ -134,11 +134,12 @@ const STORIES: Readonly<Record<string, () => void>> = {
   },
   "failed, of an older version whose tasks differ: a new version starts again": () => {
     const { world, job } = running(mockJob, setPolicy(noRetry));
-    world.report(first(world, job), "failed");
+    const failed = first(world, job);
+    world.report(failed, "failed");
     world.settle();
     world.process(world.register({ ...job, Meta: { changed: "yes" } }));
     const renewed = world.live(job).find(({ NameIndex }) => NameIndex === 0);
-    expect(renewed?.Job.Version).toBe(1);
+    expect([renewed?.Job.Version, renewed?.PreviousAllocation]).toEqual([1, failed.ID]);
     expect(renewed?.RescheduleTracker).toBeUndefined();
   },
   "failed, and a user wants it replaced now": () => {

@@ -12,6 +12,7 @@ import { isCanary, isCanarying, isCanaryOf } from "./rollout.ts";
  * - `spent`: failed, and not to be replaced; counted, since the group would otherwise try for ever
  * - `wait`: failed, to be replaced later; counted until then
  * - `replace`: failed or stopped by its node, to be replaced now
+ * - `outdated`: failed in an older version; not counted, and the next allocation of its name succeeds it
  * - `lost`: its node is down; to be replaced
  * - `stop`: nobody wants it
  * - `disconnect`: its node has gone without a word, and it may run on there
@@ -27,6 +28,7 @@ export type Bucket =
   | "spent"
   | "wait"
   | "replace"
+  | "outdated"
   | "lost"
   | "stop"
   | "disconnect"
@@ -58,7 +60,7 @@ export const RULES: readonly Rule[] = [
   ["lost before", (it) => it.allocation.ClientStatus === "lost", "ignore"],
   ["failed, a canary whose deployment has ended", (it) => it.hasFailed && isLeftCanary(it), "ignore"],
   ["failed and replaced", (it) => it.hasFailed && it.allocation.NextAllocation !== "", "ignore"],
-  ["failed, of an older version whose tasks differ: a new version starts again", isOldFailure, "ignore"],
+  ["failed, of an older version whose tasks differ: a new version starts again", isOldFailure, "outdated"],
   ["failed, and a user wants it replaced now", (it) => it.hasFailed && it.allocation.ForceReschedule, "replace"],
   ["failed, and its deployment does not let it be replaced", isHeldByDeployment, "spent"],
   ["failed, and this is the evaluation it waited for", isFollowedUp, "replace"],
