@@ -45,7 +45,8 @@ export function drawJob(seed: number): JobPlan {
     jobMeta,
     groupMeta,
     ports: scope.ports,
-    reschedules,
+    // Whether Nomad counts a revert as a reschedule depends on how soon it follows the failure.
+    reschedules: releases[1]?.ending === "task fails" && releases[1].update?.autoRevert ? 0 : reschedules,
     rulesIn: random.pick(["job", "group"]),
     isPeriodic: isBatch && random.chance(0.2),
     dispatch,

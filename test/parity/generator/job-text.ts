@@ -8,7 +8,7 @@ type Lines = readonly (string | false | undefined)[];
 /** `folder`: where the tasks write their records. */
 export function jobText(job: JobPlan, release: Release, folder: string): string {
   const { dispatch } = job;
-  const rules = [updateBlock(release), !job.type.startsWith("sys") && rescheduleBlock(job.reschedules)];
+  const rules = [updateBlock(release, job), !job.type.startsWith("sys") && rescheduleBlock(job.reschedules)];
   return block(`job "${job.id}"`, [
     `type = "${job.type}"`,
     job.isPinned && ON_FIRST_NODE,
@@ -95,10 +95,11 @@ function rescheduleBlock(attempts: number): string {
 }
 
 /** No verdict depends on the machine's speed: each deadline is either out of reach, or can never be met. */
-function updateBlock({ update, isBad, ending }: Release): string | undefined {
+function updateBlock({ update, isBad, ending }: Release, { reschedules }: JobPlan): string | undefined {
   if (update === undefined) return undefined;
-  const [least, healthy, progress] =
-    ending === "stuck" ? ["1s", "2s", "3s"] : isBad ? ["9m", "10m", "0s"] : ["200ms", "10m", "11m"];
+  // With no reschedule left, the first verdict fails the deployment, and would race with a progress deadline.
+  const stuck = ["1s", "2s", reschedules > 0 ? "3s" : "0s"];
+  const [least, healthy, progress] = ending === "stuck" ? stuck : isBad ? ["9m", "10m", "0s"] : ["200ms", "10m", "11m"];
   return block("update", [
     `max_parallel = ${update.maxParallel}`,
     `canary = ${update.canary}`,

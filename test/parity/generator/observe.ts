@@ -7,14 +7,20 @@ import type { Records } from "./records.ts";
 
 const CAUSES = ["Sibling Task Failed", "Leader Task Dead", "Main Tasks Dead"];
 
-/** The deployments, and what became of each allocation. */
-export async function observeOutcome(s: Session, label: string, allocations: readonly Json[]): Promise<void> {
-  const deployments: Json[] = await s.api("GET", "/v1/deployments");
-  for (const { JobVersion, Status, StatusDescription, TaskGroups } of deployments) {
-    const { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs } = Object.values<Json>(TaskGroups)[0];
-    const counts = { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs };
-    s.observe(`${label}/deployment of version ${JobVersion}`, { Status, StatusDescription, ...counts });
-  }
+/** As soon as it has ended: Nomad collects a successful one within minutes of its allocations' end. */
+export function observeDeployment(s: Session, { JobVersion, Status, StatusDescription, TaskGroups }: Json): void {
+  const { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs } = Object.values<Json>(TaskGroups)[0];
+  const counts = { DesiredTotal, DesiredCanaries, Promoted, PlacedAllocs, HealthyAllocs };
+  s.observe(`deployment of version ${JobVersion}`, { Status, StatusDescription, ...counts });
+}
+
+export function observeOutcome(
+  s: Session,
+  label: string,
+  { Version, Stable }: Json,
+  allocations: readonly Json[],
+): void {
+  s.observe(`${label}/job`, { Version, Stable });
   for (const it of allocations) {
     const { JobVersion, DesiredStatus, ClientStatus, RescheduleTracker } = it;
     const reschedules = RescheduleTracker?.Events?.length ?? 0;

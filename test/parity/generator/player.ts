@@ -4,7 +4,7 @@ import { until } from "@steppe/cluster";
 import type { Json } from "../../kit/api.ts";
 import type { Session } from "../session.ts";
 import { jobText } from "./job-text.ts";
-import { observeOutcome, observeServices, observeTasks } from "./observe.ts";
+import { observeDeployment, observeOutcome, observeServices, observeTasks } from "./observe.ts";
 import type { JobPlan, Release } from "./plan.ts";
 import { Records } from "./records.ts";
 
@@ -37,7 +37,7 @@ export class Player {
       if (release.update !== undefined) await this.#deploy(version, release);
       const endsByItself = !release.isBad && release.ending !== "stopped";
       const allocations = endsByItself ? await this.#runToEnd() : await this.#settle();
-      await observeOutcome(s, `version ${version}`, allocations);
+      observeOutcome(s, `version ${version}`, await s.api("GET", this.#path()), allocations);
       if (!release.isBad && !endsByItself) await this.#observeServices(`version ${version}`, release, allocations);
     }
     await s.api("DELETE", this.#path());
@@ -73,6 +73,7 @@ export class Player {
         await this.#s.api("PUT", `/v1/deployment/promote/${deployment.ID}`, { DeploymentID: deployment.ID, All: true });
       return ["successful", "failed"].includes(deployment?.Status);
     });
+    observeDeployment(this.#s, deployment);
     if (deployment.StatusDescription.includes("rolling back to")) await this.#deploy(version + 1);
   }
 
