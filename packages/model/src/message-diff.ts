@@ -32,7 +32,7 @@ export function diffMessages(
   message: string,
   a: object | undefined,
   b: object | undefined,
-  ignored: ReadonlySet<string> = NOTHING,
+  ignored: ReadonlySet<string> = message === "ScalingPolicy" ? POLICY_BOOKKEEPING : NOTHING,
 ): MessageDiff {
   const diff: MessageDiff = { fields: [], unchanged: [], objects: [] };
   for (const field of own(schema, message) ?? []) {
@@ -44,6 +44,8 @@ export function diffMessages(
   return diff;
 }
 
+/** A job that is read has these filled in, so they would differ whenever it is submitted again. */
+const POLICY_BOOKKEEPING: ReadonlySet<string> = new Set(["ID", "CreateIndex", "ModifyIndex"]);
 const NOTHING: ReadonlySet<string> = new Set();
 const byName = (x: { Name: string }, y: { Name: string }): number => compareText(x.Name, y.Name);
 

@@ -55,6 +55,9 @@ export const scenarios: Scenarios = {
     s.observe("exhausted", FailedTGAllocs.g.ResourcesExhausted.main.MemoryMB);
     const { ID, Type, CreateIndex } = (await s.api("GET", "/v1/job/app")).TaskGroups[0].Scaling;
     s.observe("scaling", { ID, Type, CreateIndex });
+    const unchanged = { Job: await s.api("GET", "/v1/job/app"), Diff: true };
+    const { Diff } = await s.api("PUT", "/v1/job/app/plan", unchanged);
+    s.observe("plan shows the policy's index", JSON.stringify(Diff).includes("CreateIndex"));
     await s.register(file.replace("sleep 600", "sleep 601"));
     s.observe("history annotates", (await s.command("job history -p app")).includes("forces"));
     const events = await fetch(s.url(`/v1/event/stream?topic=Job:app&index=${Index}`), {

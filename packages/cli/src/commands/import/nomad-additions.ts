@@ -12,7 +12,6 @@ type Implied = readonly [attribute: string, operand: string, value: string];
 /** Whether the job's source has all these texts. Undefined if Nomad has not stored the source. */
 type IsWritten = (...texts: readonly string[]) => boolean | undefined;
 
-const UNSTORED = { ID: "", CreateIndex: 0, ModifyIndex: 0 };
 const BRIDGE_PLUGINS = ["bridge", "firewall", "host-local", "loopback", "portmap"];
 
 /** The job as its author submitted it. `source` settles whether something that Nomad would add was written by hand. */
@@ -33,7 +32,6 @@ function groupWithout(group: Group, ofJob: readonly Implied[], isWritten: IsWrit
       ...network,
       DynamicPorts: (network.DynamicPorts ?? []).filter(({ Label }) => !isProxyPort(Label, group)),
     })),
-    Scaling: group.Scaling && { ...group.Scaling, ...UNSTORED },
     Services: (group.Services ?? []).map((it) => serviceWithout(it, isWritten)),
     Tasks: tasksOf(group)
       .filter((it) => !isProxyTask(it))
@@ -48,7 +46,6 @@ function taskWithout(task: Task, isWritten: IsWritten): Task {
     Kind: task.Kind.startsWith("connect-native:") ? "" : task.Kind,
     Constraints: ownConstraints(task, impliedByConsul(task.Services ?? [], task.Consul), isWritten),
     Services: (task.Services ?? []).map((it) => serviceWithout(it, isWritten)),
-    ScalingPolicies: (task.ScalingPolicies ?? []).map((it) => ({ ...it, ...UNSTORED })),
     Identity: ownIdentity(task.Identity),
     Identities: (task.Identities ?? []).filter(({ Name }) => !Name.startsWith("consul_") || isWritten(Name) !== false),
   };
