@@ -21,7 +21,7 @@ export const scenarios: Scenarios = {
     );
     s.observe("chosen ID", (await s.api("PUT", "/v1/var/d?lock-acquire", other)).Lock);
     await status("release without an ID", "a?lock-release", {});
-    await status("release", "a?lock-release", own);
+    s.observe("items in a release", (await s.api("PUT", "/v1/var/a?lock-release", own)).Items ?? "none");
     await status("renew after the release", "a?lock-renew", own);
     await status("release twice", "a?lock-release", own);
     await status("renew of nothing", "missing?lock-renew", own);

@@ -178,6 +178,7 @@ export const variables: Methods<"variables"> = {
       });
       const stored = call.view.variables.get(variable.Namespace, variable.Path);
       if (Conflict || stored === undefined) return { Variable: await found(cipher, stored, call), Conflict, Index };
+      if (Operation === "release") return { Variable: { ...stored, Items: {}, Sealed: undefined }, Conflict, Index };
       const shown = isAllowed(call, stored, "read")
         ? await openedOrEmpty(cipher, stored)
         : { ...stored, Items: variable.Items, Sealed: undefined };
