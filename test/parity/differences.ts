@@ -305,6 +305,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["routes/own metrics", true]],
     },
     {
+      subject: "the new key in the response of `/v1/operator/keyring/rotate`",
+      steppe: "has its `CreateIndex`, so a blocking query with that index waits for the next change",
+      nomad: "its indexes are 0",
+      reason: "It is the key as it was stored.",
+      evidence: [],
+    },
+    {
       subject: "`/v1/operator/raft/*`",
       steppe:
         "`configuration` lists the log replicas and spare NATS nodes, and requires `operator:read`; `peer` removes only a dead server, and does not work with an external NATS",

@@ -47,6 +47,7 @@ ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
   is returned exactly once. See also the [limits](operations.md#limits).
 - The quota, Sentinel, license and recommendation routes respond with \`Nomad Enterprise only endpoint\`.
 - The ID of a variable's lock is never shown in a list. With access control, only the lock's holder and management tokens can read it.
+- Nomad's own web UI works if a proxy serves its files at \`/ui/\` and sends \`/v1/\` to Steppe. This is tested without access control.
 - When a node drain reaches its deadline, unfinished batch allocations are stopped and not rescheduled. To rerun them, register
   the job again. To move them instead, run \`steppe alloc stop\` before the deadline.
 - The plan of a periodic or parameterized job shows the placements of a single launch.

@@ -115,7 +115,7 @@ describe("monitor", () => {
     const { app, calls } = createWorld({ controls, answers, others: ["eu"] });
     for (const query of ["server_id=other", "node_id=n1", "region=eu"]) {
       const reply = await app.inject({ url: `/v1/agent/monitor?log_level=warn&${query}` });
-      expect(JSON.parse(reply.body)).toEqual({ Data: Buffer.from("line\n").toString("base64") });
+      expect(reply.body).toBe(JSON.stringify({ Data: Buffer.from("line\n").toString("base64") }));
     }
     expect(calls).toMatchObject([
       { method: "serverCalls.open", request: { Server: "other", Method: "agent.monitor" } },

@@ -77,10 +77,11 @@ function monitor(request: RouteRequest): HttpReply {
   return isPlain ? { type: "text/plain", body: pieces } : { body: inFrames(pieces) };
 }
 
+/** Nomad's web UI fails on a line break between frames. */
 async function* inFrames(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   for await (const piece of pieces) {
     const data = Buffer.from(piece).toString("base64");
-    yield piece.length === 0 ? piece : Buffer.from(`${JSON.stringify({ Data: data })}\n`);
+    yield piece.length === 0 ? piece : Buffer.from(JSON.stringify({ Data: data }));
   }
 }
 
