@@ -167,9 +167,10 @@ function stopsOf({ lost, stop, migrate, retire }: Sorted, of: Pick<GroupCase, "v
   ];
 }
 
-/** Of one whose node is down nothing more will be heard. */
+/** Of one whose node is down nothing more will be heard. One that has failed is not lost. */
 function stopOf(allocation: AllocationView, { view }: Pick<GroupCase, "view">): Stop {
-  return { allocation, reason: isGone(view.nodes.get(allocation.NodeID)) ? STOP.lost : STOP.notNeeded };
+  const isLost = isGone(view.nodes.get(allocation.NodeID)) && allocation.ClientStatus !== "failed";
+  return { allocation, reason: isLost ? STOP.lost : STOP.notNeeded };
 }
 
 export interface Kept {

@@ -160,6 +160,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
     world.settle();
     expect(world.names(job)).toEqual(["web[0]", "web[1]", "web[2]"]);
     expect(world.live(job).every(({ Job }) => Job.Version === 0)).toBe(true);
+    expect([canary.DesiredStatus, canary.ClientStatus]).toEqual(["stop", "failed"]);
   },
   "a canary that was never promoted, and its deployment has ended": () => {
     const { world, job } = canarying();

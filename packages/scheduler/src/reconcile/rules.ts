@@ -58,7 +58,7 @@ export const RULES: readonly Rule[] = [
   ["complete, batch: never again in this version", (it) => isComplete(it) && it.isBatch, "done"],
   ["complete, service: should not have ended", isComplete, "ignore"],
   ["lost before", (it) => it.allocation.ClientStatus === "lost", "ignore"],
-  ["failed, a canary whose deployment has ended", (it) => it.hasFailed && isLeftCanary(it), "ignore"],
+  ["failed, a canary whose deployment has ended", (it) => it.hasFailed && isLeftCanary(it), "stop"],
   ["failed and replaced", (it) => it.hasFailed && it.allocation.NextAllocation !== "", "ignore"],
   ["failed, of an older version whose tasks differ: a new version starts again", isOldFailure, "outdated"],
   ["failed, and a user wants it replaced now", (it) => it.hasFailed && it.allocation.ForceReschedule, "replace"],
