@@ -626,6 +626,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [["template-below-alloc/raw_exec/shared", "hello", "missing"]],
     },
     {
+      subject: "a template that calls `secret` in a task without a `vault` block",
+      steppe: "the task fails, and with it the allocation",
+      nomad: "asks Vault without a token; the task waits, and the others of its group run",
+      reason: "The task's event says what is missing.",
+      evidence: [],
+    },
+    {
       subject: "the identity files of a `raw_exec` task without a `user`",
       steppe: "only the agent's user can read them",
       nomad: "every user can",
