@@ -4,7 +4,8 @@ folder=$1/$NOMAD_ALLOC_ID failures=$2 behaviour=$3 code=$4
 shift 4
 own=$folder/$NOMAD_TASK_NAME
 log() { echo "$(date +%s%3N) $1" >>"$own.log"; }
-finish() { log "exit $1"; exit "$1"; }
+# A child that is left behind would hold up the task's end until its kill timeout.
+finish() { [ -z "$!" ] || kill "$!"; log "exit $1"; exit "$1"; }
 await_cue() { until [ -e "$folder/cue" ]; do sleep 0.2; done; }
 
 runs=0
