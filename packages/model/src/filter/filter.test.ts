@@ -226,11 +226,13 @@ function selectorFor(path: readonly string[]): string {
   );
 }
 
+const NOT_SHOWN = ["ConsulToken", "VaultToken", "Payload", "SubmittedBy", "Rollout", "InterpolatesAsNomad"];
+
 describe("filter, any job, against a reading of its JSON", () => {
   const job = jsonOf("Job", 2).map((json) => ({ json, job: fromJson<Job>("Job", json) }));
   const isPlain = ({ path, value }: Leaf) =>
     !/[`\r]/.test(path.join("")) &&
-    !path.some((part) => ["ConsulToken", "VaultToken", "Payload", "SubmittedBy", "Rollout"].includes(part)) &&
+    !path.some((part) => NOT_SHOWN.includes(part)) &&
     (typeof value !== "string" || !/[`\r]/.test(value)) &&
     (typeof value !== "number" || Number.isSafeInteger(value));
 
