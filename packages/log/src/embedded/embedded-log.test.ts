@@ -118,6 +118,18 @@ describe("embedded log", () => {
     expect(await snapshotsIn(folder)).toEqual([]);
   });
 
+  test.each(["before", "after"])("a snapshot that begins just %s a restore: the restored state stays", async (when) => {
+    const folder = await temporaryFolder();
+    const log = await openIn(folder);
+    onTestFinished(() => log.close());
+    await log.append(payload(1));
+    const path = await snapshotFile(folder, 1, payload(1));
+    const calls = [() => log.saveSnapshotFile(1, path, ever), () => log.restart(9, payload(9))];
+    await Promise.all((when === "before" ? calls : calls.reverse()).map((call) => call()));
+    expect(await log.loadSnapshot()).toEqual({ index: 9, data: payload(9) });
+    expect(await snapshotsIn(folder)).toEqual([]);
+  });
+
   test("a snapshot's file that a crash left before it was the log's: removed when the log is opened", async () => {
     const folder = await temporaryFolder();
     const before = await openIn(folder);

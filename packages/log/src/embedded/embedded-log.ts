@@ -133,6 +133,8 @@ class SqliteLog implements EmbeddedLog {
   readonly #calls = new Map<number, PendingCall>();
   #nextCall = 1;
   #nextSnapshot: number;
+  /** Resolves when the last operation on snapshots that was asked for has ended. */
+  #snapshotsIdle: Promise<unknown> = Promise.resolve();
   #first: number;
   #last: number;
   /** Why no more calls are taken: the log is closed or its thread died. */
@@ -258,37 +260,53 @@ class SqliteLog implements EmbeddedLog {
     await this.#call({ name: "truncate", index });
   }
 
-  async saveSnapshot(index: number, data: SnapshotData): Promise<void> {
-    await this.#commit(await this.#saveChunks(index, data));
+  saveSnapshot(index: number, data: SnapshotData): Promise<void> {
+    return this.#save(index, () => this.#saveChunks(index, data));
   }
 
-  async saveSnapshotFile(index: number, path: string, signal: AbortSignal): Promise<void> {
-    signal.throwIfAborted();
-    await assertOf(index, path);
-    const snapshot = this.#nextSnapshot++;
-    const file = fileOf(this.#path, snapshot);
-    await linkOrCopy(path, file);
-    const { size } = await stat(file);
-    signal.throwIfAborted();
-    await this.#commit({ index, snapshot, chunks: 0, bytes: size, isFile: true });
+  saveSnapshotFile(index: number, path: string, signal: AbortSignal): Promise<void> {
+    return this.#save(index, async () => {
+      signal.throwIfAborted();
+      await assertOf(index, path);
+      const snapshot = this.#nextSnapshot++;
+      const file = fileOf(this.#path, snapshot);
+      await linkOrCopy(path, file);
+      const { size } = await stat(file);
+      signal.throwIfAborted();
+      return { index, snapshot, chunks: 0, bytes: size, isFile: true };
+    });
   }
 
-  async #commit(head: SnapshotHead): Promise<void> {
-    await this.#call({ name: "snapshot-commit", head });
-    await removeFiles(this.#path, head);
+  #save(index: number, write: () => Promise<SnapshotHead>): Promise<void> {
+    return this.#inTurn(async () => {
+      // A restore has overtaken it. The records that would follow this snapshot are gone.
+      if (index + 1 < this.#first) return;
+      const head = await write();
+      await this.#call({ name: "snapshot-commit", head });
+      await removeFiles(this.#path, head);
+    });
   }
 
-  async restart(index: number, data: SnapshotData): Promise<void> {
-    const head = await this.#saveChunks(index, data);
-    if (index <= this.#last)
-      throw new RangeError(`cannot restart the log at index ${index}: it already reaches ${this.#last}`);
-    // Set first: no tail may go over the gap.
-    this.#first = index + 1;
-    this.#recent.dropThrough(this.#last);
-    await this.#call({ name: "snapshot-restart", head });
-    this.#last = index;
-    this.#grown.open();
-    await removeFiles(this.#path, head);
+  /** A commit removes the chunks and files of every other snapshot, even of one that is being written or read. */
+  #inTurn<T>(operation: () => Promise<T>): Promise<T> {
+    const result = this.#snapshotsIdle.then(operation);
+    this.#snapshotsIdle = result.catch(() => undefined);
+    return result;
+  }
+
+  restart(index: number, data: SnapshotData): Promise<void> {
+    return this.#inTurn(async () => {
+      const head = await this.#saveChunks(index, data);
+      if (index <= this.#last)
+        throw new RangeError(`cannot restart the log at index ${index}: it already reaches ${this.#last}`);
+      // Set first: no tail may go over the gap.
+      this.#first = index + 1;
+      this.#recent.dropThrough(this.#last);
+      await this.#call({ name: "snapshot-restart", head });
+      this.#last = index;
+      this.#grown.open();
+      await removeFiles(this.#path, head);
+    });
   }
 
   async #saveChunks(index: number, data: SnapshotData): Promise<SnapshotHead> {
@@ -301,7 +319,11 @@ class SqliteLog implements EmbeddedLog {
     return { index, chunks, bytes, snapshot };
   }
 
-  async loadSnapshot(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined> {
+  loadSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
+    return this.#inTurn(() => this.#readSnapshot());
+  }
+
+  async #readSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
     const head = await this.#call({ name: "snapshot-head" });
     if (head === undefined) return undefined;
     // A file has more bytes than its records.
@@ -332,6 +354,8 @@ class SqliteLog implements EmbeddedLog {
     await closed;
     this.#grown.open();
     await this.#thread.terminate();
+    // Or it might remove a file of the log that is opened next.
+    await this.#snapshotsIdle;
   }
 
   async #read(from: number): Promise<LogRecord[]> {
