@@ -1,9 +1,7 @@
-// Behind those that serve from the first moment on: to load the rest takes a second of a processor.
+// The read-replica process. Its code is imported only once the heap is held small.
 import { flushCompileCache } from "node:module";
 import { holdHeap, letHeapGrow } from "@steppe/runtime/heap";
-import { lowerPriority } from "@steppe/runtime/lower-priority";
 
-lowerPriority();
 holdHeap();
 await import("./read-replicas-main.ts");
 // Node writes the cache at exit, and this process is killed.

@@ -1,5 +1,6 @@
 import { serveFromReplica } from "@steppe/api";
 import {
+  connectFeed,
   type FromReplicaProcess,
   type LogLevel,
   ReadReplica,
@@ -7,8 +8,9 @@ import {
   type ToReplicaProcess,
 } from "@steppe/federation";
 import { type Logger, SteppeError } from "@steppe/model";
-import { type Channels, createChannels, createServerClient } from "@steppe/regions";
+import { createChannels } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
+import { lowerPriority } from "@steppe/runtime/lower-priority";
 import { createReader } from "@steppe/server";
 import type { AgentConfig } from "./config/index.ts";
 import { openTls, reloadTls } from "./tls.ts";
@@ -19,6 +21,7 @@ const logger: Logger = { ...at("debug"), ...at("info"), ...at("warn"), ...at("er
 const readReplicas = new Map<string, ReadReplica>();
 let regions: ReadonlyMap<string, readonly string[]> = new Map();
 const reads = new Map<number, AbortController>();
+const restored = Promise.withResolvers<void>();
 let reload = async (): Promise<void> => undefined;
 
 // A terminal signals the whole process group, but the server decides when this process exits.
@@ -26,19 +29,36 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => u
 // The server has exited.
 process.on("disconnect", () => process.exit(0));
 process.on("message", (message: ToReplicaProcess<AgentConfig>) => {
-  if (message.kind === "begin") void begin(message.config);
+  if (message.kind === "begin") void begin(message);
   else if (message.kind === "read") void read(message.id, message.read);
   else if (message.kind === "cancel") reads.get(message.id)?.abort(new Error("the read was cancelled"));
   else if (message.kind === "reload") void reload();
   else regions = message.regions;
 });
 
-async function begin(config: AgentConfig): Promise<void> {
+const askedMs = clock.monotonicMs();
+send({ kind: "loaded" });
+
+async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { kind: "begin" }): Promise<void> {
   const tls = config.tls?.rpc ? await openTls(config) : undefined;
   reload = async () => tls && (await reloadTls(config, tls, logger));
   const channels = createChannels({ clock, logger, ...(tls && { tls }) });
+  const add = (region: string) => {
+    const federation = connectFeed(region, () => regions.get(region) ?? [], channels);
+    const readReplica = new ReadReplica({ config, region, federation, clock, random, logger });
+    readReplicas.set(region, readReplica);
+    return readReplica;
+  };
+  for (const [region, recording] of recordings) {
+    const readReplica = add(region);
+    await readReplica.restore({ ...recording, askedMs });
+    void readReplica.run(UNTIL_KILLED);
+  }
+  restored.resolve();
+  // Only now, because a read may have been waiting for this process to start.
+  lowerPriority();
   for (;;) {
-    for (const region of regions.keys()) if (!readReplicas.has(region)) follow(region, config, channels);
+    for (const region of regions.keys()) if (!readReplicas.has(region)) void add(region).run(UNTIL_KILLED);
     await clock.after(LOOK_MS);
   }
 }
@@ -46,26 +66,7 @@ async function begin(config: AgentConfig): Promise<void> {
 /** How soon a region that has come up is followed. */
 const LOOK_MS = 250;
 
-function follow(region: string, config: AgentConfig, channels: Channels): void {
-  const { federation } = createServerClient(
-    () => connectedFirst(regions.get(region) ?? [], region, channels),
-    region,
-    channels,
-  );
-  const readReplica = new ReadReplica({ config, region, federation, clock, random, logger });
-  readReplicas.set(region, readReplica);
-  void readReplica.run(UNTIL_KILLED);
-}
-
 const UNTIL_KILLED = new AbortController().signal;
-
-/** Where none is connected, all are dialled at once: the first that is back is asked. */
-function connectedFirst(addresses: readonly string[], region: string, channels: Channels): readonly string[] {
-  const isReady = (address: string) => channels.to(address, region).state === "ready";
-  const ready = addresses.filter(isReady);
-  if (ready.length === 0) for (const address of addresses) channels.to(address, region).warm();
-  return [...ready, ...addresses.filter((address) => !ready.includes(address))];
-}
 
 async function read(id: number, asked: ReplicaRead): Promise<void> {
   const controller = new AbortController();
@@ -88,6 +89,7 @@ async function read(id: number, asked: ReplicaRead): Promise<void> {
 
 /** Undefined: there is no replica, or it is older than the caller accepts. */
 async function answer(asked: ReplicaRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
+  await restored.promise;
   const readReplica = readReplicas.get(asked.region);
   if (readReplica?.serving === undefined || readReplica.ageMs > asked.ageMaxMs) return undefined;
   const reader = createReader(readReplica.serving.replica, clock, () => random.fraction());

@@ -18,6 +18,7 @@ export { Queued, type QueueParts, sendOrQueue } from "./outbox/enqueue.ts";
 export { sendWrite } from "./outbox/queued-writes.ts";
 export { isRejection } from "./outbox/rejections.ts";
 export type { Compression } from "./read-replicas/compression.ts";
+export { connectFeed } from "./read-replicas/connect-feed.ts";
 export { createFeed, type Feed } from "./read-replicas/feed.ts";
 export type { FromReplicaProcess, LogLevel, ReplicaRead, ToReplicaProcess } from "./read-replicas/messages.ts";
 export { ReadReplica } from "./read-replicas/read-replica.ts";

@@ -1,9 +1,11 @@
 // The messages between a server and its read-replica process.
 import type { Rule } from "@steppe/access";
 import type { ServerSettings } from "@steppe/server";
+import type { Recording } from "./remote-log.ts";
 
 export type ToReplicaProcess<Config = ServerSettings> =
-  | { readonly kind: "begin"; readonly config: Config }
+  /** The response to `loaded`. The recordings are by region. */
+  | { readonly kind: "begin"; readonly config: Config; readonly recordings: ReadonlyMap<string, Recording> }
   /** gRPC addresses of the servers of all other regions, sent whenever they change. */
   | { readonly kind: "regions"; readonly regions: ReadonlyMap<string, readonly string[]> }
   /** Reload the certificates. */
@@ -25,6 +27,7 @@ export interface ReplicaRead {
 }
 
 export type FromReplicaProcess =
+  | { readonly kind: "loaded" }
   | { readonly kind: "answer"; readonly id: number; readonly bytes: Uint8Array }
   /** There is no replica, or it is too old. */
   | { readonly kind: "none"; readonly id: number }

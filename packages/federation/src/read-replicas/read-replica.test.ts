@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { devConfig } from "@steppe/agent";
 import { serveFromReplica } from "@steppe/api";
-import { type Call, SteppeError, silentLogger } from "@steppe/model";
+import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { JobListRequest, JobListResponse, RegisterJob } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
@@ -14,6 +14,8 @@ import { apply } from "@steppe/state";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
 import { ReadReplica } from "./read-replica.ts";
+import { Recorder } from "./recorder.ts";
+import type { Recording } from "./remote-log.ts";
 
 const deps = { clock: createClock(), random: createRandom(), logger: silentLogger };
 const call: Call = { signal: new AbortController().signal, timeoutMs: 10_000 };
@@ -62,7 +64,22 @@ async function openWorld() {
   };
   const replicated = () => readReplica.serving?.replica.state;
   const follows = (index: number) => vi.waitFor(() => expect(replicated()?.index).toBeGreaterThanOrEqual(index), WAIT);
-  return { replica, snapshots, link, digests, readReplica, register, replicated, follows };
+  const ofRegion = { ...deps, config, region: config.region, federation };
+  const record = (clock: Clock = deps.clock) => {
+    const recorder = new Recorder({ ...ofRegion, clock });
+    return { recorder, gaveUp: recorder.run(stopping.signal) };
+  };
+  const restore = async (recording: Recording) => {
+    const restored = new ReadReplica(ofRegion);
+    await restored.restore({ ...recording, askedMs: deps.clock.monotonicMs() });
+    const following = restored.run(stopping.signal);
+    onTestFinished(async () => {
+      stopping.abort();
+      await following;
+    });
+    return restored;
+  };
+  return { replica, snapshots, link, digests, readReplica, register, replicated, follows, record, restore };
 }
 
 const WAIT = { timeout: 10_000, interval: 5 };
@@ -124,4 +141,54 @@ test("megabytes were written while the link was cut: more than the log reads, an
   link.isCut = false;
   await follows(await register("last"));
   expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
+});
+
+const recordingOf = (recorder: Recorder) => vi.waitUntil(() => recorder.recording, WAIT);
+const FILLING = { filling: "x".repeat(800_000) };
+
+test("a recording of a snapshot and entries: the replica is built while the link is cut, keeps its age, and resumes", async () => {
+  const { register, snapshots, link, digests, record, restore } = await openWorld();
+  await register("in-snapshot");
+  await snapshots.take();
+  const index = await register("in-log");
+  const recording = await recordingOf(record().recorder);
+  link.isCut = true;
+  const later = await register("later");
+  const restored = await restore({ ...recording, ageMs: 60_000 });
+  const state = restored.serving?.replica.state;
+  expect([state?.index, state?.digest.value]).toEqual([index, digests.get(index)]);
+  expect(restored.ageMs).toBeGreaterThanOrEqual(60_000);
+  link.isCut = false;
+  await vi.waitFor(() => expect(state?.index).toBe(later), WAIT);
+});
+
+test("a recording that cannot be applied: the replica is built from the region instead", async () => {
+  const { register, record, restore } = await openWorld();
+  const index = await register("web");
+  const recording = await recordingOf(record().recorder);
+  const restored = await restore({ ...recording, snapshot: { index: 1, data: Uint8Array.of(1, 2, 3) } });
+  await vi.waitFor(() => expect(restored.serving?.replica.state.index).toBe(index), WAIT);
+});
+
+test("a recorder gives up on a snapshot that is too large", async () => {
+  const { register, snapshots, record } = await openWorld();
+  for (const id of ["a", "b", "c"]) await register(id, { filling: id + FILLING.filling });
+  await snapshots.take();
+  const { recorder, gaveUp } = record();
+  await gaveUp;
+  expect(recorder.recording).toBeUndefined();
+});
+
+test("a recording that is full after an hour is replaced by one of the newest snapshot", async () => {
+  const { register, snapshots, link, record } = await openWorld();
+  let aheadMs = 0;
+  const { recorder } = record({ ...deps.clock, monotonicMs: () => deps.clock.monotonicMs() + aheadMs });
+  await recordingOf(recorder);
+  aheadMs = 3_600_000;
+  link.isCut = true;
+  // The same job each time, so the log grows and the state does not.
+  for (let n = 0; n < 3; n++) await register("web", FILLING);
+  const index = await snapshots.take();
+  link.isCut = false;
+  await vi.waitFor(() => expect(recorder.recording?.snapshot?.index).toBe(index), WAIT);
 });

@@ -8,7 +8,7 @@ import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";
 import type { Feed } from "./feed.ts";
-import { isTransient, RemoteLog } from "./remote-log.ts";
+import { isTransient, type ReceivedRecording, RemoteLog } from "./remote-log.ts";
 
 /** About 300,000 allocations. A larger region is replicated only if `federation.follow` is set. */
 const SMALL_BYTES = 64 * 2 ** 20;
@@ -16,6 +16,10 @@ const SMALL_BYTES = 64 * 2 ** 20;
 const SOON_MS = 250;
 /** The pause after any other: the region has servers of an older version, does not know the token yet, or is too large. */
 const LATE_MS = 5_000;
+
+export function retryMs(error: unknown): number {
+  return isTransient(error) ? SOON_MS : LATE_MS;
+}
 
 export interface ReadReplicaDeps {
   readonly config: ServerSettings;
@@ -53,14 +57,24 @@ export class ReadReplica {
     return this.#serving?.log.silenceMs() ?? Number.POSITIVE_INFINITY;
   }
 
+  /** Builds the replica without the region. To be called before `run`, which builds another if this fails. */
+  async restore(recording: ReceivedRecording): Promise<void> {
+    const { logger, region } = this.#deps;
+    try {
+      this.#serving = await this.#open(recording);
+    } catch (err) {
+      logger.warn({ region, err }, "cannot build the read replica from its recording");
+    }
+  }
+
   /** Follows the region until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger, region } = this.#deps;
     let logged = "";
-    while (!signal.aborted) {
+    for (let restored = this.#serving; !signal.aborted; restored = undefined) {
       try {
-        const next = await this.#open();
-        await this.#serving?.replica.close();
+        const next = restored ?? (await this.#open());
+        if (next !== this.#serving) await this.#serving?.replica.close();
         this.#serving = next;
         logged = "";
         logger.info({ region, index: next.replica.view.index }, "read replica ready");
@@ -71,13 +85,13 @@ export class ReadReplica {
         const text = err instanceof Error ? err.message : String(err);
         if (text !== logged) logger.info({ region, err }, "cannot build the read replica yet");
         logged = text;
-        await pause(clock, isTransient(err) ? SOON_MS : LATE_MS, signal);
+        await pause(clock, retryMs(err), signal);
       }
     }
     await this.#serving?.replica.close();
   }
 
-  async #open(): Promise<Serving> {
+  async #open(recording?: ReceivedRecording): Promise<Serving> {
     const { config, region, federation, clock, random, logger, compression = DEFLATE } = this.#deps;
     const token = config.acl.replicationToken;
     const atLeast = this.#serving?.replica.view.index ?? 0;
@@ -89,6 +103,7 @@ export class ReadReplica {
       clock,
       logger,
       atLeast,
+      recording,
       admit: (bytes) => this.#admit(bytes),
     });
     const ended = Promise.withResolvers<Error>();

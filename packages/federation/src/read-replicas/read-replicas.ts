@@ -1,11 +1,15 @@
 // A server's read replicas of other regions. They live in a child process, which this file starts and sends reads to.
+// Until a read needs that process, or a region is too large or too busy for a `Recorder`, the server only keeps recordings.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { type Call, type Clock, isErrorCode, type Logger, pause, SteppeError } from "@steppe/model";
 import type { Member } from "@steppe/proto";
-import { joinAddress, LEFT } from "@steppe/regions";
+import { type Channels, createChannels, joinAddress, LEFT, type TlsIdentity } from "@steppe/regions";
 import type { ServerSettings } from "@steppe/server";
+import { connectFeed } from "./connect-feed.ts";
 import type { FromReplicaProcess, ReplicaRead, ToReplicaProcess } from "./messages.ts";
+import { Recorder } from "./recorder.ts";
+import type { Recording } from "./remote-log.ts";
 
 export interface ReadReplicas {
   /** The encoded response; undefined if there is no replica, or it is too old. Rejects as the read does. */
@@ -19,20 +23,20 @@ export interface ReadReplicasDeps {
   /** The file that the process runs. */
   readonly entry: URL;
   readonly config: ServerSettings;
+  readonly rpcTls: TlsIdentity | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The servers of all regions; empty until they are known. */
   members(): readonly Member[];
 }
 
-/** How soon the child process learns of a new server. */
+/** How soon a new region or server is noticed. */
 const LOOK_MS = 500;
 /** Doubles each time that the process exits within `STEADY_MS` of its start. */
 const RESTART_MS = 1_000;
 const RESTART_MAX_MS = 600_000;
 const STEADY_MS = 600_000;
 
-/** The process starts only once there is a region to follow. */
 export function keepReadReplicas(deps: ReadReplicasDeps): ReadReplicas {
   return new ReadReplicaProcess(deps);
 }
@@ -46,15 +50,21 @@ class ReadReplicaProcess implements ReadReplicas {
   readonly #deps: ReadReplicasDeps;
   readonly #closing = new AbortController();
   readonly #reads = new Map<number, OpenRead>();
+  /** By region. Empty once the process has taken over. */
+  readonly #recorders = new Map<string, Recorder>();
+  readonly #recording = new AbortController();
+  #isNeeded = false;
   #child: ChildProcess | undefined;
   #lastId = 0;
 
   constructor(deps: ReadReplicasDeps) {
     this.#deps = deps;
-    void this.#run();
+    void this.#record();
   }
 
   read(read: Omit<ReplicaRead, "timeoutMs">, { signal, timeoutMs }: Call): Promise<Uint8Array | undefined> {
+    const recording = this.#recorders.get(read.region)?.recording;
+    if (recording !== undefined && recording.ageMs <= read.ageMaxMs) this.#start();
     if (this.#child === undefined) return Promise.resolve(undefined);
     this.#lastId += 1;
     const id = this.#lastId;
@@ -82,7 +92,40 @@ class ReadReplicaProcess implements ReadReplicas {
 
   close(): void {
     this.#closing.abort();
+    this.#recording.abort();
     this.#child?.kill("SIGKILL");
+  }
+
+  async #record(): Promise<void> {
+    const { config, rpcTls, clock, logger } = this.#deps;
+    const { signal } = this.#recording;
+    // Connections of their own, so that no forwarded request waits behind a transfer.
+    let channels: Channels | undefined;
+    while (!signal.aborted) {
+      for (const region of this.#regions().keys()) {
+        if (this.#recorders.has(region)) continue;
+        channels ??= createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
+        const federation = connectFeed(region, () => this.#regions().get(region) ?? [], channels);
+        const recorder = new Recorder({ config, region, federation, clock, logger });
+        this.#recorders.set(region, recorder);
+        void recorder.run(signal).then(() => this.#start());
+      }
+      await pause(clock, LOOK_MS, signal);
+    }
+    channels?.close();
+  }
+
+  #handOverRecordings(): Map<string, Recording> {
+    const recordings = new Map<string, Recording>();
+    for (const [region, { recording }] of this.#recorders) if (recording) recordings.set(region, recording);
+    this.#recording.abort();
+    this.#recorders.clear();
+    return recordings;
+  }
+
+  #start(): void {
+    if (!this.#isNeeded) void this.#run();
+    this.#isNeeded = true;
   }
 
   async #run(): Promise<void> {
@@ -90,16 +133,14 @@ class ReadReplicaProcess implements ReadReplicas {
     const { signal } = this.#closing;
     let pauseMs = RESTART_MS;
     while (!signal.aborted) {
-      if (this.#regions().size > 0) {
-        const beganMs = clock.monotonicMs();
-        const end = await this.#runProcess();
-        if (signal.aborted) return;
-        pauseMs = clock.monotonicMs() - beganMs > STEADY_MS ? RESTART_MS : Math.min(2 * pauseMs, RESTART_MAX_MS);
-        const memory = config.federation.memoryBytes;
-        const text = "the read-replica process exited; if it ran out of memory, raise federation.memory";
-        logger.warn({ end, memory, againInMs: pauseMs }, text);
-        await pause(clock, pauseMs, signal);
-      } else await pause(clock, LOOK_MS, signal);
+      const beganMs = clock.monotonicMs();
+      const end = await this.#runProcess();
+      if (signal.aborted) return;
+      pauseMs = clock.monotonicMs() - beganMs > STEADY_MS ? RESTART_MS : Math.min(2 * pauseMs, RESTART_MAX_MS);
+      const memory = config.federation.memoryBytes;
+      const text = "the read-replica process exited; if it ran out of memory, raise federation.memory";
+      logger.warn({ end, memory, againInMs: pauseMs }, text);
+      await pause(clock, pauseMs, signal);
     }
   }
 
@@ -121,7 +162,6 @@ class ReadReplicaProcess implements ReadReplicas {
     child.on("message", (message: FromReplicaProcess) => this.#take(message));
     const over = new AbortController();
     void ended.then(() => over.abort());
-    this.#send({ kind: "begin", config });
     for (let sent = ""; !over.signal.aborted; ) {
       const regions = this.#regions();
       const text = JSON.stringify([...regions]);
@@ -155,6 +195,10 @@ class ReadReplicaProcess implements ReadReplicas {
   }
 
   #take(message: FromReplicaProcess): void {
+    if (message.kind === "loaded") {
+      this.#send({ kind: "begin", config: this.#deps.config, recordings: this.#handOverRecordings() });
+      return;
+    }
     if (message.kind === "log") {
       this.#deps.logger[message.level](message.fields, message.message);
       return;

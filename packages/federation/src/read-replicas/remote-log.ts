@@ -19,6 +19,21 @@ export function isTransient(error: unknown): boolean {
   return error instanceof SteppeError && TRANSIENT.has(error.code);
 }
 
+/** The beginning of a region's log, as a `Recorder` has fetched it. */
+export interface Recording extends Pick<CopyRequest, "Epoch" | "LogID"> {
+  readonly snapshot: Awaited<ReturnType<ReplicatedLog["loadSnapshot"]>>;
+  /** Those after the snapshot, encoded as in a journal. */
+  readonly records: Uint8Array;
+  /** An upper bound. */
+  readonly ageMs: number;
+}
+
+/** A recording in the hands of another process, whose monotonic clock is not the recorder's. */
+export interface ReceivedRecording extends Recording {
+  /** When it was asked for, which is before its age was taken. */
+  readonly askedMs: number;
+}
+
 export interface RemoteLogDeps {
   readonly region: string;
   /** Calls whichever server of the region responds. */
@@ -32,6 +47,8 @@ export interface RemoteLogDeps {
   readonly atLeast: number;
   /** Throws for a snapshot that is too large to replicate. */
   admit(bytes: number): void;
+  /** The region is asked only for what follows this. */
+  readonly recording?: ReceivedRecording | undefined;
 }
 
 export class RemoteLog implements ReplicatedLog {
@@ -54,7 +71,17 @@ export class RemoteLog implements ReplicatedLog {
     return this.#completed.promise;
   }
 
+  /** Known once the snapshot is loaded. */
+  get identity(): Pick<CopyRequest, "Epoch" | "LogID"> {
+    return this.#log;
+  }
+
   loadSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
+    const { recording } = this.#deps;
+    if (recording !== undefined) {
+      this.#log = { Epoch: recording.Epoch, LogID: recording.LogID };
+      return Promise.resolve(recording.snapshot);
+    }
     const late = () => new SteppeError("timeout", "timed out waiting for the region's snapshot");
     return within(this.#deps.clock, SNAPSHOT_MAX_MS, late, (signal) => this.#fetchSnapshot(signal));
   }
@@ -84,19 +111,25 @@ export class RemoteLog implements ReplicatedLog {
     deliver: (records: readonly LogRecord[]) => void | Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { federation, compression, clock, logger, region, atLeast } = this.#deps;
-    let isLogged = false;
-    for (let index = after; !signal.aborted; ) {
+    const { federation, compression, clock, logger, region, atLeast, recording } = this.#deps;
+    let index = after;
+    const deliverAll = async (bytes: Uint8Array) => {
+      for await (const records of recordsIn(once(bytes), index + 1)) {
+        await deliver(records);
+        index += records.length;
+      }
+    };
+    if (recording !== undefined) {
+      await deliverAll(recording.records);
+      this.#last = index;
+      this.#complete(recording.askedMs - recording.ageMs);
+    }
+    for (let isLogged = false; !signal.aborted; ) {
       const sentMs = clock.monotonicMs();
       try {
         const response = await federation.entries(this.#request(index), { signal, timeoutMs: WAIT_MS + RESPONSE_MS });
         if (response.Gone) throw new LogGapError(`region ${region} no longer has the log entries after index ${index}`);
-        if (response.Packed.length > 0) {
-          for await (const records of recordsIn(once(await compression.decompress(response.Packed)), index + 1)) {
-            await deliver(records);
-            index += records.length;
-          }
-        }
+        if (response.Packed.length > 0) await deliverAll(await compression.decompress(response.Packed));
         this.#last = Math.max(this.#last, response.Last);
         // The server read `Last` at least `HeldMs` after the poll was sent, when it had not heard its log for `SilentMs`.
         if (index >= Math.max(response.Last, atLeast)) this.#complete(sentMs + response.HeldMs - response.SilentMs);

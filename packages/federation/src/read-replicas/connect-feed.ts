@@ -1,0 +1,15 @@
+import { type Channels, createServerClient } from "@steppe/regions";
+import type { Feed } from "./feed.ts";
+
+/** The feed of whichever server of the region responds. */
+export function connectFeed(region: string, addresses: () => readonly string[], channels: Channels): Feed {
+  return createServerClient(() => connectedFirst(addresses(), region, channels), region, channels).federation;
+}
+
+/** Where none is connected, all are dialled at once: the first that is back is asked. */
+function connectedFirst(addresses: readonly string[], region: string, channels: Channels): readonly string[] {
+  const isReady = (address: string) => channels.to(address, region).state === "ready";
+  const ready = addresses.filter(isReady);
+  if (ready.length === 0) for (const address of addresses) channels.to(address, region).warm();
+  return [...ready, ...addresses.filter((address) => !ready.includes(address))];
+}

@@ -1,0 +1,52 @@
+// The read-replica process starts only when it is needed.
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { call, type Json } from "../kit/api.ts";
+import { mockTaskJob } from "../kit/jobs.ts";
+import { type Machine, Machines } from "../kit/machines.ts";
+
+const WAIT_MS = 30_000;
+
+const logs = (machine: Machine, text: string) => machine.process.line(({ msg }) => msg === text, WAIT_MS);
+const hasProcess = ({ dataDir }: Machine) =>
+  execFileSync("ps", ["-axww", "-o", "command"], { encoding: "utf8" })
+    .split("\n")
+    .some((line) => line.includes("copies-process") && line.endsWith(dataDir));
+
+/** Two joined regions of one server. eu has the job "web". */
+async function startRegions(machines: Machines): Promise<[us: Machine, eu: Machine]> {
+  const [us, eu] = [await machines.add("us"), await machines.add("eu")];
+  for (const machine of [us, eu]) machine.configure(machine.name, 1, []);
+  await Promise.all([us.start(), eu.start()]);
+  await call("PUT", `${eu.http}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
+  await call("PUT", `${us.http}/v1/agent/join?address=127.0.0.1:${eu.ports.rpc}`);
+  await logs(us, "read replica recorded");
+  return [us, eu];
+}
+
+test("a small region dies before anybody has read its replica: the first stale read starts the process, and is served", async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  await eu.crash();
+  const crashedMs = performance.now();
+  await logs(us, "read replica paused until its region responds");
+  expect(hasProcess(us)).toBe(false);
+  const askedMs = performance.now();
+  const { body, headers } = await call("GET", `${us.http}/v1/jobs?region=eu&stale`);
+  expect(body.map(({ ID }: Json) => ID)).toEqual(["web"]);
+  expect(headers["steppe-copied-regions"]).toBe("eu");
+  expect(Number(headers["x-nomad-lastcontact"])).toBeGreaterThan(askedMs - crashedMs);
+  expect(hasProcess(us)).toBe(true);
+}, 90_000);
+
+test("a region outgrows its recording: the process takes over without a read, and has all writes", async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  const job = { Meta: { filling: "x".repeat(500_000) } };
+  for (let n = 0; n < 5; n++)
+    await call("PUT", `${eu.http}/v1/jobs`, { Job: mockTaskJob(`large-${n}`, { count: 0, job }) });
+  await logs(us, "read replica ready");
+  expect(hasProcess(us)).toBe(true);
+  const copied = async () => (await call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`)).body;
+  await expect.poll(copied, { timeout: WAIT_MS }).toHaveLength(6);
+}, 90_000);
