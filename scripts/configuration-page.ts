@@ -67,6 +67,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "gRPC addresses of servers to join, in [any region](regions.md#joining-regions). `start_join`, `retry_join` and `server_join` are aliases, except in a [replicated region](replicated-region.md), where they list gossip addresses (`ports.serf`), as in Nomad. Joining is retried for as long as the server runs, so `retry_max` and `retry_interval` are ignored.",
   "server.encrypt":
     "Shared key that authenticates the servers of a [replicated region](replicated-region.md) to each other: 16, 24 or 32 bytes in base64. It does not encrypt their traffic; `tls.rpc` does.",
+  "server.early_elections": [
+    "In a replicated region, [start an election](replicated-region.md#elections) as soon as the log's leader is lost. If it is false on all servers, they wait for NATS's timeout of 4 to 9 s.",
+    "true",
+  ],
   "server.authoritative_region": [
     "Region in which ACL policies, roles and global tokens are written. The other regions replicate them from there.",
     "the agent's region",

@@ -1,18 +1,30 @@
 // How long a region of three machines is out when it starts, loses a machine, or is restarted; often enough to meet rare cases.
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 import { regionNames } from "@steppe/log/internal";
 import { eventually } from "../kit/api.ts";
-import { type Machine, Machines } from "../kit/machines.ts";
+import { FreshReads } from "../kit/fresh-reads.ts";
+import { cutRoutes, type Machine, Machines, type Treatment } from "../kit/machines.ts";
 import { percentile } from "./live/rounds.ts";
 import { leaderOf, ok, replicated, STUCK_MS } from "./nomad/leader.ts";
-import { crashUnderLoad, type Registration, SteadyWrites } from "./nomad/steady-writes.ts";
+import {
+  HUNG,
+  IMPATIENT_MS,
+  KILLED,
+  type Loss,
+  loseUnderLoad,
+  type Registration,
+  SteadyWrites,
+} from "./nomad/steady-writes.ts";
 import { type Cell, figure, median, type Scenario, type Table } from "./scenario.ts";
 
 const LOGS = join(import.meta.dirname, "../../.cache/bench");
 const REGION = "global";
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
+/** After a start or an election, servers grant no read leases for 5 s. Only under those can a read be stale. */
+const LEASES_MS = 5500;
 
 interface Case {
   readonly name: string;
@@ -37,24 +49,10 @@ const CASES: readonly Case[] = [
       return [writesMs, schedulingMs];
     },
   },
-  {
-    name: "crash",
-    count: 100,
-    rows: [
-      { title: "no writes for" },
-      { title: "NATS's election" },
-      { title: "election to writes", goalMs: 300 },
-      { title: "writes to scheduling", goalMs: 500 },
-    ],
-    async run(servers, acknowledged) {
-      const leader = await leaderOf(servers);
-      const { crashedAt, writesMs, schedulingMs } = await crashUnderLoad(servers, leader, acknowledged);
-      const electionMs = electedAt(servers, crashedAt) - crashedAt;
-      await leader.start();
-      await replicated(servers);
-      return [writesMs, electionMs, writesMs - electionMs, schedulingMs - writesMs];
-    },
-  },
+  lossCase("crash", 100, KILLED),
+  lossCase("hang", 20, HUNG),
+  lossCase("dropped packets", 20, cutOff("drop")),
+  lossCase("rejected packets", 20, cutOff("reject")),
   {
     name: "rolling restart",
     count: 10,
@@ -67,9 +65,30 @@ const CASES: readonly Case[] = [
   },
 ];
 
+function lossCase(name: string, count: number, loss: Loss): Case {
+  return {
+    name,
+    count,
+    rows: [{ title: "no writes for" }, { title: "until NATS has a leader" }, { title: "no scheduling for" }],
+    async run(servers, acknowledged) {
+      await sleep(LEASES_MS);
+      const leader = await leaderOf(servers);
+      const { lostAt, writesMs, schedulingMs } = await loseUnderLoad(loss, servers, leader, acknowledged);
+      const electionMs = electedAt(servers, lostAt) - lostAt;
+      if (leader.process.isOver) await leader.start();
+      await replicated(servers);
+      return [writesMs, electionMs, schedulingMs];
+    },
+  };
+}
+
+function cutOff(how: Treatment): Loss {
+  return { clientTimeoutMs: IMPATIENT_MS, inject: async (victim, servers) => cutRoutes(victim, servers, how) };
+}
+
 export const outages: Scenario = {
   name: "outages",
-  summary: "three machines: cold starts, crashes of the leader, rolling restarts; BENCH_COUNT times each",
+  summary: "three machines: cold starts, losses of the leader, rolling restarts; BENCH_COUNT times each",
   async run() {
     const cases = CASES.filter(({ name }) => WANTED.test(name));
     if (cases.length === 0) throw new Error(`BENCH_CASE matches none of: ${CASES.map(({ name }) => name).join(", ")}`);
@@ -79,16 +98,20 @@ export const outages: Scenario = {
     const times: Table["rows"] = [];
     const safety: Table["rows"] = [];
     for (const it of cases) {
-      const { runs, stuck, checked, missing } = await repeat(it, servers);
+      const { runs, stuck, checked, missing, reads, stale } = await repeat(it, servers);
       for (const [n, { title, goalMs }] of it.rows.entries()) {
         const values = runs.flatMap((run) => run[n] ?? []);
         times.push([`${it.name}: ${title}`, ...cells(values, goalMs)]);
       }
-      safety.push([it.name, ...[runs.length + stuck, stuck, checked, missing].map(figure)]);
+      safety.push([it.name, ...[runs.length + stuck, stuck, checked, missing, reads, stale].map(figure)]);
     }
     return [
       { title: "Outages of three machines, ms", columns: ["what", "median", "p95", "goal", "over it"], rows: times },
-      { title: "Recovery", columns: ["what", "runs", "stuck", "acknowledged writes checked", "missing"], rows: safety },
+      {
+        title: "Recovery",
+        columns: ["what", "runs", "stuck", "acknowledged writes checked", "missing", "default reads", "stale"],
+        rows: safety,
+      },
     ];
   },
 };
@@ -102,13 +125,17 @@ function cells(values: readonly number[], goalMs: number | undefined): Cell[] {
 /** A region that is stuck is replaced by an empty one; its writes cannot be checked. */
 async function repeat(it: Case, servers: readonly Machine[]) {
   const count = Number(process.env.BENCH_COUNT ?? it.count);
-  const result = { runs: [] as number[][], stuck: 0, checked: 0, missing: 0 };
+  const result = { runs: [] as number[][], stuck: 0, checked: 0, missing: 0, reads: 0, stale: 0 };
   let acknowledged: Registration[] | undefined;
   for (let n = 1; n <= count; n++) {
     try {
       if (acknowledged === undefined) await reset(servers, it);
       acknowledged ??= [];
-      const run = await it.run(servers, acknowledged);
+      const written = acknowledged;
+      await using reads = new FreshReads(servers, () => written.at(-1)?.jobId);
+      const run = await it.run(servers, written);
+      result.reads += reads.answered;
+      result.stale += reads.stale.length;
       if (it.isCold || n === count) {
         result.missing += await countMissing(servers, acknowledged);
         result.checked += acknowledged.length;

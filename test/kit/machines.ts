@@ -88,6 +88,16 @@ export class Machine {
     await this.#process?.stop();
   }
 
+  /** Stops the agent and its nats-server, until it is disposed of. Their connections stay open. */
+  hang(): Disposable {
+    const pids = [this.process.pid, this.natsPid ?? []].flat();
+    const signal = (name: NodeJS.Signals) => {
+      for (const pid of pids) process.kill(pid, name);
+    };
+    signal("SIGSTOP");
+    return { [Symbol.dispose]: () => signal("SIGCONT") };
+  }
+
   /** As when the power fails: no process gets to hand anything over. */
   async crash(): Promise<void> {
     if (this.#process === undefined || this.#process.isOver) return;
@@ -136,11 +146,43 @@ export class Machines implements AsyncDisposable {
 
 /** Silently drops all traffic between these machines, until it is disposed of. Needs `scripts/isolated.sh`. */
 export function dropPackets(machines: readonly Machine[]): Disposable {
+  return firewall([onPorts(machines.flatMap(({ ports: { rpc, serf } }) => [rpc, serf]))], "drop");
+}
+
+/**
+ * Cuts one machine's NATS node off from the others, until it is disposed of. With `reject`, it looks to them as if its process
+ * had ended. Needs `scripts/isolated.sh`.
+ */
+export function cutRoutes(machine: Machine, all: readonly Machine[], how: Treatment): Disposable {
+  const gossipPorts = all.map(({ ports }) => ports.serf);
+  // All machines have one address, so its connections to the others are known by their local ports.
+  const dialled = execFileSync("ss", ["-Htnp", "state", "established"], { encoding: "utf8" })
+    .split("\n")
+    .filter((line) => line.includes(`pid=${machine.natsPid},`))
+    .map((line) => [...line.matchAll(/:(\d+)\s/g)].map(([, port]) => Number(port)))
+    .flatMap(([local = 0, remote = 0]) => (gossipPorts.includes(remote) ? [local] : []));
+  const newRoutes = ["--syn", "-m", "multiport", "--dports", gossipPorts.join()];
+  return firewall([newRoutes, onPorts([machine.ports.serf, ...dialled])], how);
+}
+
+export type Treatment = keyof typeof TARGETS;
+const TARGETS = { drop: ["DROP"], reject: ["REJECT", "--reject-with", "tcp-reset"] };
+
+function onPorts(ports: readonly number[]): string[] {
+  return ["-m", "multiport", "--ports", ports.join()];
+}
+
+function firewall(matches: readonly (readonly string[])[], how: Treatment): Disposable {
   // That script sets this variable.
   if (process.env.STEPPE_DOCKER_HOME === undefined)
     throw new Error("this changes firewall rules: run it under scripts/isolated.sh");
-  const ports = machines.flatMap(({ ports: { rpc, serf } }) => [rpc, serf]).join();
-  const rule = ["INPUT", "-p", "tcp", "-m", "multiport", "--ports", ports, "-j", "DROP"];
-  execFileSync("iptables", ["-I", ...rule]);
-  return { [Symbol.dispose]: () => void execFileSync("iptables", ["-D", ...rule]) };
+  // A reset must get through, although it has the ports of the packet that it rejects.
+  const exceptResets = how === "reject" ? ["-m", "tcp", "--tcp-flags", "RST", "NONE"] : [];
+  const change = (action: string) => {
+    for (const match of matches) {
+      execFileSync("iptables", [action, "INPUT", "-p", "tcp", ...match, ...exceptResets, "-j", ...TARGETS[how]]);
+    }
+  };
+  change("-I");
+  return { [Symbol.dispose]: () => change("-D") };
 }

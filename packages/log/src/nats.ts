@@ -2,7 +2,6 @@
 
 export type { NatsConnection } from "@nats-io/nats-core";
 export { createNatsBus } from "./bus/nats-bus.ts";
-export { hastenElections } from "./jetstream/hasten-elections.ts";
 export { type JetStreamLogOptions, openJetStreamLog } from "./jetstream/jetstream-log.ts";
 export {
   inspectNode,
@@ -15,4 +14,12 @@ export {
   streamGroups,
 } from "./jetstream/nats-admin.ts";
 export { connectNats, type NatsOptions } from "./jetstream/nats-connection.ts";
+export {
+  canStartElections,
+  METADATA_GROUP,
+  pingNode,
+  type RaftView,
+  raftViews,
+  startElection,
+} from "./jetstream/nats-raft.ts";
 export { openRegionLogs } from "./jetstream/region-logs.ts";

@@ -7,7 +7,7 @@ import { wrk } from "../live/wrk.ts";
 import { figure, median } from "../scenario.ts";
 import { ok, STUCK_MS } from "./leader.ts";
 import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
-import { crashUnderLoad } from "./steady-writes.ts";
+import { HUNG, KILLED, type Loss, loseUnderLoad } from "./steady-writes.ts";
 
 /** Fewer than in other scenarios, since there are so many rows. */
 export const SECONDS = Number(process.env.BENCH_SECONDS ?? 3);
@@ -16,6 +16,8 @@ export const WARM_UP_SECONDS = 4 * SECONDS;
 export const CONNECTIONS = 32;
 /** Servers start their child processes meanwhile. */
 const SETTLE_MS = 3_000;
+/** Steppe's servers grant no read leases in their first 5 s, and so would have none to wait out. */
+const STARTED_MS = 5_000;
 const TASKS = { warmUp: 1, measured: 5 };
 /** Nomad's node agent reports once a second. Each start at another point of that second makes the median typical. */
 const REPORT_MS = 1_000;
@@ -47,6 +49,22 @@ const memory: Case = {
   },
 };
 
+/** As behind a load balancer: a third of the connections to each server. */
+const spreadReads: Case = {
+  rows: ["reads, spread over all three, requests/s"],
+  async measure(region) {
+    const load = (seconds: number) =>
+      Promise.all(
+        region.servers.map(({ http }, n, { length }) =>
+          wrk({ url: `${http}/v1/job/${JOB}`, concurrency: Math.floor((CONNECTIONS + n) / length), seconds }),
+        ),
+      );
+    await load(WARM_UP_SECONDS);
+    await region.rest();
+    return [(await load(SECONDS)).reduce((sum, { perSecond }) => sum + perSecond, 0)];
+  },
+};
+
 /** Reads come before writes, which leave the faster system with the larger state. */
 export const STAGES: readonly Stage[] = [
   {
@@ -64,6 +82,7 @@ export const STAGES: readonly Stage[] = [
       memory,
       ...rates("reads", "leader", ", leader"),
       ...rates("reads", "follower", ", follower"),
+      spreadReads,
       rate("reads through another region", "leader", CONNECTIONS, `/v1/job/${JOB}?region=${OTHER_REGION}`),
       ...rates("writes", "leader", ", leader"),
       ...rates("writes", "follower", ", follower"),
@@ -77,15 +96,10 @@ export const STAGES: readonly Stage[] = [
         rows: ["registration to task started (node agent, raw_exec), ms", "registration to task reported running, ms"],
         measure: startTasks,
       },
-      {
-        rows: ["the leader's machine dies, no writes for, s", "the leader's machine dies, no scheduling for, s"],
-        async measure(region) {
-          const { writesMs, schedulingMs } = await crashUnderLoad(region.servers, await region.leader());
-          return [writesMs / 1000, schedulingMs / 1000];
-        },
-      },
+      outage("is killed", KILLED),
     ],
   },
+  { name: "replicated", prepare: (region) => region.start(3), cases: [outage("hangs", HUNG)] },
   {
     name: `replicated, ${figure(NODES)} nodes that only register`,
     async prepare(region) {
@@ -108,6 +122,17 @@ export const STAGES: readonly Stage[] = [
     ],
   },
 ];
+
+function outage(what: string, loss: Loss): Case {
+  return {
+    rows: ["writes", "scheduling"].map((work) => `the leader's machine ${what}, no ${work} for, s`),
+    async measure(region) {
+      await sleep(STARTED_MS);
+      const { writesMs, schedulingMs } = await loseUnderLoad(loss, region.servers, await region.leader());
+      return [writesMs / 1000, schedulingMs / 1000];
+    },
+  };
+}
 
 function rates(what: "reads" | "writes", asked: Asked, label = ""): Case[] {
   const path = what === "reads" ? `/v1/job/${JOB}` : undefined;

@@ -10,6 +10,8 @@ import { STUCK_MS } from "./leader.ts";
 const PAUSE_MS = 25;
 /** Longer than a server takes to give up, so a write that hangs counts in full. */
 const TIMEOUT_MS = 15_000;
+/** Where a machine hangs. Nomad keeps a write that it has forwarded there waiting long after the election. */
+export const IMPATIENT_MS = 250;
 const PATIENCE = { timeoutMs: STUCK_MS, pauseMs: 10 };
 
 export interface Registration {
@@ -33,10 +35,10 @@ export class SteadyWrites implements AsyncDisposable {
   readonly #writers: readonly Writer[];
 
   /** Acknowledged writes are appended to `acknowledged`. */
-  constructor(servers: readonly Machine[], acknowledged: Registration[] = []) {
+  constructor(servers: readonly Machine[], acknowledged: Registration[] = [], timeoutMs = TIMEOUT_MS) {
     this.#servers = servers.map(({ http }) => http);
     this.#acknowledged = acknowledged;
-    const options = { pauseMs: PAUSE_MS, timeoutMs: TIMEOUT_MS, retryForMs: 0 };
+    const options = { pauseMs: PAUSE_MS, timeoutMs, retryForMs: 0 };
     this.#writers = this.#servers.map(
       (server) => new Writer({ ...options, servers: [server], write: (client) => this.#write(client, server) }),
     );
@@ -80,16 +82,28 @@ export class SteadyWrites implements AsyncDisposable {
   }
 }
 
-/** Crashes one of the servers while the others take writes. `crashedAt` is by the wall clock, as in logs. */
-export async function crashUnderLoad(
+/** What can happen to a machine. */
+export interface Loss {
+  readonly clientTimeoutMs?: number;
+  /** Resolves with what undoes it, unless the machine has to be started again. */
+  inject(victim: Machine, servers: readonly Machine[]): Promise<Disposable | undefined>;
+}
+
+export const KILLED: Loss = { inject: (victim) => victim.crash().then(() => undefined) };
+export const HUNG: Loss = { clientTimeoutMs: IMPATIENT_MS, inject: async (victim) => victim.hang() };
+
+/** Loses one of the servers while the others take writes. `lostAt` is by the wall clock, as in logs. */
+export async function loseUnderLoad(
+  loss: Loss,
   servers: readonly Machine[],
   victim: Machine,
   acknowledged?: Registration[],
-): Promise<Resumed & { readonly crashedAt: number }> {
+): Promise<Resumed & { readonly lostAt: number }> {
   const survivors = servers.filter((it) => it !== victim);
-  await using writes = new SteadyWrites(survivors, acknowledged);
+  await using writes = new SteadyWrites(survivors, acknowledged, loss.clientTimeoutMs);
   await writes.resumed();
-  const crashedAt = Date.now();
-  const [, resumed] = await Promise.all([victim.crash(), writes.resumed()]);
-  return { ...resumed, crashedAt };
+  const lostAt = Date.now();
+  const [injected, resumed] = [loss.inject(victim, servers), writes.resumed()];
+  using _ = await injected;
+  return { ...(await resumed), lostAt };
 }

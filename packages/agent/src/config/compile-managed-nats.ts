@@ -38,6 +38,7 @@ export function compileManagedNats(
     join: [...new Set(join.map((address) => atPort(address, DEFAULTS.serfPort) ?? address))],
     rpcJoin: [...new Set([...ownSpelling, ...join.flatMap((address) => atPort(address, DEFAULTS.rpcPort) ?? [])])],
     key,
+    earlyElections: options.server?.early_elections ?? true,
   };
 }
 
@@ -48,6 +49,7 @@ export function warnOfGossipOptions({ ports, addresses, advertise, server }: Fil
     "addresses.serf": addresses?.serf,
     "advertise.serf": advertise?.serf,
     "server.encrypt": server?.encrypt,
+    "server.early_elections": server?.early_elections,
   };
   const why = "it applies only to a server with bootstrap_expect above 1 and no nats block";
   return Object.entries(given).flatMap(([path, value]) =>

@@ -53,6 +53,8 @@ export interface ManagedNatsConfig {
   readonly rpcJoin: readonly string[];
   /** `server.encrypt`. */
   readonly key: string | undefined;
+  /** Whether this server cuts NATS's election timeout short. */
+  readonly earlyElections: boolean;
 }
 
 export interface HttpConfig {

@@ -106,6 +106,7 @@ const SERVER = {
   warm_up: "duration",
   bootstrap_expect: "int",
   encrypt: "string",
+  early_elections: "bool",
   rejoin_after_leave: NO_GOSSIP,
   protocol_version: NO_GOSSIP,
   raft_protocol: NO_RAFT,

@@ -3,15 +3,15 @@
  * a cluster over the gossip port; each takes clients only on loopback, with a password that is new at each start.
  *
  * Owns the rounds in which servers announce themselves and look for the others (`peers.ts`), and what an operator or
- * autopilot asks of the cluster. The process is `supervisor.ts`'s, and repairs are `watchdog.ts`'s.
+ * autopilot asks of the cluster. The process is `supervisor.ts`'s, repairs are `watchdog.ts`'s, and elections are
+ * `early-elections.ts`'s.
  */
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { join } from "node:path";
-import { type RaftGroup, serverOfNode } from "@steppe/log";
+import { type RaftGroup, ReadLeases, serverOfNode } from "@steppe/log";
 import {
   connectNats,
-  hastenElections,
   metadataGroup,
   type NatsConnection,
   removeNode,
@@ -28,6 +28,7 @@ import { type AgentConfig, formatEndpoint, type ManagedNatsConfig } from "../con
 import { accountsOf, type NodeSettings, PEER_USER, SYSTEM_USER, USER } from "./config-file.ts";
 import { type Credential, openCredential } from "./credential.ts";
 import type { NodeReport } from "./decide.ts";
+import { EarlyElections } from "./early-elections.ts";
 import { Peers } from "./peers.ts";
 import { probe, type Sighting } from "./probe.ts";
 import { NodeStore } from "./store.ts";
@@ -43,9 +44,6 @@ const SEARCH_MS = 500;
 const SURVEY_MS = 5000;
 /** Servers that start together find each other sooner. */
 const QUIET_MS = 5000;
-/** A hastened campaign begins within 800 ms. */
-const HASTEN_MS = 1000;
-const HASTEN_TRIES = 4;
 
 interface Announcement {
   /** Of the node. */
@@ -59,6 +57,7 @@ interface Announcement {
   readonly connected?: readonly string[];
   /** Its last announcement. */
   readonly isStopping?: boolean;
+  readonly usesReadLeases?: true;
 }
 
 interface Connections {
@@ -131,21 +130,23 @@ export class ManagedNats implements LogPeers {
   readonly #closing: AbortController = new AbortController();
   #join: readonly string[];
   readonly #supervisor: Supervisor;
+  readonly #leases: ReadLeases;
   /** Addresses that an operator has joined since the start. */
   readonly #joined: Set<string> = new Set();
   /** The last of each node, by name. */
   readonly #announcements: Map<string, Announcement> = new Map();
   readonly #opened: NatsConnection[] = [];
-  /** Both are there once `start` has resolved. */
+  /** These are there once `start` has resolved. */
   #connections!: Connections;
   #watchdog!: Watchdog;
+  #elections!: EarlyElections;
   #loops: Promise<unknown> | undefined;
-  #hasten: Promise<void> | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
     const { managed, credential, peers } = parts;
     this.#join = managed.join;
+    this.#leases = new ReadLeases(parts.clock.monotonicMs());
     const prepare = async () => {
       await credential.trust?.(peers.certificates);
       return peers.addresses;
@@ -175,7 +176,7 @@ export class ManagedNats implements LogPeers {
   }
 
   async start(): Promise<void> {
-    const { managed } = this.#parts;
+    const { managed, store } = this.#parts;
     const supervisor = this.#supervisor;
     await supervisor.start();
     const [streams, system, peers] = [
@@ -188,7 +189,25 @@ export class ManagedNats implements LogPeers {
     const { expected } = managed;
     this.#watchdog = new Watchdog({ ...this.#parts, expected, supervisor, system, connection: streams, others });
     const { signal } = this.#closing;
-    this.#loops = Promise.all([this.#announce(signal), this.#search(signal), this.#watchdog.run(signal)]);
+    this.#elections = new EarlyElections(
+      {
+        ...this.#parts,
+        isEnabled: managed.earlyElections,
+        leases: this.#leases,
+        system,
+        peers,
+        expected,
+        accounts: () => accountsOf(store.identity.generation),
+        bootstrapAgain: () => supervisor.restart(() => store.forgetBootstrap()),
+      },
+      signal,
+    );
+    this.#loops = Promise.all([
+      this.#announce(signal),
+      this.#search(signal),
+      this.#watchdog.run(signal),
+      this.#elections.run(),
+    ]);
   }
 
   /** Reads the certificates again, and takes another join list. */
@@ -245,6 +264,10 @@ export class ManagedNats implements LogPeers {
 
   live(): ReadonlySet<string> {
     return new Set(this.#parts.peers.live().keys());
+  }
+
+  holdsReadLeases(nodes: readonly string[]): boolean {
+    return this.#leases.areHeld(nodes, this.#parts.clock.monotonicMs());
   }
 
   async problem(): Promise<string | undefined> {
@@ -318,6 +341,7 @@ export class ManagedNats implements LogPeers {
       datacenter: config.datacenter,
       connected: this.#others().map(({ address }) => address),
       isStopping,
+      usesReadLeases: true,
     };
     const { peers } = this.#connections;
     if (!peers.isClosed()) peers.publish(ANNOUNCEMENTS, JSON.stringify(announcement));
@@ -330,9 +354,8 @@ export class ManagedNats implements LogPeers {
       callback: (error, message) => {
         if (error) return;
         const announcement = message.json<Announcement>();
-        const { name, address, isStopping } = announcement;
-        if (!peers.live().has(name) && name !== this.#supervisor.nodeName)
-          this.#hasten ??= this.#hastenElections(signal);
+        const { name, address, isStopping, usesReadLeases } = announcement;
+        if (!usesReadLeases) this.#elections.forget(name);
         this.#announcements.set(name, announcement);
         if (isStopping) peers.forget(name);
         else peers.hear(name, address);
@@ -348,18 +371,6 @@ export class ManagedNats implements LogPeers {
       this.#publish(false);
       await pause(clock, ANNOUNCE_MS, signal);
     }
-  }
-
-  /** For when a node has come back. It tries more than once, since other nodes may follow, and a vote may be split. */
-  async #hastenElections(signal: AbortSignal): Promise<void> {
-    const { store, clock, logger } = this.#parts;
-    for (let tries = 0; tries < HASTEN_TRIES && !signal.aborted; tries++) {
-      await hastenElections(this.#connections.system, accountsOf(store.identity.generation)).catch((err: unknown) => {
-        logger.debug({ err }, "cannot hasten NATS's elections");
-      });
-      await pause(clock, HASTEN_MS, signal);
-    }
-    this.#hasten = undefined;
   }
 
   async #search(signal: AbortSignal): Promise<void> {

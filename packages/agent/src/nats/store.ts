@@ -3,7 +3,9 @@ import { existsSync } from "node:fs";
 import { readFile, rename, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@steppe/log";
+import { METADATA_GROUP } from "@steppe/log/nats";
 import { createFiles } from "@steppe/runtime";
+import { accountsOf } from "./config-file.ts";
 import { findDamage } from "./scrub.ts";
 
 const FORMAT = 1;
@@ -79,6 +81,15 @@ export class NodeStore {
     await replaceFile(files, join(this.#folder, "node.json"), Buffer.from(text));
     this.#identity = identity;
     this.#damage = undefined;
+  }
+
+  /**
+   * While nats-server is stopped, and its cluster has never had a leader. Without its list of peers, it starts as a new node
+   * does, by campaigning. It keeps its term and its vote, which are in another file.
+   */
+  async forgetBootstrap(): Promise<void> {
+    const [system] = accountsOf(this.#identity.generation);
+    await rm(join(this.#path, system, "_js_", METADATA_GROUP, "peers.idx"), { force: true });
   }
 
   async dropPrevious(): Promise<void> {

@@ -142,8 +142,9 @@ export class Supervisor {
   async #launch(): Promise<void> {
     const { binary, expected, logger, prepare } = this.#needs;
     this.#process = undefined;
-    await prepare();
-    this.#process = new NatsProcess(binary, await this.#write(expected, []), logger);
+    // A new cluster takes its size from the number of routes. The node needs the real ones before its first campaign.
+    const routes = (await prepare()).slice(0, expected - 1);
+    this.#process = new NatsProcess(binary, await this.#write(expected - routes.length, routes), logger);
     this.#clientPort = await this.#process.ready;
   }
 

@@ -20,6 +20,7 @@ import { payloadLimit } from "./nats-connection.ts";
 import { createNatsLink, type NatsLink } from "./nats-link.ts";
 import { createNatsRequests, type NatsRequests, RequestError } from "./nats-requests.ts";
 import { logNames, type RegionNames, regionNames } from "./region-name.ts";
+import type { HoldsReadLeases } from "./stream-leader.ts";
 import { StreamWatch } from "./stream-watch.ts";
 
 export interface JetStreamLogOptions {
@@ -40,6 +41,8 @@ export interface JetStreamLogOptions {
   readonly ackTimeoutMs?: number;
   /** How long to wait for a cluster that is still coming up, milliseconds; default 30 s. */
   readonly openTimeoutMs?: number;
+  /** Required where servers may start an election early. */
+  readonly holdsReadLeases?: HoldsReadLeases | undefined;
 }
 
 const ACK_TIMEOUT_MS = 5000;
@@ -141,6 +144,7 @@ class JetStreamLog implements RegionLog {
       created: stream.created,
       replicas,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      holdsReadLeases: options.holdsReadLeases,
     });
     this.#snapshots = createSnapshotStore({
       connection,

@@ -11,11 +11,11 @@ import type { Clock } from "@steppe/model";
 import { type LogIdentity, markOf, type RecordMark } from "../identity.ts";
 import { LeaderlessLogError } from "../log.ts";
 import { ReplicasError } from "../replicas-error.ts";
-import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
+import { ERR, JetStreamRefusal, parse, type StreamState, streamState } from "./jetstream-api.ts";
 import { createSnapshotStore, type SnapshotStore } from "./jetstream-snapshots.ts";
 import { identityOf } from "./jetstream-stream.ts";
 import { createNatsLink } from "./nats-link.ts";
-import { createNatsRequests } from "./nats-requests.ts";
+import { createNatsRequests, type NatsRequests } from "./nats-requests.ts";
 import { logNames, type RegionNames, regionNames } from "./region-name.ts";
 
 /** One log of a region, as the NATS cluster has it. */
@@ -49,6 +49,7 @@ const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 const SNAPSHOT_RETRY_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 2000;
 /** A question that comes while the cluster elects its leader is never answered, and a server waits for this one to start. */
+const LIST_AGAIN_MS = 100;
 const LIST_TIMEOUT_MS = 1000;
 
 export interface RegionLogsOptions {
@@ -65,10 +66,9 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
   const link = createNatsLink(connection, clock);
   const requests = createNatsRequests(connection, link, clock);
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: REQUEST_TIMEOUT_MS * 2 });
-  const lister = await jetstreamManager(connection, { checkAPI: false, timeout: LIST_TIMEOUT_MS });
   return {
     async list() {
-      const streams = logStreams(await streamNames(lister), names);
+      const streams = logStreams(await streamNamesOnceElected(requests), names);
       const find = async (stream: string) => {
         const state = await streamState(requests, stream, REQUEST_TIMEOUT_MS).catch((cause: unknown) => {
           const isGone = cause instanceof JetStreamRefusal && cause.code === ERR.streamNotFound;
@@ -126,6 +126,17 @@ export async function streamNames(manager: JetStreamManager): Promise<string[]> 
   const names: string[] = [];
   for await (const name of manager.streams.names()) names.push(name);
   return names;
+}
+
+async function streamNamesOnceElected(requests: NatsRequests): Promise<string[]> {
+  const names: string[] = [];
+  for (;;) {
+    const body = new TextEncoder().encode(JSON.stringify({ offset: names.length }));
+    const answer = await requests.request("$JS.API.STREAM.NAMES", body, LIST_TIMEOUT_MS, undefined, LIST_AGAIN_MS);
+    const { streams, total } = parse<{ streams: string[] | null; total: number }>(answer);
+    names.push(...(streams ?? []));
+    if (!streams?.length || names.length >= total) return names;
+  }
 }
 
 /** Those of the streams that are logs of the region, ascending by epoch. */

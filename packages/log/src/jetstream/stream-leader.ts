@@ -12,6 +12,7 @@
  *    before it has applied all that the leader before it had acknowledged.
  * 4. Until `HEARD_MS` after it heard from them, nobody else can have been elected. So long a leader that met 2 and 3 is
  *    believed without saying again whom it hears.
+ * 5. Where servers may start an election sooner, 2 and 4 hold only under their read leases (`read-leases.ts`).
  */
 import type { LogReplica } from "../log.ts";
 
@@ -43,6 +44,10 @@ function votersOf({ replicas, copies }: CopiesTold): number {
   return Math.max(replicas, copies.length);
 }
 
+function nodesOf({ copies }: CopiesTold): string[] {
+  return copies.map(({ name }) => name);
+}
+
 /** Milliseconds since the leader last heard from `count` nodes, itself included; infinite when nobody leads. */
 function lastHeardMs(copies: readonly LogReplica[], count: number): number {
   if (!copies.some(({ leader }) => leader)) return Number.POSITIVE_INFINITY;
@@ -53,11 +58,22 @@ function lastHeardMs(copies: readonly LogReplica[], count: number): number {
   return count <= 1 ? 0 : (followers[count - 2] ?? Number.POSITIVE_INFINITY);
 }
 
+/** Whether this server holds a read lease from the server of each of these nodes. */
+export type HoldsReadLeases = (nodes: readonly string[]) => boolean;
+
 export class StreamLeader {
+  readonly #holdsReadLeases: HoldsReadLeases;
   #name: string | undefined;
   #term = 0;
   #tookRecord = false;
   #believedUntilMs = Number.NEGATIVE_INFINITY;
+  /** Those with a replica, according to the answer that is believed. */
+  #nodes: readonly string[] = [];
+
+  /** Without an argument, only NATS's timeout starts an election. */
+  constructor(holdsReadLeases: HoldsReadLeases = () => true) {
+    this.#holdsReadLeases = holdsReadLeases;
+  }
 
   /** Another number for each stretch of time in which one leader was known. */
   get term(): number {
@@ -88,15 +104,18 @@ export class StreamLeader {
 
   /** Whether the log ends where that answer, the last one that came, says. */
   knowsEnd(told: CopiesTold): boolean {
-    return votersOf(told) === 1 || (this.#tookRecord && lastHeardMs(told.copies, votersOf(told)) < HEARD_MS);
+    if (votersOf(told) === 1) return true;
+    const hearsAll = lastHeardMs(told.copies, votersOf(told)) < HEARD_MS;
+    return this.#tookRecord && hearsAll && this.#holdsReadLeases(nodesOf(told));
   }
 
   /** Rule 4, for an answer that `knowsEnd`. `askedMs`: when its question was sent, on the monotonic clock. */
   believe(told: CopiesTold, askedMs: number): void {
     this.#believedUntilMs = askedMs + HEARD_MS - lastHeardMs(told.copies, votersOf(told));
+    this.#nodes = nodesOf(told);
   }
 
   isBelieved(nowMs: number): boolean {
-    return nowMs < this.#believedUntilMs;
+    return nowMs < this.#believedUntilMs && this.#holdsReadLeases(this.#nodes);
   }
 }

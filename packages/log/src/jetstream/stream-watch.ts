@@ -10,7 +10,7 @@ import { noQuorum } from "../proposer/proposals.ts";
 import { ERR, JetStreamRefusal, LEADER_ELECTED, type StreamState, streamState } from "./jetstream-api.ts";
 import type { NatsLink } from "./nats-link.ts";
 import type { NatsRequests } from "./nats-requests.ts";
-import { StreamLeader } from "./stream-leader.ts";
+import { type HoldsReadLeases, StreamLeader } from "./stream-leader.ts";
 
 export interface StreamWatchOptions {
   readonly connection: NatsConnection;
@@ -24,6 +24,7 @@ export interface StreamWatchOptions {
   readonly replicas: number;
   /** Of one question; a cluster without a leader answers none. */
   readonly requestTimeoutMs: number;
+  readonly holdsReadLeases: HoldsReadLeases | undefined;
 }
 
 /**
@@ -39,7 +40,7 @@ const WATCH_SILENT_MS = 500;
 const RETRY_MS = 100;
 
 export class StreamWatch {
-  readonly leader = new StreamLeader();
+  readonly leader: StreamLeader;
   readonly #options: StreamWatchOptions;
   readonly #closed = new AbortController();
   readonly #replaced = new AbortController();
@@ -56,6 +57,7 @@ export class StreamWatch {
 
   constructor(options: StreamWatchOptions) {
     this.#options = options;
+    this.leader = new StreamLeader(options.holdsReadLeases);
     this.#heardMs = options.clock.monotonicMs();
     const { connection, link, logger, stream } = options;
     link.onDown(() => this.#follow(undefined, "the connection to the log was lost"));

@@ -57,6 +57,8 @@ export interface Settled {
   readonly rebuilt: boolean;
 }
 
+/** Between two rounds: the least after each step forward, and then twice as long each time. */
+const ROUND_MIN_MS = 25;
 const ROUND_MS = 500;
 /** A report counts for this long. */
 const REPORT_MS = 5 * ROUND_MS;
@@ -83,6 +85,7 @@ class Settlement {
   /** An operator's request was taken, and the rebuild has not begun yet. */
   #isAsked = false;
   #said = "";
+  #pauseMs = ROUND_MIN_MS;
   #rebuilt = false;
 
   constructor(needs: SettleNeeds, signal: AbortSignal) {
@@ -105,7 +108,8 @@ class Settlement {
         this.#wait(`the region's NATS cluster does not answer: ${err instanceof Error ? err.message : String(err)}`);
         logger.debug({ err }, "cannot look at the region's logs now");
       }
-      await clock.after(ROUND_MS, signal);
+      await clock.after(this.#pauseMs, signal);
+      this.#pauseMs = Math.min(2 * this.#pauseMs, ROUND_MS);
     }
   }
 
@@ -131,8 +135,9 @@ class Settlement {
     const move = nextMove(report, others, quorum, asked, [...this.#known.values()]);
     const why = verdict.kind === "lost" ? verdict.why : "the region has no log yet";
     if (move.kind === "wait") this.#wait(textOf(why, move, this.#needs.name));
-    else if (move.kind === "create") await this.#needs.logs.create({ epoch: 0, id: "", base: 0 });
-    else {
+    else if (move.kind === "create") {
+      if (await this.#needs.logs.create({ epoch: 0, id: "", base: 0 })) this.#pauseMs = ROUND_MIN_MS;
+    } else {
       logger.warn({ why, last: own.last, servers: others.length + 1, asked }, "rebuilding the region's log");
       await this.#rebuild(found, [report, ...others, ...this.#known.values()]);
     }
@@ -224,6 +229,7 @@ class Settlement {
     this.#needs.waiting(text);
     if (text === this.#said) return;
     this.#said = text;
+    this.#pauseMs = ROUND_MIN_MS;
     this.#needs.logger.warn({}, `not serving: ${text}`);
   }
 }

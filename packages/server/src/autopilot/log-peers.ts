@@ -6,6 +6,8 @@ export interface LogPeers {
   groups(): Promise<readonly RaftGroup[]>;
   /** The names of the running nodes. */
   live(): ReadonlySet<string>;
+  /** Whether this server holds a read lease from the server of each of these nodes. */
+  holdsReadLeases(nodes: readonly string[]): boolean;
   /** Why this server's node cannot be relied on for a quorum right now. Never rejects. */
   problem(): Promise<string | undefined>;
   /** By the name of the node or of its server, or by its peer ID. False when there is no such node. */

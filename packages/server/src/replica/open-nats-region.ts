@@ -1,5 +1,12 @@
 import type { LogIdentity } from "@steppe/log";
-import { connectNats, createNatsBus, type NatsOptions, openJetStreamLog, openRegionLogs } from "@steppe/log/nats";
+import {
+  connectNats,
+  createNatsBus,
+  type JetStreamLogOptions,
+  type NatsOptions,
+  openJetStreamLog,
+  openRegionLogs,
+} from "@steppe/log/nats";
 import { retry } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { compact, upload } from "../compaction/compactor.ts";
@@ -24,7 +31,7 @@ export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection>
   // A worker waits for the servers to make the region's log, for as long as they take.
   const create = config.server.enabled;
   const wait = create ? {} : { openTimeoutMs: Number.POSITIVE_INFINITY };
-  const log = await openJetStreamLog({ connection, region, replicas: nats.replicas, clock, logger, create, ...wait });
+  const log = await openJetStreamLog({ ...logOptions(needs), connection, create, ...wait });
   const disk = config.server.enabled ? await openDisk(log.identity, sourceOf(log), config, logger) : undefined;
   return {
     log,
@@ -33,6 +40,11 @@ export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection>
     ...(disk !== undefined && { local: { ...disk, upload: uploadTo(log.identity, config) } }),
     closeTransport: () => connection.close(),
   };
+}
+
+function logOptions({ config, clock, logger, logPeers }: RegionNeeds): Omit<JetStreamLogOptions, "connection"> {
+  const holdsReadLeases = logPeers?.holdsReadLeases.bind(logPeers);
+  return { region: config.region, replicas: natsOf(config).replicas, clock, logger, holdsReadLeases };
 }
 
 function uploadTo(log: LogIdentity, config: ServerSettings): UploadSnapshot {
@@ -53,7 +65,7 @@ export async function openJournaled(needs: RegionNeeds): Promise<RegionConnectio
     return {
       logs: await openRegionLogs({ connection, region, replicas: nats.replicas, clock }),
       bus: createNatsBus(connection, region, { clock, logger }),
-      openLog: (identity) => openJetStreamLog({ connection, region, replicas: nats.replicas, clock, logger, identity }),
+      openLog: (identity) => openJetStreamLog({ ...logOptions(needs), connection, identity }),
       kind: "jetstream",
       compact,
       upload: (identity) => uploadTo(identity, config),

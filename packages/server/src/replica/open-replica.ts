@@ -21,7 +21,7 @@ import {
   missingFromVariables,
 } from "../upgrade/incomplete-snapshots.ts";
 import { OldWorkers } from "../upgrade/old-workers.ts";
-import type { LocalDisk, OpenRegion, RegionConnection } from "./open-region.ts";
+import type { LocalDisk, OpenRegion, RegionConnection, RegionNeeds } from "./open-region.ts";
 import { serverFolder } from "./operator-files.ts";
 import type { Replica } from "./replica.ts";
 
@@ -37,6 +37,7 @@ export interface ReplicaNeeds {
   /** Ends the wait for a log that can be followed. */
   readonly signal?: AbortSignal;
   readonly others?: OtherServers;
+  readonly logPeers?: RegionNeeds["logPeers"];
   /** The newest version of the log's entries that all servers of the region read; default: this one's. */
   readonly logVersion?: () => number;
   readonly lost?: LogGapError | undefined;

@@ -2,7 +2,7 @@
  * A NATS node that is cut off from the others of its cluster, and not from the process that is connected to it. It
  * takes nothing any more, and goes on answering questions about the logs out of what it had.
  */
-import { type LogIdentity, type LogReplica, sameLog } from "@steppe/log";
+import { type LogIdentity, type LogReplica, type ReadLeases, sameLog } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
 import type { LogStream, StreamTold } from "./stream.ts";
 
@@ -19,16 +19,34 @@ export type CutOffAs =
 const NOTICED_MS = [10_000, 20_000] as const;
 export const ELECTION_MS: readonly [number, number] = [4000, 9000];
 
+export interface CutOff {
+  readonly as: CutOffAs;
+  /** Of the server that is connected to it, where the others start an election early. */
+  readonly leases?: ReadLeases | undefined;
+}
+
 export class CutOffNode {
   readonly place: string;
+  readonly leases: ReadLeases | undefined;
+  /** Of the leader when it was cut off. */
+  readonly #leader: string;
   readonly sinceMs: number;
   readonly #streams: readonly LogStream[];
   readonly #as: CutOffAs;
   /** When it begins to answer that nobody leads. */
   readonly #leaderlessMs: number;
 
-  constructor(place: string, streams: readonly LogStream[], as: CutOffAs, nowMs: number, random: SeededRandom) {
+  constructor(
+    place: string,
+    streams: readonly LogStream[],
+    leader: string,
+    { as, leases }: CutOff,
+    nowMs: number,
+    random: SeededRandom,
+  ) {
     this.place = place;
+    this.leases = leases;
+    this.#leader = leader;
     this.sinceMs = nowMs;
     this.#streams = streams;
     this.#as = as;
@@ -42,7 +60,7 @@ export class CutOffNode {
     if (stream === undefined || (this.#as === "follower" && !isLeaderless)) return undefined;
     const silentMs = nowMs - this.sinceMs + (this.#as === "outvoted" ? ELECTION_MS[0] : 1);
     const copies = [
-      copy("cut-off", !isLeaderless, 0),
+      copy(this.#leader, !isLeaderless, 0),
       copy("second", false, this.#as === "outvoted" ? 100 : silentMs),
       copy("third", false, silentMs),
     ];

@@ -62,7 +62,8 @@ export class LogEnd implements RegionLog {
   readonly #life: Life;
   /** Aborts once it is known that another log has followed this one. */
   readonly #replaced = new AbortController();
-  readonly #leader: StreamLeader = new StreamLeader();
+  readonly #leader: StreamLeader = new StreamLeader((nodes) => this.#holdsReadLeases(nodes));
+  #needsReadLeases = true;
   #highest = 0;
 
   constructor(requests: LogRequests, { identity, created }: LogStream) {
@@ -128,6 +129,11 @@ export class LogEnd implements RegionLog {
     return Math.max(told?.lastIndex ?? 0, this.#highest);
   }
 
+  /** For a mutant. */
+  ignoreReadLeases(): void {
+    this.#needsReadLeases = false;
+  }
+
   async firstIndex(signal?: AbortSignal): Promise<number> {
     return (await this.#state(signal)).firstIndex;
   }
@@ -170,6 +176,12 @@ export class LogEnd implements RegionLog {
 
   async close(): Promise<void> {
     this.#requests.close();
+  }
+
+  /** They are renewed in time, unless this server's node is cut off. */
+  #holdsReadLeases(nodes: readonly string[]): boolean {
+    const leases = this.#requests.store.cutOffNodeOf(this.#life.name)?.leases;
+    return leases === undefined || !this.#needsReadLeases || leases.areHeld(nodes, this.#life.kernel.nowMs);
   }
 
   #saw(index: number): void {

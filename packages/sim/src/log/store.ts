@@ -5,7 +5,7 @@
 import { type LogIdentity, sameLog } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
 import type { Tip } from "../world/witness.ts";
-import { type CutOffAs, CutOffNode, copy } from "./cut-off-node.ts";
+import { type CutOff, CutOffNode, copy } from "./cut-off-node.ts";
 import { LogStream, type StreamTold } from "./stream.ts";
 
 /** What becomes of an append that arrives. */
@@ -102,6 +102,11 @@ export class LogStore {
     return this.#breaks + (this.#moves.get(machine) ?? 0);
   }
 
+  /** The name of the node that leads, or that led last. */
+  get leader(): string {
+    return `leader ${this.#elections}`;
+  }
+
   get hasLeader(): boolean {
     return ![...this.#faults].some(({ stalled, down }) => stalled === true || down === true);
   }
@@ -133,7 +138,7 @@ export class LogStore {
   about(log: LogIdentity): StreamTold | undefined {
     const stream = this.find(log);
     if (stream === undefined) return undefined;
-    const copies = [copy(`leader ${this.#elections}`, true, 0), copy("second", false, 100), copy("third", false, 100)];
+    const copies = [copy(this.leader, true, 0), copy("second", false, 100), copy("third", false, 100)];
     return { ...stream.told(Math.max(stream.firstIndex - 1, stream.lastIndex - this.#lagging)), copies };
   }
 
@@ -143,9 +148,9 @@ export class LogStore {
   }
 
   /** The machine's node is cut off from now on, until the machine goes to another one. */
-  cutOff(machine: string, as: CutOffAs, nowMs: number): () => void {
+  cutOff(machine: string, how: CutOff, nowMs: number): () => void {
     const { streams } = this.backup();
-    this.#cutOff.set(machine, new CutOffNode(`${this.place}-cut-off`, streams, as, nowMs, this.#random));
+    this.#cutOff.set(machine, new CutOffNode(`${this.place}-cut-off`, streams, this.leader, how, nowMs, this.#random));
     return () => {
       this.#cutOff.delete(machine);
       this.#moves.set(machine, (this.#moves.get(machine) ?? 0) + 1);

@@ -48,6 +48,12 @@ export function believeAnyNode(real: LogEnd): RegionLog {
   return instead(real, { lastIndex: (signal) => real.lastIndexByHearsay(signal) });
 }
 
+/** The log's leader is trusted for as long as NATS's own timeout rules out an election. */
+export function ignoreReadLeases(real: LogEnd): RegionLog {
+  real.ignoreReadLeases();
+  return real;
+}
+
 /** Snapshots leave out the evaluations. */
 export function forgetEvaluations(real: RegionLog): RegionLog {
   return instead(real, {

@@ -19,7 +19,14 @@ import {
 } from "./apply.ts";
 import { boast, neverSync, overlookLoss } from "./disks.ts";
 import { drainAtOnce, failBackAtOnce, needNoMajority, neverFailBack, takeOverNothing } from "./failover.ts";
-import { admitOldVersions, believeAnyNode, blankRecords, forgetEvaluations, renameRetries } from "./log.ts";
+import {
+  admitOldVersions,
+  believeAnyNode,
+  blankRecords,
+  forgetEvaluations,
+  ignoreReadLeases,
+  renameRetries,
+} from "./log.ts";
 import {
   keepShare,
   multiplyBadVersion,
@@ -102,6 +109,13 @@ function leadingNodeCutOff(seed: number): Plan {
   };
 }
 
+/** The same again and again, and each time the other servers start an election as soon as they may. */
+export function earlyElections(seed: number): Plan {
+  const cut = { kind: "nats-node-cut-off", as: "leader", isEarly: true, electionMs: 100, forMs: 3000 } as const;
+  const faults = [0, 1, 2].map((n) => ({ ...cut, machine: `eu-server${n}`, atMs: 6000 + 6000 * n }));
+  return { ...leadingNodeCutOff(seed), faults };
+}
+
 /** Many workers, far from the log, over little room. */
 function racingWorkers(seed: number): Plan {
   const plan = planOf(seed);
@@ -162,6 +176,7 @@ export const MUTANTS: readonly Mutant[] = [
     { log: believeAnyNode },
     from(6, leadingNodeCutOff),
   ),
+  mutant("a leader is trusted without read leases", ["linearizable"], { log: ignoreReadLeases }, earlyElections),
   mutant("a periodic launch records no tick", ["periodic"], { apply: forgetTick }),
   mutant("a wake-up of blocking queries is lost", ["blocking"], { apply: loseWakeUp }),
   mutant(
