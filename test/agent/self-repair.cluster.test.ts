@@ -1,6 +1,6 @@
 // A region whose servers run their own NATS recovers without an operator, and its health tells the truth meanwhile.
 // The tests mostly wait for NATS's timers, so they run side by side.
-import { cpSync, rmSync } from "node:fs";
+import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
@@ -163,6 +163,24 @@ describe.concurrent("three servers", () => {
     await untilHealthy(three, RESET_MS);
     await others[0].crash();
     await put(damaged, "after");
+    await expectVariables(damaged, written);
+  });
+
+  test("a damaged sequence number keeps nats-server from starting: it gets an empty store", SLOW, async () => {
+    await using machines = new Machines();
+    const three = await machines.three();
+    const [damaged] = three;
+    await startAll(three);
+    const written = await putMany(damaged, 5);
+    await untilHealthy(three);
+    await damaged.stop();
+    const [block = ""] = filesOf(damaged, LOG_BLOCKS);
+    const bytes = readFileSync(block);
+    // The highest byte of the second record's sequence number.
+    flipBit(block, (bytes.readUInt16LE(0) + 11.5) / bytes.length);
+    await damaged.launch();
+    await logged(damaged, "nats-server cannot use its store");
+    await untilHealthy(three, RESET_MS);
     await expectVariables(damaged, written);
   });
 

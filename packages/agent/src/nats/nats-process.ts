@@ -76,6 +76,16 @@ export class NatsProcess {
     if (failure !== undefined) throw new Error(failure);
   }
 
+  /** Kills it, as having failed on its store, unless it is ready in time. */
+  limitStart(limitMs: number): void {
+    const late = setTimeout(() => {
+      this.#storeFailure ??= `it was not ready after ${Math.round(limitMs / 1000)} s`;
+      this.kill();
+    }, limitMs);
+    const cancel = (): void => clearTimeout(late);
+    this.ready.then(cancel, cancel);
+  }
+
   kill(): void {
     this.#child.kill("SIGKILL");
   }

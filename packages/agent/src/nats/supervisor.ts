@@ -18,6 +18,12 @@ const PORT_LOOK_MS = 50;
 /** A nats-server that panics this often in a row, each time within a minute of its start, has a store that it cannot replay. */
 const CRASHES_MAX = 3;
 const CRASH_WITHIN_MS = 60_000;
+/**
+ * A damaged sequence number has nats-server note billions of records as deleted. So its start on a damaged store is limited
+ * to this time, plus a multiple of what it took to read the whole store.
+ */
+const DAMAGED_START_MS = 10_000;
+const DAMAGED_START_SCRUBS = 10;
 
 export interface SupervisorNeeds {
   readonly binary: string;
@@ -119,15 +125,17 @@ export class Supervisor {
   }
 
   #spawn(): Promise<void> {
-    const { settings, store, logger } = this.#needs;
+    const { settings, store, clock, logger } = this.#needs;
     return this.#inTurn(async () => {
       await this.#untilPortIsFree();
       await this.#untilDiskHasRoom();
       await this.#whileStopped?.();
       this.#whileStopped = undefined;
+      const scrubbingMs = clock.monotonicMs();
       // Before nats-server gets to cut a damaged block.
       await store.scrub();
-      await this.#launch().catch(async (error: unknown) => {
+      const limitMs = DAMAGED_START_MS + DAMAGED_START_SCRUBS * (clock.monotonicMs() - scrubbingMs);
+      await this.#launch(store.damage === undefined ? undefined : limitMs).catch(async (error: unknown) => {
         const failure = this.#process?.storeFailure;
         if (failure === undefined || !(await store.hasRoom())) throw error;
         await this.#discardStore(failure);
@@ -139,12 +147,13 @@ export class Supervisor {
     });
   }
 
-  async #launch(): Promise<void> {
+  async #launch(limitMs?: number): Promise<void> {
     const { binary, expected, logger, prepare } = this.#needs;
     this.#process = undefined;
     // A new cluster takes its size from the number of routes. The node needs the real ones before its first campaign.
     const routes = (await prepare()).slice(0, expected - 1);
     this.#process = new NatsProcess(binary, await this.#write(expected - routes.length, routes), logger);
+    if (limitMs !== undefined) this.#process.limitStart(limitMs);
     this.#clientPort = await this.#process.ready;
   }
 
