@@ -65,3 +65,14 @@ test("NATS bus: a subject that the asking process serves itself, is asked here, 
   await one.flush();
   expect(await ask()).toBe("there");
 });
+
+test("NATS bus: a request to a process that hangs, fails as soon as the asking one serves the subject", async () => {
+  const [one, two] = [await connected(), await connected()];
+  const [here, there] = [one, two].map((it) => createNatsBus(it, "moved", { clock, logger }));
+  const ever = new AbortController().signal;
+  there?.serve("s", () => new Promise(() => undefined), ever);
+  await two.flush();
+  const asked = here?.request("s", new Uint8Array(1), 60_000);
+  here?.serve("s", async (payload) => payload, ever);
+  await expect(asked).rejects.toThrow("s has moved to this process");
+});

@@ -15,6 +15,9 @@ const QUEUE = "serve";
  *
  * A request for what this process serves itself does not leave it: mostly it is the leader's own worker that
  * waits for its broker, and an evaluation would spend more time on the way to NATS and back than it is thought about.
+ *
+ * When this process begins to serve a subject, its pending requests for it fail, so that the callers ask again. They went to
+ * the previous leader, which stays subscribed if it hangs.
  */
 export function createNatsBus(
   connection: NatsConnection,
@@ -26,6 +29,8 @@ export function createNatsBus(
   const here = createLocalBus(clock, logger);
   /** How often this process serves each subject. */
   const servedHere = new Map<string, number>();
+  /** Each is told of a subject that this process begins to serve. */
+  const pending = new Set<(subject: string) => void>();
   const count = (subject: string, by: 1 | -1) => servedHere.set(subject, (servedHere.get(subject) ?? 0) + by);
 
   const fullSubject = (subject: string) => {
@@ -73,7 +78,11 @@ export function createNatsBus(
       const stops = signal === undefined ? [closing.signal] : [signal, closing.signal];
       return await new Promise<Uint8Array>((resolve, reject) => {
         const abort = () => reject(signal?.aborted ? signal.reason : closed());
+        const failIfMoved = (served: string) => {
+          if (served === subject) reject(new BusError("no-responders", `${subject} has moved to this process`));
+        };
         for (const stop of stops) stop.addEventListener("abort", abort, { once: true });
+        pending.add(failIfMoved);
         connection
           .request(full, payload, { timeout: timeoutMs })
           .then(
@@ -82,6 +91,7 @@ export function createNatsBus(
           )
           .finally(() => {
             for (const stop of stops) stop.removeEventListener("abort", abort);
+            pending.delete(failIfMoved);
           });
       });
     },
@@ -104,6 +114,7 @@ export function createNatsBus(
       if (signal.aborted || closing.signal.aborted) return;
       here.serve(subject, handle, signal);
       count(subject, 1);
+      for (const tell of pending) tell(subject);
       signal.addEventListener("abort", () => count(subject, -1), { once: true });
     },
 
