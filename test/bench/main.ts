@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { access } from "./access.ts";
 import { against } from "./against.ts";
 import { blocking } from "./blocking.ts";
+import { busy } from "./busy.ts";
 import { checkers } from "./checkers.ts";
 import { cluster } from "./cluster.ts";
 import { containerTimes } from "./containers.ts";
@@ -69,6 +70,7 @@ const SCENARIOS: readonly Scenario[] = [
   page,
   ...PACKAGE_SCRIPTS,
   outages,
+  busy,
   nomad,
 ];
 
