@@ -96,7 +96,8 @@ export function createServed(
     store: opened.local?.store,
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
-    keepsInterpolation: () => Math.max(replica.view.logVersion, membership.logVersion()) >= INTERPOLATION_LOG_VERSION,
+    keepsInterpolation: () =>
+      replica.view.logVersion >= INTERPOLATION_LOG_VERSION || membership.logVersion() >= INTERPOLATION_LOG_VERSION,
     feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
     forward,
     peers,
