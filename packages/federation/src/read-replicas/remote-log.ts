@@ -7,6 +7,8 @@ import type { Feed } from "./feed.ts";
 
 /** How long a poll for new entries blocks. On average, the replica of an idle region is half this old. */
 const WAIT_MS = 500;
+/** A replica that has caught up polls at most this often: a poll costs both regions more than a few entries do. */
+const POLL_EVERY_MS = 100;
 /** A poll that takes this much longer than `WAIT_MS` goes to another server. */
 const RESPONSE_MS = 3_000;
 /** Between two attempts, so that the return of a link is noticed at once. */
@@ -134,6 +136,8 @@ export class RemoteLog implements ReplicatedLog {
         // The server read `Last` at least `HeldMs` after the poll was sent, when it had not heard its log for `SilentMs`.
         if (index >= Math.max(response.Last, atLeast)) this.#complete(sentMs + response.HeldMs - response.SilentMs);
         isLogged = false;
+        const restMs = sentMs + POLL_EVERY_MS - clock.monotonicMs();
+        if (index >= response.Last && restMs > 0) await pause(clock, restMs, signal);
       } catch (err) {
         if (signal.aborted) return;
         if (!(err instanceof SteppeError)) throw err;
