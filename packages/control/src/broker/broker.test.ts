@@ -72,15 +72,38 @@ describe("broker", () => {
     expect(new Set([Token, ...More.map((it) => it.Token)]).size).toBe(3);
   });
 
-  test("two workers wait, nobody gets a second evaluation before the other has one", async () => {
+  test("two workers wait, the other gets what does not fit into the first one's batch", async () => {
     const { cluster, hand } = await led();
-    const answers = [hand.dequeue(5_000, "one", 16), hand.dequeue(5_000, "other", 16)];
+    const answers = [hand.dequeue(5_000, "one", 3), hand.dequeue(5_000, "other", 3)];
     await settle();
     await pause(cluster, true);
-    for (const id of ["a", "b", "c"]) await cluster.job(id, 1);
+    for (const id of ["a", "b", "c", "d"]) await cluster.job(id, 1);
     await pause(cluster, false);
     const given = (await Promise.all(answers)).map(({ Evaluation, More }) => (Evaluation ? 1 + More.length : 0));
-    expect(given).toEqual([2, 1]);
+    expect(given).toEqual([3, 1]);
+  });
+
+  test("evaluations overlap, those of the next 50 ms are handed out together", async () => {
+    const { cluster, hand, clock } = await led();
+    for (const id of ["a", "b"]) await cluster.job(id, 1);
+    await hand.dequeue(0, "hand", 16);
+    const answered = hand.dequeue(5_000, "hand", 16);
+    await settle();
+    for (const id of ["c", "d"]) await cluster.job(id, 1);
+    await clock.advance(50);
+    const { Evaluation, More } = await answered;
+    expect([Evaluation?.JobID, ...More.map(({ JobID }) => JobID)]).toEqual(["c", "d"]);
+  });
+
+  test("each evaluation comes after the end of the last, none waits", async () => {
+    const { cluster, hand } = await led();
+    for (const job of ["a", "b", "c"]) {
+      const answered = hand.dequeue(5_000, "hand", 16);
+      await settle();
+      const id = await cluster.job(job, 1);
+      expect((await answered).Evaluation?.ID).toBe(id);
+      await endEvaluation(cluster, await answered);
+    }
   });
 
   test("a large job fills a batch", async () => {

@@ -37,15 +37,6 @@ interface Delivery {
   readonly waitIndex: number;
 }
 
-/** What one request is answered with. */
-interface Batch {
-  readonly deliveries: Delivery[];
-  /**
-   * Allocations that their jobs ask for. With as many as a large job's it is full: another worker may be free earlier.
-   */
-  wanted: number;
-}
-
 /**
  * Hands out evaluations to workers during one term.
  *
@@ -55,6 +46,8 @@ interface Batch {
  *    evaluations and allocations, so that no plan is made without the last one in sight.
  * 3. While operators pause it, it hands out nothing, and goes on with all else.
  * 4. An acknowledgement counts only for what the log says; an evaluation still open is delivered again.
+ * 5. A batch costs messages and a log entry however small it is. So when evaluations overlap and do not fill a batch,
+ *    the next ones are gathered for `gatherMs`. Evaluations that come one after the other's end never wait.
  */
 export class Broker {
   readonly #term: number;
@@ -68,6 +61,8 @@ export class Broker {
   readonly #acks: Map<string, { readonly id: string; readonly gone: Alarm }> = new Map();
   #waiters: Waiter[] = [];
   #conflictsAtMs: number;
+  /** While set, nothing is handed out. */
+  #gathersUntilMs: number | undefined;
   /** Until when `run` sleeps unless it is rung; on the monotonic clock. */
   #wakesAtMs: number = Number.POSITIVE_INFINITY;
 
@@ -149,7 +144,8 @@ export class Broker {
     const { clock } = this.#needs;
     const untilWallMs = (this.#open.delayed.nextDueNs() - clock.wallNs()) / 1e6;
     const waiters = this.#waiters.map(({ untilMs }) => untilMs);
-    const dueMs = Math.min(this.#open.queue.nextDueMs(), this.#conflictsAtMs, ...waiters);
+    const gatheredMs = this.#gathersUntilMs ?? Number.POSITIVE_INFINITY;
+    const dueMs = Math.min(this.#open.queue.nextDueMs(), this.#conflictsAtMs, gatheredMs, ...waiters);
     return Math.min(dueMs - clock.monotonicMs(), untilWallMs);
   }
 
@@ -174,36 +170,33 @@ export class Broker {
     });
   }
 
-  /**
-   * First come, first served, in rounds: nobody gets a second one before all have one. One whose time is up gets an
-   * empty answer.
-   */
+  /** First come, first served. One whose time is up gets an empty answer. */
   #answerWaiters(nowMs: number): void {
-    const given = this.#deliverInRounds(nowMs);
-    this.#waiters = this.#waiters.filter((waiter) => {
-      const batch = given.get(waiter);
-      if (batch !== undefined) waiter.answer(responseOf(batch, this.#term));
-      else if (nowMs >= waiter.untilMs) waiter.answer(BrokerDequeueResponse.create());
+    if (nowMs >= (this.#gathersUntilMs ?? nowMs)) this.#gathersUntilMs = undefined;
+    this.#waiters = this.#waiters.filter(({ request, untilMs, answer }) => {
+      const batch = this.#gathersUntilMs === undefined ? this.#nextBatch(request, nowMs) : [];
+      if (batch.length > 0) answer(responseOf(batch, this.#term));
+      else if (nowMs >= untilMs) answer(BrokerDequeueResponse.create());
       else return true;
       return false;
     });
   }
 
-  #deliverInRounds(nowMs: number): Map<Waiter, Batch> {
-    const given = new Map<Waiter, Batch>();
-    for (let takers = this.#waiters; takers.length > 0; ) {
-      takers = takers.filter((waiter) => {
-        const delivery = this.#deliver(waiter.request, nowMs);
-        if (delivery === undefined) return false;
-        const { Namespace, JobID } = delivery.evaluation;
-        const batch: Batch = given.get(waiter) ?? { deliveries: [], wanted: 0 };
-        batch.deliveries.push(delivery);
-        batch.wanted += wantedBy(this.#needs.view.jobs.get(Namespace, JobID));
-        given.set(waiter, batch);
-        return batch.deliveries.length < waiter.request.Max && batch.wanted < LARGE;
-      });
-    }
-    return given;
+  /** It is full with as many allocations as a large job's: another worker may be free earlier. */
+  #nextBatch(request: BrokerDequeueRequest, nowMs: number): Delivery[] {
+    const batch: Delivery[] = [];
+    let wanted = 0;
+    do {
+      const delivery = this.#deliver(request, nowMs);
+      if (delivery === undefined) {
+        // Rule 5.
+        if (batch.length > 0 && this.#open.queue.unacked > 1) this.#gathersUntilMs = nowMs + this.#settings.gatherMs;
+        break;
+      }
+      batch.push(delivery);
+      wanted += wantedBy(this.#needs.view.jobs.get(delivery.evaluation.Namespace, delivery.evaluation.JobID));
+    } while (batch.length < request.Max && wanted < LARGE);
+    return batch;
   }
 
   #deliver(request: BrokerDequeueRequest, nowMs: number): Delivery | undefined {
@@ -262,7 +255,7 @@ export class Broker {
   }
 }
 
-function responseOf({ deliveries: [first, ...others] }: Batch, Term: number): BrokerDequeueResponse {
+function responseOf([first, ...others]: readonly Delivery[], Term: number): BrokerDequeueResponse {
   return BrokerDequeueResponse.create({
     ...(first && { Evaluation: first.evaluation, Token: first.token, WaitIndex: first.waitIndex }),
     Term,

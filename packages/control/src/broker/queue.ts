@@ -144,6 +144,11 @@ export class EvaluationQueue {
     return best.evaluation;
   }
 
+  /** How many are out. */
+  get unacked(): number {
+    return this.#outstanding.size;
+  }
+
   /** Whether there is anything to hand out to a worker of these types. */
   hasReady(types: readonly string[]): boolean {
     return this.#best(types) !== undefined;

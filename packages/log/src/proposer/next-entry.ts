@@ -22,8 +22,16 @@ export interface Ahead {
   readonly failed: boolean;
 }
 
+/** Many callers whose commands were in the last entry. Most of them write again as soon as they are answered. */
+export interface Crowd {
+  /** The next entry waits for as many commands, but no longer than this. */
+  readonly commands: number;
+  readonly untilMs: number;
+}
+
 export interface Standing {
   readonly queue: readonly Queued[];
+  readonly crowd: Crowd | undefined;
   readonly nowMs: number;
   /** When the last entry was sent. */
   readonly sentMs: number;
@@ -43,15 +51,19 @@ export interface EntryOptions {
   /** How long after an entry what is deferrable waits for another to go with, and how many bytes of it wait. */
   readonly gatherMs: number;
   readonly gatherBytes: number;
+  /** So many callers in one entry are a crowd, and so long after their answers they are waited for. */
+  readonly crowdMin: number;
+  readonly lingerMs: number;
 }
 
 /** When the next entry is to be sent; infinite when something else has to happen first. */
-export function nextEntryMs({ queue, nowMs, sentMs, senders, ahead }: Standing, options: EntryOptions): number {
+export function nextEntryMs({ queue, crowd, nowMs, sentMs, senders, ahead }: Standing, options: EntryOptions): number {
   if (queue.length === 0 || senders > 1) return Number.POSITIVE_INFINITY;
   if (senders === 1) {
     const isWell = ahead !== undefined && !ahead.failed && nowMs - ahead.sinceMs < options.slowMs;
     if (!isWell || 2 * queue.length < ahead.commands) return Number.POSITIVE_INFINITY;
   }
+  if (crowd !== undefined && queue.length < crowd.commands && nowMs < crowd.untilMs) return crowd.untilMs;
   let size = 0;
   for (const { bytes, deferrable } of queue) {
     size += bytes.length;
@@ -92,4 +104,9 @@ export function isDeferrable(kind: CommandKind): boolean {
     default:
       return false;
   }
+}
+
+/** Whether the answer to a command is likely to bring another one. Plans and reports come when there is work. */
+export function isRecurring(kind: CommandKind): boolean {
+  return kind.$case !== "ApplyPlan" && !isDeferrable(kind);
 }

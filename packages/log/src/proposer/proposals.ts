@@ -43,6 +43,8 @@ export interface Proposal {
   readonly conflicts: Conflicts;
   /** It may wait for others to go with. */
   readonly deferrable: boolean;
+  /** Its caller may well write again as soon as it is answered. */
+  readonly recurring: boolean;
   /** Its entry ends with the version marker. */
   readonly marked: boolean;
   readonly callers: Caller[];
@@ -80,7 +82,7 @@ export class Proposals {
   }
 
   add(given: Omit<Proposal, "callers" | "state" | "place">): Proposal {
-    const { requestId, isNamed, bytes, conflicts, deferrable, marked } = given;
+    const { requestId, isNamed, bytes, conflicts, deferrable, recurring, marked } = given;
     const place = this.#count++;
     const proposal: Proposal = {
       requestId,
@@ -88,6 +90,7 @@ export class Proposals {
       bytes,
       conflicts,
       deferrable,
+      recurring,
       marked,
       callers: [],
       state: "queued",

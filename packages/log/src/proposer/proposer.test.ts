@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Random, SteppeError, silentLogger } from "@steppe/model";
-import { AllocationUpdate, Command, type CommandPiece, Job, Outcome, RegisterJob } from "@steppe/proto";
+import { AllocationUpdate, Command, type CommandPiece, Job, Outcome, Plan, RegisterJob } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
 import { createStepClock, settle } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -133,6 +133,45 @@ describe("proposer", () => {
       expect(log.appends.length).toBe(expected);
     }
     expect(requestIds(log.appends[1])).toEqual(["r6", "r7", "r8"]);
+  });
+
+  test("crowd: the next entry waits until all of it have written again", async () => {
+    const { log, proposer } = world();
+    const answered = Array.from({ length: 8 }, () => proposer.propose(kind()));
+    await settle();
+    log.appends[0]?.store();
+    await Promise.all(answered);
+    for (let i = 0; i < 8; i++) {
+      expect(log.appends.length).toBe(1);
+      void proposer.propose(kind());
+      await settle();
+    }
+    expect(requestIds(log.appends[1]).length).toBe(8);
+  });
+
+  test("crowd: does not come back, a write waits 10 ms from its answers", async () => {
+    const { log, clock, proposer } = world();
+    for (let i = 0; i < 8; i++) void proposer.propose(kind());
+    await settle();
+    void proposer.propose(kind());
+    log.appends[0]?.store();
+    await settle();
+    await clock.advance(9);
+    expect(log.appends.length).toBe(1);
+    await clock.advance(1);
+    await settle();
+    expect(requestIds(log.appends[1])).toEqual(["r9"]);
+  });
+
+  test("crowd: plans are none, the next write goes at once", async () => {
+    const { log, proposer } = world();
+    const plans = Array.from({ length: 8 }, () => proposer.propose({ $case: "ApplyPlan", value: Plan.create() }));
+    await settle();
+    log.appends[0]?.store();
+    await Promise.all(plans);
+    void proposer.propose(kind());
+    await settle();
+    expect(requestIds(log.appends[1])).toEqual(["r9"]);
   });
 
   test("second entry: none behind a slow one", async () => {

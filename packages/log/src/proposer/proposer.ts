@@ -19,6 +19,8 @@
  * 7. While nothing is heard of the log, what was not sent is refused at once, and not at its deadline: this
  *    process may be cut off alone, and another server take it in time.
  * 8. A command that is too large for an entry is cut into pieces, each an entry. Nothing is done before the last one.
+ * 9. After the entry of a crowd, the next one waits until it is as large: for `gatherMs` from when that entry was sent,
+ *    or `lingerMs` from when its callers were answered. Otherwise the first to come back would each take an entry.
  */
 
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
@@ -28,7 +30,15 @@ import { AppendError, PayloadTooLargeError, type ReplicatedLog, SILENCE_MAX_MS }
 import { conflictsOf } from "./conflicts.ts";
 import { DeadlineAlarm } from "./deadline-alarm.ts";
 import { cutCommand, encodeCommand, encodeEntry, entrySizeOf } from "./entry-bytes.ts";
-import { type Ahead, type EntryOptions, isDeferrable, nextEntryLength, nextEntryMs } from "./next-entry.ts";
+import {
+  type Ahead,
+  type Crowd,
+  type EntryOptions,
+  isDeferrable,
+  isRecurring,
+  nextEntryLength,
+  nextEntryMs,
+} from "./next-entry.ts";
 import { type Batch, type CommandKind, noQuorum, type Proposal, Proposals } from "./proposals.ts";
 import { needsVersionMarker, VERSION_MARKER } from "./version-marker.ts";
 
@@ -78,6 +88,8 @@ const DEFAULTS: ProposerOptions = {
   slowMs: 250,
   gatherMs: 50,
   gatherBytes: 32 * 1024,
+  crowdMin: 8,
+  lingerMs: 10,
   silenceMaxMs: SILENCE_MAX_MS,
   retryMinMs: 20,
   // A NATS cluster elects a stream leader in a few seconds; this is not to add to it.
@@ -131,6 +143,7 @@ class LogProposer implements Proposer {
   #beginning = false;
   /** When the last entry was sent, on the monotonic clock. */
   #sentMs = Number.NEGATIVE_INFINITY;
+  #crowd: Crowd | undefined;
   #warnedMs = Number.NEGATIVE_INFINITY;
   #inDoubt = false;
   readonly #underWay: UnderWay[] = [];
@@ -180,7 +193,18 @@ class LogProposer implements Proposer {
 
   #answer({ index, entry, outcomes }: Applied<unknown>): void {
     const batch = this.#proposals.applied(entry.Commands, index, outcomes);
-    if (batch !== undefined) this.#underWay.find((sent) => sent.batch === batch)?.seenApplied();
+    if (batch === undefined) return;
+    this.#underWay.find((sent) => sent.batch === batch)?.seenApplied();
+    this.#expectAgain(batch, this.#queue, this.#options.lingerMs);
+    if (this.#queue.length > 0) this.#go();
+  }
+
+  /** Rule 9. `others` wait already, and go with those who come back. */
+  #expectAgain(batch: Batch, others: Batch, ms: number): void {
+    const callers = batch.filter(({ recurring }) => recurring).length;
+    if (callers < this.#options.crowdMin) return;
+    const commands = callers + others.filter(({ recurring }) => recurring).length;
+    this.#crowd = { commands, untilMs: this.#clock.monotonicMs() + ms };
   }
 
   #stop(error: Error): void {
@@ -214,6 +238,7 @@ class LogProposer implements Proposer {
       bytes,
       conflicts: conflictsOf(kind),
       deferrable: isDeferrable(kind),
+      recurring: isRecurring(kind),
       marked: needsVersionMarker(kind, rememberLong),
     });
     this.#queue.push(proposal);
@@ -243,7 +268,10 @@ class LogProposer implements Proposer {
   #dueMs(senders: number): number {
     const nowMs = this.#clock.monotonicMs();
     const [ahead] = this.#underWay;
-    return nextEntryMs({ queue: this.#queue, nowMs, sentMs: this.#sentMs, senders, ahead }, this.#options);
+    return nextEntryMs(
+      { queue: this.#queue, nowMs, crowd: this.#crowd, sentMs: this.#sentMs, senders, ahead },
+      this.#options,
+    );
   }
 
   async #run(): Promise<void> {
@@ -312,6 +340,7 @@ class LogProposer implements Proposer {
     const payload = encodeEntry(this.#clock.wallNs(), commands);
     if (piece === undefined) this.#proposals.send(batch);
     this.#sentMs = this.#clock.monotonicMs();
+    this.#expectAgain(batch, [], this.#options.gatherMs);
     const entry: UnderWay = {
       batch,
       commands: commands.length,
