@@ -3,8 +3,8 @@
 import { openLocalRegion } from "@steppe/agent/internal";
 import { Queued } from "@steppe/federation";
 import { HOUR, silentLogger } from "@steppe/model";
-import { EventStreamRequest, JobEvaluateRequest, QueryOptions } from "@steppe/proto";
-import { afterAll, expect, test } from "vitest";
+import { EventStreamRequest, JobEvaluateRequest, JobGetRequest, QueryOptions } from "@steppe/proto";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { apiOver } from "./api.ts";
 import type { ApiRequest, ApiResponse } from "./messages.ts";
 import type { Unary } from "./method.ts";
@@ -63,4 +63,16 @@ test("the writes that a release may have stored in its queue, can still be run",
   expect(queueable).toEqual(
     Object.entries(stored).flatMap(([service, names]) => names.split(" ").map((it) => `${service}.${it}`)),
   );
+});
+
+test("identical reads of another region that arrive together are forwarded once; a later one, or another token's, is not", async () => {
+  const forwarded = vi.spyOn(eu.services.jobs, "get");
+  onTestFinished(() => forwarded.mockRestore());
+  const get = (Query: Partial<QueryOptions> = {}) =>
+    us.services.jobs.get(JobGetRequest.create({ JobID: "web", Query: { Region: "eu", ...Query } }), call);
+  const together = [get(), get(), get({ AuthToken: "other" })];
+  await Promise.resolve();
+  expect(forwarded.mock.calls.map(([{ Query }]) => Query?.AuthToken)).toEqual(["", "other"]);
+  await Promise.all([...together, get()]);
+  expect(forwarded).toHaveBeenCalledTimes(3);
 });

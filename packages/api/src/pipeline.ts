@@ -87,7 +87,10 @@ const readReplica: Step = (here, method, request, call) => {
 
 const forward: Step = (here, method, request, call) => {
   const remote = remoteServices(here, request);
-  return remote === undefined ? authorize(here, method, request, call) : method.callOn(remote, request, call);
+  if (remote === undefined) return authorize(here, method, request, call);
+  const send = (sent: Call) => method.callOn(remote, request, sent);
+  const isShared = (method.kind === "read" || method.kind === "list") && request.Query?.MinQueryIndex === 0;
+  return isShared ? here.sharedReads.read(method.name, request, call, send) : send(call);
 };
 
 const authorize: Step = (here, method, request, call) => {

@@ -29,6 +29,7 @@ import { Callers } from "./access/callers.ts";
 import type { GuardParts } from "./access/guard.ts";
 import { createEvents } from "./events/event-source.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
+import { SharedReads } from "./shared-reads.ts";
 
 /** What the API needs of the server that it runs in. */
 export interface ApiParts {
@@ -71,6 +72,7 @@ export interface ApiParts {
 /** This region, as handlers and the pipeline use it. */
 export interface Region extends ApiParts, GuardParts, QueueParts {
   readonly reader: Reader;
+  readonly sharedReads: SharedReads;
   readonly events: RegionServices["events"];
   readonly globalWrites: GlobalWrites;
   readonly jobLimits: JobLimits;
@@ -97,6 +99,7 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
     view,
     writer,
     reader: createReader(replica, clock, () => random.fraction()),
+    sharedReads: new SharedReads(),
     callers: new Callers(view, clock, parts.keys?.identities),
     events: createEvents(replica, clock, parts.store),
     globalWrites: createGlobalWrites(view, writer, config.region, asServer, (name) => regions.knows(name)),
