@@ -15,49 +15,74 @@ if (process.argv[2] === undefined) rmSync(dist, { recursive: true, force: true }
 else refuseUsedFolder(dist);
 /** Doors of our packages only pass on: who takes one function through them does not load all that is behind. */
 const door = new RegExp(`^${RegExp.escape(join(root, "packages"))}/.*/index\\.[jt]s$`);
-const bundle = await rolldown({
-  input: {
-    steppe: join(root, "packages/cli/src/main.ts"),
-    testing: join(root, "packages/library/src/index.ts"),
-    // The file of a thread or process is named by the code, and lies beside it.
-    "embedded-thread": join(root, "packages/log/src/embedded/embedded-thread.ts"),
-    "copies-process": join(root, "packages/agent/src/copies-process.ts"),
-    "fetch-process": join(root, "packages/client/src/artifacts/fetch-process.ts"),
-    "watchdog-process": join(root, "packages/client/src/fence/watchdog-process.ts"),
-    "job-file-process": join(root, "packages/job-files/src/job-file-process.ts"),
-    "router-process": join(root, "packages/cluster/src/backends/docker/router/router-process.ts"),
-    "emulator-process": join(root, "packages/cluster/src/backends/docker/emulator/emulator-process.ts"),
-    "emulator-thread": join(root, "packages/cluster/src/network/emulator-thread.ts"),
-    "hub-process": join(root, "packages/cluster/src/backends/process/hub/hub-process.ts"),
-    "host-socket-thread": join(root, "packages/cluster/src/backends/process/hub/host-socket-thread.ts"),
-    "snapshot-process": join(root, "packages/server/src/compaction/snapshot-process.ts"),
-    "proxy-thread": join(root, "packages/cluster/src/api-proxy/proxy-thread.ts"),
-    "caller-preload": join(root, "packages/cluster/src/backends/process/caller-preload.ts"),
-  },
-  platform: "node",
-  external: [
-    // Fastify loads these only for schemas and for `inject`, which the command never uses; each start would parse them.
-    "@fastify/ajv-compiler",
-    "@fastify/fast-json-stringify-compiler",
-    "light-my-request",
-    // An optional peer dependency: the library must use the same copy as its user.
-    "testcontainers",
-  ],
-  treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },
-  plugins: [bareBuiltins()],
-});
-const joined = await bundle.write({
-  dir: dist,
-  format: "esm",
-  entryFileNames: "[name].js",
-  comments: false,
-  // One character outside of ASCII, and V8 keeps the whole text with two bytes for each.
-  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
-});
+/** These run through `code-cache.ts`, because their start takes long. V8 can cache all that a script compiled, but not a module. */
+const CACHED_PROGRAMS = {
+  steppe: "packages/cli/src/main.ts",
+  "copies-process": "packages/agent/src/copies-process.ts",
+};
+const MODULES = {
+  "code-cache": "packages/runtime/src/code-cache.ts",
+  testing: "packages/library/src/index.ts",
+  // The file of a thread or process is named by the code, and lies beside it.
+  "embedded-thread": "packages/log/src/embedded/embedded-thread.ts",
+  "fetch-process": "packages/client/src/artifacts/fetch-process.ts",
+  "watchdog-process": "packages/client/src/fence/watchdog-process.ts",
+  "job-file-process": "packages/job-files/src/job-file-process.ts",
+  "router-process": "packages/cluster/src/backends/docker/router/router-process.ts",
+  "emulator-process": "packages/cluster/src/backends/docker/emulator/emulator-process.ts",
+  "emulator-thread": "packages/cluster/src/network/emulator-thread.ts",
+  "hub-process": "packages/cluster/src/backends/process/hub/hub-process.ts",
+  "host-socket-thread": "packages/cluster/src/backends/process/hub/host-socket-thread.ts",
+  "snapshot-process": "packages/server/src/compaction/snapshot-process.ts",
+  "proxy-thread": "packages/cluster/src/api-proxy/proxy-thread.ts",
+  "caller-preload": "packages/cluster/src/backends/process/caller-preload.ts",
+};
+
+const [scripts, esModules] = await Promise.all([
+  bundle(CACHED_PROGRAMS, ["@steppe/runtime/code-cache"], {
+    format: "cjs",
+    entryFileNames: "[name]-[hash].cjs",
+    chunkFileNames: "[name]-[hash].cjs",
+    strict: true,
+    dynamicImportInCjs: false,
+  }),
+  bundle(MODULES, [], { format: "esm", entryFileNames: "[name].js" }),
+]);
+for (const { name, fileName } of scripts.filter(({ isEntry }) => isEntry)) {
+  const lines = ['import { runChunk } from "./code-cache.js";', `runChunk(\`\${import.meta.dirname}/${fileName}\`);`];
+  writeFileSync(join(dist, `${name}.js`), `${lines.join("\n")}\n`);
+}
 const ofPage = await buildPage(join(dist, "ui"));
-const modules = joined.output.flatMap(({ moduleIds = [] }) => moduleIds);
+const modules = [...scripts, ...esModules].flatMap(({ moduleIds = [] }) => moduleIds);
 writeFileSync(join(dist, "LICENSES"), licencesOf([...modules, ...ofPage]));
 if (process.argv[2] === undefined) writePackageTypes(join(dist, "types"));
+
+/** Resolves with the chunks that it wrote. */
+async function bundle(entries, external, output) {
+  const build = await rolldown({
+    input: Object.fromEntries(Object.entries(entries).map(([name, file]) => [name, join(root, file)])),
+    platform: "node",
+    external: [
+      // Fastify loads these only for schemas and for `inject`, which the command never uses; each start would parse them.
+      "@fastify/ajv-compiler",
+      "@fastify/fast-json-stringify-compiler",
+      "light-my-request",
+      // An optional peer dependency: the library must use the same copy as its user.
+      "testcontainers",
+      ...external,
+    ],
+    treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },
+    plugins: [bareBuiltins()],
+  });
+  const written = await build.write({
+    ...output,
+    dir: dist,
+    comments: false,
+    // One character outside of ASCII, and V8 keeps the whole text with two bytes for each.
+    minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+  });
+  return written.output;
+}
 
 /**
  * Builtins without the module that Node makes for an `import`: it reads every export, and some of these are made when

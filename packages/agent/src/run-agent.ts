@@ -1,6 +1,6 @@
-import { flushCompileCache } from "node:module";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { createClock } from "@steppe/runtime";
+import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
 import { type Agent, startAgent } from "./agent.ts";
 import type { LoadedConfig } from "./config/index.ts";
@@ -48,8 +48,7 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
   const role = [agent.server && "server", agent.client && "client"].filter((it) => it !== undefined);
   const log = agent.server?.opened.settings.kind;
   logger.info({ http: agent.http, rpc: agent.rpc, role, log, node: agent.client?.nodeId }, "agent started");
-  // Node would write what it compiled when this process ends, and one that is killed writes nothing.
-  flushCompileCache();
+  saveCodeCache();
   void caughtUp(agent).finally(letHeapGrow);
   const end = await Promise.race([signalled, fatal.promise]);
   if (typeof end !== "string") logger.error({ err: end }, "fatal error; stopping the agent");

@@ -1,6 +1,7 @@
 import { LogGapError } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
 import { createClock, createRandom } from "@steppe/runtime";
+import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
 import { openRegion, openReplica, type ReplicaNeeds, startWorkers } from "@steppe/server";
 import { apply, DigestMismatchError } from "@steppe/state";
@@ -53,6 +54,7 @@ async function runOnce(
     { name: `${config.name}.${config.region}`, replica, bus, clock, random, logger },
   );
   logger.info({ name: config.name, region: config.region }, "worker started");
+  saveCodeCache();
   const end = await Promise.race([signalled, fatal.promise]);
   await workers.stop();
   await replica.close();

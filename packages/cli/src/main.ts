@@ -60,10 +60,19 @@ async function flush(stream: NodeJS.WriteStream): Promise<void> {
   if (stream.writableLength > 0) await new Promise((resolve) => stream.once("error", resolve).write("", resolve));
 }
 
-const exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
-  process.stderr.write(`steppe: ${error instanceof Error ? error.message : String(error)}\n`);
-  return 1;
+async function runAndExit(): Promise<void> {
+  const exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
+    process.stderr.write(`steppe: ${error instanceof Error ? error.message : String(error)}\n`);
+    return 1;
+  });
+  await Promise.all([flush(process.stdout), flush(process.stderr)]);
+  // Not left to end by itself: what failed may have left a timer or a socket behind.
+  process.exit(exitCode);
+}
+
+// A command that has nothing left to wait for, and has not returned, has failed.
+process.once("beforeExit", () => {
+  process.exitCode ||= 1;
 });
-await Promise.all([flush(process.stdout), flush(process.stderr)]);
-// Not left to end by itself: what failed may have left a timer or a socket behind.
-process.exit(exitCode);
+// The bundle is CommonJS, which has no top-level await.
+void runAndExit();

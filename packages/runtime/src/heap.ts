@@ -1,12 +1,30 @@
 // How much memory V8 keeps for a process that runs for long.
 import { setFlagsFromString } from "node:v8";
 
+/** Node has these compiled already, but V8 rejects that code once any of its flags has changed. */
+const BUILTINS = [
+  "assert",
+  "child_process",
+  "crypto",
+  "dns",
+  "fs/promises",
+  "http",
+  "http2",
+  "https",
+  "os",
+  "perf_hooks",
+  "timers/promises",
+  "worker_threads",
+  "zlib",
+];
+
 /**
  * While code and state are loaded nearly all that is made stays, so a large young generation of V8's heap would
  * only have it copied there first; and it stays large at rest, for a server that does little collects little. Held
  * small until then, it is 40 MB less. To be called before that code is imported.
  */
 export function holdHeap(): void {
+  for (const name of BUILTINS) process.getBuiltinModule(name);
   setFlagsFromString("--semi-space-growth-factor=1");
 }
 

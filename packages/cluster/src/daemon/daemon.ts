@@ -1,6 +1,7 @@
 // The background process that runs a cluster's proxies and control API. The cluster's processes outlive it.
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { ContainerCluster, type ContainerClusterState } from "../backends/docker/container-cluster.ts";
 import { Cluster, type ClusterState } from "../backends/process/cluster.ts";
 import type { BaseCluster } from "../base-cluster.ts";
@@ -106,7 +107,7 @@ async function serve(
     server.serve(new Controls(cluster), () => ending.abort("erase" satisfies Ending));
     // Any command replaces a daemon that has died.
     const dismiss = startWatchdog([...steppe, "cluster", "status", "-dir", folder]);
-    void report("ready");
+    void report("ready").then(saveCodeCache);
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
     dismiss();
   }

@@ -82,13 +82,19 @@ async function removeOld(folder: string): Promise<void> {
 
 function digestOf(root: string): string {
   const hash = createHash("sha256");
-  const packages = readdirSync(join(root, "packages"), { recursive: true, encoding: "utf8" }).sort();
-  const sources = packages.filter(
-    (name) => /\.(tsx?|js|css|html)$/.test(name) && !/node_modules|^ui\/dist|\.test\.ts$/.test(name),
-  );
-  for (const name of ["scripts/build.js", ...sources.map((source) => join("packages", source))]) {
-    const { size, mtimeMs } = statSync(join(root, name));
+  for (const name of ["scripts/build.js", ...sourcesIn(root, "packages")]) {
+    const { size, mtimeMs } = statSync(`${root}/${name}`);
     hash.update(`${name} ${size} ${mtimeMs}\n`);
   }
   return hash.digest("hex").slice(0, 16);
+}
+
+/** Not `readdirSync`'s own recursion, which calls `stat` for each entry and descends into `node_modules`. */
+function sourcesIn(root: string, folder: string): string[] {
+  return readdirSync(`${root}/${folder}`, { withFileTypes: true }).flatMap((entry) => {
+    const name = `${folder}/${entry.name}`;
+    if (/node_modules$|^packages\/ui\/dist$|\.test\.ts$/.test(name)) return [];
+    if (entry.isDirectory()) return sourcesIn(root, name);
+    return /\.(tsx?|js|css|html)$/.test(name) ? [name] : [];
+  });
 }

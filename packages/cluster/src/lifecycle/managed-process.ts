@@ -3,13 +3,13 @@
 // 1. Operations run one at a time. Only the wait for a start is outside that queue, so a kill can interrupt it.
 // 2. An operation sets the state that it intends at once, and ends by inspecting the backend, which may overrule it.
 // 3. When the queue is empty, a local process gets its signal synchronously, so that a test can time the fault.
+import { EventEmitter, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ApiListener } from "../api-proxy/api-proxy.ts";
 import { urlOf } from "../host/ports.ts";
 import type { AllocDir, ClusterProcess, LiveTask, ProcessState, Role } from "../process.ts";
 import { createSerial } from "../serial.ts";
 import type { ProcessPlan } from "../topology/topology.ts";
-import { until } from "../until.ts";
 import type { Backend, Inspection } from "./backend.ts";
 
 export interface Management {
@@ -38,6 +38,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   readonly #backend: B;
   readonly #management: Management;
   readonly #inOrder = createSerial();
+  readonly #changes = new EventEmitter();
   /** Of the process alone: the tasks of an agent that was killed can still be frozen. */
   #state: ProcessState;
   #isFrozen: boolean;
@@ -85,10 +86,8 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
       await this.backend.create();
     });
     const failure = (what: string): Error => new Error([`${this.id} ${what}:`, ...this.backend.lastLines].join("\n"));
-    const options = { timeoutMs: START_TIMEOUT_MS, pauseMs: 10, signal };
-    await until("it is ready", () => this.#isClosed || this.#state !== "starting", options).catch(() => {
+    if (!(await isInTime(this.#untilStartEnds(), START_TIMEOUT_MS, signal)))
       throw signal?.aborted ? signal.reason : failure(`was not ready within ${START_TIMEOUT_MS / 1000} s`);
-    });
     if (this.#state === "starting") throw new Error(`the cluster of ${this.id} is closed`);
     if (!UP.includes(this.#state)) throw failure("exited during startup");
   }
@@ -164,6 +163,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   /** Waits for the operations under way. Afterwards it cannot be started, so that it does not outlive its cluster. */
   close(): Promise<void> {
     this.#isClosed = true;
+    this.#changes.emit("change");
     this.#endGrace();
     return this.#inOrder(async () => await this.backend.close?.());
   }
@@ -180,6 +180,10 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
 
   protected change(operation: () => Promise<void>): Promise<void> {
     return this.#inOrder(() => operation().finally(() => this.#reconcile()));
+  }
+
+  async #untilStartEnds(): Promise<void> {
+    while (this.#state === "starting" && !this.#isClosed) await once(this.#changes, "change");
   }
 
   #kill(state: ProcessState, handleTasks: () => Promise<void>): Promise<void> {
@@ -218,13 +222,14 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
 
   #enter(state: ProcessState): void {
     this.#state = state;
+    this.#changes.emit("change");
     this.#management.onChange();
   }
 }
 
 /** Whether the promise resolves before the time is up or the signal aborts. */
-async function isInTime(promise: Promise<void>, ms: number, signal: AbortSignal): Promise<boolean> {
+async function isInTime(promise: Promise<void>, ms: number, signal?: AbortSignal): Promise<boolean> {
   const done = new AbortController();
-  const late = sleep(ms, false, { signal: AbortSignal.any([signal, done.signal]) }).catch(() => false);
+  const late = sleep(ms, false, { signal: AbortSignal.any([signal ?? done.signal, done.signal]) }).catch(() => false);
   return await Promise.race([promise.then(() => true), late]).finally(() => done.abort());
 }

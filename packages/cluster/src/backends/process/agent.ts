@@ -34,7 +34,7 @@ export function agentProgram(setup: AgentSetup): Program {
       await writeFile(file, `${JSON.stringify(configOf(setup), null, 2)}\n`, { mode: 0o600 });
       return [...(await steppeCommand()), command, "-config", file];
     },
-    env: { NODE_COMPILE_CACHE: join(cacheFolder(), "compile"), ...setup.env },
+    env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? join(cacheFolder(), "compile"), ...setup.env },
     rpc: address,
     ports: listener
       ? [{ listener, portIn: ({ msg, port }) => (msg === "gRPC listens" ? Number(port) : undefined) }]
