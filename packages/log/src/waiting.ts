@@ -47,8 +47,8 @@ export function createSignalGate(): SignalGate {
 /**
  * Between two long steps: resolves when the short requests that arrived during the first are answered. One turn of the
  * event loop does not do: it may end before sockets are polled again, and a second one before the handlers of what that
- * poll read, which the HTTP server defers by a turn of its own. Where time is stepped, nobody waits.
+ * poll read, which the HTTP server defers by a turn or two. Where time is stepped, nobody waits.
  */
 export async function giveWay({ afterTurn }: Pick<Clock, "afterTurn"> = { afterTurn: setImmediate }): Promise<void> {
-  for (let turn = 0; afterTurn !== undefined && turn < 3; turn++) await new Promise<void>(afterTurn);
+  for (let turn = 0; afterTurn !== undefined && turn < 4; turn++) await new Promise<void>(afterTurn);
 }
