@@ -115,7 +115,7 @@ test("imports between packages, point one way", () => {
         // These are for all, and have no clock in them.
         .filter(
           ([, , door]) =>
-            !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders", "/heap"].includes(door ?? ""),
+            !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders", "/heap", "/code-cache"].includes(door ?? ""),
         )
         .filter(([, target]) => target !== source.package && !MAY_SEE[source.package]?.includes(target ?? ""))
         .map(([, target]) => `${source.path} imports @steppe/${target}`),
@@ -125,7 +125,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -301,6 +301,7 @@ describe("agent configuration", () => {
 
     expect(warnings).toEqual([]);
     expect(config.managedNats).toEqual({
+      earlyElections: true,
       expected: 3,
       listen: { host: "0.0.0.0", port: 4648 },
       advertise: { host: "10.1.1.1", port: 4648 },
