@@ -6,13 +6,14 @@ import { inspect } from "node:util";
 import { regionNames } from "@steppe/log/internal";
 import { eventually } from "../kit/api.ts";
 import { FreshReads } from "../kit/fresh-reads.ts";
-import { cutRoutes, type Machine, Machines, type Treatment } from "../kit/machines.ts";
+import { type Machine, Machines } from "../kit/machines.ts";
 import { percentile } from "./live/rounds.ts";
 import { leaderOf, ok, replicated, STUCK_MS } from "./nomad/leader.ts";
 import {
+  cutOff,
   HUNG,
-  IMPATIENT_MS,
   KILLED,
+  LEASES_MS,
   type Loss,
   loseUnderLoad,
   type Registration,
@@ -23,8 +24,6 @@ import { type Cell, figure, median, type Scenario, type Table } from "./scenario
 const LOGS = join(import.meta.dirname, "../../.cache/bench");
 const REGION = "global";
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
-/** After a start or an election, servers grant no read leases for 5 s. Only under those can a read be stale. */
-const LEASES_MS = 5500;
 
 interface Case {
   readonly name: string;
@@ -80,10 +79,6 @@ function lossCase(name: string, count: number, loss: Loss): Case {
       return [writesMs, electionMs, schedulingMs];
     },
   };
-}
-
-function cutOff(how: Treatment): Loss {
-  return { clientTimeoutMs: IMPATIENT_MS, inject: async (victim, servers) => cutRoutes(victim, servers, how) };
 }
 
 export const outages: Scenario = {

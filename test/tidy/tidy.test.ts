@@ -115,7 +115,9 @@ test("imports between packages, point one way", () => {
         // These are for all, and have no clock in them.
         .filter(
           ([, , door]) =>
-            !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders", "/heap", "/code-cache"].includes(door ?? ""),
+            !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders", "/heap", "/code-cache"].includes(
+              door ?? "",
+            ),
         )
         .filter(([, target]) => target !== source.package && !MAY_SEE[source.package]?.includes(target ?? ""))
         .map(([, target]) => `${source.path} imports @steppe/${target}`),

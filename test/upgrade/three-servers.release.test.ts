@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { createAuthority } from "@steppe/certificates";
 import { Writer } from "@steppe/cluster";
 import { expect, test } from "vitest";
+import { loseLeader } from "../agent/elections.ts";
 import { expectVariables, put, SETTLED_MS, startAll, untilReplicas } from "../agent/replicated.ts";
+import { cutOff } from "../bench/nomad/steady-writes.ts";
 import { call, eventually } from "../kit/api.ts";
 import type { Machine } from "../kit/machines.ts";
 import { CURRENT, isOnOlderLog, releaseCommand } from "./releases.ts";
@@ -88,4 +90,25 @@ test.each([
   expect(writer.writes.filter(({ outcome }) => outcome !== "ok")).toEqual([]);
   for (const machine of three) await expectVariables(machine, acknowledged);
   expect(JSON.stringify(three.map(({ process }) => process.lines))).not.toMatch(/state digest|rebuilding the region/);
+});
+
+test(`no election is started early while a server of ${RELEASE} trusts the leader without a lease`, async () => {
+  const commands = new Map<string, string>();
+  await using machines = machinesOf((name) => commands.get(name) ?? old);
+  const three = await machines.three();
+  const restart = async (machine: Machine, steppe: string) => {
+    await machine.stop();
+    commands.set(machine.name, steppe);
+    await machine.start();
+    await untilOneCluster(three);
+  };
+  await startAll(three);
+  const leader = await untilReplicas(three);
+  const followers = three.filter((it) => it !== leader);
+  for (const machine of followers) await restart(machine, CURRENT);
+
+  expect(await loseLeader(three, cutOff("reject"))).toEqual({ lost: leader, isEarly: false });
+  expect((await loseLeader(three, cutOff("drop"))).isEarly).toBe(false);
+  await restart(leader, CURRENT);
+  expect((await loseLeader(three, cutOff("drop"))).isEarly).toBe(true);
 });

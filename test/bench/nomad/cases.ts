@@ -7,7 +7,7 @@ import { wrk } from "../live/wrk.ts";
 import { figure, median } from "../scenario.ts";
 import { ok, STUCK_MS } from "./leader.ts";
 import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
-import { HUNG, KILLED, type Loss, loseUnderLoad } from "./steady-writes.ts";
+import { HUNG, KILLED, LEASES_MS, type Loss, loseUnderLoad } from "./steady-writes.ts";
 
 /** Fewer than in other scenarios, since there are so many rows. */
 export const SECONDS = Number(process.env.BENCH_SECONDS ?? 3);
@@ -16,8 +16,6 @@ export const WARM_UP_SECONDS = 4 * SECONDS;
 export const CONNECTIONS = 32;
 /** Servers start their child processes meanwhile. */
 const SETTLE_MS = 3_000;
-/** Steppe's servers grant no read leases in their first 5 s, and so would have none to wait out. */
-const STARTED_MS = 5_000;
 const TASKS = { warmUp: 1, measured: 5 };
 /** Nomad's node agent reports once a second. Each start at another point of that second makes the median typical. */
 const REPORT_MS = 1_000;
@@ -127,7 +125,7 @@ function outage(what: string, loss: Loss): Case {
   return {
     rows: ["writes", "scheduling"].map((work) => `the leader's machine ${what}, no ${work} for, s`),
     async measure(region) {
-      await sleep(STARTED_MS);
+      await sleep(LEASES_MS);
       const { writesMs, schedulingMs } = await loseUnderLoad(loss, region.servers, await region.leader());
       return [writesMs / 1000, schedulingMs / 1000];
     },

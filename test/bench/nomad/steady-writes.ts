@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { type FailoverClient, until, Writer } from "@steppe/cluster";
 import { call } from "../../kit/api.ts";
 import { mockTaskJob } from "../../kit/jobs.ts";
-import type { Machine } from "../../kit/machines.ts";
+import { cutRoutes, type Machine, type Treatment } from "../../kit/machines.ts";
 import { STUCK_MS } from "./leader.ts";
 
 /** Between a client's writes, so times are exact to this. */
@@ -11,7 +11,9 @@ const PAUSE_MS = 25;
 /** Longer than a server takes to give up, so a write that hangs counts in full. */
 const TIMEOUT_MS = 15_000;
 /** Where a machine hangs. Nomad keeps a write that it has forwarded there waiting long after the election. */
-export const IMPATIENT_MS = 250;
+const IMPATIENT_MS = 250;
+/** After a start or an election, Steppe's servers grant no read leases for 5 s. A loss is at its worst under those. */
+export const LEASES_MS = 5500;
 const PATIENCE = { timeoutMs: STUCK_MS, pauseMs: 10 };
 
 export interface Registration {
@@ -91,6 +93,10 @@ export interface Loss {
 
 export const KILLED: Loss = { inject: (victim) => victim.crash().then(() => undefined) };
 export const HUNG: Loss = { clientTimeoutMs: IMPATIENT_MS, inject: async (victim) => victim.hang() };
+
+export function cutOff(how: Treatment): Loss {
+  return { clientTimeoutMs: IMPATIENT_MS, inject: async (victim, servers) => cutRoutes(victim, servers, how) };
+}
 
 /** Loses one of the servers while the others take writes. `lostAt` is by the wall clock, as in logs. */
 export async function loseUnderLoad(

@@ -309,6 +309,8 @@ describe("agent configuration", () => {
       rpcJoin: ["far:5647", "a:4647", "b:4647"],
       key: undefined,
     });
+    const off = compile(`${MINIMAL}${server}\nserver { early_elections = false }`);
+    expect(off.config.managedNats?.earlyElections).toBe(false);
     expect(compile(`${MINIMAL}${server}\nnats { servers = ["n"] }`).config.managedNats).toBeUndefined();
     expect(() => compile(`${MINIMAL}${server}\nserver { encrypt = "short" }`)).toThrow("16, 24 or 32 bytes in base64");
     expect(() => compile(`${MINIMAL}${server}\nports { serf = 4647 }`)).toThrow("ports.serf must differ");

@@ -44,6 +44,18 @@ describe("where the log ends", () => {
     expect(leader.knowsEnd(answer([100, 4000]))).toBe(false);
   });
 
+  test("told and believed only under the read leases of all replicas", () => {
+    let granted = ["a", "b", "c"];
+    const leader = new StreamLeader((nodes) => nodes.every((node) => granted.includes(node)));
+    const told = answer([100, 900]);
+    leader.answered(told);
+    leader.tookRecord(leader.term);
+    leader.believe(told, 0);
+    expect([leader.knowsEnd(told), leader.isBelieved(1)]).toEqual([true, true]);
+    granted = ["a", "b"];
+    expect([leader.knowsEnd(told), leader.isBelieved(1)]).toEqual([false, false]);
+  });
+
   test("a record sent before another leader was elected says nothing of that one", () => {
     const leader = new StreamLeader();
     leader.answered(answer([100, 900]));

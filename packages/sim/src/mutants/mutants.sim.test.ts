@@ -1,10 +1,11 @@
 // The judges judged: each deliberate bug must be found.
 import { expect, test } from "vitest";
 import { run } from "../run.ts";
-import { MUTANTS, type Mutant } from "./mutants.ts";
+import { earlyElections, MUTANTS, type Mutant } from "./mutants.ts";
 
 /** Seeds tried until one finds it. */
 const SEEDS_MAX = 40;
+const SLOW = { tags: ["slow"], timeout: 1_200_000 };
 
 /** One for each promise in docs/architecture.md that has a mutant, and for the lease, failover and singletons. */
 const IN_THE_GATE = [
@@ -12,6 +13,7 @@ const IN_THE_GATE = [
   "a replica applies other bytes than the log's",
   "plans are not checked",
   "a consistent read is stale",
+  "a leader is trusted without read leases",
   "a wake-up of blocking queries is lost",
   "fencing is ignored",
   "failover needs no majority",
@@ -25,6 +27,14 @@ const IN_THE_GATE = [
 test("the gate's mutants exist", () => {
   expect(MUTANTS.map(({ name }) => name)).toEqual(expect.arrayContaining(IN_THE_GATE));
 });
+
+test.each([1, 2, 3])(
+  "simulator: under read leases, early elections leave no read stale, seed %i",
+  SLOW,
+  async (seed) => {
+    expect((await run(earlyElections(seed))).failures).toEqual([]);
+  },
+);
 
 for (const mutant of MUTANTS) {
   const options = IN_THE_GATE.includes(mutant.name) ? {} : { tags: ["slow"] };

@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { ReadLeases } from "./read-leases.ts";
+
+const LONG_AGO = Number.NEGATIVE_INFINITY;
+
+test.each([0, 300, 10_000])("a request that takes %i ms: the holder's lease ends before the grantor's", (delayMs) => {
+  const [holder, grantor] = [new ReadLeases(LONG_AGO), new ReadLeases(LONG_AGO)];
+  expect(grantor.grant(delayMs)).toBe(true);
+  holder.received("a", 0);
+  expect(holder.areHeld(["a"], 1)).toBe(true);
+  // Even on a clock that is 5 % slower.
+  expect(holder.areHeld(["a"], 0.95 * grantor.grantedUntilMs)).toBe(false);
+});
+
+test("leases are held only with one from each node", () => {
+  const holder = new ReadLeases(LONG_AGO);
+  holder.received("a", 0);
+  expect(holder.areHeld(["a", "b"], 1)).toBe(false);
+  holder.received("b", 400);
+  expect([499, 500].map((nowMs) => holder.areHeld(["a", "b"], nowMs))).toEqual([true, false]);
+});
+
+test("none is granted for 5 s after an election was started", () => {
+  const grantor = new ReadLeases(LONG_AGO);
+  grantor.startedElection(1000);
+  expect([grantor.grant(5999), grantor.grant(6000)]).toEqual([false, true]);
+});
+
+test("a new process assumes that the last one has just granted a lease, or started an election", () => {
+  const grantor = new ReadLeases(1000);
+  expect(grantor.grantedUntilMs).toBeGreaterThan(1500);
+  expect([grantor.grant(5999), grantor.grant(6000)]).toEqual([false, true]);
+});
