@@ -4,12 +4,14 @@ import { availableParallelism } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { call } from "../kit/api.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
-import { replicated } from "./nomad/leader.ts";
+import { NEW_LOG_LEADER, replicated } from "./nomad/leader.ts";
 import { figure, type Scenario } from "./scenario.ts";
 
 const MINUTES = Number(process.env.BENCH_MINUTES ?? 60);
 const STALL_MS = 1000;
 const PAUSE_MS = 100;
+const EARLY_ELECTION = /starting an election/;
+const NEW_METADATA_LEADER = /Self is new/;
 
 export const busy: Scenario = {
   name: "busy",
@@ -22,21 +24,21 @@ export const busy: Scenario = {
     // Longer than the servers stay alert after their start.
     await sleep(10_000);
     const sinceMs = Date.now();
-    const logged = (text: string) =>
+    const logged = (pattern: RegExp) =>
       servers
         .flatMap(({ process }) => process.lines)
-        .filter(({ time, msg }) => msg.includes(text) && Date.parse(String(time)) >= sinceMs).length;
+        .filter(({ time, msg }) => pattern.test(msg) && Date.parse(String(time)) >= sinceMs).length;
     using _ = loadAllCores();
     let writes = 0;
     for (let minute = 1; minute <= MINUTES; minute++) {
       writes += await writeFor(servers, 60_000 - STALL_MS);
       using _stalled = servers[minute % servers.length]?.hang();
       await sleep(STALL_MS);
-      console.error(`minute ${minute} of ${MINUTES}: ${writes} writes, ${logged("starting an election")} elections`);
+      console.error(`minute ${minute} of ${MINUTES}: ${writes} writes, ${logged(EARLY_ELECTION)} early elections`);
     }
     writes += await writeFor(servers, 5000);
-    const counts = [MINUTES, writes, ...["starting an election", "new stream leader", "Self is new"].map(logged)];
-    const columns = ["minutes", "writes", "early elections", "new leaders of streams", "of the metadata group"];
+    const counts = [MINUTES, writes, ...[EARLY_ELECTION, NEW_LOG_LEADER, NEW_METADATA_LEADER].map(logged)];
+    const columns = ["minutes", "writes", "early elections", "new leaders of the log", "of the metadata group"];
     return [{ title: `Busy machines, of which one stalls for ${STALL_MS} ms`, columns, rows: [counts.map(figure)] }];
   },
 };

@@ -3,12 +3,11 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
-import { regionNames } from "@steppe/log/internal";
 import { eventually } from "../kit/api.ts";
 import { FreshReads } from "../kit/fresh-reads.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
 import { percentile } from "./live/rounds.ts";
-import { leaderOf, ok, replicated, STUCK_MS } from "./nomad/leader.ts";
+import { leaderOf, NEW_LOG_LEADER, ok, replicated, STUCK_MS } from "./nomad/leader.ts";
 import {
   cutOff,
   HUNG,
@@ -22,7 +21,6 @@ import {
 import { type Cell, figure, median, type Scenario, type Table } from "./scenario.ts";
 
 const LOGS = join(import.meta.dirname, "../../.cache/bench");
-const REGION = "global";
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
 
 interface Case {
@@ -89,7 +87,7 @@ export const outages: Scenario = {
     if (cases.length === 0) throw new Error(`BENCH_CASE matches none of: ${CASES.map(({ name }) => name).join(", ")}`);
     // The same machines throughout, since the ports of a process are never given back.
     await using machines = new Machines();
-    const servers = await machines.three(REGION);
+    const servers = await machines.three();
     const times: Table["rows"] = [];
     const safety: Table["rows"] = [];
     for (const it of cases) {
@@ -172,12 +170,11 @@ async function restartUnderLoad(
   return writes.longestPauseMs(from);
 }
 
-/** When the log's stream first had a leader again. Other streams hold their own elections. */
+/** When the log's stream first had a leader again. */
 function electedAt(servers: readonly Machine[], since: number): number {
-  const election = new RegExp(`JetStream cluster new stream leader for .* ${regionNames(REGION).stream}['@]`);
   const times = servers
     .flatMap(({ process }) => process.lines)
-    .filter(({ nats, msg }) => nats && election.test(msg))
+    .filter(({ nats, msg }) => nats && NEW_LOG_LEADER.test(msg))
     .map(({ time }) => Date.parse(String(time)))
     .filter((time) => time >= since);
   if (times.length === 0) throw new Error("writes resumed, but no nats-server logged an election");

@@ -4,6 +4,9 @@ import type { Machine } from "../../kit/machines.ts";
 /** A region that takes longer to start, to elect or to catch up is stuck. */
 export const STUCK_MS = 60_000;
 
+/** What nats-server logs when it leads the log of the region "global". Each snapshot's stream gets a first leader too. */
+export const NEW_LOG_LEADER = /JetStream cluster new stream leader for .* STEPPE_global['@]/;
+
 interface Replica {
   /** `name.region`. */
   readonly Node: string;
