@@ -11,8 +11,8 @@ const SLOW = { tags: ["slow"], timeout: 240_000 };
 for (const [what, options, loss] of [
   ["is killed", SLOW, KILLED],
   ["hangs", SLOW, HUNG],
-  ["drops packets", SYSTEM, cutOff("drop")],
-  ["rejects packets, but still serves", SLOW, cutOff("reject")],
+  ["drops packets", SLOW, cutOff("drop")],
+  ["rejects packets, but still serves", SYSTEM, cutOff("reject")],
 ] as const) {
   test(`the leader's machine ${what}: the others start an election, and no read is stale`, options, async () => {
     await using machines = new Machines();
