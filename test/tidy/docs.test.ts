@@ -1,6 +1,7 @@
 // Links between the pages, and to files of the tree, lead somewhere; the commands that pages name exist.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { STEPPE_VERSION } from "@steppe/model/version";
 import { expect, test } from "vitest";
 import { COMMANDS, findCommand } from "../../packages/cli/src/commands.ts";
 import { configurationPage } from "../../scripts/configuration-page.ts";
@@ -42,4 +43,11 @@ test.each(pages.filter((page) => page.endsWith(".md")).map((page) => [relative(R
 
 test("docs/configuration.md has every option of the agent's files (npm run docs writes it)", () => {
   expect(unpadded(readFileSync(join(ROOT, "docs/configuration.md"), "utf8"))).toBe(unpadded(configurationPage()));
+});
+
+test("the package, the command and the manual name one version", () => {
+  const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+  const texts = pages.filter((page) => page.endsWith(".md")).map((page) => readFileSync(page, "utf8"));
+  const packed = [...texts.join().matchAll(/steppe-([\d.]+)\.tgz/g)].map(([, it]) => it);
+  expect(new Set([STEPPE_VERSION, ...packed])).toEqual(new Set([version]));
 });

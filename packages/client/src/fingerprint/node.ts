@@ -1,4 +1,6 @@
 // The node as it registers: what the machine has, what the configuration says. Pure.
+
+import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import {
   HostVolumeInfo,
   NetworkResource,
@@ -14,7 +16,6 @@ import {
   Resources,
 } from "@steppe/proto";
 import type { CompiledConfig } from "../config.ts";
-import { API_VERSION, STEPPE_VERSION } from "../version.ts";
 import type { NodeCredentials } from "./identity.ts";
 import { isInNetwork } from "./in-network.ts";
 import type { Machine } from "./machine.ts";

@@ -1,7 +1,7 @@
 // A node that does not exist, as it registers. Pure: the same seed and number make the same node.
 import { deriveId } from "@steppe/model";
+import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { DriverInfo, Node, NodeReservedResources, NodeResources, Resources } from "@steppe/proto";
-import { API_VERSION, STEPPE_VERSION } from "../version.ts";
 
 export interface SimulatedShape {
   /** MHz. */
