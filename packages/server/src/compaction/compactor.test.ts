@@ -130,6 +130,8 @@ test("snapshot: its process is killed, it fails and says so", { tags: ["system"]
   const made = make(undefined, ledger.state.digest.value, source);
   const failed = expect(made).rejects.toThrow("process exited with SIGKILL");
   await begun;
+  // Linux shows a process's arguments only some time after `fork` has returned.
+  await expect.poll(() => processesOf(folder)).toHaveLength(1);
   for (const pid of processesOf(folder)) process.kill(pid, "SIGKILL");
   await failed;
 });
