@@ -66,7 +66,7 @@ function placementReasons({ job, evaluations }: JobState): PlacementReason[] {
   return Object.entries(blocked?.FailedTGAllocs ?? {}).map(([group, metric]) => {
     const count = metric.CoalescedFailures + 1;
     const text = `cannot place ${count} allocation${count === 1 ? "" : "s"} of task group "${group}": ${obstacle(metric)}`;
-    return { kind: "unplaced", group, metric, text };
+    return { kind: "unplaced", group, metric, text: oneLine(text) };
   });
 }
 
@@ -81,7 +81,7 @@ function obstacle({ NodesEvaluated, DimensionExhausted, ConstraintFiltered }: Al
 }
 
 /** The newest allocation of each instance, if it belongs to this version and is still wanted. */
-function currentAllocations({ job, allocations }: JobState): AllocListStub[] {
+export function currentAllocations({ job, allocations }: JobState): AllocListStub[] {
   const newest = new Map<string, AllocListStub>();
   for (const it of allocations.toSorted((a, b) => a.CreateIndex - b.CreateIndex)) {
     // The allocations of a system job all have the same name.
@@ -151,4 +151,5 @@ function describe({ Type, DisplayMessage, Details }: TaskEvent): string {
   return message.startsWith(Type) ? message : `${Type}: ${message}`;
 }
 
-const oneLine = (text: string): string => text.replace(/\s+/g, " ").trim();
+/** A terminal would obey the control characters in a task's message. */
+const oneLine = (text: string): string => text.replace(/[\s\p{Cc}\p{Bidi_Control}]+/gu, " ").trim();

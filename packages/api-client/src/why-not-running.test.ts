@@ -1,0 +1,87 @@
+import { AllocListStub, AllocMetric, Evaluation, TaskEvent, TaskState } from "@steppe/proto";
+import { expect, test } from "vitest";
+import { type JobState, whyNotRunning } from "./why-not-running.ts";
+
+type Allocation = JobState["allocations"][number];
+
+const JOB = { Version: 1, Stop: false, CreateIndex: 5, JobModifyIndex: 10 };
+
+const event = (Type: string, DisplayMessage = "", more: Partial<TaskEvent> = {}) =>
+  TaskEvent.create({ Type, DisplayMessage, ...more });
+const STARTED = event("Started");
+const EXITED = event("Terminated", "Exit Code: 2");
+const RESTARTING = event("Restarting", "Task restarting in 15s");
+const GAVE_UP = event("Not Restarting", "Exceeded allowed attempts");
+
+function allocation(State: string, Events: TaskEvent[], more: Partial<AllocListStub> = {}): Allocation {
+  const TaskStates = { t: TaskState.create({ State, Failed: State === "dead", Events }) };
+  const ClientStatus = State === "dead" ? "failed" : State;
+  const fields = { Name: "j.g[0]", TaskGroup: "g", JobType: "service", JobVersion: 1, CreateIndex: 11 };
+  return AllocListStub.create({ ...fields, DesiredStatus: "run", ClientStatus, TaskStates, ...more }) as Allocation;
+}
+
+const failed = (more: Partial<AllocListStub> = {}) => allocation("dead", [STARTED, EXITED, GAVE_UP], more);
+const running = (more: Partial<AllocListStub> = {}) => allocation("running", [STARTED], more);
+
+const texts = (state: Partial<JobState>): string[] =>
+  whyNotRunning({ job: JOB, allocations: [], evaluations: [], ...state }).map(({ text }) => text);
+
+test.each([
+  ["failed: Terminated: Exit Code: 2", failed()],
+  ["failed: Driver Failure: no such file", allocation("dead", [event("Driver Failure", "no such\n\x1bfile"), GAVE_UP])],
+  ["failed and will restart: Terminated: Exit Code: 2", allocation("pending", [STARTED, EXITED, RESTARTING])],
+  [
+    "failed and will restart: Restart Signaled: check is unhealthy",
+    allocation("pending", [STARTED, event("Restart Signaled", "check is unhealthy"), EXITED, RESTARTING]),
+  ],
+  [
+    "failed: Terminated: Exit Code: 137, out of memory",
+    allocation("dead", [STARTED, event("Terminated", "Exit Code: 137", { Details: { oom_killed: "true" } }), GAVE_UP]),
+  ],
+  ["cannot start yet: Template: Missing: a", allocation("pending", [event("Template", "Missing: a")])],
+  [
+    "was marked unhealthy: Alloc Unhealthy: too slow",
+    allocation("running", [STARTED, event("Alloc Unhealthy", "too slow")], {
+      DeploymentStatus: { Healthy: false, Canary: false, Timestamp: 0, ModifyIndex: 0 },
+    }),
+  ],
+])("a task %s", (text, it) => {
+  expect(texts({ allocations: [it] })).toEqual([`task "t" of group "g" ${text}`]);
+});
+
+const ASKED = event("Restarting", "", { RestartReason: "Restart was requested" });
+
+test.each<[string, Partial<JobState>]>([
+  ["starts", { allocations: [allocation("pending", [event("Received")])] }],
+  ["runs again", { allocations: [allocation("running", [EXITED, RESTARTING, STARTED])] }],
+  ["is restarted on request", { allocations: [allocation("pending", [event("Restart Signaled"), EXITED, ASKED])] }],
+  ["was stopped", { job: { ...JOB, Stop: true }, allocations: [failed()] }],
+  ["failed in an earlier version", { allocations: [failed({ JobVersion: 0 })] }],
+  ["failed before it was purged", { allocations: [failed({ CreateIndex: 4 })] }],
+  ["was rescheduled", { allocations: [failed({ NextAllocation: "b" })] }],
+  ["was replaced", { allocations: [running({ CreateIndex: 12 }), failed()] }],
+  ["is no longer wanted", { allocations: [failed({ DesiredStatus: "stop" })] }],
+])("no reason is given for a task that %s", (_, state) => {
+  expect(texts(state)).toEqual([]);
+});
+
+test("a system job's failure on one node is not hidden by another node", () => {
+  const on = (NodeID: string, CreateIndex: number) => ({ JobType: "system", NodeID, CreateIndex });
+  expect(texts({ allocations: [failed(on("a", 11)), running(on("b", 12))] })).toHaveLength(1);
+});
+
+test("of a task's allocations, the last failure is given", () => {
+  const last = failed({ Name: "j.g[1]", ModifyIndex: 20 });
+  const reasons = whyNotRunning({ job: JOB, allocations: [last, failed({ ModifyIndex: 12 })], evaluations: [] });
+  expect(reasons).toMatchObject([{ kind: "failed", allocation: last }]);
+});
+
+test("a placement failure counts while this version's evaluation is blocked", () => {
+  const FailedTGAllocs = { g: AllocMetric.create({ CoalescedFailures: 1, DimensionExhausted: { memory: 1 } }) };
+  const withEvaluation = (Status: string, ModifyIndex: number) =>
+    texts({ evaluations: [Evaluation.create({ Status, ModifyIndex, FailedTGAllocs })] });
+  expect(withEvaluation("blocked", 11)).toEqual([
+    'cannot place 2 allocations of task group "g": resources exhausted (memory)',
+  ]);
+  expect([...withEvaluation("blocked", 9), ...withEvaluation("complete", 11)]).toEqual([]);
+});
