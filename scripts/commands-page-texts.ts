@@ -7,7 +7,8 @@ declarations in \`packages/cli\`.`;
 export const SYNTAX: string = `- Write a flag as \`-name value\` or \`-name=value\`, with one dash or two. \`--\` ends the flags.
 - A flag without a value is a switch, and is disabled by default unless its description says otherwise. \`-name=false\`
   disables it. A flag listed as \`-name=false\` is enabled by default.
-- Flags may come before or after the arguments, except in \`alloc exec\` and \`var lock\`, where they must come first.
+- Flags may come before or after the arguments, except in \`alloc exec\`, \`cluster exec\` and \`var lock\`, where they
+  must come first.
 - A duration is a number with a unit, such as \`500ms\`, \`30s\` or \`1h30m\`.
 - The arguments \`JOB\`, \`ALLOC\`, \`NODE\`, \`DEPLOYMENT\` and \`EVALUATION\` are IDs. A unique prefix is enough.
 

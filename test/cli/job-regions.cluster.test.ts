@@ -72,6 +72,23 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
     expect(await steppe("status scaled")).toMatch(/\/5 running.*eu differs.*eu: was scaled in this region alone/s);
   });
 
+  test("each region's reason for not running a job is shown, and a mistyped region is corrected", async () => {
+    const group = { RestartPolicy: { Attempts: 0, Mode: "fail" }, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
+    const config = { start_error: "no such program" };
+    await call("PUT", at("us", "jobs"), { Job: mockTaskJob("broken", { config, group, job: inRegions("eu", "ap") }) });
+    await untilView("job/broken/allocations?region=eu", (all) => all[0]?.ClientStatus === "failed");
+    await untilView("job/broken/regions", (it) => it.Regions[1].Blocked);
+    for (const region of ["eu", "us"]) {
+      expect(await steppe(`status -region ${region} broken`)).toMatch(
+        /^Failing in eu: task .* failed: Driver Failure: no such program .*\nWaiting in ap: cannot place 1 allocation/,
+      );
+    }
+    await steppe("job stop -region eu -global -purge -detach broken");
+    for (const line of ["status -region ue", "region status ue", "region undrain ue", "region remove ue"]) {
+      expect(await steppe(line)).toMatch(/; did you mean "eu" or "us"\?$/);
+    }
+  });
+
   test("a refusal is shown with its reason, also by a region that does not owe the job", async () => {
     await call("PUT", at("us", "namespace/shop"), { Name: "shop" });
     await call("PUT", at("us", "jobs"), { Job: service("cart", { ...inRegions("us", "eu"), Namespace: "shop" }) });

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Attribute, BodyReader, EMPTY_SCOPE, evaluate, parseHcl, type ReadBlock } from "@steppe/jobspec";
 import { quote, SteppeError } from "@steppe/model";
 import { IMPLIED, type Scope, VOCABULARIES } from "./capabilities.ts";
@@ -35,8 +36,9 @@ export function parseRules(text: string, { strict }: { readonly strict: boolean 
   const body = new BodyReader(parsed(text));
   const rules = [...Object.keys(LABELS), ...SINGLE].flatMap((scope) => rulesOf(body, scope as Scope));
   const unknown = body.unknown().map(({ name }) => name);
-  if (rules.length === 0) throw invalid(`Invalid policy: ${text}`);
-  if (strict && unknown.length > 0) throw invalid(`Invalid or duplicate policy keys: ${unknown.join(", ")}`);
+  const hint = body.hint(unknown[0] ?? "");
+  if (rules.length === 0) throw invalid(`Invalid policy: ${hint ? text.trimEnd() : text}${hint}`);
+  if (strict && unknown.length > 0) throw invalid(`Invalid or duplicate policy keys: ${unknown.join(", ")}${hint}`);
   return rules;
 }
 
@@ -118,9 +120,9 @@ function ruleOf(scope: Scope, pattern: string, reader: BodyReader): Rule {
   const policy = known.size > 0 || shorthands.size > 2 ? textOf(reader.attribute("policy")) : "";
   const named = known.size > 0 ? textsOf(reader.attribute("capabilities")) : [];
   const short = policy === "" && known.size > 0 ? [] : shorthands.get(policy);
-  if (short === undefined) throw invalid(`Invalid ${words} policy: ${quote(policy)}`);
+  if (short === undefined) throw invalid(`Invalid ${words} policy: ${quote(policy)}${didYouMean(policy, shorthands.keys())}`);
   const wrong = named.find((it) => !known.has(it));
-  if (wrong !== undefined) throw invalid(`Invalid ${words} capability '${wrong}'`);
+  if (wrong !== undefined) throw invalid(`Invalid ${words} capability '${wrong}'${didYouMean(wrong, known)}`);
   const implied = named.flatMap((it) => IMPLIED[scope]?.get(it) ?? []);
   return { scope, pattern, policy, capabilities: [...new Set([...named, ...short, ...implied])] };
 }

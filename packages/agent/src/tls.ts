@@ -1,4 +1,5 @@
 // Certificates from files, and what must be in them for this agent to be let in by others.
+import { fileProblem } from "@steppe/runtime/unreadable";
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
@@ -45,8 +46,7 @@ async function read(option: string, file: string): Promise<Buffer> {
   try {
     return await readFile(file);
   } catch (cause) {
-    const reason = cause instanceof Error && "code" in cause ? ` (${String(cause.code)})` : "";
-    throw new SteppeError("invalid", `${option} ${file} cannot be read${reason}`, { cause });
+    throw new SteppeError("invalid", `${option} ${file} cannot be read: ${fileProblem(file, cause)}`, { cause });
   }
 }
 

@@ -102,7 +102,7 @@ export function createRegion(parts: ApiParts, services: RegionServices, runQueue
     sharedReads: new SharedReads(),
     callers: new Callers(view, clock, parts.keys?.identities),
     events: createEvents(replica, clock, parts.store),
-    globalWrites: createGlobalWrites(view, writer, config.region, asServer, (name) => regions.knows(name)),
+    globalWrites: createGlobalWrites(view, writer, config.region, asServer, regions),
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },
     queuesFor: (name) => parts.keepsWrites() && regions.knows(name),

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Located } from "./schema/scenario.ts";
 
 /** Also unwraps an `AggregateError`, as from `Promise.any`, whose own message gives no reason. */
@@ -26,5 +27,5 @@ export function requireOne(choices: string, ...values: readonly unknown[]): void
 export function requireKnown(noun: string, name: string | undefined, known: readonly string[]): void {
   if (name === undefined || known.includes(name)) return;
   const expected = known.length === 0 ? "none is defined" : `expected one of ${[...new Set(known)].join(", ")}`;
-  throw new Error(`unknown ${noun} ${name}: ${expected}`);
+  throw new Error(`unknown ${noun} ${name}: ${expected}${didYouMean(name, known)}`);
 }

@@ -1,3 +1,5 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
+
 export type CommandLine = readonly string[];
 
 /** The command line makes no sense; the usage is printed with it. */
@@ -15,6 +17,8 @@ export interface Flag<T = unknown> {
   readonly description: string;
   /** The heading that the help lists it under. */
   readonly section?: string;
+  /** Accepted, but never suggested. */
+  readonly isHidden?: boolean;
   /** A boolean flag never takes the next argument as its value. */
   readonly isBoolean: boolean;
   /** `texts` has an entry for each time that the flag was given. */
@@ -56,7 +60,10 @@ export function readArguments<F extends FlagTable>(
       continue;
     }
     const flag = declared.get(name);
-    if (flag === undefined) throw new UsageError(`unknown option -${name}`);
+    if (flag === undefined) {
+      const known = [...declared].flatMap(([it, { isHidden }]) => (isHidden ? [] : it));
+      throw new UsageError(`unknown option -${name}${didYouMean(name, [...known, "help"], (it) => `-${it}`)}`);
+    }
     const text = value ?? (flag.isBoolean ? "true" : left.shift());
     if (text === undefined) throw new UsageError(`-${name} requires a value`);
     given.set(name, [...(given.get(name) ?? []), text]);

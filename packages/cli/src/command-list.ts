@@ -1,4 +1,5 @@
 // The lists of commands: the overview of `steppe help`, and the subcommands of a group such as `job`. No command is loaded.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { COMMANDS, SHORT_FORMS } from "./commands.ts";
 import { WIDTH, wrap } from "./help.ts";
 
@@ -88,6 +89,23 @@ export function commandsIn(group: string): string[] {
 export function longestGroup(words: readonly string[]): readonly string[] {
   const length = words.findIndex((_, last) => !Object.hasOwn(GROUPS, words.slice(0, last + 1).join(" ")));
   return length === -1 ? words : words.slice(0, length);
+}
+
+/** The words that may follow these in a command's name. */
+export function nextWords(typed: readonly string[]): string[] {
+  return [...Object.keys(COMMANDS), ...Object.keys(SHORT_FORMS)]
+    .map((name) => name.split(" "))
+    .filter((name) => typed.every((word, i) => word === name[i]))
+    .flatMap((name) => name[typed.length] ?? []);
+}
+
+/** The message for words that name no command or group. */
+export function unknownCommand(words: readonly string[]): string {
+  const group = longestGroup(words);
+  const word = words[group.length] ?? "";
+  const quoted = (last: string): string => JSON.stringify([...group, last].join(" "));
+  const hint = word.startsWith("-") ? "; options go after the command" : didYouMean(word, nextWords(group), quoted);
+  return `unknown command ${JSON.stringify(words.join(" "))}${hint}\nRun \`${["steppe help", ...group].join(" ")}\` for a list of commands.\n`;
 }
 
 /** Without blank lines between the categories, so that it fits one screen. */

@@ -7,10 +7,16 @@ export interface Command {
   readonly flags: FlagTable;
   /** Documented in this command's help. */
   readonly subcommands?: Readonly<Record<string, Command>>;
+  /** Further subcommands, which the epilogue documents. */
+  readonly verbs?: Readonly<Record<string, Command>>;
   /** The end of the help. */
   readonly epilogue?: string;
   /** Resolves with the exit code. */
   run(args: CommandLine): Promise<number>;
+}
+
+export function subcommandsOf({ subcommands, verbs }: Command): ReadonlyMap<string, Command> {
+  return new Map(Object.entries({ ...subcommands, ...verbs }));
 }
 
 interface Input<F extends FlagTable> {

@@ -1,9 +1,9 @@
 import type { Route, Routes } from "@steppe/api-client";
 import { AGENT_FLAGS, connect } from "./api/connection.ts";
-import type { Command } from "./command.ts";
-import { readArguments } from "./command-line.ts";
-import { COMMANDS, findCommand, SHORT_FORMS } from "./commands.ts";
-import { allFlags } from "./help.ts";
+import { type Command, subcommandsOf } from "./command.ts";
+import { type CommandLine, readArguments } from "./command-line.ts";
+import { nextWords } from "./command-list.ts";
+import { findCommand } from "./commands.ts";
 
 /** The routes that list objects and need no ID. */
 type List = Exclude<
@@ -11,14 +11,14 @@ type List = Exclude<
   `${string}{id}${string}`
 >;
 
-/** What may stand where a command's usage says so: the route of a list, and the field of its items. */
+/** What may stand for a placeholder of a command's usage or of a flag: the route of a list, and the field of its items. */
 const NAMES: Readonly<Record<string, readonly [list: List, field: string]>> = {
   JOB: ["GET /v1/jobs", "ID"],
   ALLOC: ["GET /v1/allocations", "ID"],
   NODE: ["GET /v1/nodes", "ID"],
   DEPLOYMENT: ["GET /v1/deployments", "ID"],
   EVALUATION: ["GET /v1/evaluations", "ID"],
-  PATH: ["GET /v1/vars", "Path"],
+  VARIABLE: ["GET /v1/vars", "Path"],
   NAMESPACE: ["GET /v1/namespaces", "Name"],
   POOL: ["GET /v1/node/pools", "Name"],
   POLICY: ["GET /v1/acl/policies", "Name"],
@@ -26,31 +26,60 @@ const NAMES: Readonly<Record<string, readonly [list: List, field: string]>> = {
   ACCESSOR: ["GET /v1/acl/tokens", "AccessorID"],
 };
 
+/** The shell is frozen meanwhile. */
+const TIMEOUT_MS = 2_000;
+
 /** Prints what the last word of a command line may become, a line for each. */
 export async function complete(line: string): Promise<number> {
   const words = line.split(/\s+/).slice(1);
-  const last = words.at(-1) ?? "";
-  const found = findCommand(words.slice(0, -1));
-  const candidates = found === undefined ? nextWords(words.slice(0, -1)) : await forCommand(await found.load(), last);
+  // Shells complete only the value of `-name=value`.
+  const [, name, value] = /^(--?[\w-]+)=(.*)$/.exec(words.at(-1) ?? "") ?? [];
+  const last = value ?? words.at(-1) ?? "";
+  const before = [...words.slice(0, -1), ...(name === undefined ? [] : [name])];
+  const found = findCommand(before);
+  // Without an agent, or after a mistake earlier in the line, there is nothing to offer.
+  const candidates =
+    found === undefined
+      ? nextWords(before)
+      : await forCommand(await found.load(), found.rest, last, name !== undefined).catch(() => []);
   const fitting = [...new Set(candidates)].filter((it) => it.startsWith(last)).sort();
   process.stdout.write(fitting.map((it) => `${it}\n`).join(""));
   return 0;
 }
 
-function nextWords(typed: readonly string[]): string[] {
-  return [...Object.keys(COMMANDS), ...Object.keys(SHORT_FORMS)]
-    .map((name) => name.split(" "))
-    .filter((name) => typed.every((word, i) => word === name[i]))
-    .flatMap((name) => name[typed.length] ?? []);
+async function forCommand(command: Command, args: CommandLine, last: string, isInline: boolean): Promise<string[]> {
+  const subcommands = subcommandsOf(command);
+  if (subcommands.size > 0) {
+    const [first, ...rest] = args;
+    if (first === undefined) return [...subcommands.keys()];
+    const subcommand = subcommands.get(first);
+    return subcommand === undefined ? [] : await forCommand(subcommand, rest, last, isInline);
+  }
+  const flags = new Map(Object.entries(command.flags));
+  const open = flags.get(/^--?([\w-]+)$/.exec(args.at(-1) ?? "")?.[1] ?? "");
+  if (open?.isBoolean === false) return await namesFor(open.suffix.trim(), args.slice(0, -1), last);
+  if (isInline) return open === undefined ? [] : ["true", "false"];
+  if (last.startsWith("-")) return [...flags.keys()].map((name) => `-${name}`);
+  return await namesFor(placeholderAfter(command, args), args, last);
 }
 
-async function forCommand(command: Command, last: string): Promise<string[]> {
-  if (last.startsWith("-")) return [...allFlags(command).keys()].map((name) => `-${name}`);
-  const [, argument = ""] = /^.*?\] \[?([A-Z]+)/.exec(command.usage) ?? [];
-  const [list, field] = NAMES[argument] ?? [];
+/** What the usage calls the argument that follows these. */
+function placeholderAfter({ usage, flags }: Command, args: CommandLine): string {
+  const [given, names] = readArguments(args, flags);
+  const placeholders = /\[options\] (.*)/.exec(usage)?.[1]?.split(" ") ?? [];
+  const isRepeated = placeholders.at(-1)?.startsWith("…") && names.length >= placeholders.length - 1;
+  const [placeholder = ""] = /[A-Z]+/.exec(placeholders.at(isRepeated ? -2 : names.length) ?? "") ?? [];
+  if (placeholder === "ALLOC" && given.job === true) return "JOB";
+  return placeholder === "PATH" && usage.startsWith("var ") ? "VARIABLE" : placeholder;
+}
+
+/** Asks the agent, region and namespace that `args` name. */
+async function namesFor(placeholder: string, args: CommandLine, prefix: string): Promise<string[]> {
+  if (/^[a-z-]+(\|[a-z-]+)+$/.test(placeholder)) return placeholder.split("|");
+  const api = connect(readArguments(args, AGENT_FLAGS, { keepUnknown: true })[0]).with({ timeoutMs: TIMEOUT_MS });
+  if (placeholder === "REGION") return [...(await api.call("GET /v1/regions", { region: "" }))];
+  const [list, field] = NAMES[placeholder] ?? [];
   if (list === undefined || field === undefined) return [];
-  const api = connect(readArguments([], AGENT_FLAGS)[0]);
-  // Without an agent there are no names.
-  const items: Record<string, unknown>[] = await api.call(list, { query: { prefix: last } }).catch(() => []);
+  const items: Record<string, unknown>[] = await api.call(list, { query: { prefix } });
   return items.map((item) => String(item[field]));
 }

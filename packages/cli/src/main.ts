@@ -1,4 +1,6 @@
 // The command.
+import { fileProblem } from "@steppe/runtime/unreadable";
+import { subcommandsOf } from "./command.ts";
 import { type CommandLine, UsageError } from "./command-line.ts";
 import { findCommand } from "./commands.ts";
 
@@ -8,6 +10,7 @@ const VERSION_FLAGS = ["-v", "-version", "--version"];
 const STRICT_GROUPS = ["operator", "tls"];
 /** To these, SIGHUP means "reload". While they load there is nothing to reload, but the signal would end the process. */
 const RELOADING_COMMANDS = ["agent", "worker"];
+const PROGRAM_RUNNERS = ["alloc exec", "var lock", "cluster exec"];
 
 async function main(args: CommandLine): Promise<number> {
   if (RELOADING_COMMANDS.includes(args[0] ?? "")) process.on("SIGHUP", () => undefined);
@@ -18,25 +21,28 @@ async function main(args: CommandLine): Promise<number> {
   if (found === undefined) return await listCommands(words, asksHelp);
   const { name, load, rest } = found;
   const command = await load();
-  // What follows a command to run beside a task is that command's.
-  const own = ["alloc exec", "var lock"].includes(name) ? rest.slice(0, 1) : rest;
+  const word = rest.find((arg) => !HELP_FLAGS.includes(arg)) ?? "";
+  const subcommand = subcommandsOf(command).get(word);
+  const fullName = subcommand === undefined ? name : `${name} ${word}`;
+  // What follows a program to run is that program's.
+  const own = PROGRAM_RUNNERS.includes(fullName) ? rest.slice(0, subcommand === undefined ? 1 : 2) : rest;
   if (asksHelp || own.some((arg) => HELP_FLAGS.includes(arg))) {
     const { helpOf } = await import("./help.ts");
-    process.stdout.write(`${helpOf(command)}\n`);
+    process.stdout.write(`${helpOf(subcommand ?? command)}\n`);
     return 0;
   }
   try {
     return await command.run(rest);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    process.stderr.write(`steppe ${name}: ${error.message}\nRun \`steppe ${name} -help\` for usage.\n`);
+    process.stderr.write(`steppe ${name}: ${error.message}\nRun \`steppe ${fullName} -help\` for usage.\n`);
     return 1;
   }
 }
 
 /** For a command line that names no command: the subcommands of the group that it names, such as `job`, or the overview. */
 async function listCommands(args: CommandLine, asksHelp: boolean): Promise<number> {
-  const { groupHelp, longestGroup, overview } = await import("./command-list.ts");
+  const { groupHelp, longestGroup, overview, unknownCommand } = await import("./command-list.ts");
   const words = args.filter((arg) => !HELP_FLAGS.includes(arg));
   // The help flag stood between the words of a command, as in `job -h run`.
   if (findCommand(words) !== undefined) return await main(["help", ...words]);
@@ -50,8 +56,8 @@ async function listCommands(args: CommandLine, asksHelp: boolean): Promise<numbe
     process.stdout.write(list);
     return 0;
   }
-  const name = JSON.stringify(words.join(" "));
-  process.stderr.write(`steppe: ${isGroup ? `${name} needs a subcommand` : `unknown command ${name}`}\n\n${list}`);
+  const problem = isGroup ? `"${group.join(" ")}" needs a subcommand\n\n${list}` : unknownCommand(words);
+  process.stderr.write(`steppe: ${problem}`);
   return isStrict ? 1 : 127;
 }
 
@@ -60,9 +66,17 @@ async function flush(stream: NodeJS.WriteStream): Promise<void> {
   if (stream.writableLength > 0) await new Promise((resolve) => stream.once("error", resolve).write("", resolve));
 }
 
+/** Node's errors about files name a code and a system call, and not what to do. */
+function messageOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const { path, syscall = "" } = error as NodeJS.ErrnoException;
+  const isOfFile = path !== undefined && syscall !== "" && !syscall.startsWith("spawn");
+  return isOfFile ? `cannot access ${path}: ${fileProblem(path, error)}` : error.message;
+}
+
 async function runAndExit(): Promise<void> {
   const exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
-    process.stderr.write(`steppe: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stderr.write(`steppe: ${messageOf(error)}\n`);
     return 1;
   });
   await Promise.all([flush(process.stdout), flush(process.stderr)]);

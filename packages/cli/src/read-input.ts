@@ -1,3 +1,4 @@
+import { cannotRead } from "@steppe/runtime/unreadable";
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 
@@ -6,10 +7,24 @@ export function nameOfInput(file: string): string {
   return file === "-" ? "standard input" : file;
 }
 
-/** A file that is named on the command line; `-` is standard input. Throws unless it is UTF-8. */
+/** A file that the user named. Throws with what to do if it cannot be read. */
+export function readNamedFile(file: string): Buffer {
+  try {
+    return readFileSync(file);
+  } catch (cause) {
+    throw cannotRead(file, cause);
+  }
+}
+
+/** A file that is named on the command line; `-` is standard input. */
+export async function readInputBytes(file: string): Promise<Buffer> {
+  return file === "-" ? await buffer(process.stdin) : readNamedFile(file);
+}
+
+/** The same as text. Throws unless it is UTF-8. */
 export async function readInput(file: string): Promise<string> {
   const { decodeUtf8 } = await import("@steppe/job-files");
-  return decodeUtf8(file === "-" ? await buffer(process.stdin) : readFileSync(file), nameOfInput(file));
+  return decodeUtf8(await readInputBytes(file), nameOfInput(file));
 }
 
 /** `source` names the file or the flag in an error; `-` is standard input. */

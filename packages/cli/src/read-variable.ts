@@ -1,9 +1,7 @@
 // The arguments of `var put`: a path, a file, and items that are laid over the file's.
-import { readFileSync } from "node:fs";
-import { buffer } from "node:stream/consumers";
 import type { VariableFile } from "@steppe/job-files";
 import { UsageError } from "./command-line.ts";
-import { readInput } from "./read-input.ts";
+import { readInput, readInputBytes } from "./read-input.ts";
 
 interface GivenVariable {
   readonly Path: string;
@@ -63,5 +61,5 @@ async function readItem(arg: string): Promise<[key: string, value: string]> {
 
 /** Unlike a file that is parsed, a value keeps its byte order mark, and bytes that are not UTF-8 become U+FFFD. */
 async function readValue(file: string): Promise<string> {
-  return (file === "-" ? await buffer(process.stdin) : readFileSync(file)).toString("utf8");
+  return (await readInputBytes(file)).toString("utf8");
 }

@@ -1,4 +1,5 @@
 // Files of namespaces, node pools, variables and volumes, as their commands take them.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Body } from "./hcl/ast.ts";
 import { EMPTY_SCOPE, evaluate } from "./hcl/evaluate.ts";
 import { parseHcl } from "./hcl/parse.ts";
@@ -101,7 +102,7 @@ export function parseVariable(text: string, filename: string): VariableFile {
 }
 
 function itemsOf({ attributes, blocks }: Body): Record<string, string> {
-  for (const { at } of blocks) throw errorAt(at, "an item must be a string, not a block");
+  for (const { type, at } of blocks) throw errorAt(at, `an item must be a string, not a block${didYouMean(type, ["items"])}`);
   const entries = [...attributes.values()].map(({ name, value, at }) => {
     const item = evaluate(value, EMPTY_SCOPE);
     if (typeof item === "object") throw errorAt(at, `item ${JSON.stringify(name)} must be a string`);

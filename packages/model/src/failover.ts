@@ -1,5 +1,6 @@
 // What a job's meta says about regional failover. It is meta so that the job file stays valid for Nomad's tools.
 
+import { didYouMean } from "./did-you-mean.ts";
 import { type Job, own } from "@steppe/proto";
 import { quote } from "./go-text.ts";
 import { FAILOVER_AFTER, SINGLETON, singletonProblems, VOTERS } from "./singleton.ts";
@@ -55,7 +56,7 @@ export function failoverProblems(job: Job): string[] {
 function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]): string | undefined {
   if (key === VOTERS) return `Meta ${key} requires ${SINGLETON} = "true"`;
   if (!KEYS.includes(key) && key !== SINGLETON)
-    return `Unknown meta key ${quote(key)}: the failover keys are ${[...KEYS, SINGLETON, VOTERS].join(", ")}`;
+    return `Unknown meta key ${quote(key)}: the failover keys are ${[...KEYS, SINGLETON, VOTERS].join(", ")}${didYouMean(key, [...KEYS, SINGLETON, VOTERS])}`;
   const value = own(meta, key) ?? "";
   if (key === UNHEALTHY || key === SINGLETON)
     return ["true", "false"].includes(value) ? undefined : `Meta ${key} must be "true" or "false", not ${quote(value)}`;
@@ -66,7 +67,7 @@ function valueProblem(key: string, meta: Job["Meta"], regions: readonly string[]
   const standbys = standbysOf(meta);
   const unknown = standbys.find((name) => !regions.includes(name));
   if (unknown !== undefined)
-    return `Meta ${key} names ${quote(unknown)}, which is not a region in the multiregion block`;
+    return `Meta ${key} names ${quote(unknown)}, which is not a region in the multiregion block${didYouMean(unknown, regions)}`;
   return regions.every((name) => standbys.includes(name)) ? `Meta ${key} leaves no region to run the job` : undefined;
 }
 

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { isAbsolute } from "node:path";
 import { renderAddressTemplate } from "@steppe/client";
 import type { Endpoint } from "@steppe/server";
@@ -34,7 +35,7 @@ export class Checks {
   oneOf<T extends string>(path: string, value: string, allowed: readonly T[]): T {
     return (
       allowed.find((each) => each === value) ??
-      this.refuse(path, `must be one of ${allowed.join(", ")}, not "${value}"`)
+      this.refuse(path, `must be one of ${allowed.join(", ")}, not "${value}"${didYouMean(value, allowed)}`)
     );
   }
 

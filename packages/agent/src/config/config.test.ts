@@ -573,7 +573,7 @@ enable_debug = true`);
 
     test("a path that is not there: refused with its name", async () => {
       await expect(loadConfig([join(folder, "none")])).rejects.toThrow(
-        /configuration .*none cannot be read \(ENOENT\)/,
+        /configuration .*none cannot be read: there is no such file or directory; check the path/,
       );
     });
   });

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import {
   type Attribute,
   type Body,
@@ -44,7 +45,7 @@ class Decoder {
       const name = Object.hasOwn(table, written) ? written : written.toLowerCase();
       const path = prefix + name;
       const option = own(table, name);
-      if (option === undefined) this.#warn(at, `unknown option ${prefix}${written} is ignored`);
+      if (option === undefined) this.#warn(at, `unknown option ${prefix}${written} is ignored${didYouMean(written, Object.keys(table))}`);
       else if (option === "unsupported")
         this.#warn(at, `option ${path} is not supported by this version and is ignored`);
       else if (option === "free") {

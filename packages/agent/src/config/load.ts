@@ -1,3 +1,4 @@
+import { fileProblem } from "@steppe/runtime/unreadable";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { parseHcl } from "@steppe/jobspec";
@@ -79,7 +80,6 @@ async function readable<T>(path: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (cause) {
-    const reason = cause instanceof Error && "code" in cause ? ` (${String(cause.code)})` : "";
-    throw new SteppeError("invalid", `configuration ${path} cannot be read${reason}`, { cause });
+    throw new SteppeError("invalid", `configuration ${path} cannot be read: ${fileProblem(path, cause)}`, { cause });
   }
 }

@@ -1,5 +1,6 @@
 // An operator moves a singleton to another region.
 
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { successorOf } from "@steppe/federation";
 import { quote, regionsOf, SteppeError } from "@steppe/model";
 import { Barrier, UpdateLease, WriteOptions } from "@steppe/proto";
@@ -47,7 +48,7 @@ export const jobHandover = {
 
       const regions = regionsOf(job);
       if (To === config.region) throw invalid(`region ${quote(To)} already holds its lease`);
-      if (To !== "" && !regions.includes(To)) throw invalid(`region ${quote(To)} is not in its multiregion block`);
+      if (To !== "" && !regions.includes(To)) throw invalid(`region ${quote(To)} is not in its multiregion block${didYouMean(To, regions)}`);
       const candidates = To === "" ? regions.filter((name) => name !== config.region) : [To];
       const others = await singletonReports(
         key,

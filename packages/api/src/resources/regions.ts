@@ -1,5 +1,6 @@
 // What operators see of regions, and their commands about failover.
 
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { isUnreachable, isVote, regionReportOf, regionStatusOf, singletonKeys } from "@steppe/federation";
 import { type Call, quote, SteppeError, toJson } from "@steppe/model";
 import {
@@ -122,12 +123,12 @@ async function record(call: WriteCall, update: Partial<UpdateRegion>): Promise<I
 }
 
 function knownRegion(name: string, { regions }: Region): string {
-  if (!regions.knows(name)) throw notFound(name);
+  if (!regions.knows(name)) throw notFound(name, regions.known());
   return name;
 }
 
-function notFound(name: string): SteppeError {
-  return new SteppeError("not-found", `region ${quote(name)} not found`);
+function notFound(name: string, known: readonly string[] = []): SteppeError {
+  return new SteppeError("not-found", `region ${quote(name)} not found${didYouMean(name, known)}`);
 }
 
 /** Undefined for a region that gives none. Its record here says why. */

@@ -1,4 +1,5 @@
 // The part of a variable's write that concerns other regions.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { isDeepStrictEqual } from "node:util";
 import { denied, variableName } from "@steppe/access";
 import { variableSender } from "@steppe/federation";
@@ -92,7 +93,7 @@ function checkNames(named: readonly string[], kept: readonly string[], { view, c
   // A removed region may stay on the list: the file that names it must keep working.
   const unknown = named.find((it) => it !== config.region && !kept.includes(it) && !regions.knows(it));
   if (unknown !== undefined)
-    throw new SteppeError("invalid", `unknown region ${quote(unknown)}; the regions are ${regions.known().join(", ")}`);
+    throw new SteppeError("invalid", `unknown region ${quote(unknown)}; the regions are ${regions.known().join(", ")}${didYouMean(unknown, regions.known())}`);
   if (named.includes(config.region)) return;
   throw new SteppeError(
     "invalid",

@@ -1,4 +1,5 @@
 // A saved history: JSON lines with the operations of all workloads, their models, and the faults. See docs/workloads.md.
+import { cannotRead } from "@steppe/runtime/unreadable";
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import {
@@ -10,7 +11,6 @@ import {
   operationProblem,
   recordProblem,
 } from "@steppe/checkers";
-import { messageOf } from "../errors.ts";
 import { type FaultTimes, judgeWorkload, type WorkloadHistory } from "../expectations/workloads.ts";
 import { isOutOfMemory } from "../memory.ts";
 import type { ExpectationResult } from "../schema/result.ts";
@@ -106,7 +106,7 @@ async function* linesOf(file: string): AsyncGenerator<string> {
   try {
     yield* createInterface({ input: file === "-" ? process.stdin : createReadStream(file), crlfDelay: Infinity });
   } catch (cause) {
-    throw new Error(`cannot read ${file}: ${messageOf(cause)}`, { cause });
+    throw cannotRead(file, cause);
   }
 }
 

@@ -1,4 +1,5 @@
 // The types of a scenario's options: how each is validated, and how it is read from and written to a file.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { formatDuration, formatOperation, type Operation, parseDuration, VALUE_TYPES } from "@steppe/cluster";
 
 export interface FieldType {
@@ -109,8 +110,10 @@ export function checkFields(fields: Fields, given: object, others: readonly stri
   for (const [property, value] of Object.entries(given)) {
     if (value === undefined || property === "origin" || others.includes(property)) continue;
     const type = types.get(property);
-    if (type === undefined)
-      throw new Error(`unknown option ${property}: expected one of ${[...types.keys(), ...others].join(", ")}`);
+    if (type === undefined) {
+      const known = [...types.keys(), ...others];
+      throw new Error(`unknown option ${property}: expected one of ${known.join(", ")}${didYouMean(property, known)}`);
+    }
     const expected = type.expected
       .replace('a duration such as "5s"', "milliseconds")
       .replace(/"unlimited"|"end"/, "Infinity");

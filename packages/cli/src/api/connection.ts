@@ -1,12 +1,14 @@
 // How a command reaches an agent: by the flags and environment variables that Nomad's commands take.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { didYouMean } from "@steppe/model/did-you-mean";
+import { readdirSync } from "node:fs";
 import type { RequestOptions } from "node:http";
 import { join } from "node:path";
-import { ApiClient, type Connection } from "@steppe/api-client";
+import { ApiClient, ApiError, type Connection } from "@steppe/api-client";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
+import { readNamedFile } from "../read-input.ts";
 import { agentTransport } from "./transport.ts";
 
 export const AGENT_FLAGS = section("General options", {
@@ -15,11 +17,11 @@ export const AGENT_FLAGS = section("General options", {
     "Address of an agent's HTTP API, or unix://PATH. Default: NOMAD_ADDR, or http://127.0.0.1:4646.",
   ),
   region: flag.text(
-    "NAME",
+    "REGION",
     `Region to send the request to. "*" lists across all regions. Default: NOMAD_REGION, or the agent's region.`,
   ),
   namespace: flag.text(
-    "NAME",
+    "NAMESPACE",
     'Namespace of the request. "*" lists across all namespaces. Default: NOMAD_NAMESPACE, or "default".',
   ),
   token: flag.text("SECRET", "Secret ID of an ACL token. Default: NOMAD_TOKEN."),
@@ -45,8 +47,25 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
   return command({
     ...declaration,
     flags: { ...declaration.flags, ...AGENT_FLAGS },
-    run: (input) => declaration.run({ ...input, api: connect(input.flags) }),
+    async run(input) {
+      const api = connect(input.flags);
+      try {
+        return await declaration.run({ ...input, api });
+      } catch (error) {
+        throw await withRegionHint(error, api);
+      }
+    },
   });
+}
+
+/** The API has the same error for a region that is unreachable and for one that was mistyped. */
+export async function withRegionHint(error: unknown, api: Api): Promise<unknown> {
+  const { region } = api.connection;
+  if (!(error instanceof ApiError) || error.message !== "No path to region" || ["", "*"].includes(region)) return error;
+  const known = await api.call("GET /v1/regions", { region: "" }).catch(() => undefined);
+  if (known === undefined || known.includes(region)) return error;
+  const unknown = `${JSON.stringify(region)} is not among the known regions (${known.join(", ")})`;
+  return new ApiError(error.status, `${error.message}: ${unknown}${didYouMean(region, known)}`);
 }
 
 export type Api = ApiClient<AgentConnection>;
@@ -62,7 +81,10 @@ interface AgentConnection extends Connection {
   readonly token: string;
 }
 
-export function connect(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv = process.env): Api {
+const START_AN_AGENT = "Start one with `steppe agent -dev`, or set NOMAD_ADDR or -address to the address of one that runs.";
+
+/** `advice` says what to do if no agent is at the address. */
+export function connect(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv = process.env, advice: string = START_AN_AGENT): Api {
   const address = flags.address || env.NOMAD_ADDR || "http://127.0.0.1:4646";
   const url = URL.parse(address.includes("://") ? address : `http://${address}`);
   if (url === null) throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(address)}`);
@@ -70,7 +92,7 @@ export function connect(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.P
   const place = url.protocol === "unix:" ? { socketPath: url.pathname } : { host: hostOf(url), port: portOf(url) };
   const options = { ...place, ...(isSecure && tlsOptions(flags, env)) };
   return new ApiClient<AgentConnection>({
-    transport: agentTransport(address, { ...options, protocol: isSecure ? "https:" : "http:" }),
+    transport: agentTransport(address, { ...options, protocol: isSecure ? "https:" : "http:" }, advice),
     address: url.href,
     options,
     isSecure,
@@ -86,10 +108,10 @@ const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, "");
 const portOf = (url: URL): string => url.port || (url.protocol === "https:" ? "443" : "80");
 
 function tlsOptions(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv): object {
-  const file = (path: string | undefined) => (path ? readFileSync(path) : undefined);
+  const file = (path: string | undefined) => (path ? readNamedFile(path) : undefined);
   const folder = flags["ca-path"] ?? env.NOMAD_CAPATH;
   const authority = file(flags["ca-cert"] ?? env.NOMAD_CACERT);
-  const authorities = folder ? readdirSync(folder).map((name) => readFileSync(join(folder, name))) : undefined;
+  const authorities = folder ? readdirSync(folder).map((name) => readNamedFile(join(folder, name))) : undefined;
   return {
     ca: authority ?? authorities,
     cert: file(flags["client-cert"] ?? env.NOMAD_CLIENT_CERT),

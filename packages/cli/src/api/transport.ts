@@ -9,13 +9,18 @@ import {
 } from "@steppe/api-client";
 import { formatSpan } from "../output/time.ts";
 
+/** A closed port, a missing Unix socket, an unknown host. */
+const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
+
 /** Names the agent in errors. Notes about incomplete lists go to standard error, so that scripts can parse the list. */
-export function agentTransport(address: string, options: RequestOptions): Transport {
+export function agentTransport(address: string, options: RequestOptions, advice: string): Transport {
   const send = nodeTransport(options);
   return async (request) => {
-    const response = await send(request).catch((cause: Error) => {
+    const response = await send(request).catch((cause: NodeJS.ErrnoException) => {
       if (cause === request.upload?.errored) throw cause;
-      throw new Error(`cannot reach the agent at ${address}: ${cause.message}`, { cause });
+      const next = NOBODY_THERE.includes(cause.code ?? "") ? `\nNo agent listens there. ${advice}` : "";
+      // The error for a name with several addresses, such as `localhost`, has only a code.
+      throw new Error(`cannot reach the agent at ${address}: ${cause.message || cause.code}${next}`, { cause });
     });
     if (response.status >= 400) return response;
     const missing = missingRegions(response).join(", ");

@@ -1,17 +1,19 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { NoCluster, reap } from "@steppe/cluster";
-import type { Command } from "../command.ts";
+import { type Command, subcommandsOf } from "../command.ts";
+import { UsageError } from "../command-line.ts";
 import { COMMON_FLAGS } from "./cluster/arguments.ts";
 import { down } from "./cluster/down.ts";
 import { exec } from "./cluster/exec.ts";
 import { logs } from "./cluster/logs.ts";
-import { OPERATIONS_HELP, runOperation } from "./cluster/operations.ts";
+import { OPERATIONS_HELP, VERBS } from "./cluster/operations.ts";
 import { status } from "./cluster/status.ts";
 import { daemon, up } from "./cluster/up.ts";
 
 const subcommands = { up, status, logs, exec, down };
 
 /** `hold` and `reap` are run by Steppe itself. */
-const COMMANDS = new Map(Object.entries({ ...subcommands, hold: daemon, reap: { run: reaper } }));
+const COMMANDS = new Map(Object.entries({ ...subcommands, ...VERBS, hold: daemon, reap: { run: reaper } }));
 
 export const cluster: Command = {
   usage: ["cluster <command> [options]", ...Object.values(subcommands).map(({ usage }) => usage)].join("\n"),
@@ -19,10 +21,17 @@ export const cluster: Command = {
     "Run a multi-region test cluster on this machine, as processes or in containers, and inject faults into it.",
   flags: COMMON_FLAGS,
   subcommands,
+  verbs: VERBS,
   epilogue: `${OPERATIONS_HELP}\n\n  Exit codes: 0 success; 1 error; 2 no cluster is running.`,
   async run([command = "", ...args]) {
+    if (command === "") throw new UsageError("a subcommand is required");
+    const found = COMMANDS.get(command);
+    if (found === undefined) {
+      const hint = didYouMean(command, subcommandsOf(cluster).keys());
+      throw new UsageError(`unknown command ${JSON.stringify(command)}${hint}`);
+    }
     try {
-      return await (COMMANDS.get(command)?.run(args) ?? runOperation(command, args));
+      return await found.run(args);
     } catch (error) {
       if (!(error instanceof NoCluster)) throw error;
       process.stderr.write(`steppe cluster: ${error.message}\n`);

@@ -10,8 +10,8 @@ const SCRIPTS: Readonly<Record<string, string>> = {
 
 export const completion = command({
   usage: "completion bash|zsh|fish",
-  description: `Prints a script that enables shell completion of commands, flags, and IDs such as those of jobs,
-  allocations and nodes. Add the line for your shell to its startup file:
+  description: `Prints a script that enables shell completion of commands, flags, regions, and IDs such as those of
+  jobs, allocations and nodes. Add the line for your shell to its startup file:
 
     eval "$(steppe completion bash)"    # ~/.bashrc
     eval "$(steppe completion zsh)"     # ~/.zshrc

@@ -55,7 +55,7 @@ export const list = apiCommand({
   usage: "eval list [options]",
   description: "Lists evaluations, newest first. With -region '*', lists those of all regions.",
   flags: {
-    job: flag.text("NAME", "Show only evaluations of this job."),
+    job: flag.text("JOB", "Show only evaluations of this job."),
     status: flag.text(
       "STATUS",
       "Show only evaluations with this status: pending, complete, blocked, failed or canceled.",

@@ -1,3 +1,4 @@
+import { fileProblem } from "@steppe/runtime/unreadable";
 import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { decodeUtf8, formatHcl } from "@steppe/job-files";
@@ -40,7 +41,7 @@ export const fmt = command({
         if (lists) print(file);
         if (flags.check) code = 1;
       } catch (error) {
-        process.stderr.write(`steppe fmt: ${file} was not formatted: ${(error as Error).message}\n`);
+        process.stderr.write(`steppe fmt: ${file} was not formatted: ${fileProblem(file, error)}\n`);
         code = 1;
       }
     }

@@ -6,7 +6,7 @@ export const monitor = apiCommand({
   description: "Streams an agent's log until interrupted.",
   flags: {
     "log-level": flag.text("LEVEL", "Log level: trace, debug, info, warn or error. Default: info."),
-    "node-id": flag.text("ID", "Stream the log of this node. Default: the agent at -address."),
+    "node-id": flag.text("NODE", "Stream the log of this node. Default: the agent at -address."),
     "server-id": flag.text("NAME", 'Stream the log of this server, or of "leader".'),
     json: flag.switch("Print log lines as JSON."),
   },

@@ -35,8 +35,9 @@ export const apply = queueableCommand({
   },
   async run({ api, flags, names: [name] }) {
     if (name === undefined) throw new UsageError("NAMESPACE is required");
-    const namespace =
-      name === "-" || existsSync(name) ? await readFile(name, flags.json) : { Name: name, ...(await find(api, name)) };
+    // No namespace has a dot or a slash in its name.
+    const isFile = name === "-" || /[./]/.test(name) || existsSync(name);
+    const namespace = isFile ? await readFile(name, flags.json) : { Name: name, ...(await find(api, name)) };
     const { description: Description, quota: Quota } = flags;
     const body = {
       ...namespace,

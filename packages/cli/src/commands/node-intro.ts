@@ -12,7 +12,7 @@ export const create = apiCommand({
       "NAME",
       "Restrict the token to the node with this name. Default: any node in the node pool.",
     ),
-    "node-pool": flag.text("NAME", 'Node pool that the token is valid for. Default: "default".'),
+    "node-pool": flag.text("POOL", 'Node pool that the token is valid for. Default: "default".'),
     ttl: flag.text(
       "DURATION",
       "Lifetime of the token, such as 10m. Default: the servers' default_identity_ttl, 5m unless configured.",

@@ -1,5 +1,5 @@
 import { apiCommand } from "../api/connection.ts";
-import { regionsOfJobs } from "../api/job-regions.ts";
+import { healthSources } from "../api/job-states.ts";
 import { queueableCommand } from "../api/queue.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
@@ -102,7 +102,7 @@ export const jobs = apiCommand({
     });
     if (await printFormatted(flags, jobs, "JobListStub")) return 0;
     print(
-      jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await regionsOfJobs(api, jobs), copied),
+      jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await healthSources(api, jobs, copied)),
     );
     return 0;
   },

@@ -1,3 +1,5 @@
+import { cannotRead } from "@steppe/runtime/unreadable";
+import { FileError } from "@steppe/model";
 import { randomUUID } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
@@ -43,7 +45,7 @@ export const restore = apiCommand({
   flags: {},
   async run({ api, names: [file] }) {
     if (file === undefined) throw new UsageError("FILE is required");
-    await inspectSnapshot(file);
+    await inspectNamed(file);
     const { Index, Warnings } = await api.call("PUT /v1/operator/snapshot", { upload: createReadStream(file) });
     process.stdout.write(`restored ${file}; the region continues at index ${Index}\n`);
     if (Warnings !== undefined) process.stderr.write(`Warning: ${Warnings}\n`);
@@ -59,7 +61,7 @@ export const inspect = command({
   keepUnknown: true,
   async run({ names: [file] }) {
     if (file === undefined) throw new UsageError("FILE is required");
-    const { about, bytes, counts } = await inspectSnapshot(file);
+    const { about, bytes, counts } = await inspectNamed(file);
     const rows: [string, string | number][] = [
       ["region", about.region],
       ["index", about.index],
@@ -74,6 +76,12 @@ export const inspect = command({
     return 0;
   },
 });
+
+async function inspectNamed(file: string): ReturnType<typeof inspectSnapshot> {
+  return await inspectSnapshot(file).catch((error: unknown) => {
+    throw error instanceof FileError ? cannotRead(file, error.cause) : error;
+  });
+}
 
 export const keyringStatus = apiCommand({
   usage: "operator keyring status [options]",

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ignoreApiError, type RegionStatus } from "@steppe/api-client";
 import { formatDuration, SECOND } from "@steppe/model/time";
-import { type Api, apiCommand } from "../api/connection.ts";
+import { type Api, apiCommand, withRegionHint } from "../api/connection.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";
 import { FORMAT_FLAGS, printFormatted } from "../output/formatted.ts";
@@ -94,7 +94,9 @@ export const undrain = apiCommand({
   flags: {},
   async run({ api, names }) {
     const id = onlyRegion(names);
-    await api.call("PUT /v1/operator/region/{id}/undrain", { id });
+    await api.call("PUT /v1/operator/region/{id}/undrain", { id }).catch(async (error: unknown) => {
+      throw await withRegionHint(error, api.with({ region: id }));
+    });
     print(`Region "${id}" is no longer draining`);
     return 0;
   },

@@ -43,7 +43,7 @@ describe("steppe tls", () => {
     [["-server", "-client"], "exactly one of"],
     [
       ["-client", "-ca", "none.pem"],
-      'cannot read none.pem (ENOENT); create a CA with "steppe tls ca create", or set -ca and -key',
+      'cannot read none.pem: there is no such file; create a CA with "steppe tls ca create", or set -ca and -key',
     ],
   ])("%j, is refused with what to say", async (args, message) => {
     await expect(createCert.run(args)).rejects.toThrow(message);

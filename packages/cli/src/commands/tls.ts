@@ -1,3 +1,4 @@
+import { cannotRead } from "@steppe/runtime/unreadable";
 import { readFile, writeFile } from "node:fs/promises";
 import { createAuthority, openAuthority } from "@steppe/certificates";
 import { command } from "../command.ts";
@@ -83,12 +84,9 @@ async function readText(file: string): Promise<string> {
   try {
     return await readFile(file, "utf8");
   } catch (cause) {
-    throw new Error(
-      `cannot read ${file} (${(cause as NodeJS.ErrnoException).code}); create a CA with "steppe tls ca create", or set -ca and -key`,
-      {
-        cause,
-      },
-    );
+    if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cannotRead(file, cause);
+    const advice = 'create a CA with "steppe tls ca create", or set -ca and -key';
+    throw new Error(`cannot read ${file}: there is no such file; ${advice}`, { cause });
   }
 }
 

@@ -53,7 +53,7 @@ export const status = apiCommand({
   description: "Lists dynamic host volumes, or shows one. VOLUME is a name, an ID or an ID prefix.",
   flags: {
     node: flag.text("NODE", "List only volumes on this node."),
-    "node-pool": flag.text("NAME", "List only volumes in this node pool."),
+    "node-pool": flag.text("POOL", "List only volumes in this node pool."),
     short: flag.switch("Omit the volume's allocations."),
     verbose: flag.switch("Show full IDs."),
     ...TYPE_FLAGS,

@@ -1,5 +1,6 @@
 // Functions of a job file that look at this machine's files. Nomad resolves a relative path from the working directory.
 // Job files written for Steppe rely on their own folder, so that comes first, and the working directory second.
+import { fileProblem } from "@steppe/runtime/unreadable";
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -80,7 +81,7 @@ function bytesOf(path: string): Buffer {
   try {
     return readFileSync(path);
   } catch (cause) {
-    return refuse(`cannot read ${path}: ${cause instanceof Error ? cause.message : cause}`, cause);
+    return refuse(`cannot read ${path}: ${fileProblem(path, cause)}`, cause);
   }
 }
 

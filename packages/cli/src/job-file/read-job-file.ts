@@ -1,11 +1,10 @@
-import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { decodeUtf8, readJob } from "@steppe/job-files";
 import { fromJson } from "@steppe/model";
 import type { Job, JobSubmission } from "@steppe/proto";
 import { assignmentOf, type Flags, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
-import { nameOfInput, parseJson, readInput } from "../read-input.ts";
+import { nameOfInput, parseJson, readInput, readNamedFile } from "../read-input.ts";
 import { fileFunctions } from "./file-functions.ts";
 
 export const JOB_FILE_FLAGS = section("Job file options", {
@@ -39,7 +38,7 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
   if (flags.json) return { Job: await jobOfJson(Source, path), Submission: { Source, Format: "json" } };
   const texts = new Map(flags.var.map((text) => assignmentOf("var", text)));
   const environment = new Map(Object.entries(process.env).flatMap(([name, value]) => fromEnvironment(name, value)));
-  const files = flags["var-file"].map((filename) => ({ filename, text: decodeUtf8(readFileSync(filename), filename) }));
+  const files = flags["var-file"].map((filename) => ({ filename, text: decodeUtf8(readNamedFile(filename), filename) }));
   const working = process.cwd();
   const jobFile = path === "-" || isUrl(path) ? working : dirname(resolve(path));
   const warned = new Set<string>();
@@ -75,7 +74,10 @@ function isUrl(path: string): boolean {
 
 async function sourceOf(path: string): Promise<string> {
   if (!isUrl(path)) return await readInput(path);
-  const response = await fetch(path);
+  const response = await fetch(path).catch((cause: Error) => {
+    const reason = (cause.cause as NodeJS.ErrnoException | undefined) ?? cause;
+    throw new Error(`cannot download ${path}: ${reason.message || "the connection failed"}; check the URL`, { cause });
+  });
   if (!response.ok) throw new Error(`cannot download ${path}: ${response.status} ${response.statusText}`);
   return decodeUtf8(await response.bytes(), path);
 }

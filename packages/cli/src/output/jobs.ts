@@ -1,20 +1,30 @@
-import type { Connection, InRegion, Job, JobListStub, JobRegions, JobSummary } from "@steppe/api-client";
+import { type Connection, currentAllocations, type InRegion, type Job, type JobListStub, type JobRegions, type JobState, type Reason, whyNotRunning } from "@steppe/api-client";
 import { overallHealth } from "./job-regions.ts";
 import { tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";
 
-/** With their health; with their region and namespace where several were asked for. `copied`: regions read from a copy. */
+export type FullJobState = JobState & { readonly job: Job };
+
+export interface HealthSources {
+  readonly multiregion: readonly JobRegions[];
+  /** Of the jobs that may be in trouble. */
+  readonly states: ReadonlyMap<JobListStub, FullJobState>;
+  /** The regions that were read from a copy. */
+  readonly copied: readonly string[];
+}
+
+/** With their health; with their region and namespace where several were asked for. */
 export function jobTable(
   jobs: readonly InRegion<JobListStub>[],
   { region, namespace }: Connection,
-  multiregion: readonly JobRegions[],
-  copied: readonly string[],
+  { multiregion, states, copied }: HealthSources,
 ): string {
   const byName = new Map(multiregion.map((it) => [`${it.Namespace}/${it.ID}`, it]));
-  const health = ({ Namespace, ID, Region = region ?? "", Multiregion, JobSummary }: InRegion<JobListStub>) => {
+  const health = (job: InRegion<JobListStub>) => {
+    const { Namespace, ID, Region = region ?? "", Multiregion } = job;
     const whole = Multiregion && byName.get(`${Namespace}/${ID}`);
     if (whole) return overallHealth(whole);
-    const local = healthOf(JobSummary ?? undefined);
+    const local = healthOf(job, states.get(job));
     return copied.includes(Region) ? `unreachable (read replica: ${local})` : local;
   };
   return tableOf(jobs, [
@@ -36,12 +46,32 @@ function typeOf({ Type, Periodic, ParameterizedJob }: JobListStub): string {
   return `${Type}${Periodic ? "/periodic" : ""}${ParameterizedJob ? "/parameterized" : ""}`;
 }
 
-/** How many instances run of those that should. */
-function healthOf(summary: JobSummary | undefined): string {
-  const groups = Object.values(summary?.Summary ?? {});
-  const sum = (of: "Running" | "Starting" | "Queued" | "Failed" | "Lost" | "Unknown") =>
+const TROUBLES: Readonly<Record<Reason["kind"], string>> = {
+  unplaced: "cannot be placed",
+  failed: "task failed",
+  restarting: "task restarting",
+  waiting: "task waiting",
+  unhealthy: "unhealthy",
+};
+
+/** How many instances run of those that should, and why not all. */
+function healthOf({ JobSummary, Stop }: JobListStub, state: FullJobState | undefined): string {
+  const groups = Object.values(JobSummary?.Summary ?? {});
+  const sum = (of: "Running" | "Starting" | "Queued" | "Failed" | "Unknown") =>
     groups.reduce((total, group) => total + group[of], 0);
-  const wanted = sum("Running") + sum("Starting") + sum("Queued") + sum("Unknown");
-  if (wanted === 0) return "-";
-  return `${sum("Running")}/${wanted} running`;
+  const active = sum("Running") + sum("Starting") + sum("Queued") + sum("Unknown");
+  if (state === undefined) {
+    if (active > 0) return `${sum("Running")}/${active} running`;
+    return Stop || sum("Failed") === 0 ? "-" : "0 running";
+  }
+  const wanted = wantedOf(state, active);
+  const troubles = [...new Set(whyNotRunning(state).map(({ kind }) => TROUBLES[kind]))].join(", ");
+  return wanted === 0 ? "-" : `${sum("Running")}/${wanted} running${troubles && ` (${troubles})`}`;
+}
+
+/** The summary cannot tell a failed allocation that is missing from one that was replaced. */
+function wantedOf(state: FullJobState, active: number): number {
+  const { Type, TaskGroups } = state.job;
+  if (Type === "service") return (TaskGroups ?? []).reduce((total, { Count }) => total + (Count ?? 1), 0);
+  return active + currentAllocations(state).filter(({ ClientStatus }) => ClientStatus === "failed").length;
 }

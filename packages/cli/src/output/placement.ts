@@ -21,24 +21,6 @@ function placementFailures(metric: AllocMetric): string[] {
   ];
 }
 
-/** Why a job waits, a sentence for each group. */
-export function whyWaiting({ FailedTGAllocs }: Pick<Evaluation, "FailedTGAllocs">): string[] {
-  return Object.entries(FailedTGAllocs ?? {}).map(([group, metric]) => {
-    const failed = metric.CoalescedFailures + 1;
-    return `Waiting: cannot place ${failed} allocation${failed === 1 ? "" : "s"} of task group "${group}": ${mainReason(metric)}`;
-  });
-}
-
-function mainReason({ NodesEvaluated, DimensionExhausted, ConstraintFiltered }: AllocMetric): string {
-  const short = Object.keys(DimensionExhausted ?? {});
-  const constraints = Object.keys(ConstraintFiltered ?? {});
-  if (short.length > 0) return `resources exhausted (${short.join(", ")})`;
-  if (constraints.length > 0) return `no node satisfies ${constraints.map((it) => `"${it}"`).join(" and ")}`;
-  return NodesEvaluated === 0
-    ? "no node is ready in the job's datacenters and node pool"
-    : "no node has enough capacity";
-}
-
 /** Each group that could not be placed, with its reasons. */
 export function failuresByGroup({ FailedTGAllocs }: Pick<Evaluation, "FailedTGAllocs">): string[] {
   return Object.entries(FailedTGAllocs ?? {}).flatMap(([group, metric]) => {

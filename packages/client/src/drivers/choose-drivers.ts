@@ -1,4 +1,5 @@
 // Which drivers an agent offers, by its `plugin` blocks and by the older `options` of its `client` block. Pure.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { own, quote, SteppeError } from "@steppe/model";
 import { DRIVER_NAMES, type DriverName } from "../config.ts";
 import { compileDockerOptions } from "./docker/plugin-options.ts";
@@ -50,7 +51,7 @@ export function chooseDrivers(
   const denied = listOf(options["driver.denylist"] ?? options["driver.blacklist"]) ?? [];
   const warnings: string[] = [];
   for (const name of new Set([...Object.keys(plugins), ...(allowed ?? []), ...denied])) {
-    if (!isDriver(name)) warnings.push(`unknown driver ${quote(name)} is ignored`);
+    if (!isDriver(name)) warnings.push(`unknown driver ${quote(name)} is ignored${didYouMean(name, DRIVER_NAMES)}`);
   }
   const drivers = DRIVER_NAMES.filter((name) => {
     if (denied.includes(name) || allowed?.includes(name) === false) return false;

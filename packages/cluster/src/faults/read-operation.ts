@@ -1,4 +1,5 @@
 // An operation's two written forms: JSON, and a command line such as `cut eu -from us`.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { OPERATION_KINDS, OPERATIONS, type Operation } from "./operations.ts";
 import { type Parameter, VALUE_TYPES, type Value } from "./parameters.ts";
 
@@ -7,13 +8,13 @@ export function readOperation(value: unknown): Operation {
   if (typeof value !== "object" || value === null) throw new Error("an operation must be an object with a kind field");
   const given = new Map<string, unknown>(Object.entries(value));
   const kind = OPERATION_KINDS.find((it) => it === given.get("kind"));
-  if (kind === undefined) throw new Error(`kind must be one of ${OPERATION_KINDS.join(", ")}`);
+  if (kind === undefined) throw new Error(`kind must be one of ${OPERATION_KINDS.join(", ")}${didYouMean(String(given.get("kind")), OPERATION_KINDS)}`);
   const { parameters } = OPERATIONS[kind];
   const known = ["kind", ...parameters.map(({ field }) => field)];
   for (const [field, it] of given) {
     // A client with one structure for all kinds sends the others' fields empty.
     if (it && !known.includes(field))
-      throw new Error(`${kind} has no field ${field}: expected one of ${known.join(", ")}`);
+      throw new Error(`${kind} has no field ${field}: expected one of ${known.join(", ")}${didYouMean(field, known)}`);
   }
   const fields = parameters.flatMap(({ field, type, isRequired, default: fallback }) => {
     const it = given.get(field) ?? fallback;
@@ -32,7 +33,7 @@ export function parseOperation(line: string | readonly string[]): Operation {
   const [verb = "", ...words] = typeof line === "string" ? line.trim().split(/\s+/) : line;
   const kind = OPERATION_KINDS.find((it) => it === verb);
   if (kind === undefined)
-    throw new Error(`unknown operation ${JSON.stringify(verb)}: expected one of ${OPERATION_KINDS.join(", ")}`);
+    throw new Error(`unknown operation ${JSON.stringify(verb)}: expected one of ${OPERATION_KINDS.join(", ")}${didYouMean(verb, OPERATION_KINDS)}`);
   const { parameters } = OPERATIONS[kind];
   const texts = assignWords(kind, parameters, words);
   const fields = parameters.map((it) => [it.field, parseValue(kind, it, texts.get(it))]);
@@ -64,7 +65,10 @@ function assignWords(kind: string, parameters: readonly Parameter[], words: read
       texts.set(parameter, word);
     } else {
       const parameter = parameters.find(({ flag }) => flag === name);
-      if (parameter === undefined) throw new Error(`${kind} has no option -${name}`);
+      if (parameter === undefined) {
+        const known = parameters.flatMap(({ flag }) => flag ?? []);
+        throw new Error(`${kind} has no option -${name}${didYouMean(name, known, (it) => `-${it}`)}`);
+      }
       texts.set(parameter, inline ?? (parameter.type === "switch" ? "true" : (left.shift() ?? "")));
     }
   }

@@ -1,4 +1,5 @@
 // Which processes an operation acts on. An operation that would act on none is rejected.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { ClusterProcess } from "../process.ts";
 import { OPERATIONS, type Operation } from "./operations.ts";
 
@@ -6,15 +7,15 @@ type Named = Pick<ClusterProcess, "id" | "region" | "role">;
 
 /** One process by its ID, or all processes of a region. Throws if there is no such process or region. */
 export function processesNamed<P extends Named>(all: readonly P[], name: string): readonly P[] {
-  const [region] = name.split("/", 1);
+  const [region = ""] = name.split("/", 1);
   const inRegion = all.filter((it) => it.region === region);
   const named = inRegion.filter(({ id }) => name === region || name === id);
   if (named.length > 0) return named;
-  const [unknown, known] =
+  const [noun, typed, known] =
     inRegion.length === 0
-      ? [`region ${region}`, all.map((it) => it.region)]
-      : [`part ${name}`, inRegion.map(({ id }) => id)];
-  throw new Error(`unknown ${unknown}: expected one of ${[...new Set(known)].join(", ")}`);
+      ? ["region", region, all.map((it) => it.region)]
+      : ["part", name, inRegion.map(({ id }) => id)];
+  throw new Error(`unknown ${noun} ${typed}: expected one of ${[...new Set(known)].join(", ")}${didYouMean(typed, known)}`);
 }
 
 /** Selects by name and role, which never change. Throws if that leaves no process. */

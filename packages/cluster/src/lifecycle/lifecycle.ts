@@ -1,4 +1,5 @@
 // How a cluster starts, is taken over, suspends and closes. The two backends differ only in the abstract members.
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { randomUUID } from "node:crypto";
 import { ApiProxy } from "../api-proxy/api-proxy.ts";
 import { portInUse } from "../host/ports.ts";
@@ -91,9 +92,9 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   /** Returns the region. Throws if it does not exist. */
   region(name: string): R {
     const region = this.#regions.get(name);
-    if (region === undefined)
-      throw new Error(`unknown region ${name}: expected one of ${[...this.#regions.keys()].join(", ")}`);
-    return region;
+    if (region !== undefined) return region;
+    const known = [...this.#regions.keys()];
+    throw new Error(`unknown region ${name}: expected one of ${known.join(", ")}${didYouMean(name, known)}`);
   }
 
   /** Calls the listener whenever a process's state or the active faults change. */

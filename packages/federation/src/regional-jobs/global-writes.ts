@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Call, isRegionalJob, namesRegions, regionalJob, regionsOf, SteppeError } from "@steppe/model";
 import {
   type Deployment,
@@ -60,7 +61,7 @@ export function createGlobalWrites(
   writer: Writer,
   region: string,
   route: RouteTo,
-  isKnown: (region: string) => boolean,
+  regions: { knows(region: string): boolean; known(): readonly string[] },
 ): GlobalWrites {
   /** Resolves with a warning for each region that did not take it, and with what the others say about themselves. */
   async function deliverAll(entry: OwedCopies, call: Call): Promise<string[]> {
@@ -77,9 +78,9 @@ export function createGlobalWrites(
         // The rest is about the job, and has been said here.
         return Warnings.filter((it) => it.startsWith(`region "${name}"`));
       } catch (error) {
-        const when = isKnown(name)
+        const when = regions.knows(name)
           ? "when the region is reachable"
-          : "if the region joins: no region of this name is known";
+          : `if the region joins: no region of this name is known${didYouMean(name, regions.known())}`;
         if (!isRejection(error)) return `${notYet} ${when}`;
         return `region "${name}" refused to ${verb} the job (delivery will be retried): ${error.message}`;
       }

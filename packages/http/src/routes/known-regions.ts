@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { knownRegions, SteppeError } from "@steppe/model";
 import { EMPTY, json } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
@@ -32,8 +33,8 @@ export const regionRoutes: readonly AgentRoute[] = [
     handle({ needs, id: name }) {
       const removeRegion = needs.controls.server()?.removeRegion;
       if (removeRegion === undefined) throw new SteppeError("unserved", "only a running server can remove a region");
-      if (!knownRegions(needs.members()).includes(name))
-        throw new SteppeError("not-found", `region "${name}" not found`);
+      const known = knownRegions(needs.members());
+      if (!known.includes(name)) throw new SteppeError("not-found", `region "${name}" not found${didYouMean(name, known)}`);
       if (needs.regions().includes(name)) {
         throw new SteppeError("invalid", `region "${name}" has a live server; stop its servers before removing it`);
       }

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { own, SteppeError } from "@steppe/model";
 import { calculate, negated } from "./arithmetic.ts";
 import type { BinaryOperator, Expression, ForExpression, Step, TemplatePart } from "./ast.ts";
@@ -27,6 +28,8 @@ export interface Scope {
    * variable here stays the text that it is.
    */
   readonly keepsUnknown?: boolean;
+  /** Inside `try` and `can`, which may fail a million times: no time is spent on suggestions. */
+  readonly discardsErrors?: boolean;
   /** What may still be spent with it and with the scopes made of it. Without one: anything. */
   readonly budget?: Budget;
 }
@@ -97,9 +100,14 @@ function refuse(place: Place, message: string): never {
   throw errorAt(place, message);
 }
 
+function hint(name: string, known: object, { discardsErrors }: Scope): string {
+  if (discardsErrors) return "";
+  return didYouMean(name, known instanceof Map ? known.keys() : Object.keys(known));
+}
+
 function lookUp(name: string, scope: Scope, place: Place): Value {
   const value = scope.variables.get(name);
-  if (value === undefined) return refuse(place, `unknown variable "${name}"`);
+  if (value === undefined) return refuse(place, `unknown variable "${name}"${hint(name, scope.variables, scope)}`);
   return value;
 }
 
@@ -122,7 +130,7 @@ function call(expression: Expression & { kind: "call" }, scope: Scope): Value {
   const { name } = expression;
   if (name === "try" || name === "can") return attempt(name, expression, scope);
   const implementation = scope.functions.get(name);
-  if (implementation === undefined) return refuse(expression.at, `unknown function "${name}"`);
+  if (implementation === undefined) return refuse(expression.at, `unknown function "${name}"${hint(name, scope.functions, scope)}`);
   const args = expression.args.map((arg) => evaluate(arg, scope));
   for (const arg of args) spend(scope.budget, TAKES_A_PART.has(name) ? costOfText(arg) : costOf(arg), expression.at);
   const result = at(
@@ -158,7 +166,7 @@ function withinMemory<T>(compute: () => T): T {
 function attempt(name: "try" | "can", { args, at }: Expression & { kind: "call" }, scope: Scope): Value {
   for (const arg of args) {
     try {
-      const value = evaluate(arg, scope);
+      const value = evaluate(arg, { ...scope, discardsErrors: true });
       return name === "can" ? true : value;
     } catch (error) {
       if (!(error instanceof SteppeError)) throw error;
@@ -189,9 +197,9 @@ function walk(target: Value, steps: readonly Step[], scope: Scope): Value {
 function take(value: Value, step: Step, scope: Scope): Value {
   switch (step.kind) {
     case "attribute":
-      return member(value, step.name, step.at);
+      return member(value, step.name, step.at, scope);
     case "index":
-      return element(value, evaluate(step.key, scope), step.at);
+      return element(value, evaluate(step.key, scope), step.at, scope);
     case "splat":
       return splat(value).map((item) => walk(item, step.steps, scope));
   }
@@ -203,19 +211,20 @@ function splat(value: Value): readonly Value[] {
   return value === null ? [] : [value];
 }
 
-function member(value: Value, name: string, place: Place): Value {
+function member(value: Value, name: string, place: Place, scope: Scope): Value {
   if (!isObject(value)) return refuse(place, `${describe(value)} has no attribute "${name}"`);
   return Object.hasOwn(value, name)
     ? (own(value, name) ?? null)
-    : refuse(place, `the object has no attribute "${name}"`);
+    : refuse(place, `the object has no attribute "${name}"${hint(name, value, scope)}`);
 }
 
-function element(value: Value, key: Value, place: Place): Value {
+function element(value: Value, key: Value, place: Place, scope: Scope): Value {
   if (isObject(value))
     return member(
       value,
       at({ at: place }, () => toText(key)),
       place,
+      scope,
     );
   if (!isList(value)) return refuse(place, `${describe(value)} cannot be indexed`);
   const index = at({ at: place }, () => toInteger(key));

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Attribute, Body, Expression } from "./ast.ts";
 import { bodyOfObject } from "./parse.ts";
 import { errorAt, type Place } from "./source.ts";
@@ -49,6 +50,11 @@ export class BodyReader {
   /** Options and blocks that were not asked for, in the order they are written. */
   unknown(): NamedPlace[] {
     return this.names().filter(({ name }) => !this.#known.has(name));
+  }
+
+  /** For a message about an unknown name: those that were asked for and are close to it. */
+  hint(name: string): string {
+    return didYouMean(name, this.#known);
   }
 
   /** Every name in the body once, in the order they are written. */

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { own, setOwn } from "@steppe/model";
 import type { Body } from "../hcl/ast.ts";
 import type { Scope } from "../hcl/evaluate.ts";
@@ -31,17 +32,21 @@ export function decodeBody(written: Body, schema: BlockSchema, scope: Scope, lab
     } else if (own(schema.blocks, attribute.name) !== undefined) {
       throw errorAt(attribute.at, `"${attribute.name}" is a block; write ${attribute.name} { … }`);
     } else {
-      throw errorAt(attribute.at, `an option named "${attribute.name}" is not expected here`);
+      throw errorAt(attribute.at, `an option named "${attribute.name}" is not expected here${hint(attribute.name, schema)}`);
     }
   }
   for (const block of expandBlocks(body, scope)) {
     const known = own(schema.attributes, block.type);
     if (known !== undefined) addMap(fields, known, block);
     else if (own(schema.blocks, block.type) !== undefined) add(block);
-    else throw errorAt(block.at, `blocks of type "${block.type}" are not expected here`);
+    else throw errorAt(block.at, `blocks of type "${block.type}" are not expected here${hint(block.type, schema)}`);
   }
   for (const [type, blocks] of children) addChildren(fields, own(schema.blocks, type) as ChildSchema, blocks);
   return schema.finish === undefined ? fields : schema.finish(fields, labels);
+}
+
+function hint(typed: string, { attributes, blocks = {} }: BlockSchema): string {
+  return didYouMean(typed, [...Object.keys(attributes), ...Object.keys(blocks)]);
 }
 
 function labelCounts({ blocks = {} }: BlockSchema): ReadonlyMap<string, number> {

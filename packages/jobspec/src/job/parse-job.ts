@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { SteppeError } from "@steppe/model";
 import { EMPTY_SCOPE, type Scope } from "../hcl/evaluate.ts";
 import { rationedYamlDecode } from "../hcl/functions/yaml.ts";
@@ -28,10 +29,10 @@ export interface JobSource {
 export function parseJob({ text, filename, variables = {}, functions }: JobSource): Json {
   const file = withBlocksOf(parseJobFile(text, filename), TOP_LEVEL);
   for (const { name, at } of file.attributes.values()) {
-    throw errorAt(at, `an option named "${name}" is not expected here`);
+    throw errorAt(at, `an option named "${name}" is not expected here${didYouMean(name, TOP_LEVEL.keys())}`);
   }
   for (const { type, at } of file.blocks) {
-    if (!TOP_LEVEL.has(type)) throw errorAt(at, `blocks of type "${type}" are not expected here`);
+    if (!TOP_LEVEL.has(type)) throw errorAt(at, `blocks of type "${type}" are not expected here${didYouMean(type, TOP_LEVEL.keys())}`);
   }
   const budget = { left: EVALUATED_MAX };
   const pure: Scope = {

@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { SteppeError } from "@steppe/model";
 import type { Attribute, Body, Expression } from "../hcl/ast.ts";
 import { evaluate, type Scope } from "../hcl/evaluate.ts";
@@ -61,12 +62,12 @@ function refuseUndeclared(
   assigned: ReadonlyMap<string, Attribute>,
   texts: ReadonlyMap<string, string> = new Map(),
 ): void {
-  const why = "the job file does not declare it";
+  const why = (name: string) => `the job file does not declare it${didYouMean(name, declared.keys())}`;
   for (const { name, at } of assigned.values()) {
-    if (!declared.has(name)) throw errorAt(at, `Undefined variable "${name}": ${why}`);
+    if (!declared.has(name)) throw errorAt(at, `Undefined variable "${name}": ${why(name)}`);
   }
   const unknown = [...texts.keys()].find((name) => !declared.has(name));
-  if (unknown !== undefined) throw new SteppeError("invalid", `Undefined -var variable "${unknown}": ${why}`);
+  if (unknown !== undefined) throw new SteppeError("invalid", `Undefined -var variable "${unknown}": ${why(unknown)}`);
 }
 
 function valueOfVariable(
@@ -82,7 +83,7 @@ function valueOfVariable(
   const nullable = reader.attribute("nullable")?.value;
   for (const option of ["description", "sensitive"]) reader.attribute(option);
   const validations = reader.blocks("validation");
-  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not expected in a variable block`);
+  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not expected in a variable block${reader.hint(name)}`);
   const source = given ?? fallback;
   if (source === undefined && text === undefined) {
     const how = "A used variable must be set or have a default value";

@@ -28,7 +28,7 @@ export const create = apiCommand({
   flags: {
     name: flag.text("NAME", "Name of the role. Required."),
     description: flag.text("TEXT", "Description of the role."),
-    policy: flag.list("NAME", "Policy to include; repeatable. At least one is required."),
+    policy: flag.list("POLICY", "Policy to include; repeatable. At least one is required."),
     ...FORMAT_FLAGS,
   },
   async run({ api, flags }) {
@@ -78,7 +78,7 @@ export const update = apiCommand({
   flags: {
     name: flag.text("NAME", "New name of the role."),
     description: flag.text("TEXT", "Description of the role."),
-    policy: flag.list("NAME", "Policy to add; repeatable."),
+    policy: flag.list("POLICY", "Policy to add; repeatable."),
     "no-merge": flag.switch("Replace the role instead of merging the changes into it. Requires -name and -policy."),
     ...FORMAT_FLAGS,
   },

@@ -56,8 +56,8 @@ export const create = apiCommand({
   flags: {
     name: flag.text("TEXT", "Human-readable name of the token."),
     type: flag.text("TYPE", "Token type: client or management. Default: client."),
-    policy: flag.list("NAME", "Policy to assign to a client token; repeatable."),
-    "role-id": flag.list("ID", "ID of a role to assign; repeatable."),
+    policy: flag.list("POLICY", "Policy to assign to a client token; repeatable."),
+    "role-id": flag.list("ROLE", "ID of a role to assign; repeatable."),
     "role-name": flag.list("NAME", "Like -role-id, but by the role's name."),
     ttl: flag.text("DURATION", "Lifetime of the token, such as 8h. Default: it never expires."),
     global: flag.switch("Create a global token, which is valid in all regions."),
@@ -127,8 +127,8 @@ export const update = apiCommand({
   flags: {
     name: flag.text("TEXT", "Human-readable name of the token."),
     type: flag.text("TYPE", "Token type: client or management."),
-    policy: flag.list("NAME", "Policy to assign, replacing the current policies; repeatable."),
-    "role-id": flag.list("ID", "ID of a role to assign, replacing the current roles; repeatable."),
+    policy: flag.list("POLICY", "Policy to assign, replacing the current policies; repeatable."),
+    "role-id": flag.list("ROLE", "ID of a role to assign, replacing the current roles; repeatable."),
     "role-name": flag.list("NAME", "Like -role-id, but by the role's name."),
     ...FORMAT_FLAGS,
   },

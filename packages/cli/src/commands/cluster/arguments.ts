@@ -14,7 +14,8 @@ export const COMMON_FLAGS = section("General options", {
 
 export const JSON_FLAGS = { json: COMMON_FLAGS.json };
 
-const [TOGGLE, TEXT] = [flag.toggle("Ignored."), flag.text("VALUE", "Ignored.")];
+const TOGGLE = { ...flag.toggle("Ignored."), isHidden: true };
+const TEXT = { ...flag.text("VALUE", "Ignored."), isHidden: true };
 
 /** Released versions took these with every subcommand, so where they have no effect they are a warning, not an error. */
 const TOLERATED: FlagTable = {
@@ -35,6 +36,7 @@ const OF_FAULTS: FlagTable = { from: TEXT, "one-way": TOGGLE, latency: TEXT, los
 export function clusterCommand<F extends FlagTable>(declaration: Declaration<F, { readonly folder: string }>): Command {
   return {
     ...declaration,
+    flags: { ...declaration.flags, dir: COMMON_FLAGS.dir },
     run: async (args) =>
       await declaration.run(readOwn(args, declaration.flags, OF_FAULTS, { maxNames: 0, ...declaration })),
   };

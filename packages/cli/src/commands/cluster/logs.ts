@@ -1,3 +1,4 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -15,8 +16,11 @@ export const logs = clusterCommand({
     const parts = processLogs(folder).filter(({ logFile }) => existsSync(logFile));
     if (parts.length === 0) throw new NoCluster();
     const wanted = parts.filter(({ id }) => name === undefined || id === name || id.startsWith(`${name}/`));
-    if (wanted.length === 0)
-      throw new Error(`unknown part or region ${name}: expected one of ${parts.map(({ id }) => id).join(", ")}`);
+    if (wanted.length === 0) {
+      const ids = parts.map(({ id }) => id);
+      const hint = didYouMean(name ?? "", [...ids, ...ids.map((id) => id.replace(/\/.*/, ""))]);
+      throw new Error(`unknown part or region ${name}: expected one of ${ids.join(", ")}${hint}`);
+    }
     const files = wanted.map(({ logFile }) => logFile);
     const tail = spawn("tail", ["-n", "+1", ...(flags.f ? ["-F"] : []), ...files], { stdio: "inherit" });
     const [code] = await once(tail, "close");

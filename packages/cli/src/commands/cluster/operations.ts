@@ -13,15 +13,19 @@ import {
   VALUE_TYPES,
 } from "@steppe/cluster";
 import { UsageError } from "../../command-line.ts";
+import type { Command } from "../../command.ts";
+import { flag } from "../../flag.ts";
 import { helpRow } from "../../help.ts";
-import { verbArguments } from "./arguments.ts";
+import { COMMON_FLAGS, verbArguments } from "./arguments.ts";
 import { print } from "./print.ts";
 
 /** A region of containers may take minutes to start on a small machine. */
 const TIMEOUT_MS = 600_000;
 
+const ABOUT_NAME = "NAME is a region (eu) or one of its processes (eu/server-1, eu/worker-1, eu/client-1, eu/nats-1).";
+
 export const OPERATIONS_HELP: string = [
-  "  NAME is a region (eu) or one of its processes (eu/server-1, eu/worker-1, eu/client-1, eu/nats-1).",
+  `  ${ABOUT_NAME}`,
   "  Each command below reports its effect on writes, leaders and tasks, and any acknowledged writes that were lost.",
   ...[...Map.groupBy(OPERATION_KINDS, (kind) => OPERATIONS[kind].group)].flatMap(([group, kinds]) => [
     "",
@@ -30,7 +34,24 @@ export const OPERATIONS_HELP: string = [
   ]),
 ].join("\n");
 
-export async function runOperation(verb: string, args: readonly string[]): Promise<number> {
+export const VERBS: Readonly<Record<string, Command>> = Object.fromEntries(OPERATION_KINDS.map((kind) => [kind, verbOf(kind)]));
+
+/** The flags are declared for help and completion; `parseOperation` reads them. */
+function verbOf(kind: OperationKind): Command {
+  const { parameters, summary } = OPERATIONS[kind];
+  const positional = placeholdersOf(kind);
+  const own = parameters.flatMap(({ flag: name, type, help }) =>
+    name === undefined ? [] : [[name, type === "switch" ? flag.switch(help) : flag.text(VALUE_TYPES[type].placeholder, help)]],
+  );
+  return {
+    usage: ["cluster", kind, "[options]", ...positional].join(" "),
+    description: positional.includes("NAME") ? `${summary}\n\n${ABOUT_NAME}` : summary,
+    flags: { ...Object.fromEntries(own), ...COMMON_FLAGS },
+    run: (args) => runOperation(kind, args),
+  };
+}
+
+async function runOperation(verb: string, args: readonly string[]): Promise<number> {
   const { folder, flags, names } = verbArguments(args);
   const operation = readVerb(verb, names);
   const url = `${await findControls(folder)}/v1/operations`;
@@ -48,8 +69,6 @@ export async function runOperation(verb: string, args: readonly string[]): Promi
 }
 
 function readVerb(verb: string, words: readonly string[]): Operation {
-  if (verb === "") throw new UsageError("a subcommand is required");
-  if (!Object.hasOwn(OPERATIONS, verb)) throw new UsageError(`unknown command ${JSON.stringify(verb)}`);
   try {
     return parseOperation([verb, ...words]);
   } catch (error) {
@@ -59,11 +78,12 @@ function readVerb(verb: string, words: readonly string[]): Operation {
 
 function helpOf(kind: OperationKind): string[] {
   const { parameters, summary } = OPERATIONS[kind];
-  const positional = parameters
-    .filter(({ flag }) => flag === undefined)
-    .map(({ type }) => VALUE_TYPES[type].placeholder);
   const flags = parameters.flatMap(({ flag, type, help }) =>
     flag === undefined ? [] : [helpRow(`    -${flag} ${VALUE_TYPES[type].placeholder}`, help)],
   );
-  return [helpRow(`  ${[kind, ...positional].join(" ")}`, summary), ...flags];
+  return [helpRow(`  ${[kind, ...placeholdersOf(kind)].join(" ")}`, summary), ...flags];
+}
+
+function placeholdersOf(kind: OperationKind): string[] {
+  return OPERATIONS[kind].parameters.flatMap(({ flag, type }) => (flag === undefined ? VALUE_TYPES[type].placeholder : []));
 }

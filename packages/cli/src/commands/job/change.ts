@@ -1,5 +1,4 @@
-import { readFileSync } from "node:fs";
-import { buffer } from "node:stream/consumers";
+import { readInputBytes } from "../../read-input.ts";
 import { type AllocListStub, ignoreApiError, type Job } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
@@ -256,7 +255,7 @@ export const dispatch = queueableCommand({
     if (name === undefined) throw new UsageError("JOB is required");
     const { ID, Namespace } = await findJob(api, name);
     const target = api.with({ namespace: Namespace });
-    const payload = file === undefined ? undefined : file === "-" ? await buffer(process.stdin) : readFileSync(file);
+    const payload = file === undefined ? undefined : await readInputBytes(file);
     const body = {
       Meta: Object.fromEntries(flags.meta.map((text) => assignmentOf("meta", text))),
       Payload: payload?.toString("base64"),

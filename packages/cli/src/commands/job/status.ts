@@ -6,10 +6,11 @@ import type {
   JobListStub,
   JobRegions,
   JobSummary,
+  PlacementReason,
 } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob, NotFoundError } from "../../api/find.ts";
-import { regionsOfJob, regionsOfJobs } from "../../api/job-regions.ts";
+import { regionsOfJob } from "../../api/job-regions.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
@@ -17,8 +18,11 @@ import { deployedGroups, deploymentFacts } from "../../output/deployment.ts";
 import { FORMAT_FLAGS, newestFirst, printFormatted } from "../../output/formatted.ts";
 import { overallHealth, regionsTable, regionsWithHealth } from "../../output/job-regions.ts";
 import { jobStatus, jobTable } from "../../output/jobs.ts";
-import { failuresByGroup, whyWaiting } from "../../output/placement.ts";
-import { facts, print, printSection, shortId, styled, tableOf } from "../../output/print.ts";
+import { failuresByGroup } from "../../output/placement.ts";
+import { printReasons } from "../../output/reasons.ts";
+import { healthSources, reasonsByRegion } from "../../api/job-states.ts";
+import { whyNotRunning } from "@steppe/api-client";
+import { facts, print, printSection, shortId, tableOf } from "../../output/print.ts";
 import { singletonDetails } from "../../output/singleton.ts";
 import { formatTime } from "../../output/time.ts";
 import { printDeployments } from "../deployment.ts";
@@ -35,9 +39,9 @@ type StatusFlags = Flags<typeof STATUS_FLAGS>;
 
 export const status = apiCommand({
   usage: "job status [options] [JOB]",
-  description: `Lists jobs with their health, or shows the status of one job. If allocations cannot be placed, the
-  reason is shown first. A multiregion job is shown with all of its regions. With -region '*', lists the jobs of all
-  regions.`,
+  description: `Lists jobs with their health, or shows the status of one job. If allocations cannot be placed, or
+  a task fails or cannot start, the reason is shown first. A multiregion job is shown with all of its regions. With
+  -region '*', lists the jobs of all regions.`,
   flags: STATUS_FLAGS,
   async run({ api, flags, names: [name] }) {
     if (name === undefined) return await list(api, flags);
@@ -49,6 +53,7 @@ export const status = apiCommand({
       if (api.connection.region === "*") return await show(api.with({ stale: true }), name, flags);
       const regions = isForPeople(flags) ? await regionsOfJob(api, name) : undefined;
       if (regions === undefined) throw error;
+      if (!flags.short) printReasons(await reasonsByRegion(api, regions));
       print(`Job "${name}" is not in this region`);
       if (regions.Singleton) printSection("Singleton", singletonDetails(regions.Singleton));
       printSection("Regions", regionsWithHealth(regions));
@@ -75,7 +80,13 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   const { job, Summary, LatestDeployment } = told;
   const [Allocations, Evaluations] = [newestFirst(told.Allocations), newestFirst(told.Evaluations)];
   if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }], DETAILS)) return 0;
-  describe(told, job.Multiregion ? await regionsOfJob(target, ID) : undefined, flags);
+  const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
+  const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
+  const unplaced = reasons.filter((it) => it.kind === "unplaced");
+  // Scripts read the short form, which has never had more than that.
+  if (flags.short) printReasons(unplaced);
+  else printReasons(regions ? await reasonsByRegion(target, regions) : reasons);
+  describe(told, regions, unplaced, flags);
   if (!flags.short && (job.Periodic != null || job.ParameterizedJob != null)) await printChildren(target, job);
   return 0;
 }
@@ -85,7 +96,7 @@ async function list(api: Api, flags: StatusFlags): Promise<number> {
   if (await printFormatted(flags, () => withDetails(api, reply.body), DETAILS)) return 0;
   // The table marks the rows of a copy, so it can show them unasked.
   const { body: jobs, copied } = reply.missing.length === 0 ? reply : await api.reply("GET /v1/jobs", { stale: true });
-  print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await regionsOfJobs(api, jobs), copied));
+  print(jobs.length === 0 ? "No running jobs" : jobTable(jobs, api.connection, await healthSources(api, jobs, copied)));
   return 0;
 }
 
@@ -137,16 +148,9 @@ async function all(api: Api, id: string, allAllocations: boolean): Promise<Told>
 function describe(
   { job, Summary, Allocations, LatestDeployment, Evaluations }: Told,
   regions: JobRegions | undefined,
+  unplaced: readonly PlacementReason[],
   flags: StatusFlags,
 ): void {
-  const isBlocked = Evaluations.some(({ Status }) => Status === "blocked");
-  const failed = Evaluations.filter(({ FailedTGAllocs }) => Object.keys(FailedTGAllocs ?? {}).length > 0);
-  const latest = failed.reduce<Evaluation | undefined>(
-    (a, b) => (a && a.CreateIndex > b.CreateIndex ? a : b),
-    undefined,
-  );
-  const waitsFor = isBlocked ? latest : undefined;
-  if (waitsFor !== undefined) print(`${styled(["bold", "red"], whyWaiting(waitsFor).join("\n"))}\n`);
   print(
     facts([
       ["ID", job.ID],
@@ -177,7 +181,10 @@ function describe(
     ]);
     printSection("Evaluations", evaluations);
   }
-  if (waitsFor !== undefined) printSection("Placement Failure", failuresByGroup(waitsFor).join("\n"));
+  if (unplaced.length > 0) {
+    const FailedTGAllocs = Object.fromEntries(unplaced.map(({ group, metric }) => [group, metric]));
+    printSection("Placement Failure", failuresByGroup({ FailedTGAllocs }).join("\n"));
+  }
   if (LatestDeployment !== null) {
     const { ID, Status, StatusDescription } = LatestDeployment;
     const about = facts([
