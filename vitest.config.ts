@@ -21,7 +21,12 @@ const ONLY_NODE = { ...NO_DOCKER, STEPPE_SECRETS_TMPFS: "off", NATS_SERVER: "" }
 /** The files `*.NAME.test.ts`. Timeouts only end a test that hangs, so they allow for a busy machine. */
 function suite(name: string, options: TestProjectInlineConfiguration["test"] = {}): TestProjectInlineConfiguration {
   return {
-    resolve: { alias: { "steppe/testing": fileURLToPath(import.meta.resolve("@steppe/library")) } },
+    resolve: {
+      alias: {
+        "steppe/testing": fileURLToPath(import.meta.resolve("@steppe/library")),
+        "steppe/vitest": fileURLToPath(import.meta.resolve("@steppe/library/vitest")),
+      },
+    },
     test: {
       name,
       include: [`{packages/*/src,test}/**/*.${name}.test.ts`],

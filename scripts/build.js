@@ -23,6 +23,7 @@ const CACHED_PROGRAMS = {
 const MODULES = {
   "code-cache": "packages/runtime/src/code-cache.ts",
   testing: "packages/library/src/index.ts",
+  vitest: "packages/library/src/vitest.ts",
   // The file of a thread or process is named by the code, and lies beside it.
   "embedded-thread": "packages/log/src/embedded/embedded-thread.ts",
   "fetch-process": "packages/client/src/artifacts/fetch-process.ts",
@@ -67,8 +68,9 @@ async function bundle(entries, external, output) {
       "@fastify/ajv-compiler",
       "@fastify/fast-json-stringify-compiler",
       "light-my-request",
-      // An optional peer dependency: the library must use the same copy as its user.
+      // Optional peer dependencies: the library must use the same copy as its user.
       "testcontainers",
+      "vitest",
       ...external,
     ],
     treeshake: { moduleSideEffects: [{ test: door, sideEffects: false }] },

@@ -9,16 +9,17 @@ const WIDTH = 120;
 
 const INTRODUCTION = `# Library reference
 
-Everything that \`steppe/testing\` exports. [A cluster in your tests](library.md) is the introduction. A \`?\` marks an
-optional property or parameter. Names that end in \`Ms\` are in milliseconds.
+Everything that \`steppe/testing\` and \`steppe/vitest\` export. [A cluster in your tests](library.md) is the introduction.
+A \`?\` marks an optional property or parameter. Names that end in \`Ms\` are in milliseconds.
 
 This page is generated from the library's declarations and doc comments by \`npm run docs\`.`;
 
 /** A declaration belongs to the last section whose directory contains its file. */
 const SECTIONS = [
   { title: "Clusters", directory: "" },
+  { title: "Jobs and services", directory: "cluster/src/jobs" },
   { title: "Clusters in containers", directory: "cluster/src/backends/docker" },
-  { title: "Testcontainers", directory: "library" },
+  { title: "Vitest and testcontainers", directory: "library" },
   { title: "Chaos runs", directory: "chaos" },
   { title: "Histories", directory: "checkers" },
   { title: "Fault reports and the ledger", directory: "cluster/src/ledger" },
@@ -46,7 +47,7 @@ export function libraryPage(): string {
 /** The exports, and the types that a reader needs in order to understand them. */
 function readEntries(): Entry[] {
   const declarations = new Declarations();
-  const exported = declarations.exportsOf(join(SOURCES, "library/src/index.ts"));
+  const exported = ["index.ts", "vitest.ts"].flatMap((it) => declarations.exportsOf(join(SOURCES, "library/src", it)));
   const entries = new Map<string, Entry>();
   const add = (declaration: Declaration): void => {
     const { name, file, signature } = declaration;

@@ -1,4 +1,4 @@
-// The declarations of "steppe/testing", as they are published.
+// The declarations of "steppe/testing" and "steppe/vitest", as they are published.
 import { execFileSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";

@@ -5,15 +5,14 @@ import { test } from "node:test";
 import { Cluster, until } from "steppe/testing";
 
 const task = { Name: "server", Driver: "raw_exec", Config: { command: "/bin/sleep", args: ["3600"] } };
-const job = { ID: "web", TaskGroups: [{ Name: "web", Tasks: [task] }] };
+const job = { ID: "web", TaskGroups: [{ Name: "web", Update: { MinHealthyTime: 1e9 }, Tasks: [task] }] };
 
 test("a crash stops a region's tasks, and loses no write", async (t) => {
   const cluster = await Cluster.start({ regions: ["eu"] });
   t.after(() => cluster.close());
-  const eu = cluster.region("eu");
-  const [node] = eu.clients;
-  await eu.request("PUT", "/v1/jobs", { Job: job });
-  await until("the task runs", async () => (await node.tasks()).length === 1);
+  const [node] = cluster.region("eu").clients;
+  await cluster.run(job);
+  assert.equal((await node.tasks()).length, 1);
 
   await cluster.crash("eu");
   assert.deepEqual(await node.tasks(), []);

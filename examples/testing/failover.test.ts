@@ -2,7 +2,10 @@
 //   npm install --save-dev vitest@4 && npx vitest run
 // vitest 4 runs on Node 20; later versions need a later Node.
 import { Cluster, observe, until } from "steppe/testing";
-import { expect, onTestFinished, test } from "vitest";
+import { clusterTest } from "steppe/vitest";
+import { expect } from "vitest";
+
+const test = clusterTest(Cluster, { regions: ["us", "eu"] });
 
 const job = {
   ID: "web",
@@ -11,28 +14,22 @@ const job = {
     {
       Name: "web",
       Count: 2,
+      Update: { MaxParallel: 0 },
       Tasks: [{ Name: "server", Driver: "raw_exec", Config: { command: "/bin/sleep", args: ["3600"] } }],
     },
   ],
 };
 
-test("a partitioned eu keeps running, requests for it fail fast, and the regions agree afterwards", async () => {
-  const cluster = await Cluster.start({ regions: ["us", "eu"] });
-  onTestFinished(() => cluster.close());
+test("a partitioned eu keeps running, requests for it fail fast, and us reaches it afterwards", async ({ cluster }) => {
   const [us, eu] = [cluster.region("us"), cluster.region("eu")];
-  await us.request("PUT", "/v1/job/web?region=eu", { Job: job });
-  const running = async () => {
-    const { body } = await eu.request<{ ClientStatus: string }[]>("GET", "/v1/job/web/allocations");
-    return body.filter(({ ClientStatus }) => ClientStatus === "running").length;
-  };
-  await until("both instances run", async () => (await running()) === 2);
+  await cluster.run(job, { region: "eu" });
 
   cluster.cut("eu");
   const answer = async () => (await us.request("GET", "/v1/jobs?region=eu")).text;
   await until("us has noticed", async () => (await answer()) === "No path to region");
   const refused = await us.request("PUT", "/v1/job/web?region=eu", { Job: job });
   expect(refused).toMatchObject({ status: 500, text: "No path to region" });
-  expect(await running()).toBe(2);
+  expect(await cluster.liveAllocations("eu")).toHaveLength(2);
 
   cluster.heal();
   await until("us reaches eu again", async () => (await us.request("GET", "/v1/job/web?region=eu")).status === 200);

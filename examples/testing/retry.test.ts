@@ -3,7 +3,10 @@
 //   npm install --save-dev vitest@4 && npx vitest run
 import { randomUUID } from "node:crypto";
 import { Cluster } from "steppe/testing";
-import { expect, onTestFinished, test } from "vitest";
+import { clusterTest } from "steppe/vitest";
+import { expect } from "vitest";
+
+const test = clusterTest(Cluster, { regions: ["us"], natsNodes: 0, clients: 0 });
 
 const task = { Name: "send", Driver: "raw_exec", Config: { command: "/bin/true" } };
 const job = {
@@ -21,22 +24,19 @@ async function sendInvoice(address: string, order: string, headers: Record<strin
   if (!response.ok) throw new Error(await response.text());
 }
 
-async function clusterThatLosesAResponse(): Promise<Cluster> {
-  const cluster = await Cluster.start({ regions: ["us"], natsNodes: 0, clients: 0 });
-  onTestFinished(() => cluster.close());
-  await cluster.region("us").request("PUT", "/v1/jobs", { Job: job });
+async function loseTheFirstResponse(cluster: Cluster): Promise<void> {
+  await cluster.run(job);
   await cluster.apply("api-lose-response us -count 1 -path /v1/job/invoice/dispatch");
-  return cluster;
 }
 
-test("a retry without an Idempotency-Key sends the invoice twice", async () => {
-  const cluster = await clusterThatLosesAResponse();
+test("a retry without an Idempotency-Key sends the invoice twice", async ({ cluster }) => {
+  await loseTheFirstResponse(cluster);
   await sendInvoice(cluster.region("us").http, "1001");
   await expect(cluster.ledger.assertIntact()).rejects.toThrow("Doubled: 1 of 3 acknowledged writes.");
 }, 120_000);
 
-test("a retry with the same key sends it once", async () => {
-  const cluster = await clusterThatLosesAResponse();
+test("a retry with the same key sends it once", async ({ cluster }) => {
+  await loseTheFirstResponse(cluster);
   await sendInvoice(cluster.region("us").http, "1001", { "Idempotency-Key": randomUUID() });
   expect(await cluster.ledger.assertIntact()).toMatchObject({ acknowledged: 2, confirmed: 2 });
 }, 120_000);

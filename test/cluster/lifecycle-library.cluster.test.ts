@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { Cluster, ContainerCluster, request, startDaemon, until } from "@steppe/cluster";
 import { identify, isRunning } from "@steppe/cluster/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { mockTaskJob } from "../kit/jobs.ts";
 
 const SMALL = { regions: ["us"], natsNodes: 0 } as const;
 const SLOW = { tags: ["slow"], timeout: 300_000 };
@@ -33,7 +34,7 @@ async function runScript(code: string): Promise<{ status: number | null; stderr:
   return { status, stderr };
 }
 
-test("addresses stay through a restart, also those that agents advertise; ACL by config needs no token", async () => {
+test("addresses stay through a restart and a crash, also advertised ones; with ACL by config, jobs run or say why not", async () => {
   await using cluster = await Cluster.start({ ...SMALL, logFolder, config: () => ({ acl: { enabled: true } }) });
   const us = cluster.region("us");
   cluster.token = (await us.request<{ SecretID: string }>("PUT", "/v1/acl/bootstrap")).body.SecretID;
@@ -44,6 +45,18 @@ test("addresses stay through a restart, also those that agents advertise; ACL by
   const [node] = (await us.request<{ ID: string }[]>("GET", "/v1/nodes")).body;
   const { body } = await us.request<{ HTTPAddr: string }>("GET", `/v1/node/${node?.ID}`);
   expect(`http://${body.HTTPAddr}`).toBe(before[1]);
+
+  const group = { Update: { MinHealthyTime: 1e8 }, Services: [{ Name: "web", Provider: "nomad" }] };
+  const broken = mockTaskJob("broken", { driver: "raw_exec", config: { command: "/bin/nope" } });
+  await Promise.all([
+    cluster.run(mockTaskJob("web", { group })),
+    expect(cluster.run(broken)).rejects.toThrow(/^job broken has failed:.*Driver Failure: .*\/bin\/nope/s),
+  ]);
+  expect(await cluster.service("web")).toMatchObject([{ region: "us", node: "us/client-1" }]);
+
+  await cluster.crash("us");
+  expect(us.http).toBe(before[0]);
+  await expect(us.request("GET", "/v1/jobs")).rejects.toThrow("no server in us is running");
 }, 300_000);
 
 test("a suspended cluster is kept from new ones, and restored at the HTTP address of its config", async () => {

@@ -1,7 +1,10 @@
-// The examples for testcontainers, on images of this checkout.
-import { afterAll, expect } from "vitest";
-import { buildImages, findEngine } from "./engine.ts";
+// The examples that need Docker, on images of this checkout.
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect } from "vitest";
+import { buildImages, findEngine, ROOT } from "./engine.ts";
 import { engineContents } from "./engine-contents.ts";
+import { importSmallImage } from "./small-image.ts";
 
 process.env.DOCKER_HOST = findEngine();
 // It would have to come from a registry.
@@ -13,3 +16,12 @@ afterAll(() => expect(before).toEqual(expect.arrayContaining(engineContents())))
 
 await import("../../examples/testing/container.test.ts");
 await import("../../examples/testing/joined-container.test.ts");
+
+describe("examples/testing/image", { tags: ["slow"] }, async () => {
+  beforeAll(() => {
+    importSmallImage("shop-base:dev");
+    const context = join(ROOT, "examples/testing/image");
+    execFileSync("docker", ["build", "--quiet", "--build-arg=BASE=shop-base:dev", "--tag=shop:dev", context]);
+  });
+  await import("../../examples/testing/image/partition.test.ts");
+});

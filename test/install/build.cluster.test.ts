@@ -1,10 +1,10 @@
 // The package's files, laid out away from the checkout and its dependencies. The release tests pack and install them.
 import { execFile, fork } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { promisify } from "node:util";
+import { promisify, stripVTControlCharacters } from "node:util";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { writePackageTypes } from "../../scripts/package-types.ts";
@@ -22,16 +22,52 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(project, { recursive: true }));
 
-test("the types compile without skipLibCheck", async () => {
+test("the types and the library page's examples compile without skipLibCheck, vitest and testcontainers", async () => {
   writePackageTypes(join(dist, "types"));
   cpSync(join(import.meta.dirname, "use-library.js"), join(project, "use-library.mjs"));
   mkdirSync(join(project, "node_modules/@types"));
   symlinkSync(join(ROOT, "node_modules/@types/node"), join(project, "node_modules/@types/node"));
-  const args = "--noEmit --strict --checkJs --module nodenext --target es2022 --types node use-library.mjs".split(" ");
+  const snippets = [...readFileSync(join(ROOT, "docs/library.md"), "utf8").matchAll(/^```ts\n(.*?)^```/gms)]
+    .map(([, code = ""]) => code)
+    .filter((code) => !/from "(vitest|testcontainers)"/.test(code));
+  const [whole = "", ...parts] = snippets;
+  const page = ['import { until } from "steppe/testing";', whole, ...parts.map((code) => `{\n${code}}`)];
+  writeFileSync(join(project, "page.mts"), page.join("\n"));
+  const flags = "--noEmit --strict --checkJs --module nodenext --target es2022 --types node".split(" ");
+  const args = [...flags, "use-library.mjs", "page.mts"];
 
   const { stdout } = await run(join(ROOT, "node_modules/.bin/tsc"), args, { cwd: project }).catch((error) => error);
 
   expect(stdout).toBe("");
+  expect(parts.length).toBeGreaterThan(1);
+});
+
+test("the vitest fixture closes each cluster, and keeps and names only a failed test's logs", {
+  tags: ["slow"],
+}, async () => {
+  symlinkSync(join(ROOT, "node_modules/vitest"), join(project, "node_modules/vitest"));
+  cpSync(join(import.meta.dirname, "vitest-fixture.ts"), join(project, "fixture.test.ts"));
+  const env = { ...process.env, TMPDIR: mkdtempSync(join(tmpdir(), "steppe-fixture-")) };
+  onTestFinished(() => rmSync(env.TMPDIR, { recursive: true }));
+
+  const vitest = join(ROOT, "node_modules/.bin/vitest");
+  const { stderr } = await run(vitest, ["run", "--reporter=json", "--outputFile=out.json", "--reporter=default"], {
+    cwd: project,
+    env,
+  }).catch((error) => error);
+
+  const [{ assertionResults }] = JSON.parse(readFileSync(join(project, "out.json"), "utf8")).testResults;
+  expect(assertionResults, stderr).toMatchObject(
+    ["passed", "failed", "failed", "passed"].map((status) => ({ status })),
+  );
+  const [logs = "", ...others] = globSync(join(project, "logs/*"));
+  expect(others).toEqual([]);
+  expect(stripVTControlCharacters(stderr)).toContain(
+    `to have a length of 2 but got 1\nThe cluster's logs are in ${logs}\n`,
+  );
+  expect(globSync("**/*.log", { cwd: logs })).toEqual(
+    expect.arrayContaining(["us-server-1.log", expect.stringContaining("greet.stdout")]),
+  );
 });
 
 test("the singleton watchdog starts and confirms its orders", async () => {

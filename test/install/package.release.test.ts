@@ -33,7 +33,13 @@ test("the types work with those of testcontainers", async () => {
   await machine.offline(`${TSC} use-library.mjs && ${TSC} --skipLibCheck joined-container.test.ts`);
 });
 
-test("without testcontainers the library loads, and SteppeContainer says how to install it", async () => {
+test("the examples for vitest compile", async () => {
+  await machine.offline(
+    `${TSC} --skipLibCheck {failover,retry}.test.ts node_modules/steppe/examples/testing/image/*.ts`,
+  );
+});
+
+test("without testcontainers and vitest the library loads, and SteppeContainer says how to install it", async () => {
   const script = `import { SteppeContainer } from "steppe/testing";
     await new SteppeContainer().start().catch((error) => console.log(error.message));`;
 

@@ -31,9 +31,14 @@ const options = { regions: ["us", "eu"], servers: 1, acl: true };
 const cluster = await (process.argv[2] === "containers" ? ContainerCluster : Cluster).start(options);
 try {
   const leader = `${cluster.region("us").http}/v1/status/leader`;
-  await cluster.apply("api-reset us -count 1");
+  const reset = await cluster.apply("api-reset us -count 1");
+  assert.ok(reset.id > 0);
   await assert.rejects(fetch(leader));
   assert.equal((await fetch(leader)).status, 200);
+
+  await cluster.run("web.nomad.hcl");
+  const [instance] = await cluster.service("web");
+  assert.equal(await (await fetch(`${instance?.url}/`)).text(), "ok\n");
 
   const result = await runChaos(
     cluster,

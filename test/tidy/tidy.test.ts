@@ -127,7 +127,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

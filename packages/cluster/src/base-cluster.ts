@@ -2,9 +2,18 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
 import { ActiveFaults, type Fault } from "./faults/active-faults.ts";
-import { OPERATION_KINDS, OPERATIONS, type Operation, type OperationKind } from "./faults/operations.ts";
+import {
+  type FaultKind,
+  OPERATION_KINDS,
+  OPERATIONS,
+  type Operation,
+  type OperationKind,
+} from "./faults/operations.ts";
 import { parseOperation, readOperation } from "./faults/read-operation.ts";
 import { processesInState, processesNamed, processesTargeted } from "./faults/targets.ts";
+import { PortForwards } from "./jobs/port-forwards.ts";
+import { type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
+import { findInstances, type ServiceInstance, type ServiceOptions } from "./jobs/services.ts";
 import { runningAllocations } from "./ledger/allocations.ts";
 import { setDraining } from "./ledger/drain.ts";
 import { Ledger } from "./ledger/ledger.ts";
@@ -44,8 +53,8 @@ export interface CutOptions {
 const BOOTSTRAP_AGAIN_MS = 30_000;
 
 /**
- * The base class of `Cluster` and `ContainerCluster`, with their faults. A `name` is a region (`eu`) or one of its
- * processes (`eu/server-1`).
+ * The base class of `Cluster` and `ContainerCluster`, with their jobs and faults. A `name` is a region (`eu`) or one of
+ * its processes (`eu/server-1`).
  */
 export abstract class BaseCluster<L extends Links = Links, P extends ClusterProcess = ClusterProcess> extends Lifecycle<
   L,
@@ -59,6 +68,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** The record of acknowledged writes. */
   readonly ledger: Ledger;
   readonly #faults: ActiveFaults;
+  readonly #forwards = new PortForwards((host, port) => this.connect(host, port));
   #mayHaveLostToken = false;
 
   protected constructor(options: ClusterOptions, createLinks: (folder: string) => L, containers?: ContainerSettings) {
@@ -119,6 +129,23 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /**
+   * Registers or updates a job, and waits until it is healthy in all its regions; a batch job, until it is complete.
+   * `job` is the path or URL of a file in HCL or JSON, or an object in the format of the HTTP API. Rejects with the
+   * reason if the job is rejected, cannot be placed, has failed, or is not healthy in time.
+   */
+  run(job: string | URL | object, options: RunJobOptions = {}): Promise<RunJobResult> {
+    return runJob(this, job, options);
+  }
+
+  /**
+   * Lists the instances of a service that pass their checks, in the order of the regions. It does not wait: a service
+   * that has no instance yet gives an empty list. Rejects if no server is running, or a running region does not respond.
+   */
+  service(service: string, options: ServiceOptions = {}): Promise<ServiceInstance[]> {
+    return findInstances(this, this.#forwards, service, options);
+  }
+
+  /**
    * Throws if this cluster does not support the operation. With `now`, also throws if the current state of its processes
    * does not allow it. Changes nothing.
    */
@@ -137,9 +164,12 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /**
-   * Applies an operation, given as an object or as for `steppe cluster`: `apply("api-refuse eu -count 3")`. Resolves
-   * with the fault, if the operation creates one. An invalid operation is rejected before anything changes.
+   * Injects a fault, given as an object or as for `steppe cluster`: `apply("api-refuse eu -count 3")`. An invalid one is
+   * rejected before anything changes.
    */
+  apply(fault: (Operation & { readonly kind: FaultKind }) | `${FaultKind} ${string}`): Promise<Fault>;
+  /** Applies any operation. Resolves with undefined for one that creates no fault, such as `heal`. */
+  apply(operation: Operation | string): Promise<Fault | undefined>;
   async apply(asked: Operation | string): Promise<Fault | undefined> {
     const operation = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
     // Nothing is awaited for local processes, so that they get their signal synchronously.
@@ -271,6 +301,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   protected override async closeProxies(): Promise<void> {
+    await this.#forwards.close();
     await super.closeProxies();
     this.ledger.close();
   }

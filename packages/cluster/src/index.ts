@@ -19,6 +19,7 @@ export { steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
 export { openTunnel, serveTunnel } from "./http/tunnel.ts";
+export { driversOf, isSingleton, type JobSpec, namespaceOf, regionsOf } from "./jobs/spec.ts";
 export { counted } from "./ledger/summary.ts";
 export { processLogs } from "./logs/kept-logs.ts";
 export { parseLatency } from "./network/latency.ts";

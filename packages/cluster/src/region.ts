@@ -51,29 +51,32 @@ export class ClusterRegion<Owner> {
     return this.servers.filter(({ state }) => state === "running");
   }
 
-  /** `http://host:port` of its first running server. Throws if no server is running. */
+  /**
+   * `http://host:port` of its first running server. If none is running, that of its first server, which answers there
+   * again after a restart.
+   */
   get http(): string {
-    return this.#firstServer().http;
+    return (this.runningServers[0] ?? this.servers[0])?.http ?? "";
   }
 
-  /** Sends an HTTP API request, such as `GET /v1/jobs`, to its first running server. */
-  request<Body = unknown>(
+  /** Sends an HTTP API request, such as `GET /v1/jobs`, to its first running server. Rejects if none is running. */
+  async request<Body = unknown>(
     method: string,
     path: string,
     body?: unknown,
     options?: RequestOptions,
   ): Promise<HttpResponse<Body>> {
-    return request<Body>(method, `${this.http}${path}`, body, this.#withToken(options));
+    return await request<Body>(method, `${this.#firstServer().http}${path}`, body, this.#withToken(options));
   }
 
   /** Like `request`, but bypasses the API proxy: API faults do not affect it, and the ledger does not record it. */
-  requestDirect<Body = unknown>(
+  async requestDirect<Body = unknown>(
     method: string,
     path: string,
     body?: unknown,
     options?: RequestOptions,
   ): Promise<HttpResponse<Body>> {
-    return request<Body>(method, `${this.#firstServer().directHttp}${path}`, body, this.#withToken(options));
+    return await request<Body>(method, `${this.#firstServer().directHttp}${path}`, body, this.#withToken(options));
   }
 
   /** Resolves with the leader's ID, such as `eu/server-1`, or undefined if its servers report no running leader. */

@@ -1,10 +1,10 @@
 // From jobs and services to the nodes that they run on, and from an operation to the tasks that it hits.
 
-import { OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
-import { CONTAINER_DRIVERS, isOfJob, isSingleton, mayDeclare } from "../schema/job.ts";
+import { isSingleton, OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
+import { readRegion } from "@steppe/cluster/jobs";
+import { CONTAINER_DRIVERS, isOfJob, mayDeclare } from "../schema/job.ts";
 import type { AllocationRecord } from "../schema/result.ts";
 import { endsOf, type Selector, selectorsOf, withEnds } from "../schema/selector.ts";
-import { readRegion } from "../target/api.ts";
 import type { Allocation } from "../target/inventory.ts";
 import { regionOf, type TargetProcess } from "../target/target.ts";
 import type { RunContext } from "./context.ts";

@@ -1,8 +1,7 @@
 // A probe passes on one instance, so it does not show that the others came back after the faults.
 import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "@steppe/checkers";
-import { formatDuration, OPERATIONS } from "@steppe/cluster";
-import { isSingleton, type JobSpec, regionsOf } from "../schema/job.ts";
+import { formatDuration, isSingleton, type JobSpec, OPERATIONS, regionsOf } from "@steppe/cluster";
 import { type ExpectationResult, unchecked } from "../schema/result.ts";
 import type { RunContext } from "./context.ts";
 import { liveJobProblem, type Problem } from "./jobs.ts";

@@ -1,10 +1,9 @@
 // A run leaves its jobs in a cluster that it did not start, where they could answer the next run's probes. So each region
 // has a variable that names them. Jobs that were submitted in any other way are never stopped.
 import type { JobListStub } from "@steppe/api-client";
-import { until } from "@steppe/cluster";
+import { type JobSpec, namespaceOf, regionsOf, until } from "@steppe/cluster";
+import { callServer, readRegion, runningServers } from "@steppe/cluster/jobs";
 import { inContext, messageOf } from "../errors.ts";
-import { type JobSpec, namespaceOf, regionsOf } from "../schema/job.ts";
-import { callServer, readRegion, runningServers } from "../target/api.ts";
 import type { RunContext } from "./context.ts";
 
 const VARIABLE = ["steppe-chaos", "jobs"];

@@ -1,8 +1,8 @@
 // A singleton is up when it runs in the region that holds its lease, whichever that is.
-import type { JobRegions } from "@steppe/api-client";
+
+import { type JobSpec, namespaceOf } from "@steppe/cluster";
+import { leaseObstacle, readRegion } from "@steppe/cluster/jobs";
 import { messageOf } from "../errors.ts";
-import { type JobSpec, namespaceOf } from "../schema/job.ts";
-import { readRegion } from "../target/api.ts";
 import type { RunContext } from "./context.ts";
 import { liveJobProblem, type Problem } from "./jobs.ts";
 
@@ -17,14 +17,6 @@ export async function singletonProblem(context: RunContext, job: JobSpec): Promi
   // A region that is cut off sees no holder.
   const view = views.find(({ Singleton }) => Singleton?.Status === "held") ?? views[0];
   if (view === undefined) return pending(messageOf(results.find((it) => it.status === "rejected")?.reason));
-  const obstacle = obstacleOf(view);
+  const obstacle = leaseObstacle(view);
   return obstacle === undefined ? await liveJobProblem(context, job, view.Singleton?.Holder ?? "") : pending(obstacle);
-}
-
-function obstacleOf({ Singleton, Regions }: JobRegions): string | undefined {
-  if (Singleton?.Status !== "held")
-    return `no region holds its lease: ${Singleton?.Reason ?? "it is no singleton yet"}`;
-  // Such a region could not take over.
-  const lacking = Regions?.find(({ Contact, Job }) => Contact === "reachable" && !Job);
-  return lacking && `${lacking.Region} does not have it`;
 }

@@ -1,7 +1,6 @@
 // A passing probe is not enough to begin: a fault that hits eu before the job in us is up would fail a sound service.
 import { setTimeout as sleep } from "node:timers/promises";
-import { formatDuration, OPERATIONS } from "@steppe/cluster";
-import { isSingleton, regionsOf } from "../schema/job.ts";
+import { formatDuration, isSingleton, OPERATIONS, regionsOf } from "@steppe/cluster";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
 import type { WorkloadRunner } from "../workloads/workload-runner.ts";

@@ -1,14 +1,16 @@
 // Checks a plan against a cluster, before anything is done to it.
 import {
+  driversOf,
   OPERATION_KINDS,
   OPERATIONS,
   type Operation,
   type ProcessState,
   processesTargeted,
+  regionsOf,
   splitByState,
 } from "@steppe/cluster";
 import { inContext, requireKnown } from "../errors.ts";
-import { CONTAINER_DRIVERS, driversOf, mayDeclare, regionsOf, servicesOf } from "../schema/job.ts";
+import { CONTAINER_DRIVERS, mayDeclare, servicesOf } from "../schema/job.ts";
 import type { ClusterShape, Located, Probe, Workload } from "../schema/scenario.ts";
 import { parseSelector, selectorsOf, withEnds } from "../schema/selector.ts";
 import { expectedLayout, type Layout, regionNames } from "../target/target.ts";

@@ -2,14 +2,17 @@
 import { createHash } from "node:crypto";
 import {
   isFault,
+  isSingleton,
+  type JobSpec,
   OPERATION_KINDS,
   OPERATIONS,
   type Operation,
   type OperationKind,
   readOperation,
+  regionsOf,
 } from "@steppe/cluster";
 import { requireKnown } from "../errors.ts";
-import { countIn, isSingleton, type JobSpec, leaseMsOf, regionsOf } from "../schema/job.ts";
+import { countIn, leaseMsOf } from "../schema/job.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { type Layout, regionNames } from "../target/target.ts";
 import { LEAD_IN_MS, leadIn, type PlannedStep } from "./steps.ts";

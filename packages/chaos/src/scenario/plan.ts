@@ -1,9 +1,8 @@
 // A scenario with its files read, its defaults filled in, and everything checked that needs no cluster.
-import { formatDuration } from "@steppe/cluster";
+import { formatDuration, type JobSpec, namespaceOf } from "@steppe/cluster";
 import { inContext, requireKnown, requireOne } from "../errors.ts";
 import { PROBE_EXPECTATIONS } from "../expectations/probes.ts";
 import { checkFields } from "../schema/field-types.ts";
-import { type JobSpec, namespaceOf } from "../schema/job.ts";
 import type { Check, ClusterShape, Expectations, Scenario, Step } from "../schema/scenario.ts";
 import type { PlannedProbe } from "../workloads/probe-kind.ts";
 import type { PlannedWorkload } from "../workloads/workload-runner.ts";

@@ -1,44 +1,12 @@
 // What the runner needs to know of a job before the servers have filled in its defaults.
-import { parseDuration } from "@steppe/cluster";
-
-interface HasServices {
-  readonly Services?: readonly { readonly Name?: string }[] | null;
-}
-
-interface Group extends HasServices {
-  readonly Count?: number | null | undefined;
-  readonly Tasks?: readonly (HasServices & { readonly Driver?: string })[] | null;
-}
-
-export interface JobSpec {
-  readonly ID: string;
-  readonly Type?: string | null;
-  readonly Periodic?: unknown;
-  readonly ParameterizedJob?: unknown;
-  readonly Region?: string | null;
-  readonly Namespace?: string | null;
-  readonly Meta?: Readonly<Record<string, string>> | null;
-  readonly Multiregion?: {
-    readonly Regions?: readonly { readonly Name: string; readonly Count?: number | null }[] | null;
-  } | null;
-  readonly TaskGroups?: readonly Group[] | null;
-}
+import { type JobSpec, namespaceOf, parseDuration } from "@steppe/cluster";
 
 /** Their tasks run in containers of their own. */
 export const CONTAINER_DRIVERS: readonly string[] = ["docker", "podman"];
 
-/** Whether it runs in one of its regions at a time. */
-export function isSingleton({ Meta }: Pick<JobSpec, "Meta">): boolean {
-  return Meta?.steppe_singleton === "true";
-}
-
 /** Of a singleton. The servers reject a value that is no duration. */
 export function leaseMsOf({ Meta }: JobSpec): number {
   return parseDuration(Meta?.steppe_failover_after ?? "30s") ?? 0;
-}
-
-export function namespaceOf(job: JobSpec): string {
-  return job.Namespace || "default";
 }
 
 /** Whether `id` is that job, or one that it has dispatched or launched. */
@@ -50,22 +18,12 @@ export function isSameJob(allocation: { readonly job: string; readonly namespace
   return isOfJob(allocation.job, job.ID) && allocation.namespace === namespaceOf(job);
 }
 
-export function driversOf({ TaskGroups }: JobSpec): string[] {
-  return (TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).flatMap(({ Driver }) => Driver ?? []);
-}
-
 /** How many allocations the job keeps running in one of its regions, at least. For a singleton: if it holds the lease. */
 export function countIn({ Type, TaskGroups, Multiregion }: JobSpec, region: string): number {
   if (Type?.endsWith("batch")) return 0;
   if (Type === "system") return 1;
   const regional = Multiregion?.Regions?.find(({ Name }) => Name === region)?.Count ?? 0;
   return (TaskGroups ?? []).reduce((sum, { Count }) => sum + ((Count ?? 1) || regional), 0);
-}
-
-/** Where the job runs. One that names no region goes to the cluster's first. */
-export function regionsOf({ Region, Multiregion }: JobSpec, regions: readonly string[]): string[] {
-  if (Multiregion?.Regions?.length) return Multiregion.Regions.map(({ Name }) => Name);
-  return Region && (Region !== "global" || regions.includes(Region)) ? [Region] : regions.slice(0, 1);
 }
 
 /** The name is empty for a service that the servers will give a default name. */

@@ -1,10 +1,10 @@
 // Which allocations run where. The operating system or Docker decides, because servers keep listing the allocations of a
 // crashed node, and list nothing while they are down. Only servers know an allocation's job, so their last list is kept.
 import type { AllocListStub, Job } from "@steppe/api-client";
+import { agentOf, callServer, readRegion, runningServers } from "@steppe/cluster/jobs";
 import { isOfJob } from "../schema/job.ts";
 import type { AllocationRecord } from "../schema/result.ts";
-import { callServer, readRegion, runningServers } from "./api.ts";
-import { agentOf, type ChaosTarget, regionNames } from "./target.ts";
+import { type ChaosTarget, regionNames } from "./target.ts";
 
 export interface Allocation extends AllocationRecord {
   readonly region: string;

@@ -1,8 +1,8 @@
 // What a run observes of a region: its leader and its allocations.
 import { setTimeout as sleep } from "node:timers/promises";
+import { callServer, onAnyServer, readRegion } from "@steppe/cluster/jobs";
 import { isOfJob } from "../schema/job.ts";
 import type { RegionSample, RegionTimeline } from "../schema/result.ts";
-import { callServer, onAnyServer, readRegion } from "./api.ts";
 import type { ChaosTarget } from "./target.ts";
 
 const POLL_MS = 500;

@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import type { Duplex } from "node:stream";
 import { type ClientContainer, startClientContainer } from "@steppe/cluster";
-import { runningServers } from "./api.ts";
+import { runningServers } from "@steppe/cluster/jobs";
 import { ContainerShell } from "./container-shell.ts";
 import { exitOf, outputOf, type Program, spawnGroup } from "./program.ts";
 import { openProxy } from "./proxy.ts";

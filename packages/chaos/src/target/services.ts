@@ -7,10 +7,10 @@ import { get } from "node:http";
 import { addAbortSignal } from "node:stream";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { joinAddress } from "@steppe/cluster";
-import { type JobSpec, namespacesOf } from "../schema/job.ts";
-import { callServer, onAnyServer, readRegion } from "./api.ts";
-import { agentOf, type ChaosTarget, regionNames, type TargetProcess } from "./target.ts";
+import { type JobSpec, joinAddress } from "@steppe/cluster";
+import { agentOf, callServer, onAnyServer, readRegion } from "@steppe/cluster/jobs";
+import { namespacesOf } from "../schema/job.ts";
+import { type ChaosTarget, regionNames, type TargetProcess } from "./target.ts";
 
 export interface Instance {
   /** `host:port`. */

@@ -57,11 +57,6 @@ export function regionOf(name: string): string {
   return name.split("/", 1)[0] ?? name;
 }
 
-/** The node agent that the servers list under this name. */
-export function agentOf({ parts }: ChaosTarget, nodeName: string): TargetProcess | undefined {
-  return parts.find(({ id, role }) => role === "client" && id.replace("/", "-") === nodeName);
-}
-
 export function layoutOf({ parts: processes, token, containers, network }: ChaosTarget): Layout {
   const regions = regionNames(processes);
   // Where regions differ, the largest counts, so that a replay has every process that a step may name.

@@ -1,5 +1,5 @@
+import type { JobSpec } from "@steppe/cluster";
 import type { Fields } from "../schema/field-types.ts";
-import type { JobSpec } from "../schema/job.ts";
 import type { InstanceCounts } from "../schema/result.ts";
 import type { Probe } from "../schema/scenario.ts";
 import type { Attempt } from "./attempt.ts";

@@ -1,5 +1,5 @@
 import type { Operation } from "@steppe/checkers";
-import type { JobSpec } from "../schema/job.ts";
+import type { JobSpec } from "@steppe/cluster";
 import type { InstanceCounts } from "../schema/result.ts";
 import { type AttemptResult, attemptWithin } from "./attempt.ts";
 import type { ClientContext } from "./context.ts";

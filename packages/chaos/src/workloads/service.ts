@@ -1,8 +1,8 @@
-import { joinAddress } from "@steppe/cluster";
+import { type JobSpec, joinAddress } from "@steppe/cluster";
+import { callServer, onAnyServer, runningServers } from "@steppe/cluster/jobs";
 import { messageOf } from "../errors.ts";
 import { COUNT, oneOf, TEXT } from "../schema/field-types.ts";
-import { type JobSpec, namespacesOf } from "../schema/job.ts";
-import { callServer, onAnyServer, runningServers } from "../target/api.ts";
+import { namespacesOf } from "../schema/job.ts";
 import type { TargetProcess } from "../target/target.ts";
 import { attemptWithin } from "./attempt.ts";
 import type { ClientContext } from "./context.ts";

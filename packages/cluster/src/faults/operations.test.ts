@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { OPERATION_KINDS } from "./operations.ts";
+import { type FaultKind, isFault, OPERATION_KINDS, type OperationKind } from "./operations.ts";
 
 test("outside its family, no code of cluster or chaos tests for the kind of an operation", () => {
   const cwd = join(import.meta.dirname, "../../..");
@@ -14,4 +14,16 @@ test("outside its family, no code of cluster or chaos tests for the kind of an o
   );
   expect(files.length).toBeGreaterThan(50);
   expect(files.filter((file) => comparison.test(readFileSync(join(cwd, file), "utf8")))).toEqual([]);
+});
+
+test("the type FaultKind leaves out exactly the operations that create no fault", () => {
+  const others: Record<Exclude<OperationKind, FaultKind>, 0> = {
+    wipe: 0,
+    undrain: 0,
+    restart: 0,
+    resume: 0,
+    heal: 0,
+    undo: 0,
+  };
+  expect(OPERATION_KINDS.filter((kind) => !isFault(kind)).sort()).toEqual(Object.keys(others).sort());
 });

@@ -14,6 +14,9 @@ export type Operation = ProcessFault | MachineFault | LinkFault | ApiFault | Dra
 /** The name of an operation, such as `crash` or `api-delay`. */
 export type OperationKind = Operation["kind"];
 
+/** The name of an operation that creates a fault, which stays active until it is undone. */
+export type FaultKind = Exclude<OperationKind, "wipe" | "undrain" | "restart" | "resume" | "heal" | "undo">;
+
 /** Random faults are drawn by their position here, so a different order would change what every seed gives. */
 export const OPERATIONS = {
   ...PROCESS_FAULTS,

@@ -21,6 +21,12 @@ const START_TIMEOUT_MS = 300_000;
 /** A server that is cut off would wait in vain to hand over. */
 const SUSPEND_GRACE_MS = 3_000;
 
+/** Options of `close`. */
+export interface CloseOptions {
+  /** With false, the logs are not saved, as for a test that has passed. Default: true. */
+  readonly keepLogs?: boolean | undefined;
+}
+
 /**
  * The members of a cluster that concern its regions, its processes and their lifetime. `R` is `Region`, and `P` is
  * `ClusterProcess` or `ContainerProcess`.
@@ -79,6 +85,11 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return this.#home.logs.folder;
   }
 
+  /** @internal Whether `close` or `suspend` was called. */
+  get hasEnded(): boolean {
+    return this.#ended !== undefined;
+  }
+
   /** The management token. If you bootstrap access control yourself, set it so that the cluster can be observed. */
   get token(): string | undefined {
     return this.#token;
@@ -125,8 +136,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
    * Stops all processes and tasks, saves the logs to `logFolder`, and deletes the data, with any containers and volumes.
    * If Docker fails, it rejects and keeps the directory.
    */
-  close(): Promise<void> {
-    this.#ended ??= this.#inOrder(() => this.#erase(!this.#home.isDaemonized));
+  close(options?: CloseOptions): Promise<void> {
+    this.#ended ??= this.#inOrder(() => this.#erase(options?.keepLogs !== false && !this.#home.isDaemonized));
     return this.#ended;
   }
 

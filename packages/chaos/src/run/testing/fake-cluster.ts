@@ -142,6 +142,7 @@ export class ShopCluster extends FakeCluster {
     if (pathname.endsWith("/allocations")) {
       const common = {
         JobID: "shop",
+        JobType: "service",
         Namespace: "default",
         TaskGroup: "web",
         DesiredStatus: "run",

@@ -1,28 +1,29 @@
-// The run's own requests to the servers' HTTP API.
+// Requests to the HTTP API of a region's servers.
 import { ApiError, type OptionsFor, type Route, type Routes } from "@steppe/api-client";
-import { apiAt } from "@steppe/cluster/api";
-import { messageOf } from "../errors.ts";
-import type { ChaosTarget, TargetProcess } from "./target.ts";
+import { apiAt } from "../http/api.ts";
+import type { JobTarget, TargetProcess } from "./target.ts";
 
 const TIMEOUT_MS = 3_000;
 
-export function runningServers({ parts }: ChaosTarget, region: string): TargetProcess[] {
+export function runningServers({ parts }: JobTarget, region: string): TargetProcess[] {
   return parts.filter((it) => it.region === region && it.role === "server" && it.state === "running");
 }
 
 /** Tries all of a region's servers at once, so that one that hangs delays nothing. Resolves with the first success. */
 export async function onAnyServer<T>(
-  target: ChaosTarget,
+  target: JobTarget,
   region: string,
   attempt: (server: TargetProcess) => Promise<T>,
 ): Promise<T> {
   const servers = runningServers(target, region);
   if (servers.length === 0) throw new Error(`no server in ${region} is running`);
-  return await Promise.any(servers.map(attempt));
+  return await Promise.any(servers.map(attempt)).catch((cause: AggregateError) => {
+    throw new Error([...new Set(cause.errors.map(({ message }: Error) => message))].join("; "), { cause });
+  });
 }
 
 export function readRegion<R extends Route>(
-  target: ChaosTarget,
+  target: JobTarget,
   region: string,
   route: R,
   ...options: OptionsFor<R>
@@ -32,7 +33,7 @@ export function readRegion<R extends Route>(
 
 /** Bypasses the API proxy, whose faults are meant for the user's client. Errors name the server. */
 export function callServer<R extends Route>(
-  { token }: ChaosTarget,
+  { token }: JobTarget,
   { id, directHttp }: TargetProcess,
   route: R,
   ...options: OptionsFor<R>
@@ -40,7 +41,7 @@ export function callServer<R extends Route>(
   const api = apiAt(directHttp, token, TIMEOUT_MS);
   return api.call(route, ...options).catch((cause: Error) => {
     if (cause instanceof ApiError) throw new Error(`${id} returned ${cause.status}: ${cause.message}`);
-    const reason = cause.name === "AbortError" ? "timed out" : messageOf(cause);
+    const reason = cause.name === "AbortError" ? "timed out" : cause.message;
     throw new Error(`${id} did not respond (${reason})`, { cause });
   });
 }

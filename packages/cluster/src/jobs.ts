@@ -1,0 +1,17 @@
+// What chaos runs share with `cluster.run`. Published types must not refer to this module, because `@steppe/api-client`
+// is not published.
+export { readJob, readTextFile } from "./jobs/read-job.ts";
+export {
+  diagnose,
+  isRestarting,
+  isWanted,
+  leaseObstacle,
+  type RegionalJob,
+  readRegionalJob,
+  runsAllocations,
+  unregistered,
+  wantedCount,
+} from "./jobs/regional-job.ts";
+export { callServer, onAnyServer, readRegion, runningServers } from "./jobs/servers.ts";
+export { createNamespace, registerJob, validateJob } from "./jobs/submit.ts";
+export { agentOf } from "./jobs/target.ts";

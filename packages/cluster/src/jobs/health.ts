@@ -1,0 +1,151 @@
+// What still keeps a registration of a job from being healthy in all its regions.
+import type { AllocListStub, Deployment, JobRegion, TaskGroup } from "@steppe/api-client";
+import {
+  diagnose,
+  isRestarting,
+  isWanted,
+  leaseObstacle,
+  type RegionalJob,
+  readRegionalJob,
+  runsAllocations,
+  unregistered,
+  wantedCount,
+} from "./regional-job.ts";
+import { readRegion } from "./servers.ts";
+import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
+import type { Registration } from "./submit.ts";
+import { agentOf, type JobTarget } from "./target.ts";
+
+interface Finding {
+  readonly text: string;
+  /** Why, one line each. */
+  readonly reasons?: readonly string[];
+  /** Waiting longer is unlikely to help. */
+  readonly isFinal?: boolean;
+}
+
+export interface Obstacle extends Finding {
+  readonly region: string;
+}
+
+/** Never rejects: a region that does not respond is an obstacle too. */
+export async function findObstacles(target: JobTarget, spec: JobSpec, registration: Registration): Promise<Obstacle[]> {
+  const { region: home, index } = registration;
+  const named = spec.Multiregion?.Regions?.map(({ Name }) => Name) ?? [];
+  if (named.length === 0) {
+    return await inRegion(home, async () => {
+      const regional = await readRegionalJob(target, spec, home);
+      if (regional.job.JobModifyIndex <= index) return await inspect(regional);
+      return (await rollback(regional)) ?? { text: "another write has changed or stopped the job", isFinal: true };
+    });
+  }
+  // Only the region that received the registration is sure to know that the others should have it.
+  const options = { id: spec.ID, namespace: namespaceOf(spec) };
+  const view = await readRegion(target, home, "GET /v1/job/{id}/regions", options).catch((error: Error) => error);
+  if (view instanceof Error) return [{ region: home, text: view.message }];
+  const withoutLease = isSingleton(spec) ? leaseObstacle(view) : undefined;
+  if (withoutLease !== undefined) return [{ region: home, text: withoutLease }];
+  const active = view.Singleton ? [view.Singleton.Holder] : named;
+  const rows = (view.Regions ?? []).filter(({ Region }) => active.includes(Region));
+  return (await Promise.all(rows.map((row) => inRegion(row.Region, () => inspectRow(target, spec, row))))).flat();
+}
+
+async function inRegion(region: string, find: () => Promise<Finding | undefined>): Promise<Obstacle[]> {
+  const finding = await find().catch(({ message }: Error) => ({ text: message }));
+  return finding === undefined ? [] : [{ ...finding, region }];
+}
+
+async function inspectRow(target: JobTarget, spec: JobSpec, row: JobRegion): Promise<Finding | undefined> {
+  if (row.Contact !== "reachable") return { text: `the region is ${row.Contact}: ${row.ContactDescription}` };
+  const undelivered = row.Undelivered?.find(({ Kind }) => Kind === "registration");
+  if (undelivered?.Status === "refused")
+    return { text: `the region rejects the job: ${undelivered.Reason}`, isFinal: true };
+  if (undelivered !== undefined) return { text: "the region has not received the job" };
+  const regional = await readRegionalJob(target, spec, row.Region);
+  if (row.Differences?.length) return (await rollback(regional)) ?? { text: row.Differences.join(", ") };
+  // A drain or a failover changes how many instances of a service the region runs.
+  return await inspect(regional, regional.job.Type === "service" ? row.Wanted : undefined);
+}
+
+/** Undefined unless the job's current version is what `auto_revert` put in place of the one before. */
+async function rollback(regional: RegionalJob): Promise<Finding | undefined> {
+  const deployment = await deploymentOf(regional, regional.job.Version - 1);
+  return deployment?.Status === "failed" ? { text: describe(deployment), isFinal: true } : undefined;
+}
+
+async function inspect(regional: RegionalJob, count?: number): Promise<Finding | undefined> {
+  const { target, job, allocations } = regional;
+  if (!runsAllocations(job)) return undefined;
+  const isBatch = job.Type.endsWith("batch");
+  // The servers go on listing the allocations of a node that is down.
+  const isOnLiveNode = ({ NodeName }: AllocListStub): boolean =>
+    (agentOf(target, NodeName)?.state ?? "running") === "running";
+  const isUp = (it: AllocListStub): boolean =>
+    isBatch ? it.ClientStatus === "complete" : it.ClientStatus === "running" && !isRestarting(it) && isOnLiveNode(it);
+  const current = allocations.filter(
+    (it) => it.JobVersion === job.Version && it.CreateIndex >= job.CreateIndex && isWanted(it),
+  );
+  const active = allocations.filter(({ ClientStatus }) => ["pending", "running"].includes(ClientStatus));
+  const up = current.filter(isUp);
+  const pending = current.filter((it) => active.includes(it) && !isUp(it));
+  const failed = current.filter(({ ClientStatus }) => ClientStatus === "failed");
+  const [deployment, { reasons, isUnplaced, isStuck }] = await Promise.all([
+    deploymentOf(regional, job.Version),
+    diagnose(regional, pending, failed),
+  ]);
+  const unfinished = deployment && !["successful", "cancelled"].includes(deployment.Status) ? deployment : undefined;
+  const hasFailed = unfinished?.Status === "failed";
+  const unready = isBatch ? undefined : await unreadyService(regional, up);
+  const details = [...reasons, ...(unready ?? [])];
+
+  const wanted = count ?? wantedCount(job, current);
+  if (up.length < wanted || (isUnplaced && job.Type.startsWith("sys"))) {
+    const counted = `${up.length} of ${wanted} allocations are ${isBatch ? "complete" : "running"}`;
+    const text = unfinished ? `${counted}; ${describe(unfinished)}` : counted;
+    return { text, reasons: details, isFinal: isStuck || hasFailed };
+  }
+  if (unfinished) return { text: describe(unfinished), reasons: details, isFinal: hasFailed };
+  if (unready) return { text: "a service is not ready", reasons: details };
+  const outgoing = active.find((it) => !current.includes(it) && isOnLiveNode(it));
+  return outgoing && { text: `${outgoing.Name} of version ${outgoing.JobVersion} has not stopped` };
+}
+
+async function deploymentOf({ job, read }: RegionalJob, version: number): Promise<Deployment | undefined> {
+  return (await read("GET /v1/job/{id}/deployments"))
+    .filter(({ JobVersion, JobCreateIndex }) => JobVersion === version && JobCreateIndex === job.CreateIndex)
+    .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
+}
+
+function describe({ Status, StatusDescription }: Deployment): string {
+  return StatusDescription.startsWith("Deployment") ? StatusDescription : `Deployment ${Status}: ${StatusDescription}`;
+}
+
+/** Why a lookup of passing instances would miss one of these allocations; undefined if it would find them all. */
+async function unreadyService(regional: RegionalJob, running: readonly AllocListStub[]): Promise<string[] | undefined> {
+  const { target, region, job, read } = regional;
+  const registrations = await read("GET /v1/job/{id}/services");
+  const missing = unregistered(job, running, registrations);
+  if (missing !== undefined) return [missing];
+  const exempt = (job.TaskGroups ?? []).filter(ignoresACheck).map(({ Name }) => Name);
+  const checked = running.filter(({ TaskGroup }) => !exempt.includes(TaskGroup));
+  const expected = registrations.filter(({ AllocID }) => checked.some(({ ID }) => ID === AllocID));
+  const { Namespace: namespace } = job;
+  for (const id of new Set(expected.map(({ ServiceName }) => ServiceName))) {
+    const query = { passing: true };
+    const passing = await readRegion(target, region, "GET /v1/service/{id}", { id, namespace, query });
+    const failing = expected.find((it) => it.ServiceName === id && !passing.some(({ ID }) => ID === it.ID));
+    if (failing === undefined) continue;
+    const options = { id: failing.AllocID, namespace };
+    const checks = await readRegion(target, region, "GET /v1/client/allocation/{id}/checks", options).catch(() => null);
+    const check = Object.values(checks ?? {}).find(({ Service, Status }) => Service === id && Status === "failure");
+    const output = check?.Output.replaceAll(/\s+/g, " ").trim();
+    return [`service "${id}" does not pass its checks${output ? `: ${output}` : ""}`];
+  }
+  return undefined;
+}
+
+/** Such a check may fail for good in a healthy job, and then its service never passes. */
+function ignoresACheck(group: TaskGroup): boolean {
+  const services = [group, ...(group.Tasks ?? [])].flatMap(({ Services }) => Services ?? []);
+  return services.some(({ Checks }) => Checks?.some(({ OnUpdate }) => OnUpdate === "ignore"));
+}

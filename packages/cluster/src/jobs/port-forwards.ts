@@ -1,0 +1,45 @@
+// Ports on this machine's loopback interface that lead to tasks to which it has no route.
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { joinAddress } from "../address.ts";
+
+type Connect = (host: string, port: number) => Promise<Duplex>;
+
+export class PortForwards {
+  readonly #connect: Connect;
+  /** By the task's address. */
+  readonly #servers = new Map<string, Promise<Server>>();
+  readonly #clients = new Set<Socket>();
+
+  constructor(connect: Connect) {
+    this.#connect = connect;
+  }
+
+  /** Resolves with the local port, which is the same for each call with this address. */
+  async open(host: string, port: number): Promise<number> {
+    const address = joinAddress(host, port);
+    const server = this.#servers.get(address) ?? this.#listen(host, port);
+    this.#servers.set(address, server);
+    return ((await server).address() as AddressInfo).port;
+  }
+
+  async close(): Promise<void> {
+    for (const it of await Promise.allSettled(this.#servers.values())) if (it.status === "fulfilled") it.value.close();
+    for (const client of this.#clients) client.destroy();
+  }
+
+  async #listen(host: string, port: number): Promise<Server> {
+    const server = createServer({ allowHalfOpen: true, noDelay: true }, async (client) => {
+      this.#clients.add(client);
+      client.on("error", () => client.destroy()).on("close", () => this.#clients.delete(client));
+      const upstream = await this.#connect(host, port).catch(() => undefined);
+      if (upstream === undefined) client.resetAndDestroy();
+      // Either side learns of a failure by its closed connection.
+      else await pipeline(client, upstream, client).catch(() => upstream.destroy());
+    });
+    await once(server.unref().listen(0, "127.0.0.1"), "listening");
+    return server;
+  }
+}

@@ -1,0 +1,70 @@
+import { execFile } from "node:child_process";
+import { readFile } from "node:fs/promises";
+import { resolve } from "node:path";
+import { promisify } from "node:util";
+import { steppeCommand } from "../host/command.ts";
+import type { JobSpec } from "./spec.ts";
+
+interface ReadOptions {
+  readonly vars?: Readonly<Record<string, unknown>> | undefined;
+  readonly varFiles?: readonly string[] | undefined;
+  readonly region?: string | undefined;
+  /** The variables may be meant for other jobs, so those that this one does not declare are ignored. */
+  readonly sharesVariables?: boolean;
+}
+
+/** `source` is the path of a file in HCL or JSON, or a job in the format of the HTTP API. */
+export async function readJob(source: string | object, options: ReadOptions): Promise<JobSpec> {
+  const { vars = {}, varFiles = [], region, sharesVariables } = options;
+  const name = typeof source === "string" ? source : "the specification";
+  const json = typeof source === "string" ? apiJsonOf(await readTextFile(source)) : source;
+  if (json !== undefined && !sharesVariables && Object.keys(vars).length + varFiles.length > 0)
+    throw new Error(`${name} is not in HCL, so it has no variables`);
+  const given = (json ?? (await parseHcl(name, options))) as JobSpec & { Job?: JobSpec };
+  const job = given.Job ?? given;
+  if (typeof job.ID !== "string" || job.ID === "") throw new Error(`${name} has no job ID`);
+  if (region === undefined) return job;
+  if (job.Multiregion?.Regions?.length) throw new Error(`${job.ID} has a multiregion block, so region cannot be set`);
+  return { ...job, Region: region };
+}
+
+/** By the steppe command, because some HCL functions need a newer Node than the caller may run on. */
+async function parseHcl(file: string, { vars = {}, varFiles = [], sharesVariables }: ReadOptions): Promise<object> {
+  const [command = "", ...first] = await steppeCommand();
+  const flags = [
+    `-hcl2-strict=${!sharesVariables}`,
+    ...Object.entries(vars).flatMap(([name, value]) => (value === undefined ? [] : `-var=${name}=${asFlag(value)}`)),
+    ...varFiles.map((path) => `-var-file=${path}`),
+  ];
+  const args = [...first, "job", "run", "-output", ...flags, resolve(file)];
+  const { stdout } = await promisify(execFile)(command, args, { maxBuffer: Infinity }).catch((cause) => {
+    throw new Error(cause.stderr?.replace(/^steppe: /, "").trimEnd() || `cannot parse ${file}`, { cause });
+  });
+  return JSON.parse(stdout);
+}
+
+/** A list or an object is read as an HCL expression, in whose strings `${` and `%{` would start a template. */
+function asFlag(value: unknown): string {
+  return typeof value === "string" ? value : JSON.stringify(value).replaceAll(/([$%])\{/g, "$1$1{");
+}
+
+/** Undefined for HCL, for HCL's JSON syntax, and for broken JSON, in which the HCL parser will find the line. */
+function apiJsonOf(text: string): object | undefined {
+  try {
+    const json = JSON.parse(text);
+    return "job" in json ? undefined : json;
+  } catch {
+    return undefined;
+  }
+}
+
+export async function readTextFile(file: string): Promise<string> {
+  try {
+    const bytes = await readFile(file);
+    // Each ASCII character has a zero byte there, and the first follows the byte-order mark at the latest.
+    if (bytes.subarray(0, 4).includes(0)) throw new Error("the text is in UTF-16; save it as UTF-8");
+    return new TextDecoder().decode(bytes);
+  } catch (cause) {
+    throw new Error(`cannot read ${file}: ${(cause as Error).message}`, { cause });
+  }
+}

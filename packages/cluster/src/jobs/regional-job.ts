@@ -1,0 +1,141 @@
+// A job as one region has it, and why some of its allocations are not up.
+import {
+  type AllocListStub,
+  type Job,
+  type JobRegions,
+  type Route,
+  type Routes,
+  readText,
+  type ServiceRegistration,
+  whyNotRunning,
+} from "@steppe/api-client";
+import { apiAt } from "../http/api.ts";
+import { onAnyServer, readRegion } from "./servers.ts";
+import { type JobSpec, namespaceOf } from "./spec.ts";
+import type { JobTarget, TargetProcess } from "./target.ts";
+
+const OUTPUT_BYTES = 300;
+const OUTPUT_TIMEOUT_MS = 1_000;
+
+export interface RegionalJob {
+  readonly target: JobTarget;
+  readonly region: string;
+  readonly job: Job;
+  /** Of all its versions. */
+  readonly allocations: readonly AllocListStub[];
+  /** Reads a route with the job's ID. */
+  read<R extends Route>(route: R): Promise<Routes[R]>;
+}
+
+export interface Diagnosis {
+  /** One line each. */
+  readonly reasons: readonly string[];
+  /** The scheduler found no place for some allocations. */
+  readonly isUnplaced: boolean;
+  /** Waiting longer is unlikely to help. */
+  readonly isStuck: boolean;
+}
+
+export async function readRegionalJob(target: JobTarget, spec: JobSpec, region: string): Promise<RegionalJob> {
+  const options = { id: spec.ID, namespace: namespaceOf(spec) };
+  const read: RegionalJob["read"] = (route) => readRegion(target, region, route, options);
+  const [job, allocations] = await Promise.all([read("GET /v1/job/{id}"), read("GET /v1/job/{id}/allocations")]);
+  return { target, region, job, allocations, read };
+}
+
+/** Whether it has allocations of its own, rather than only launching other jobs. */
+export function runsAllocations({ Periodic, ParameterizedJob, Stop }: Job): boolean {
+  return !(Periodic || ParameterizedJob || Stop);
+}
+
+/** Neither stopped nor replaced. */
+export function isWanted({ DesiredStatus, NextAllocation }: AllocListStub): boolean {
+  return DesiredStatus === "run" && !NextAllocation;
+}
+
+/** An allocation is listed as running as long as any one of its tasks runs. */
+export function isRestarting({ TaskStates }: AllocListStub): boolean {
+  return Object.values(TaskStates ?? {}).some(({ State, Restarts }) => State === "pending" && Restarts > 0);
+}
+
+/** How many allocations the job asks for. A system job asks for one on each node, so those that it has decide. */
+export function wantedCount({ Type, TaskGroups }: Job, placed: readonly AllocListStub[]): number {
+  if (Type.startsWith("sys")) return Math.max(new Set(placed.map((it) => `${it.NodeName} ${it.TaskGroup}`)).size, 1);
+  return (TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
+}
+
+/** `pending` are the allocations that may still come up. */
+export async function diagnose(
+  { target, region, job, allocations, read }: RegionalJob,
+  pending: readonly AllocListStub[],
+  failed: readonly AllocListStub[],
+): Promise<Diagnosis> {
+  const found = whyNotRunning({ job, allocations, evaluations: await read("GET /v1/job/{id}/evaluations") });
+  const isUnplaced = found.some(({ kind }) => kind === "unplaced");
+  const isStuck = pending.length === 0 && (isUnplaced || failed.length > 0) && failed.every(hasFailedPermanently);
+  // The allocations of a job usually fail for one reason.
+  const [first] = [...failed, ...pending];
+  const output = first === undefined ? [] : await errorOutput(target, region, first);
+  const lines = found.length > 0 ? found.map(({ text }) => text) : new Set(pending.flatMap(lastEvents));
+  return { reasons: [...lines, ...output], isUnplaced, isStuck };
+}
+
+/** Names a running allocation that has a service in Steppe's registry, but no registration yet. */
+export function unregistered(
+  job: Job,
+  running: readonly AllocListStub[],
+  registrations: readonly ServiceRegistration[],
+): string | undefined {
+  const serving = (job.TaskGroups ?? [])
+    .filter((group) =>
+      [group, ...(group.Tasks ?? [])].some(({ Services }) => Services?.some(({ Provider }) => Provider === "nomad")),
+    )
+    .map(({ Name }) => Name);
+  const registered = registrations.map(({ AllocID }) => AllocID);
+  const missing = running.find(({ ID, TaskGroup }) => serving.includes(TaskGroup) && !registered.includes(ID));
+  return missing && `${missing.Name} has registered no service`;
+}
+
+/** Why a singleton is not ready; undefined if a region holds its lease, and the others could take over. */
+export function leaseObstacle({ Singleton, Regions }: JobRegions): string | undefined {
+  if (Singleton?.Status !== "held")
+    return `no region holds its lease: ${Singleton?.Reason ?? "it is no singleton yet"}`;
+  const lacking = Regions?.find(({ Contact, Job }) => Contact === "reachable" && !Job);
+  return lacking && `${lacking.Region} does not have it`;
+}
+
+/** What the tasks that have yet to start are doing, such as downloading an image. */
+function lastEvents({ TaskGroup, TaskStates }: AllocListStub): string[] {
+  return Object.entries(TaskStates ?? {}).flatMap(([task, { State, Events }]) => {
+    const last = State === "pending" ? Events?.at(-1) : undefined;
+    return last ? `task "${task}" of group "${TaskGroup}" is pending: ${last.Type}: ${last.DisplayMessage}` : [];
+  });
+}
+
+/** Services are rescheduled forever, so an allocation also counts if it never started or is itself a replacement. */
+function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }: AllocListStub): boolean {
+  const hasStarted = Object.values(TaskStates ?? {}).some(({ Events }) =>
+    Events?.some(({ Type }) => Type === "Started"),
+  );
+  return !FollowupEvalID || !hasStarted || Boolean(RescheduleTracker?.Events?.length);
+}
+
+/** The end of the standard error of each task that has exited with an error, which often is the only explanation. */
+async function errorOutput(target: JobTarget, region: string, allocation: AllocListStub): Promise<string[]> {
+  const tails = Object.entries(allocation.TaskStates ?? {})
+    .filter(([, { Events }]) => Events?.some(({ Type, ExitCode }) => Type === "Terminated" && ExitCode !== 0))
+    .map(async ([task]) => {
+      const query = { task, type: "stderr", origin: "end", offset: OUTPUT_BYTES, plain: true };
+      const options = { id: allocation.ID, namespace: allocation.Namespace, query };
+      const read = async ({ directHttp }: TargetProcess): Promise<string> =>
+        readText(
+          await apiAt(directHttp, target.token, OUTPUT_TIMEOUT_MS).stream("GET /v1/client/fs/logs/{id}", options),
+        );
+      const text = await onAnyServer(target, region, read).catch(() => "");
+      // A task that restarts says the same each time, and the first line may be cut off.
+      const lines = text.split("\n").flatMap((line) => line.trim() || []);
+      const distinct = lines.filter((line, n) => !lines.slice(n + 1).some((later) => later.endsWith(line)));
+      return distinct.length === 0 ? [] : `task ${task}: standard error ends with: ${distinct.join(" ")}`;
+    });
+  return (await Promise.all(tails)).flat();
+}

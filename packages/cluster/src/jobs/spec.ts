@@ -1,0 +1,43 @@
+// A job as it is written, before the servers have filled in its defaults.
+
+interface HasServices {
+  readonly Services?: readonly { readonly Name?: string }[] | null;
+}
+
+interface Group extends HasServices {
+  readonly Count?: number | null | undefined;
+  readonly Tasks?: readonly (HasServices & { readonly Driver?: string })[] | null;
+}
+
+export interface JobSpec {
+  readonly ID: string;
+  readonly Type?: string | null;
+  readonly Periodic?: unknown;
+  readonly ParameterizedJob?: unknown;
+  readonly Region?: string | null;
+  readonly Namespace?: string | null;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  readonly Multiregion?: {
+    readonly Regions?: readonly { readonly Name: string; readonly Count?: number | null }[] | null;
+  } | null;
+  readonly TaskGroups?: readonly Group[] | null;
+}
+
+/** Whether it runs in one of its regions at a time. */
+export function isSingleton({ Meta }: Pick<JobSpec, "Meta">): boolean {
+  return Meta?.steppe_singleton === "true";
+}
+
+export function namespaceOf(job: JobSpec): string {
+  return job.Namespace || "default";
+}
+
+export function driversOf({ TaskGroups }: JobSpec): string[] {
+  return (TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).flatMap(({ Driver }) => Driver ?? []);
+}
+
+/** Where the job runs. One that names no region goes to the cluster's first. */
+export function regionsOf({ Region, Multiregion }: JobSpec, regions: readonly string[]): string[] {
+  if (Multiregion?.Regions?.length) return Multiregion.Regions.map(({ Name }) => Name);
+  return Region && (Region !== "global" || regions.includes(Region)) ? [Region] : regions.slice(0, 1);
+}

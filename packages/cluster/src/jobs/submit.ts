@@ -1,0 +1,76 @@
+// The writes that put a job on a cluster. `regions` are the job's own.
+import { OPERATIONS } from "../faults/operations.ts";
+import { until } from "../until.ts";
+import { callServer, readRegion, runningServers } from "./servers.ts";
+import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
+import type { JobTarget, TargetProcess } from "./target.ts";
+
+const WRITE_TIMEOUT_MS = 60_000;
+
+export interface Submitter {
+  readonly target: JobTarget;
+  readonly signal: AbortSignal | undefined;
+  /** Prints a line of progress. */
+  readonly log?: (text: string) => void;
+}
+
+export interface Registration {
+  /** The region that received it. */
+  readonly region: string;
+  /** The job's `JobModifyIndex` there. */
+  readonly index: number;
+  readonly warnings: string;
+}
+
+export async function validateJob({ target }: Submitter, job: JobSpec, regions: readonly string[]): Promise<void> {
+  const server = serverOf(target, regions);
+  const { ValidationErrors } = await callServer(target, server, "PUT /v1/validate/job", writeOf(job));
+  if (ValidationErrors?.length) throw new Error(ValidationErrors.join("\n"));
+}
+
+/** A new cluster has only `default`. */
+export async function createNamespace(submitter: Submitter, job: JobSpec, regions: readonly string[]): Promise<void> {
+  const { target, log, signal } = submitter;
+  const Name = namespaceOf(job);
+  if (Name === "default") return;
+  for (const region of regions) {
+    const exists = async (): Promise<boolean> =>
+      (await readRegion(target, region, "GET /v1/namespaces")).some((it) => it.Name === Name);
+    if (await exists()) continue;
+    log?.(`Creating the namespace ${Name} in ${region}`);
+    const write = { body: { Name }, timeoutMs: WRITE_TIMEOUT_MS };
+    await callServer(target, serverOf(target, [region]), "PUT /v1/namespace", write);
+    await until(`${region} has the namespace ${Name}`, exists, { signal });
+  }
+}
+
+export async function registerJob(
+  { target, log, signal }: Submitter,
+  job: JobSpec,
+  regions: readonly string[],
+): Promise<Registration> {
+  log?.(`Running job ${job.ID} in ${regions.join(", ")}`);
+  const submit = async (): Promise<Registration> => {
+    const server = serverOf(target, regions);
+    const { JobModifyIndex, Warnings } = await callServer(target, server, "PUT /v1/jobs", writeOf(job));
+    return { region: server.region, index: JobModifyIndex, warnings: Warnings };
+  };
+  if (!isSingleton(job)) return await submit();
+  // A new cluster rejects a singleton until each voter has raised its log version.
+  return await until("it is accepted", submit, { signal, pauseMs: 500 }).catch((error: Error) =>
+    Promise.reject(error.cause ?? error),
+  );
+}
+
+function writeOf(job: JobSpec): { namespace: string; body: object; timeoutMs: number } {
+  return { namespace: namespaceOf(job), body: { Job: job }, timeoutMs: WRITE_TIMEOUT_MS };
+}
+
+/** A server of the first of the regions that has one running. */
+function serverOf(target: JobTarget, regions: readonly string[]): TargetProcess {
+  const [server] = regions.flatMap((region) => runningServers(target, region));
+  if (server === undefined) throw new Error(`no server in ${regions.join(" or ")} is running`);
+  // Go through the API proxy so that the ledger records the write, unless an earlier API fault would hit it there.
+  const isProxyBroken = target.faults.some(({ operation }) => OPERATIONS[operation.kind].scope === "requests");
+  return isProxyBroken ? server : { ...server, directHttp: server.http };
+}
