@@ -4,9 +4,12 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { takeDown } from "@steppe/cluster";
+import { readState, takeDown } from "@steppe/cluster";
+import { isRunning } from "@steppe/cluster/internal";
 import { ContainerCluster, until } from "@steppe/cluster/testing";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { startCaller } from "../kit/caller.ts";
+import { runSteppe } from "../kit/steppe.ts";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
 import { docker } from "./sleepers.ts";
 
@@ -39,6 +42,29 @@ test("a test process that is killed leaves nothing", async () => {
   await until("the folder is gone", () => !existsSync(folder), { timeoutMs: 120_000 });
   expect(leftOf(project)).toBe("");
 });
+
+test.each(["is killed", "is killed together with the daemon", "has deleted the directory"])(
+  "up -end-with leaves nothing of a process that %s",
+  async (how) => {
+    const parent = mkdtempSync(join(tmpdir(), "steppe-end-with-"));
+    onTestFinished(() => rmSync(parent, { recursive: true }));
+    const [folder, caller] = [join(parent, "cluster"), startCaller()];
+    const flags = ["-docker", "-regions", "us", "-nats-nodes", "0", "-http-port", "0", "-dir", folder, ...caller.flags];
+    const { code, output } = await runSteppe(["cluster", "up", ...flags]);
+    expect(code, output).toBe(0);
+    const project = readFileSync(join(folder, "docker-project"), "utf8").trim();
+    const daemon = await until("there is a daemon", () => readState(folder)?.holder);
+    expect(leftOf(project)).not.toBe("");
+
+    if (how.endsWith("directory")) rmSync(folder, { recursive: true, maxRetries: 5 });
+    if (how.endsWith("daemon")) process.kill(daemon.pid, "SIGSTOP");
+    await caller.kill();
+    if (how.endsWith("daemon")) process.kill(daemon.pid, "SIGKILL");
+
+    await until("the cluster is gone", () => !isRunning(daemon) && !existsSync(folder), { timeoutMs: 120_000 });
+    expect(leftOf(project)).toBe("");
+  },
+);
 
 test("a start that is cancelled while containers are created leaves nothing", async () => {
   const folder = mkdtempSync(join(tmpdir(), "steppe-cancelled-"));

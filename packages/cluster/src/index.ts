@@ -6,7 +6,7 @@ export type { ContainerSettings } from "./base-cluster.ts";
 export { findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type ProcessStatus } from "./daemon/controls.ts";
-export { type AnyCluster, runDaemon } from "./daemon/daemon.ts";
+export { type AnyCluster, type Recipe, runDaemon } from "./daemon/daemon.ts";
 export { readState } from "./daemon/state-file.ts";
 export { reap, takeDown } from "./daemon/take-down.ts";
 export { formatDuration, parseDuration } from "./duration.ts";

@@ -8,7 +8,7 @@ import type { BaseCluster } from "../base-cluster.ts";
 import { DAEMON_FILE } from "../folder/daemon-file.ts";
 import { leaveFolder, readManifest, reserveEntry } from "../folder/manifest.ts";
 import { steppeCommand } from "../host/command.ts";
-import { identify, openFifo } from "../host/identity.ts";
+import { identify, onEnded, openFifo } from "../host/identity.ts";
 import { startWatchdog } from "../host/watchdog.ts";
 import type { ClusterOptions, RestoreOptions } from "../topology/options.ts";
 import { type ControlServer, openControls } from "./control-server.ts";
@@ -34,13 +34,23 @@ export interface Recipe {
 
 type Ending = "suspend" | "erase";
 
-/** Starts, resumes or adopts the cluster in the directory, and serves it until it is stopped or erased. */
-export async function runDaemon(folder: string, recipe: Recipe): Promise<void> {
+/**
+ * Starts, resumes or adopts the cluster in the directory, and serves it until it is stopped or erased. It is erased when
+ * the process `endWithPid` ends.
+ */
+export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: number): Promise<void> {
   const saved = readState(folder);
+  const isAdopting = saved?.holder !== undefined;
+  const given = endWithPid === undefined ? undefined : identify(endWithPid);
+  const endsWith = isAdopting ? saved.endsWith : given;
   const ending = new AbortController();
   const end = (how: Ending): void => ending.abort(how);
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => end("suspend"));
-  if (saved?.holder === undefined) onAbandoned(() => end(saved === undefined ? "erase" : "suspend"));
+  const watchCaller = (): void => endsWith && onEnded(endsWith, () => end("erase"));
+  if (!isAdopting) {
+    onAbandoned(() => end(saved === undefined ? "erase" : "suspend"));
+    watchCaller();
+  }
   process.on("warning", ({ name, message }) => name === "SteppeWarning" && report("warning", message));
   // The agents' web UI has the old address, so that is tried first.
   const server = await openControls(saved?.controlsPort).catch(() => openControls());
@@ -54,9 +64,11 @@ export async function runDaemon(folder: string, recipe: Recipe): Promise<void> {
       saved === undefined
         ? await recipe.start({ ...options, folder })
         : await restore(saved, { ...options, config: recipe.restoredConfig?.(saved.settings) });
+    // Not earlier: an adoption that is cancelled leaves the processes running.
+    if (isAdopting) watchCaller();
     // Nothing has survived, as after a reboot. Starting it all again is for `up` to decide.
-    if (saved?.holder !== undefined && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
-    await serve(cluster, saved?.settings ?? recipe.settings(cluster), server, ending);
+    if (isAdopting && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
+    await serve(cluster, { settings: saved?.settings ?? recipe.settings(cluster), endsWith }, server, ending);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     await report("failed", ending.signal.aborted ? "the start was cancelled" : reason);
@@ -79,7 +91,7 @@ async function restore(saved: DaemonState, options: RestoreOptions): Promise<Any
 
 async function serve(
   cluster: AnyCluster,
-  settings: DaemonState["settings"],
+  { settings, endsWith }: Pick<DaemonState, "settings" | "endsWith">,
   server: ControlServer,
   ending: AbortController,
 ): Promise<void> {
@@ -91,6 +103,7 @@ async function serve(
     kind: cluster instanceof Cluster ? "processes" : "containers",
     settings,
     holder: daemon,
+    endsWith,
     controlsPort: Number(new URL(server.url).port),
     token: cluster.token,
     hadLiveParts: hasLiveProcesses(cluster),
@@ -118,7 +131,7 @@ async function serve(
   if (signal.reason === "erase" || (manifest === undefined && cluster instanceof Cluster)) return await cluster.close();
   await cluster.suspend();
   rmSync(join(folder, DAEMON_FILE), { force: true });
-  writeState({ ...state(), holder: undefined, faults: [] });
+  writeState({ ...state(), holder: undefined, endsWith: undefined, faults: [] });
   leaveFolder(folder);
 }
 

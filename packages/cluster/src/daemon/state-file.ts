@@ -17,6 +17,8 @@ export interface DaemonState {
   readonly settings: Readonly<Record<string, string>>;
   /** The last daemon, dead or alive. Undefined if the cluster was stopped. */
   readonly holder: Identity | undefined;
+  /** The process of `up -end-with`. Undefined if the cluster was stopped. */
+  readonly endsWith?: Identity | undefined;
   readonly controlsPort: number;
   readonly token: string | undefined;
   /** Whether any process was up. If none has survived, the machine was restarted. */

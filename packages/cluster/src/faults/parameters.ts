@@ -22,6 +22,8 @@ interface ValueType {
   /** Completes "-FLAG needs …", where text is written differently from JSON. */
   readonly expectedText?: string;
   accepts(value: unknown): boolean;
+  /** The same values as a JSON Schema. */
+  readonly schema: Readonly<Record<string, unknown>>;
   /** For invalid text, returns a value that `accepts` rejects. */
   parse(text: string): unknown;
   format(value: Value): string;
@@ -38,6 +40,7 @@ export const VALUE_TYPES: Readonly<
     placeholder: "NAME",
     expected: "a region or part, such as eu or eu/server-1",
     accepts: (value) => typeof value === "string" && value !== "",
+    schema: { type: "string", minLength: 1 },
     parse: (text) => text,
     format: String,
   },
@@ -45,6 +48,7 @@ export const VALUE_TYPES: Readonly<
     placeholder: "",
     expected: "true or false",
     accepts: (value) => typeof value === "boolean",
+    schema: { type: "boolean" },
     parse: (text) => (/^(1|0|t|f|true|false)$/i.test(text) ? /^[1t]/i.test(text) : undefined),
     format: String,
   },
@@ -53,6 +57,7 @@ export const VALUE_TYPES: Readonly<
     expected: `a number from 0 to ${LATENCY_MAX_MS}`,
     expectedText: "a duration such as 80ms, at most 1m",
     accepts: (value) => isBetween(value, 0, LATENCY_MAX_MS),
+    schema: { type: "number", minimum: 0, maximum: LATENCY_MAX_MS },
     parse: (text) => (NUMBER.test(text) ? Number(text) : parseDuration(text)),
     format: (ms) => formatDuration(Number(ms)),
   },
@@ -61,6 +66,7 @@ export const VALUE_TYPES: Readonly<
     expected: "a number of milliseconds other than 0, at most ten years either way",
     expectedText: "a duration such as 90s or -2h, other than 0 and at most ten years either way",
     accepts: (value) => value !== 0 && isBetween(value, -OFFSET_MAX_MS, OFFSET_MAX_MS),
+    schema: { type: "number", minimum: -OFFSET_MAX_MS, maximum: OFFSET_MAX_MS, not: { const: 0 } },
     parse: parseDuration,
     format: (ms) => formatDuration(Number(ms)),
   },
@@ -69,6 +75,7 @@ export const VALUE_TYPES: Readonly<
     expected: "a number from 0 to 1",
     expectedText: "a percentage such as 5%",
     accepts: (value) => isBetween(value, 0, 1),
+    schema: { type: "number", minimum: 0, maximum: 1 },
     parse: (text) => (text.endsWith("%") ? parseNumber(text.slice(0, -1)) / 100 : parseNumber(text)),
     format: (share) => `${Number((Number(share) * 100).toFixed(6))}%`,
   },
@@ -76,6 +83,7 @@ export const VALUE_TYPES: Readonly<
     placeholder: "N",
     expected: "a whole number of at least 1",
     accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 1,
+    schema: { type: "integer", minimum: 1 },
     parse: parseNumber,
     format: String,
   },
@@ -83,6 +91,7 @@ export const VALUE_TYPES: Readonly<
     placeholder: "PREFIX",
     expected: "a URL path prefix, such as /v1/job/",
     accepts: (value) => typeof value === "string" && /^\/\S*$/.test(value),
+    schema: { type: "string", pattern: "^/\\S*$" },
     parse: (text) => text,
     format: String,
   },

@@ -18,6 +18,7 @@ export interface Identity {
 /** The start time on a system with neither /proc nor a working `ps`. */
 const UNKNOWN = "unknown";
 const HAS_PROC = existsSync("/proc/self/stat");
+const WATCH_INTERVAL_MS = 200;
 
 export function identify(pid: number): Identity {
   return { pid, start: startOf(pid) ?? "ended" };
@@ -59,6 +60,18 @@ export async function untilEnded(identity: Identity, timeoutMs: number): Promise
   const deadline = performance.now() + timeoutMs;
   while (isRunning(identity) && performance.now() < deadline) await sleep(20);
   return !isRunning(identity);
+}
+
+/** Calls the listener once the process has ended: synchronously if it already has. Does not keep this process alive. */
+export function onEnded(identity: Identity, listener: () => void): void {
+  if (isRunning(identity)) {
+    const timer = setInterval(() => {
+      // Running `ps` this often would stall the proxies, and a PID is not reused within so short a time.
+      if (HAS_PROC ? isRunning(identity) : sendSignal(identity.pid, 0)) return;
+      clearInterval(timer);
+      listener();
+    }, WATCH_INTERVAL_MS).unref();
+  } else listener();
 }
 
 /** Undefined for a process that has ended, including a zombie. */

@@ -2,8 +2,12 @@ import { type ClusterStatus, findControls, formatOperation, readState, request }
 import { clusterCommand, JSON_FLAGS } from "./arguments.ts";
 import { print } from "./print.ts";
 
-/** The controls answer every local user, so the token comes from the state file, which only its owner can read. */
-export type Status = ClusterStatus & { readonly token: string | undefined };
+export interface Status extends ClusterStatus {
+  /** The address of the control API. */
+  readonly controlUrl: string;
+  /** The controls answer every local user, so the token comes from the state file, which only its owner can read. */
+  readonly token: string | undefined;
+}
 
 const BROKEN = 3;
 const HEAD = ["Part", "State", "HTTP API", "PID"];
@@ -22,14 +26,12 @@ export const status = clusterCommand({
 });
 
 export async function statusOf(folder: string): Promise<Status> {
-  const { status, body } = await request<ClusterStatus & { error: string }>(
-    "GET",
-    `${await findControls(folder)}/v1/cluster`,
-  );
+  const controlUrl = await findControls(folder);
+  const { status, body } = await request<ClusterStatus & { error: string }>("GET", `${controlUrl}/v1/cluster`);
   if (status !== 200) throw new Error(body.error);
   // The daemon of an older release sends neither.
   const { faults = [], warnings = [] } = body;
-  return { ...body, faults, warnings, token: readState(folder)?.token };
+  return { ...body, faults, warnings, controlUrl, token: readState(folder)?.token };
 }
 
 export function describeStatus({ regions, links, faults, network, token }: Status): string[] {

@@ -1,7 +1,18 @@
 import { constants } from "node:os";
 import { tokenHeader } from "@steppe/api-client";
-import { findControls, NoCluster, readState, request, runDaemon, startDaemon, takeDown } from "@steppe/cluster";
+import {
+  findControls,
+  NoCluster,
+  type Recipe,
+  readState,
+  request,
+  runDaemon,
+  sendSignal,
+  startDaemon,
+  takeDown,
+} from "@steppe/cluster";
 import type { NodeListStub } from "@steppe/proto";
+import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { clusterCommand, JSON_FLAGS, warn } from "./arguments.ts";
 import { print } from "./print.ts";
@@ -11,6 +22,10 @@ import { checkUpFlags, conflicts, relayConfig, SETTING_FLAGS, settingsOf, start,
 const FLAGS = {
   ...SETTING_FLAGS,
   fresh: flag.switch("Delete the existing cluster first, whether it is running or stopped."),
+  "end-with": flag.number(
+    "PID",
+    "Stop the cluster and delete its data when this process ends, even if it is killed. In a shell script, pass `$$`.",
+  ),
   ...JSON_FLAGS,
 };
 
@@ -19,10 +34,11 @@ export const up = clusterCommand({
   description: "Start a cluster in the background, or resume a stopped one.",
   flags: FLAGS,
   async run({ folder, flags, args }) {
+    checkEndWith(flags["end-with"]);
+    if (!flags.fresh) await refuseExisting(folder, flags);
     const isResumed = !flags.fresh && readState(folder) !== undefined;
     if (!isResumed) checkUpFlags(flags);
     if (flags.fresh) await takeDown(folder).catch(unlessNoCluster);
-    else await refuseExisting(folder, flags);
 
     const begun = performance.now();
     const seconds = (): string => ((performance.now() - begun) / 1000).toFixed(1);
@@ -58,14 +74,20 @@ export const daemon = clusterCommand({
   description: "The background process that `up` starts.",
   flags: FLAGS,
   async run({ folder, flags }) {
-    await runDaemon(folder, {
+    const recipe: Recipe = {
       start: (options) => start(flags, { ...options, config: relayConfig(flags.relay) }),
       restoredConfig: (settings) => relayConfig(settings.relay === "true"),
       settings: (cluster) => settingsOf(flags, cluster),
-    });
+    };
+    await runDaemon(folder, recipe, flags["end-with"]);
     return 0;
   },
 });
+
+function checkEndWith(pid: number | undefined): void {
+  if (pid === undefined || (pid > 0 && sendSignal(pid, 0))) return;
+  throw new UsageError(`-end-with must be the PID of a running process of this user, got ${pid}`);
+}
 
 /** As the nodes have registered them. A region that does not answer is left out: the cluster is up all the same. */
 async function taskAddressesOf({ regions, token }: Status): Promise<string[]> {

@@ -4,7 +4,7 @@
 import { readFileSync, realpathSync } from "node:fs";
 import type { Duplex } from "node:stream";
 import { BaseCluster } from "../../base-cluster.ts";
-import { reserveEntry } from "../../folder/manifest.ts";
+import { hasManifest, reserveEntry } from "../../folder/manifest.ts";
 import { deployPath } from "../../host/command.ts";
 import { docker, dockerWith, inspect, isUp, LONG } from "../../host/docker.ts";
 import { checkPortIsFree } from "../../host/ports.ts";
@@ -155,7 +155,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   }
 
   protected override removeAll(): Promise<void> {
-    return removeContainers(this.folder);
+    // A test may have deleted its temporary directory already, and with it the record of the project.
+    return hasManifest(this.folder) ? removeContainers(this.folder) : this.#project.remove();
   }
 
   protected override async refreshAll(): Promise<void> {

@@ -1,0 +1,189 @@
+// The requests of the control API. The server and the OpenAPI document both read this table.
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { finished } from "node:stream/promises";
+import { STEPPE_VERSION } from "@steppe/model/version";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import type { Operation } from "../faults/operations.ts";
+import { parseOperation, readOperation } from "../faults/read-operation.ts";
+import { reserveEntry } from "../folder/manifest.ts";
+import type { Controls } from "./controls.ts";
+import { openApiDocument, type RouteDescription } from "./openapi/document.ts";
+import { BOOLEAN, described, INTEGER, listOf, object, optional, ref, STRING } from "./openapi/json-schema.ts";
+
+const BODY_MAX = 64 * 1024;
+const JSON_TYPE = "application/json";
+
+export interface Served {
+  readonly controls: Controls;
+  readonly down: () => void;
+}
+
+interface Exchange<Query extends string = never> extends Served {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly query: Readonly<Partial<Record<Query, string>>>;
+}
+
+interface Route<Query extends string = string> extends RouteDescription<Query> {
+  /** Its result is the body of the response, unless it has responded itself. */
+  handle(exchange: Exchange<NoInfer<Query>>): unknown;
+}
+
+/** A handler can read only the query parameters that its route describes. */
+function route<Query extends string = never>(declaration: Route<Query>): Route {
+  return declaration as Route;
+}
+
+export const ROUTES: Readonly<Record<string, Route>> = {
+  "GET /v1/cluster": route({
+    id: "getCluster",
+    summary: "Show the cluster's processes, leaders and active faults.",
+    query: { leaders: optional(described("With false, no server is asked for its leader.", BOOLEAN)) },
+    returns: { [JSON_TYPE]: ref("ClusterStatus") },
+    handle: ({ controls, query }) => controls.status({ leaders: query.leaders !== "false" }),
+  }),
+  "POST /v1/operations": route({
+    id: "applyOperation",
+    summary: "Inject or undo a fault, and report its effects. An operation that is rejected changes nothing.",
+    query: {
+      observe: optional(described("With false, the response has only the fault, and no report.", BOOLEAN)),
+      check: optional(described("Apply nothing, and only check that the cluster supports the operation.", BOOLEAN)),
+    },
+    body: {
+      "text/plain": { ...described("What follows `steppe cluster`.", STRING), examples: ["partition eu -from us"] },
+      [JSON_TYPE]: ref("Operation"),
+    },
+    returns: { [JSON_TYPE]: { anyOf: [ref("ClusterEvent"), object({ fault: optional(ref("Fault")) })] } },
+    handle: operate,
+  }),
+  "GET /v1/events": route({
+    id: "listEvents",
+    summary: "List the reports of past operations. With `Accept: text/event-stream`, also stream new ones.",
+    query: { after: optional(described("Only the reports with a higher ID.", INTEGER)) },
+    returns: {
+      [JSON_TYPE]: listOf(ref("ClusterEvent")),
+      "text/event-stream": described("The data of each event is a ClusterEvent in JSON.", STRING),
+    },
+    handle: events,
+  }),
+  "GET /v1/allocations": route({
+    id: "listLiveAllocations",
+    summary: "List the IDs of the allocations with a running task, according to the operating system or Docker.",
+    query: { region: described("The region's name.", STRING) },
+    returns: { [JSON_TYPE]: listOf(STRING) },
+    handle: ({ controls, query }) => controls.cluster.liveAllocations(query.region ?? ""),
+  }),
+  "GET /v1/command": route({
+    id: "getCommand",
+    summary: "Get the start of a command line that runs a program on the network of a cluster of processes.",
+    query: { in: optional(described("A node, or a region for its first node. Default: outside all faults.", STRING)) },
+    returns: { [JSON_TYPE]: listOf(STRING) },
+    handle: ({ controls, query }) => controls.cluster.commandIn(query.in || undefined),
+  }),
+  "GET /v1/ledger": route({
+    id: "checkLedger",
+    summary: "Check every write that the regions have acknowledged.",
+    query: { since: optional(described("Only the writes from this time on, in ISO 8601.", STRING)) },
+    returns: { [JSON_TYPE]: ref("LedgerSummary") },
+    handle: ({ controls, query }) => controls.cluster.ledger.check({ since: query.since }),
+  }),
+  "POST /v1/ledger/writer": route({
+    id: "sendTestWrites",
+    summary: "Send test writes to every region until the request body ends.",
+    handle: writeWhileOpen,
+  }),
+  "POST /v1/chaos-lock": route({
+    id: "lockForChaosRun",
+    summary: "Reserve the cluster for one chaos run until the connection closes. Another caller gets 409.",
+    handle: lockWhileOpen,
+  }),
+  "POST /v1/logs": route({
+    id: "saveLogs",
+    summary: "Collect the logs of all processes and tasks in a directory, which is deleted with the cluster.",
+    returns: { [JSON_TYPE]: object({ folder: STRING }) },
+    async handle({ controls: { cluster } }) {
+      const folder = reserveEntry(cluster.folder, "saved.logs");
+      removeTreeSync(folder);
+      await cluster.saveLogs(folder);
+      return { folder };
+    },
+  }),
+  "POST /v1/down": route({
+    id: "deleteCluster",
+    summary: "Stop the cluster and delete its data, after the response.",
+    returns: { [JSON_TYPE]: object({}) },
+    handle({ response, down }) {
+      response.once("close", down);
+      return {};
+    },
+  }),
+  "GET /v1/openapi.json": route({
+    id: "getOpenApiDocument",
+    summary: "Get this document.",
+    returns: { [JSON_TYPE]: { type: "object" } },
+    handle: ({ request }): object => openApiDocument(ROUTES, STEPPE_VERSION, `http://${request.headers.host}`),
+  }),
+};
+
+async function operate({ controls, request, query }: Exchange<"observe" | "check">): Promise<object> {
+  const operation = operationIn(await bodyOf(request));
+  if (query.check !== undefined && query.check !== "false") {
+    controls.cluster.check(operation);
+    return {};
+  }
+  if (query.observe === "false") return { fault: await controls.cluster.apply(operation) };
+  return await controls.perform(operation);
+}
+
+/** The content type is no guide: `curl -d` and Python's urllib call every body a form. */
+function operationIn(body: string): Operation {
+  if (!/^\s*["{[]/.test(body)) return parseOperation(body);
+  let value: unknown;
+  try {
+    value = JSON.parse(body);
+  } catch (cause) {
+    throw new Error(`the request body is not valid JSON: ${(cause as Error).message}`, { cause });
+  }
+  return typeof value === "string" ? parseOperation(value) : readOperation(value);
+}
+
+/** Tied to the request, so that a caller that dies leaves no writer behind. */
+async function writeWhileOpen({ controls, request, response }: Exchange): Promise<void> {
+  const writing = controls.cluster.ledger.startWriting();
+  response.flushHeaders();
+  await finished(request.resume()).finally(() => writing.stop());
+  response.end();
+}
+
+const locked = new WeakSet<Controls>();
+
+/** Tied to the connection, so that the lock ends with a run that is killed. */
+async function lockWhileOpen({ controls, response }: Exchange): Promise<void> {
+  if (locked.has(controls)) return reply(response, 409, { error: "another chaos run is using this cluster" });
+  locked.add(controls);
+  response.once("close", () => locked.delete(controls)).flushHeaders();
+}
+
+function events({ controls, request, response, query }: Exchange<"after">): unknown {
+  const past = controls.events.filter(({ id }) => id > Number(query.after ?? 0));
+  if (request.headers.accept !== "text/event-stream") return past;
+  response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
+  // The first event may take long, and the client should know that it is connected.
+  response.flushHeaders();
+  const send = (event: object) => response.write(`data: ${JSON.stringify(event)}\n\n`);
+  for (const event of past) send(event);
+  return response.once("close", controls.onEvent(send));
+}
+
+async function bodyOf(request: IncomingMessage): Promise<string> {
+  let text = "";
+  for await (const chunk of request.setEncoding("utf8")) {
+    text += chunk;
+    if (text.length > BODY_MAX) throw new Error(`the request body exceeds ${BODY_MAX / 1024} KiB`);
+  }
+  return text;
+}
+
+export function reply(response: ServerResponse, status: number, body: unknown): void {
+  response.writeHead(status, { "content-type": JSON_TYPE }).end(`${JSON.stringify(body)}\n`);
+}

@@ -1,0 +1,179 @@
+// The bodies of the control API. Those of operations come from their table, and the compiler checks the others' fields.
+import type { ContainerSettings, NetworkSettings } from "../../base-cluster.ts";
+import type { Fault } from "../../faults/active-faults.ts";
+import { OPERATION_KINDS, OPERATIONS, type OperationKind } from "../../faults/operations.ts";
+import { VALUE_TYPES } from "../../faults/parameters.ts";
+import type { AllocationChanges } from "../../ledger/allocations.ts";
+import type { Effect } from "../../ledger/observe.ts";
+import type { Unreachable } from "../../ledger/reachability.ts";
+import type { Finding, LedgerSummary, WriteCounts } from "../../ledger/summary.ts";
+import type { ClusterEvent, ClusterStatus, ProcessStatus } from "../controls.ts";
+import {
+  BOOLEAN,
+  described,
+  type Fields,
+  INTEGER,
+  listOf,
+  NUMBER,
+  object,
+  objectOf,
+  optional,
+  ref,
+  type Schema,
+  STRING,
+} from "./json-schema.ts";
+
+const TIME: Schema = { type: "string", format: "date-time" };
+
+const WRITE_COUNTS: Fields<WriteCounts> = {
+  acknowledged: described("The sum of confirmed, lost, doubled and unchecked.", INTEGER),
+  confirmed: INTEGER,
+  lost: described("The region responds, but no longer has these writes.", INTEGER),
+  doubled: described("Retries that were applied as a second write.", INTEGER),
+  unchecked: described("The region is unavailable, or there is no evidence either way.", INTEGER),
+};
+
+/** By name. */
+export function schemas(): Record<string, Schema> {
+  const mapping = Object.fromEntries(OPERATION_KINDS.map((kind) => [kind, ref(nameOf(kind)).$ref]));
+  return {
+    Operation: {
+      oneOf: OPERATION_KINDS.map((kind) => ref(nameOf(kind))),
+      discriminator: { propertyName: "kind", mapping },
+    },
+    ...Object.fromEntries(OPERATION_KINDS.map((kind) => [nameOf(kind), operationSchema(kind)])),
+    ...STATUS,
+    ...REPORT,
+    Error: object({ error: STRING }),
+  };
+}
+
+/** `ApiDelayOperation` for `api-delay`. */
+function nameOf(kind: OperationKind): string {
+  return `${kind.replace(/(?:^|-)(\w)/g, (_, letter: string) => letter.toUpperCase())}Operation`;
+}
+
+function operationSchema(kind: OperationKind): Schema {
+  const { summary, parameters } = OPERATIONS[kind];
+  const fields = parameters.map(({ field, type, help, isRequired, default: fallback }) => {
+    const schema = described(help, { ...VALUE_TYPES[type].schema, default: fallback });
+    return [field, isRequired ? schema : optional(schema)];
+  });
+  return described(summary, object({ kind: { type: "string", enum: [kind] }, ...Object.fromEntries(fields) }));
+}
+
+const STATUS: Readonly<Record<string, Schema>> = {
+  ClusterStatus: objectOf<ClusterStatus>({
+    regions: listOf(ref("Region")),
+    links: described("The rules of the active network faults.", listOf(ref("Link"))),
+    faults: listOf(ref("Fault")),
+    operations: described("The kinds of operation that this cluster supports.", listOf(STRING)),
+    containers: optional(ref("ContainerSettings")),
+    network: optional(ref("NetworkSettings")),
+    networkName: optional(described("The Docker network of a cluster in containers.", STRING)),
+    warnings: listOf(STRING),
+  }),
+  Region: objectOf<ClusterStatus["regions"][number]>({
+    name: STRING,
+    leader: optional(described("The ID of the server that leads it.", STRING)),
+    parts: listOf(ref("Process")),
+  }),
+  Process: objectOf<ProcessStatus>({
+    id: described("Such as eu/server-1.", STRING),
+    role: described("nats, server, worker, or client for a node agent.", STRING),
+    state: described("starting, running, paused, stopped, killed, crashed, frozen or failed.", STRING),
+    pid: optional(INTEGER),
+    http: described("The URL of its Nomad API, which is stable across restarts. Empty if it has none.", STRING),
+    directHttp: described("The same API without the proxy, so that API faults do not affect it.", STRING),
+    rpc: described("The host and port at which other processes reach it.", STRING),
+    logFile: STRING,
+  }),
+  Link: objectOf<ClusterStatus["links"][number]>({
+    from: described("A region, a process, or * for all others.", STRING),
+    to: described("A region, a process, or * for all others.", STRING),
+    cut: BOOLEAN,
+    latencyMs: NUMBER,
+    jitterMs: NUMBER,
+    loss: described("From 0 to 1.", NUMBER),
+    rate: optional(described("The limit in bytes per second.", INTEGER)),
+    reachesTasks: described("False if it affects only Steppe's own connections.", BOOLEAN),
+  }),
+  Fault: objectOf<Fault>({
+    id: described("Pass this to undo.", INTEGER),
+    operation: ref("Operation"),
+    parts: described("The IDs of the processes that it still affects.", listOf(STRING)),
+    hits: optional(described("How many requests an API fault has affected.", INTEGER)),
+  }),
+  ContainerSettings: objectOf<ContainerSettings>({
+    dockerJobs: optional(BOOLEAN),
+    diskSizeMb: optional(INTEGER),
+    image: optional(STRING),
+  }),
+  NetworkSettings: objectOf<NetworkSettings>({
+    latency: optional(described("The standing latencies, as given to `up -latency`.", STRING)),
+  }),
+};
+
+const REPORT: Readonly<Record<string, Schema>> = {
+  ClusterEvent: objectOf<ClusterEvent>({
+    id: INTEGER,
+    time: TIME,
+    operation: ref("Operation"),
+    fault: optional(ref("Fault")),
+    lines: described("The report as text: what was done, then what was observed.", listOf(STRING)),
+    effects: listOf(ref("Effect")),
+    unreachable: described("No running server of one region reaches the other.", listOf(ref("Unreachable"))),
+    partlyUnreachable: described("Only this server does not reach the other region.", listOf(ref("Unreachable"))),
+    running: listOf(ref("AllocationChanges")),
+    failoverJobs: described("The IDs of the jobs that have failover enabled.", listOf(STRING)),
+    unreadyNodes: described("Nodes that should have become ready after a recovery, but did not.", listOf(STRING)),
+    ledger: ref("LedgerSummary"),
+  }),
+  Effect: objectOf<Effect>({
+    region: STRING,
+    isWritable: described("It accepted a write after the operation.", BOOLEAN),
+    wasWritable: BOOLEAN,
+    longestPauseMs: described("The longest outage of its writes, including one that has not ended.", NUMBER),
+    longestGapMs: described("The longest time without an acknowledged write, even if it was no outage.", NUMBER),
+    acknowledged: described("The number of test writes that it acknowledged.", INTEGER),
+    leader: optional(STRING),
+    formerLeader: optional(STRING),
+    refusal: optional(described("The error of the last failed write.", STRING)),
+    isDenied: described("Access control rejected the test writes, so the other fields say nothing.", BOOLEAN),
+    silentServers: described("Running servers that acknowledged no write after the operation.", listOf(STRING)),
+    lost: optional(described("Acknowledged writes newly found to be lost. Absent if it is unavailable.", INTEGER)),
+  }),
+  Unreachable: objectOf<Unreachable>({
+    from: STRING,
+    to: STRING,
+    answer: described("The error message, or `no response`.", STRING),
+  }),
+  AllocationChanges: objectOf<AllocationChanges>({
+    region: STRING,
+    before: optional(described("Allocations with a running task. Absent if the tasks could not be listed.", INTEGER)),
+    after: optional(INTEGER),
+    ranOn: described("Those that kept running.", INTEGER),
+    unattended: described("Those of ranOn whose node agent stopped running.", INTEGER),
+    ended: INTEGER,
+    restarted: INTEGER,
+    frozen: INTEGER,
+    thawed: INTEGER,
+    started: INTEGER,
+  }),
+  LedgerSummary: objectOf<LedgerSummary>({
+    ...WRITE_COUNTS,
+    regions: listOf(ref("RegionWrites")),
+    findings: listOf(ref("Finding")),
+  }),
+  RegionWrites: objectOf<LedgerSummary["regions"][number]>({
+    region: STRING,
+    ...WRITE_COUNTS,
+    wasAsked: optional(described("False if the region was unavailable.", BOOLEAN)),
+  }),
+  Finding: objectOf<Finding>({
+    kind: described("lost, doubled or unchecked.", STRING),
+    region: STRING,
+    time: described("When the first of these writes was made.", TIME),
+    text: STRING,
+  }),
+};
