@@ -6,7 +6,8 @@ source scripts/steps.sh
 
 export STEPPE_SEED="${STEPPE_SEED:-$((RANDOM * 32768 + RANDOM))}"
 echo "To repeat this run: STEPPE_SEED=$STEPPE_SEED npm run test:release"
-step scripts/install-test-programs.sh traefik=3.7.1 etcd=3.4.16:etcd,etcdctl postgresql=18:initdb,postgres,pg_basebackup,psql
+step scripts/install-test-programs.sh traefik=3.7.1 etcd=3.4.16:etcd,etcdctl postgresql=18:initdb,postgres,pg_basebackup,psql \
+  pytest go-nocgo:go actionlint
 
 # The run is long, so it goes on after a failure and reports them all.
 failed=0

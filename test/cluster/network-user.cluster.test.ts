@@ -73,6 +73,17 @@ test("where user namespaces are denied, the run is refused with the remedy befor
   expect(output).not.toContain("Starting us");
 });
 
+test("where a user namespace has no capabilities, as under AppArmor, up gives the same remedy", async () => {
+  mkdirSync(join(home, "powerless"));
+  writeFileSync(join(home, "powerless/unshare"), '#!/bin/sh\nshift 3; exec /usr/bin/unshare --map-current-user "$@"', {
+    mode: 0o755,
+  });
+  const { code, output } = await steppe(["cluster", "up", "-network", ...SMALL], `${home}/powerless:/usr/bin:/bin`);
+
+  expect(code, output).toBe(1);
+  expect(output).toMatch(/EPERM.*sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0/);
+});
+
 test("programs keep the user's ID, and a partition outlasts the death of the daemon and of the hub", {
   tags: ["slow"],
 }, async () => {
