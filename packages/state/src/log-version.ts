@@ -6,7 +6,7 @@ import { done, type Step } from "./step.ts";
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/formats.md lists the versions.
  */
-export const LOG_VERSION = 11;
+export const LOG_VERSION = 12;
 
 /** Added queued writes. */
 export const QUEUED_WRITES_LOG_VERSION = 4;
@@ -44,6 +44,8 @@ export const EXTRA_CLAIMS_LOG_VERSION = 11;
 export const STOP_RESCHEDULE_LOG_VERSION = 11;
 /** A lock takes the ID and the times that its holder asks for, and a renewal keeps the variable's index. */
 export const LOCK_TERMS_LOG_VERSION = 11;
+/** Added `JobFailover.History`. */
+export const FAILOVER_HISTORY_LOG_VERSION = 12;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

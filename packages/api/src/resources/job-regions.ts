@@ -117,7 +117,9 @@ function readLocal(ID: string, call: ReadCall, region: Region | undefined): Prom
   return call.read(keys, (view) => {
     const now = call.clock.wallNs();
     const names = ID === "" ? multiregionJobNames(view).filter(call.isAsked("read-job")) : [{ Namespace, ID }];
-    const value = { Parts: localStatuses(view, names, { now, nodes }, singletons), Draining: isDraining(view) };
+    const parts = localStatuses(view, names, { now, nodes }, singletons);
+    const Parts = ID === "" ? parts.map((it) => ({ ...it, FailoverHistory: [] })) : parts;
+    const value = { Parts, Draining: isDraining(view) };
     const allocations = names.flatMap((it) => [...(view.jobs.get(it.Namespace, it.ID)?.allocations ?? [])]);
     const healthValidMs = (nextHealthChange(view, allocations, { now, nodes }) - now) / MILLISECOND;
     const expiries = names.map((it) => singletons?.voter.expiresInMs(jobKey(it.Namespace, it.ID)) || Infinity);

@@ -2,7 +2,13 @@
 import type { NodeLiveness } from "@steppe/control";
 import { failoverPolicyOf, regionsOf, sameMessage } from "@steppe/model";
 import { JobFailover, type ScaledRegion } from "@steppe/proto";
-import { DRAIN_ID_LOG_VERSION, type JobKey, type JobView, type StateView } from "@steppe/state";
+import {
+  DRAIN_ID_LOG_VERSION,
+  FAILOVER_HISTORY_LOG_VERSION,
+  type JobKey,
+  type JobView,
+  type StateView,
+} from "@steppe/state";
 import { declaredCounts, ownCounts } from "../regional-jobs/counts.ts";
 import { isReverted } from "../regional-jobs/differences.ts";
 import { jobReportOf } from "../view/job-report.ts";
@@ -11,6 +17,7 @@ import { failoverJobs } from "../view/report.ts";
 import type { FederationView } from "../view/view.ts";
 import type { Decision } from "./covers.ts";
 import { type decideFailover, NO_DECISION } from "./decide.ts";
+import { historyOf } from "./history.ts";
 
 /** Lives for one term. */
 export class FailoverDecisions {
@@ -43,9 +50,15 @@ export class FailoverDecisions {
       const recorded = state.failovers.get(key) ?? none;
       const [policy, here] = [failoverPolicyOf(job), this.#here.get(key)];
       if (policy === undefined) return none;
+      const withHistory = (decision: JobFailover) =>
+        state.logVersion < FAILOVER_HISTORY_LOG_VERSION
+          ? decision
+          : { ...decision, History: historyOf({ ...decision, History: historyOf(recorded, view) }, view) };
       // A stopped job keeps the other regions' counts for its next start.
       if (here === undefined)
-        return recorded.Covers.length + recorded.Extra.length === 0 ? [] : { ...none, Scaled: recorded.Scaled };
+        return recorded.Covers.length + recorded.Extra.length === 0
+          ? []
+          : withHistory({ ...none, Scaled: recorded.Scaled });
       const { Covers, Extra, lagging } = this.#decide(view, {
         job,
         policy,
@@ -57,7 +70,7 @@ export class FailoverDecisions {
       this.#lagging.set(key, lagging);
       const decision = { ...none, Covers, Extra, Scaled: scaledRegions(state, entry, view, recorded) };
       if (state.logVersion < DRAIN_ID_LOG_VERSION) decision.Covers = Covers.map((it) => ({ ...it, Drain: 0 }));
-      return sameMessage("JobFailover", recorded, decision) ? [] : decision;
+      return sameMessage("JobFailover", { ...recorded, History: [] }, decision) ? [] : withHistory(decision);
     });
   }
 }

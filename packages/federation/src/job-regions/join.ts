@@ -2,6 +2,7 @@
 
 import { GroupReport, type JobPart, type JobRegion, type JobRegions, type UndeliveredWrite } from "@steppe/proto";
 import { jobKey } from "@steppe/state";
+import { joinHistories } from "../failover/history.ts";
 import { singletonStatusOf } from "../singleton/status.ts";
 
 export interface RegionJobs extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {
@@ -65,7 +66,14 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   const counts = { Total: sum(Regions, "Own"), Running: sum(Regions, "Running"), Healthy: sum(Regions, "Healthy") };
   const status = statusOf(rows, job);
   const isUnheld = status !== "stopped" && Singleton !== undefined && Singleton.Status !== "held";
-  return { Namespace, ID, Status: isUnheld ? "degraded" : status, ...counts, Failover, Regions, Singleton };
+  // A read replica cannot say that a failover still goes on.
+  const FailoverHistory = joinHistories(
+    job.all.flatMap((it) =>
+      it.FailoverHistory.filter(({ EndTime }) => EndTime > 0 || it.source.Contact === "reachable"),
+    ),
+  );
+  const Status = isUnheld ? "degraded" : status;
+  return { Namespace, ID, Status, ...counts, Failover, Regions, Singleton, FailoverHistory };
 }
 
 /** `isPassive`: another region runs the singleton. */

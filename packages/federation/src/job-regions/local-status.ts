@@ -3,6 +3,7 @@
 import { failoverPolicyOf, own, regionsOf, singletonPolicyOf } from "@steppe/model";
 import { type GroupReport, JobPart, type RegionalJob, type SingletonReport, UndeliveredWrite } from "@steppe/proto";
 import { isSingleton, type JobKey, type JobView, jobKey, type StateView, splitJobKey } from "@steppe/state";
+import { historyOf } from "../failover/history.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
 import { localDifferences } from "../regional-jobs/differences.ts";
@@ -55,6 +56,7 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
   const { job } = entry;
   const policy = failoverPolicyOf(job);
   const { Groups } = jobReportOf(view, entry, observed);
+  const decision = view.failovers.get(entry.key);
   // A launched job inherits its parent's block, but exists in one region only.
   const regions = job.ParentID === "" ? regionsOf(job) : [];
   return {
@@ -67,7 +69,10 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
       Counts: [...ownCounts(view, entry, Region)].map(([Name, Count]) => ({ Name, Count })),
     })),
     Groups: job.Type === "service" || job.Stop ? Groups : Groups.map((group) => withWorkLeft(entry, group)),
-    Covers: view.failovers.get(entry.key)?.Covers ?? [],
+    Covers: decision?.Covers ?? [],
+    FailoverHistory: decision
+      ? historyOf(decision, { region: job.Region, records: view.regions, now: observed.now })
+      : [],
     Differences: localDifferences(view, entry),
   };
 }

@@ -86,6 +86,7 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
 }
 
 function record(state: State, step: Step, { key }: JobState, decision: JobFailover): void {
-  const isEmpty = decision.Covers.length + decision.Extra.length + decision.Scaled.length === 0;
+  const isEmpty =
+    decision.Covers.length + decision.Extra.length + decision.Scaled.length + decision.History.length === 0;
   state.putFailover(step, key, isEmpty ? undefined : decision);
 }

@@ -1,0 +1,56 @@
+// The history of a job's failovers: what each region records, and how the regions' records become one list. Pure.
+import { FailoverRecord, type JobFailover, type RegionRecord } from "@steppe/proto";
+
+/** Of each job, in each region. Every change of the job's decision writes them to the log again. */
+const KEPT = 10;
+
+export interface Moment {
+  /** This region. */
+  readonly region: string;
+  readonly records: ReadonlyMap<string, RegionRecord>;
+  /** Unix nanoseconds. */
+  readonly now: number;
+}
+
+/**
+ * A decision's history, brought up to date with its covers and with what this region knows of the covered ones. A
+ * region's return changes no decision, so it is stored only with the next change, and readers call this too.
+ */
+export function historyOf({ Covers, Extra, History }: JobFailover, { region, records, now }: Moment): FailoverRecord[] {
+  const isOpen = (record: FailoverRecord) => record.EndTime === 0;
+  const begun = Covers.filter(({ Region }) => !History.some((it) => isOpen(it) && it.Region === Region)).map(
+    ({ Region, Reason, Since }) => FailoverRecord.create({ Region, Reason, CoverTime: Since }),
+  );
+  const updated = (record: FailoverRecord): FailoverRecord => {
+    const { Unreachable = false, Since = 0 } = records.get(record.Region) ?? {};
+    const isOver = !Covers.some(({ Region }) => Region === record.Region);
+    const isOwnDrain = record.Region === region;
+    const ReturnTime = !Unreachable && Since > record.CoverTime ? Since : 0;
+    return {
+      ...record,
+      LostTime: record.LostTime || (Unreachable ? Since : 0),
+      ReturnTime: isOwnDrain && isOver && !records.get(region)?.Draining ? now : ReturnTime,
+      EndTime: isOver ? now : 0,
+      TakenOverBy: !isOver && !isOwnDrain && Extra.some(({ Count }) => Count > 0) ? [region] : record.TakenOverBy,
+    };
+  };
+  const all = [...History, ...begun].map((it) => (isOpen(it) ? updated(it) : it));
+  return all.filter((it, n) => isOpen(it) || n >= all.length - KEPT);
+}
+
+/** Oldest first. Records about the same region that overlap in time are one failover. */
+export function joinHistories(records: readonly FailoverRecord[]): FailoverRecord[] {
+  const joined: FailoverRecord[] = [];
+  for (const next of records.toSorted((a, b) => a.CoverTime - b.CoverTime)) {
+    const last = joined.findLast(({ Region }) => Region === next.Region);
+    if (last === undefined || (last.EndTime > 0 && last.EndTime < next.CoverTime)) {
+      joined.push({ ...next });
+      continue;
+    }
+    last.LostTime ||= next.LostTime;
+    last.ReturnTime = Math.max(last.ReturnTime, next.ReturnTime);
+    last.EndTime = last.EndTime && next.EndTime && Math.max(last.EndTime, next.EndTime);
+    last.TakenOverBy = [...new Set([...last.TakenOverBy, ...next.TakenOverBy])].sort();
+  }
+  return joined;
+}
