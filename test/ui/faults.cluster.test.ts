@@ -93,8 +93,13 @@ test.for([
   { tags: ["slow"], timeout: 300_000 },
   async ([kind, state, remedy]) => {
     await stage.cluster.apply(`${kind} us`);
-    const part = page.getByRole("listitem").filter({ hasText: `us/server-1 ${state}` });
-    await part.getByRole("button", { name: `${remedy} us/server-1` }).waitFor();
+    await page.getByText(`through us/server-1, which is ${state}`).waitFor();
+    const servers = page
+      .getByRole("list", { name: "Servers of us" })
+      .getByRole("listitem")
+      .filter({ hasText: "server" });
+    await servers.getByRole("button", { name: `${remedy} us/server-1` }).waitFor();
+    expect(await servers.count()).toBe(1);
     await page.getByRole("region", { name: "Region us" }).getByText("unreachable", { exact: true }).waitFor();
     await page.getByRole("link", { name: "Jobs", exact: true }).click();
     await page.getByRole("link", { name: "Regions", exact: true }).click();

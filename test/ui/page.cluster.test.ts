@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../kit/api.ts";
 import { fewestRunning } from "../kit/fewest-running.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
+import { seriousViolations } from "./accessibility.ts";
 import { registerBatchJobs, type Stage, showJobs, startStage } from "./browser.ts";
 
 let stage: Stage;
@@ -33,7 +34,9 @@ test("the demo by clicking: a job from us into eu, a server killed, and another 
   await card(page, "Faults").getByText("All 3 allocations kept running.").waitFor();
   await until("the other server leads", async () => ![undefined, killed].includes(await eu.leader()));
   const leader = card(page, "Region eu").getByRole("listitem").filter({ hasText: "leader" });
-  await leader.filter({ hasNotText: killed?.replace("/", "-") ?? "" }).waitFor();
+  await leader.filter({ hasNotText: killed ?? "" }).waitFor();
+  const servers = page.getByRole("list", { name: "Servers of eu" }).getByRole("listitem");
+  expect((await servers.allTextContents()).map((it) => it.split(" ")[0])).toEqual(["eu/server-1", "eu/server-2"]);
 
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await run(page, "hello-again");
@@ -114,6 +117,8 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   expect(await eu.getByRole("definition").allTextContents()).toEqual(["2", "6", "1"]);
   await page.getByRole("img", { name: /eu and us: unreachable/ }).waitFor();
   await card(page, "Faults").getByText("All 6 allocations kept running.").waitFor({ timeout: 60_000 });
+  expect(await eu.getByText(/^(lost|missing|failed)$/).count()).toBe(0);
+  expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await page.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
   await page.getByRole("row", { name: /^hello eu unknown 0\s?\/3/ }).waitFor();
@@ -124,11 +129,16 @@ test("a region that is cut off, is shown as it was, and comes back when the link
 });
 
 const regionRow = (page: Page, name: RegExp) => card(page, "Regions").getByRole("row", { name }).waitFor();
+const TIME = "\\d+:\\d\\d:\\d\\d\\s[AP]M";
+const failoverRow = (page: Page, cells: string) =>
+  card(page, "Failovers")
+    .getByRole("row", { name: new RegExp(`^${cells}`) })
+    .waitFor();
 const health = (page: Page, text: string) => page.locator("main > .title").getByText(text, { exact: true }).waitFor();
 
-async function confirm(page: Page, name: string): Promise<void> {
+async function confirm(page: Page, name: string, answer = "Yes"): Promise<void> {
   await page.getByRole("button", { name, exact: true }).click();
-  await page.getByRole("button", { name: "Yes" }).click();
+  await page.getByRole("button", { name: answer, exact: true }).click();
 }
 
 /** One instance in eu, with us as its standby. The delay is long, so that the job stays degraded until eu is failed. */
@@ -156,12 +166,12 @@ test("a job is degraded, taken over and failed back, and a page opened after the
   await regionRow(page, /^eu unreachable – 1 1 0/);
 
   const late = await stage.open("us", "#/jobs?search=shop");
-  await late.getByRole("row", { name: /^shop us degraded/ }).waitFor();
-  await late
-    .getByRole("row", { name: /^shop eu degraded/ })
-    .getByRole("link")
-    .click();
-  await card(late, "Allocations").getByRole("cell", { name: "unknown" }).waitFor();
+  const row = late.getByRole("row", { name: /^shop eu, us degraded eu unreachable us standby/ });
+  await row.waitFor();
+  expect(await late.getByRole("row").count()).toBe(2);
+  await row.getByRole("link").click();
+  await late.getByRole("combobox", { name: "Region" }).selectOption("eu");
+  await card(late, "Allocations in all regions").getByRole("cell", { name: "unknown" }).waitFor();
   await late.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
   await late.getByRole("link", { name: "Regions" }).click();
   await card(late, "Region eu")
@@ -169,14 +179,25 @@ test("a job is degraded, taken over and failed back, and a page opened after the
     .waitFor();
   await confirm(late, "Fail eu");
   await card(late, "Region eu").getByText("An operator marked it as failed").waitFor();
+  await card(late, "Region eu").getByText("shop moved to us").waitFor();
   await late.close();
 
   await regionRow(page, /^us covering 1 1 0 1/);
   await page.getByText("us: took over 1 allocation for eu (failed").waitFor();
   await health(page, "healthy");
+  await failoverRow(page, `eu failed ${TIME} ${TIME} us – in progress`);
   await stage.cluster.apply("heal");
   await regionRow(page, /^us standby 0 0 0 0/);
   await regionRow(page, /^eu running 1 1 1 0/);
+  // The history is in us's state, so it outlasts both the page and the server.
+  await stage.cluster.apply("kill us/server-1");
+  await stage.cluster.apply("restart us/server-1");
+  await page.reload();
+  await failoverRow(page, `eu failed ${TIME} ${TIME} us ${TIME} ${TIME} after`);
+  const times = await card(page, "Failovers")
+    .locator("time")
+    .evaluateAll((all) => all.map((it) => it.getAttribute("datetime")));
+  expect(times).toEqual([...new Set(times)].sort());
   await page.close();
 });
 
@@ -191,7 +212,138 @@ test("a region is drained and undrained, and its job stays healthy", { tags: ["s
   await card(page, "Task groups").getByText("0/0").waitFor();
   await confirm(regions, "Undrain eu");
   await regionRow(page, /^us standby 0 0 0 0/);
+  await failoverRow(page, `eu draining – ${TIME} us ${TIME} ${TIME} after`);
   await Promise.all([page.close(), regions.close()]);
+});
+
+const us = (path: string) => `${stage.cluster.region("us").http}${path}`;
+
+async function registerEverywhere(id: string, parts: Parameters<typeof mockTaskJob>[1] = {}): Promise<void> {
+  const job = { Multiregion: { Regions: ["us", "eu", "ap"].map((Name) => ({ Name, Count: 1 })) } };
+  const group = { Update: { MinHealthyTime: 1e6 } };
+  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob(id, { count: 0, job, group, ...parts }) });
+}
+
+/** Of the job in us, eu and ap. */
+function inEachRegion<T>(id: string, read: (body: Json) => T, path = ""): Promise<T[]> {
+  const get = async (name: string) =>
+    (await stage.cluster.region(name).request<Json>("GET", `/v1/job/${id}${path}`)).body;
+  return Promise.all(["us", "eu", "ap"].map(async (name) => read(await get(name))));
+}
+
+test("a multiregion job is one row, and is stopped in the regions that the user chooses", async () => {
+  await registerEverywhere("wide");
+  const page = await stage.open("us", "#/jobs?search=wide");
+  const row = page.getByRole("row", { name: /^wide us, eu, ap healthy 3\s?\/3/ });
+  await row.waitFor();
+  expect(await page.getByRole("row").count()).toBe(2);
+  await row.getByRole("link").click();
+  const stopped = () => inEachRegion("wide", ({ Stop }) => Stop);
+  await confirm(page, "Stop", "Only in eu");
+  await health(page, "eu stopped");
+  expect(await stopped()).toEqual([false, true, false]);
+  expect(await seriousViolations(page)).toEqual([]);
+  await confirm(page, "Stop", "In all regions (us, eu, ap)");
+  await expect.poll(stopped).toEqual([true, true, true]);
+  await page.close();
+});
+
+test("a multiregion job is restarted, reverted, started and purged in one region or all", {
+  tags: ["slow"],
+}, async () => {
+  await registerEverywhere("acts");
+  const page = await stage.open("us", "#/jobs/acts@default");
+  await health(page, "healthy");
+  const restarts = () => inEachRegion("acts", ([first]) => first.TaskStates.task.Restarts, "/allocations");
+  await confirm(page, "Restart all", "Only in ap");
+  await expect.poll(restarts).toEqual([0, 0, 1]);
+  await health(page, "healthy");
+  await confirm(page, "Restart all", "In us, eu and ap");
+  await expect.poll(restarts).toEqual([1, 1, 2]);
+
+  const cpu = () => inEachRegion("acts", ({ TaskGroups }) => TaskGroups[0].Tasks[0].Resources.CPU);
+  await registerEverywhere("acts", { cpu: 21, group: { Update: { MinHealthyTime: 1e6, Canary: 1 } } });
+  await card(page, "Deployment of version 1").getByRole("row", { name: "group 1 1 1 0 1 of 1 no" }).waitFor();
+  await confirm(page, "Promote canaries", "In all regions (us, eu, ap)");
+  const deployed = () => inEachRegion("acts", ({ Status }) => Status, "/deployment");
+  await expect.poll(deployed).toEqual(["successful", "successful", "successful"]);
+  await page.getByRole("link", { name: "versions" }).click();
+  const revert = async (answer: string) => {
+    await card(page, "Version 0").getByRole("button", { name: "Revert" }).click();
+    await page.getByRole("button", { name: answer }).click();
+  };
+  await revert("Only in us");
+  await expect.poll(cpu).toEqual([20, 21, 21]);
+  await revert("In all regions");
+  await expect.poll(cpu).toEqual([20, 20, 20]);
+
+  const stopped = () => inEachRegion("acts", ({ Stop }) => Stop);
+  for (const region of ["eu", "ap"]) await confirm(page, "Stop", `Only in ${region}`);
+  await health(page, "eu, ap stopped");
+  await confirm(page, "Start", "Only in ap");
+  await expect.poll(stopped).toEqual([false, true, false]);
+  for (const [button, expected] of [
+    ["Stop", true],
+    ["Start", false],
+    ["Stop", true],
+  ] as const) {
+    await confirm(page, button, "In all regions (us, eu, ap)");
+    await expect.poll(stopped).toEqual([expected, expected, expected]);
+  }
+  await confirm(page, "Purge", "In all regions (us, eu, ap)");
+  await expect.poll(stopped).toEqual([undefined, undefined, undefined]);
+  await page.close();
+});
+
+test("a job's row and page say why it is not running", async () => {
+  const group = { RestartPolicy: { Attempts: 0, Mode: "fail" }, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
+  await registerEverywhere("why-fails", { config: { start_error: "<b>no such file</b>" }, group });
+  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob("why-large", { cpu: 9_000_000 }) });
+  const page = await stage.open("us", "#/jobs?search=why-");
+  await page.getByRole("row", { name: /^why-large us blocked cannot place 1 allocation .*\(cpu\)/ }).waitFor();
+  const failure = /us.*: task "task" of group "group" failed: Driver Failure: .*<b>no such file<\/b>/;
+  await page.getByRole("row", { name: failure }).waitFor();
+  expect(await seriousViolations(page)).toEqual([]);
+  await page.getByRole("link", { name: "why-fails" }).click();
+  await card(page, "Why it is not running").getByText(failure).waitFor();
+  await page.close();
+});
+
+test("a service's page says which instances pass their checks", async () => {
+  const group = (Checks: object[]) => ({
+    Networks: [{ DynamicPorts: [{ Label: "http" }] }],
+    Services: [{ Name: "api", Provider: "nomad", PortLabel: "http", Checks }],
+  });
+  const check = { Name: "port", Type: "tcp", Interval: 1e9, Timeout: 1e9 };
+  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob("unchecked", { group: group([]) }) });
+  await call("PUT", us("/v1/jobs"), { Job: mockTaskJob("refusing", { group: group([check]) }) });
+  const page = await stage.open("us", "#/services/api");
+  await page.getByRole("row", { name: /\d passing us unchecked/ }).waitFor();
+  await page.getByRole("row", { name: /\d not passing us refusing/ }).waitFor();
+  await page.close();
+});
+
+test("the links that Nomad's CLI prints lead to their subjects, though they name no region", async () => {
+  const eu = stage.cluster.region("eu");
+  await eu.request("PUT", "/v1/var/a/b", { Path: "a/b", Items: { key: "value" } });
+  await eu.request("PUT", "/v1/jobs", { Job: mockTaskJob("report", { type: "batch", job: { ParameterizedJob: {} } }) });
+  const { DispatchedJobID, EvalID } = (await eu.request<Json>("PUT", "/v1/job/report/dispatch", {})).body;
+  const [allocation] = (await eu.request<Json[]>("GET", "/v1/job/hello/allocations")).body;
+  const page = await stage.open("us", "servers");
+  await page.getByRole("list", { name: "Servers of eu" }).getByText("eu/server-1").waitFor();
+  for (const [link, text] of [
+    ["variables/var/a/b@default", "Save in eu"],
+    ["variables/path/a/", "a/b"],
+    [`jobs/${DispatchedJobID}@default`, "Parent job"],
+    ["jobs/hello/deployments", "Deployment of version 0"],
+    [`evaluations?currentEval=${EvalID}`, EvalID.slice(0, 8)],
+    [`clients/${allocation.NodeID}`, "Attributes and metadata"],
+    [`allocations/${allocation.ID}`, "of 32 MiB"],
+  ]) {
+    await page.goto(us(`/ui/${link}`));
+    await page.getByText(text).waitFor();
+  }
+  await page.close();
 });
 
 test("Restart all, restarts one allocation at a time", async () => {
@@ -238,6 +390,23 @@ async function pagesAndSearches(jobs: number): Promise<void> {
   expect(await page.getByRole("row").nth(1).textContent()).toContain("needle");
   await page.close();
 }
+
+test("no multiregion job is on two pages of the list", { tags: ["slow"] }, async () => {
+  const ids = Array.from({ length: 60 }, (_, n) => `paged-${n}`);
+  for (const id of ids) await registerEverywhere(id, { type: "batch", cpu: 9_000_000, group: {} });
+  const page = await stage.open("us", "#/jobs?search=paged-");
+  const next = page.getByRole("button", { name: "Next" });
+  const shown: string[] = [];
+  for (let number = 1; ; number++) {
+    await page.getByText(`Page ${number}`).waitFor();
+    await page.getByRole("table").or(page.getByText("No more jobs.")).waitFor();
+    shown.push(...(await page.getByRole("link", { name: /^paged-/ }).allTextContents()));
+    if (await next.isDisabled()) break;
+    await next.click();
+  }
+  expect(shown.sort()).toEqual(ids.sort());
+  await page.close();
+});
 
 test("300 jobs: one page of rows is shown, and a search asks the servers", () => pagesAndSearches(300));
 test("10,000 jobs: the same", { tags: ["slow"], timeout: 600_000 }, () => pagesAndSearches(10_000));

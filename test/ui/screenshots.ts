@@ -53,7 +53,8 @@ async function jobs(page: Page): Promise<void> {
   for (const _ of [1, 2]) await page.keyboard.press("Escape");
   await shoot(page, "job-parameterized", "#/jobs/report@default?region=eu", "Dispatch");
   await shoot(page, "job-periodic", "#/jobs/nightly@default?region=eu", "Launch now");
-  await shoot(page, "job-blocked", "#/jobs/large@default?region=eu", "could not be placed");
+  await shoot(page, "job-blocked", "#/jobs/large@default?region=eu", "cannot place");
+  await shoot(page, "job-failing", "#/jobs/broken@default?region=eu", "Standard error");
   await shoot(page, "job-canary", "#/jobs/hello@default?region=eu", "Promote canaries");
   await shoot(page, "job-not-found", "#/jobs/zebra@default?region=eu", "not found");
   await shoot(page, "job-stopped", "#/jobs/mailer@default?region=eu", "Purge");
@@ -106,11 +107,16 @@ async function partition(stage: Stage, page: Page): Promise<void> {
   await shoot(page, "regions-before", "#/regions", "ready nodes");
   await page.getByRole("region", { name: "Region ap" }).getByRole("button", { name: "Partition" }).click();
   await page.locator(".timeline > li").waitFor();
-  await shoot(page, "regions-cut", undefined, "Last known state", 1500);
+  await shoot(page, "regions-cut", undefined, "moved to", 1500);
   // For the README.
   await page.setViewportSize({ width: 1160, height: 800 });
   await shoot(page, "readme", undefined, "Last known state");
   await shoot(page, "job-failover", "#/jobs/shop@default?region=us", "took over");
+  await click(page, "Stop");
+  await shoot(page, "job-stop", undefined, "Only in");
+  await shoot(page, "job-failover-versions", "#/jobs/shop@default/versions?region=ap", "Version 0");
+  await shoot(page, "jobs-failover", "#/jobs", "ap unreachable");
+  await shoot(page, "service-failover", "#/services/web", "unknown");
   await shoot(page, "job-cut", "#/jobs/web@default?region=ap", "from its read replica");
   for (const name of ["jobs", "clients", "topology", "evaluations", "services", "variables"]) {
     await shoot(page, `${name}-cut`, `#/${name}?region=ap`, "from its read replica");
@@ -121,7 +127,8 @@ async function partition(stage: Stage, page: Page): Promise<void> {
   ] as const) {
     const other = await stage.open("us", "#/regions", options);
     await shoot(other, `regions-${name}`, undefined, "Last known state", 2000);
-    await shoot(other, `job-${name}`, "#/jobs/web@default?region=eu", "Allocations");
+    await shoot(other, `job-${name}`, "#/jobs/shop@default", "in progress");
+    await shoot(other, `jobs-${name}`, "#/jobs", "cannot place");
     await other.close();
   }
 }
@@ -139,6 +146,10 @@ async function otherFaults({ cluster }: Stage, page: Page): Promise<void> {
   await page.getByRole("region", { name: "Region ap" }).getByRole("button", { name: "Yes" }).click();
   await operation.selectOption("slow");
   await shoot(page, "regions-drained", undefined, "Undrain eu", 2500);
+  await cluster.apply("heal");
+  await shoot(page, "job-history", "#/jobs/shop@default", "after", 2500);
+  await cluster.apply("crash ap");
+  await shoot(page, "regions-crashed", "#/regions", "A majority", 5000);
   await cluster.apply("crash us");
   await shoot(page, "regions-agent-down", undefined, "Open the UI on", 3000);
 }

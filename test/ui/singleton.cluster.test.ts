@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { mockTaskJob } from "../kit/jobs.ts";
 import { votersAreReady } from "../kit/voters.ts";
+import { seriousViolations } from "./accessibility.ts";
 import { startStage } from "./browser.ts";
 
 const REGIONS = ["us", "eu", "ap"];
@@ -39,5 +40,8 @@ test("the page hands a singleton over, and follows it through a crash", {
   expect(await handOver.isDisabled()).toBe(true);
   await card.getByText('the lease of region "ap" expired').waitFor();
   await holder("us");
+  expect(await seriousViolations(page)).toEqual([]);
+  await page.getByRole("link", { name: "Regions", exact: true }).click();
+  await page.getByRole("region", { name: "Region ap" }).getByText("one moved to us").waitFor();
   expect(stage.complaints).toEqual([]);
 });

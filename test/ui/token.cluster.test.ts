@@ -1,5 +1,6 @@
 // With access control on, the page asks for a token when it needs one, and keeps it in the tab.
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { seriousViolations } from "./accessibility.ts";
 import { type Stage, startStage } from "./browser.ts";
 
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
@@ -17,6 +18,7 @@ test("a call that needs a right, asks for a token; the right one opens the page"
   await page.getByText("with locks").waitFor();
   const dialog = page.getByRole("dialog", { name: "ACL token required" });
   await dialog.getByLabel("Secret ID").fill(SECRET);
+  expect(await seriousViolations(page)).toEqual([]);
   await dialog.getByRole("button", { name: "Use token" }).click();
   await dialog.waitFor({ state: "hidden" });
   await page.getByText("No nodes found.").waitFor();

@@ -1,11 +1,7 @@
 // Where the user is, as the part of the address behind `#`: it can be shared, and works wherever the page is served. The
 // paths are those of Nomad's page, so that links printed by other tools lead to the same things.
 import { signal } from "@preact/signals";
-
-export interface Address {
-  readonly path: readonly string[];
-  readonly query: URLSearchParams;
-}
+import { type Address, fromNomadLink } from "./nomad-links.ts";
 
 export const address = signal(read());
 
@@ -15,13 +11,13 @@ addEventListener("hashchange", () => {
 
 function read(): Address {
   const [path = "", query = ""] = location.hash.replace(/^#\/?/, "").split("?");
-  return {
+  return fromNomadLink({
     path: path
       .split("/")
       .filter((it) => it !== "")
       .map(decoded),
     query: new URLSearchParams(query),
-  };
+  });
 }
 
 function decoded(text: string): string {

@@ -1,4 +1,7 @@
-import type { JobRegion, JobStatus } from "@steppe/api-client";
+import type { JobRegion, JobRegions, JobStatus, Reason } from "@steppe/api-client";
+import { liveRegions } from "./multiregion.ts";
+
+export const ACTIVE_DEPLOYMENT = ["initializing", "pending", "running", "paused", "blocked", "unblocking"];
 
 /** How a job is, in one word: what its status `running` does not tell. */
 export function healthOf({
@@ -25,22 +28,30 @@ export function healthOf({
   return ofVersion < wanted ? "degraded" : "healthy";
 }
 
-/** Combines the health of one region's part with the job's status over all regions. */
-export function healthOverRegions(own: string, region: JobRegion, overall: string): string {
-  const { Contact, Wanted, Healthy, TakenOver } = region;
-  if (Contact !== "reachable" || TakenOver > 0) return overall;
-  if (["stopped", "failed", "waiting"].includes(own)) return own;
-  // The region's own list counts what runs, even if it crashes again and again or its node is gone.
-  if (own === "healthy" && Healthy < Wanted) return "degraded";
-  return Wanted === 0 || ["degraded", "unknown"].includes(overall) ? overall : own;
+/** The health of a multiregion job. `status` is that of any one of its regions. */
+export function healthOverRegions(job: JobRegions, status: JobStatus | undefined): string {
+  if (job.Status !== "healthy") return job.Status;
+  if (status?.ChildStatuses) return "waiting";
+  return liveRegions(job).some(isDeploying) ? "deploying" : "healthy";
+}
+
+export function isDeploying({ Job }: JobRegion): boolean {
+  return ACTIVE_DEPLOYMENT.includes(Job?.DeploymentStatus ?? "");
+}
+
+/** A job that makes no progress is not `deploying`. */
+export function withReasons(health: string, reasons: readonly Reason[]): string {
+  if (!["deploying", "pending"].includes(health)) return health;
+  if (reasons.some(({ kind }) => ["failed", "restarting", "unhealthy"].includes(kind))) return "failing";
+  return reasons.length > 0 ? "blocked" : health;
 }
 
 /** Undefined for a region that just runs its own count. */
 export function roleOf(region: JobRegion): string | undefined {
   if (region.Contact !== "reachable") return region.Contact;
   if (region.Undelivered?.some(({ Status }) => Status === "refused")) return "refused";
+  if (region.Job?.Status === "stopped") return region.Differences?.length ? "stopped" : undefined;
   if (region.Differences?.length) return "differs";
-  if (region.Job?.Status === "stopped") return undefined;
   if (region.Draining) return region.Running > 0 ? "draining" : "drained";
   if (region.TakenOver > 0) return "covering";
   return region.Standby ? "standby" : undefined;

@@ -60,6 +60,9 @@ export async function fill(region: Region): Promise<void> {
   const large = demoJob("large");
   for (const { Tasks } of large.TaskGroups) for (const { Resources } of Tasks) Resources.MemoryMB = 4_000_000;
   await region.request("PUT", "/v1/job/large", { Job: large });
+  const broken = demoJob("broken");
+  for (const { Tasks } of broken.TaskGroups) for (const { Config } of Tasks) Config.command = "/bin/nope";
+  await region.request("PUT", "/v1/job/broken", { Job: broken });
   await region.request("PUT", "/v1/var/nomad/jobs/web", {
     Path: "nomad/jobs/web",
     Items: { user: "web", password: "x" },
@@ -73,7 +76,7 @@ export async function registerShop(region: Region, regions: readonly string[]): 
     Job: {
       ...demoJob("shop"),
       TaskGroups: [{ ...shop, Count: 0 }],
-      Meta: { steppe_failover_after: "2s" },
+      Meta: { steppe_failover_after: "2s", steppe_failback_after: "2s" },
       Multiregion: { Regions: regions.map((Name) => ({ Name, Count: 2 })) },
     },
   });

@@ -1,6 +1,6 @@
 // Writes about one job.
 
-import type { Allocation, Job, JobSubmission } from "@steppe/api-client";
+import type { Allocation, JobSubmission } from "@steppe/api-client";
 import type { JobName } from "../address.ts";
 import { readBody } from "./read.ts";
 import { api } from "./request.ts";
@@ -14,19 +14,31 @@ export async function submissionOf(
   return await readBody("GET /v1/job/{id}/submission", { ...name, query: { version }, signal }).catch(() => undefined);
 }
 
-/** As it was, with the source and the variables that were given. */
-export async function startAgain(name: JobName, job: Job): Promise<void> {
+/**
+ * As it was, with the source and the variables that were given. After a global stop this starts all regions, so a
+ * region that is started next has nothing left to do.
+ */
+export async function startAgain(name: JobName): Promise<void> {
+  const job = await api.call("GET /v1/job/{id}", name);
+  if (!job.Stop) return;
   const Submission = await submissionOf(name, job.Version);
   const body = { Job: { ...job, Stop: false }, ...(Submission && { Submission }) };
   await api.call("PUT /v1/jobs", { ...name, body });
 }
 
-export function stop(name: JobName, purge: boolean): Promise<unknown> {
-  return api.call("DELETE /v1/job/{id}", { ...name, query: { purge } });
+export function stop(name: JobName, query: { readonly purge?: boolean; readonly global?: boolean }): Promise<unknown> {
+  return api.call("DELETE /v1/job/{id}", { ...name, query });
+}
+
+/** One after the other, so that not all are away at once. */
+export async function restartAll(name: JobName): Promise<void> {
+  const allocations = await api.call("GET /v1/job/{id}/allocations", name);
+  const running = allocations.filter((it) => it.ClientStatus === "running" && it.DesiredStatus === "run");
+  for (const { ID } of running) await restartAllocation(name, ID);
 }
 
 /** Resolves once the allocation's tasks run again. The request alone returns as soon as they have stopped. */
-export async function restartAllocation({ region, namespace }: JobName, id: string): Promise<void> {
+async function restartAllocation({ region, namespace }: JobName, id: string): Promise<void> {
   const read = (index: number) => api.reply("GET /v1/allocation/{id}", { id, region, query: { namespace, index } });
   let now = await read(0);
   const running = Object.entries(now.body.TaskStates ?? {}).filter(([, { State }]) => State === "running");
@@ -49,8 +61,8 @@ export function scale(name: JobName, group: string, count: number): Promise<unkn
   return api.call("PUT /v1/job/{id}/scale", { ...name, body });
 }
 
-export function revert(name: JobName, version: number): Promise<unknown> {
-  return api.call("PUT /v1/job/{id}/revert", { ...name, body: { JobID: name.id, JobVersion: version } });
+export function revert(name: JobName, version: number, Global = false): Promise<unknown> {
+  return api.call("PUT /v1/job/{id}/revert", { ...name, body: { JobID: name.id, JobVersion: version, Global } });
 }
 
 /** Through the page's own region, since the job's may be unreachable. An empty `To` means the next region. */

@@ -2,7 +2,8 @@ import type { Allocation as AllocationFields, Route } from "@steppe/api-client";
 import { address, to, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { isDark, readBody, statusIn } from "../api/read.ts";
-import { api } from "../api/request.ts";
+import { api, quietApi } from "../api/request.ts";
+import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { counted } from "../counted.ts";
 import { Action } from "../parts/action.tsx";
@@ -32,6 +33,10 @@ export function Allocation() {
     (signal) => readBody("GET /v1/allocation/{id}", { id, region, signal }),
     { region, topics: [eventTopic("Allocation", id)] },
   );
+  useElsewhere(loaded, async (everywhere) => {
+    const [found] = await quietApi.call("GET /v1/allocations", { ...everywhere, query: { prefix: id, per_page: 1 } });
+    return found && to(path.with(1, found.ID), { region: found.Region });
+  });
   const value = loaded.value && { ...loaded.value, ClientStatus: statusIn(region, loaded.value.ClientStatus) };
   const tasks = Object.keys(value?.TaskStates ?? {});
   const tab = second === "fs" ? "files" : third === "logs" ? `logs: ${second}` : "overview";
@@ -109,7 +114,7 @@ function Overview({ region, allocation }: PartProps) {
           }}
         />
       </section>
-      {ClientStatus === "running" && <Plots of="allocation" id={ID} region={region} />}
+      {ClientStatus === "running" && <Plots allocation={allocation} region={region} />}
       <Ports allocation={allocation} />
       <Services region={region} allocation={allocation} />
       {Object.keys(allocation.TaskStates ?? {}).map((task) => (

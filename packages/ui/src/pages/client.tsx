@@ -1,9 +1,10 @@
 import { useSignal } from "@preact/signals";
 import type { Node } from "@steppe/api-client";
-import { address } from "../address.ts";
+import { address, to } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
 import { isDark, readBody, statusIn } from "../api/read.ts";
-import { api } from "../api/request.ts";
+import { api, quietApi } from "../api/request.ts";
+import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { filterOf } from "../filter.ts";
@@ -30,6 +31,10 @@ export function Client() {
     (signal) => readBody("GET /v1/node/{id}", { id, region, signal }),
     { region, topics: [eventTopic("Node", id)] },
   );
+  useElsewhere(loaded, async (everywhere) => {
+    const [found] = await quietApi.call("GET /v1/nodes", { ...everywhere, query: { prefix: id, per_page: 1 } });
+    return found && to(["clients", found.ID], { region: found.Region });
+  });
   const node = loaded.value && { ...loaded.value, Status: statusIn(region, loaded.value.Status) };
   return (
     <>
@@ -41,7 +46,7 @@ export function Client() {
       <Problem of={loaded} what="the node" />
       <Copied region={region} />
       {node && <About region={region} node={node} />}
-      {node?.Status === "ready" && <Plots of="node" id={id} region={region} />}
+      {node?.Status === "ready" && <Plots node={node} region={region} />}
       <section class="card" aria-labelledby="allocations">
         <h2 id="allocations">Allocations</h2>
         <AllocationList region={region} namespace="*" filter={filterOf({ NodeID: id })} topic="Allocation" withJob />

@@ -26,6 +26,7 @@ const TRIGGERS = [
   "alloc-failure",
   "queued-allocs",
   "preemption",
+  "region-failover",
 ];
 
 /** What the scheduler was asked, newest first, and why something waits. */
@@ -33,7 +34,7 @@ export function Evaluations() {
   const { query } = address.value;
   const of = (name: string) => query.get(name) ?? "";
   const [region, status, trigger, search] = [of("region"), of("status"), of("trigger"), of("search")];
-  const filter = filterOf({ "JobID contains": search, Status: status, TriggeredBy: trigger });
+  const filter = filterOf({ ID: of("currentEval"), "JobID contains": search, Status: status, TriggeredBy: trigger });
   const key = `evaluations ${region} ${filter}`;
   const pages = usePages(key);
   const options = { namespace: "*", filter, per_page: 25, next_token: pages.token, reverse: true };
@@ -51,6 +52,11 @@ export function Evaluations() {
         <RegionChoice names={useRegionNames()} value={region} />
         <Choice label="Status" all="any status" options={STATUSES} value={status} name="status" />
         <Choice label="Triggered by" all="any trigger" options={TRIGGERS} value={trigger} name="trigger" />
+        {of("currentEval") !== "" && (
+          <button type="button" onClick={() => choose({ currentEval: undefined })}>
+            Show all evaluations
+          </button>
+        )}
       </search>
       <section class="card" aria-label="Evaluations">
         <Problem of={loaded} what="the evaluations" />

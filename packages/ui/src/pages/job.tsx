@@ -1,31 +1,29 @@
 import { useSignal } from "@preact/signals";
-import {
-  ApiError,
-  type Deployment,
-  type Evaluation,
-  type Job as JobFields,
-  type JobRegions,
-  type JobStatus,
-} from "@steppe/api-client";
+import { ApiError, type Deployment, type Job as JobFields, type JobRegions, type JobStatus } from "@steppe/api-client";
 import { address, type JobName, readJobName, toJob } from "../address.ts";
 import { eventTopic } from "../api/changes.ts";
-import { dispatch, restartAllocation, startAgain, stop } from "../api/job.ts";
-import { isDark, readBody } from "../api/read.ts";
+import { dispatch } from "../api/job.ts";
+import { readBody } from "../api/read.ts";
 import { api, quietApi } from "../api/request.ts";
+import { useElsewhere } from "../api/use-elsewhere.ts";
 import { type Loaded, useLoaded } from "../api/use-loaded.ts";
-import { counted } from "../counted.ts";
+import { useReasons } from "../api/use-reasons.ts";
 import { filterOf } from "../filter.ts";
+import { namesOf } from "../multiregion.ts";
 import { Action } from "../parts/action.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
-import { JobHealth } from "../parts/job-health.tsx";
+import { JobHealth, regionsInTrouble } from "../parts/job-health.tsx";
 import { Problem } from "../parts/problem.tsx";
+import { RegionChoice } from "../parts/region-choice.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { Ago } from "../parts/times.tsx";
-import { Waiting } from "../parts/waiting.tsx";
 import { about } from "../regions.ts";
 import { JobAllocations } from "./job/allocations.tsx";
+import { Buttons } from "./job/buttons.tsx";
+import { Failovers } from "./job/failovers.tsx";
 import { Groups } from "./job/groups.tsx";
+import { Reasons } from "./job/reasons.tsx";
 import { RegionsOfJob } from "./job/regions.tsx";
 import { Rollout } from "./job/rollout.tsx";
 import { Singleton } from "./job/singleton.tsx";
@@ -34,12 +32,10 @@ import { JobList } from "./jobs.tsx";
 import { JobLogs } from "./logs.tsx";
 import { Definition } from "./run.tsx";
 
-export interface LoadedJob {
+interface LoadedJob {
   readonly job: JobFields;
   readonly status: JobStatus;
   readonly deployment: Deployment | null;
-  /** One that waits for room, if any does. */
-  readonly blocked: Evaluation | undefined;
 }
 
 const TABS = ["versions", "definition", "logs"];
@@ -47,43 +43,66 @@ const TABS = ["versions", "definition", "logs"];
 /** One job: how it is, and what can be done to it. */
 export function Job() {
   const { path, query } = address.value;
-  const [, text = "", tab = ""] = path;
+  const [, text = "", third = ""] = path;
+  const tab = TABS.includes(third) ? third : "overview";
   const name = readJobName(text, query.get("region") || about.value.Region);
   const { region, id } = name;
   const loaded = useLoaded(`job ${region} ${text}`, (signal) => load(name, signal), {
     region,
     topics: ["Job", "Allocation", "Deployment", "Evaluation"].map((topic) => eventTopic(topic, id)),
   });
+  useElsewhere(loaded, async (everywhere) => {
+    const namespace = text.includes("@") ? name.namespace : "*";
+    const jobs = await quietApi.call("GET /v1/jobs", { ...everywhere, namespace, query: { prefix: id } });
+    const found = jobs.find(({ ID }) => ID === id);
+    return found && toJob({ region: found.Region ?? region, namespace: found.Namespace, id }, path[2]);
+  });
   const { value } = loaded;
   // A region that lacks the job, or has no copy here, may still be one of its regions.
-  const isMultiregion = Boolean(value?.job.Multiregion ?? loaded.error);
-  const overall = useRegions(name, isMultiregion);
-  const isHealthKnown = !isMultiregion || overall.value !== undefined;
+  const regions = useRegions(name, Boolean(value?.job.Multiregion ?? loaded.error));
+  const overall = regions.value ?? undefined;
+  const isKnown = overall !== undefined || (value !== undefined && (!value.job.Multiregion || regions.value === null));
+  const subject = { region, status: value?.status, overall };
+  const reasons = useReasons(name, isKnown ? regionsInTrouble(subject) : []);
+  const reload = () => {
+    loaded.reload();
+    regions.reload();
+  };
   return (
     <>
       <div class="title">
         <h1>{value?.job.Name ?? id}</h1>
-        {value && isHealthKnown && (
-          <JobHealth region={region} status={value.status} overall={overall.value ?? undefined} />
+        {isKnown && <JobHealth {...subject} reasons={reasons} />}
+        {(isKnown || (value && regions.error)) && (
+          <Buttons name={name} status={value?.status} overall={overall} reload={reload} />
         )}
-        {value && <Buttons name={name} value={value} reload={loaded.reload} />}
       </div>
-      <Problem of={loaded} what="the job" />
-      <Copied region={region} />
       <Tabs
         label="Job sections"
         tabs={["overview", ...TABS].map((it) => ({
           name: it,
           href: toJob(name, it === "overview" ? undefined : it),
-          isHere: it === (tab || "overview"),
+          isHere: it === tab,
         }))}
       />
-      {overall.error && !loaded.error && <Problem of={overall} what="the regions" />}
-      {overall.value?.Singleton && !TABS.includes(tab) && (
-        <Singleton name={name} job={overall.value} singleton={overall.value.Singleton} reload={overall.reload} />
+      {regions.error && !loaded.error && <Problem of={regions} what="the regions" />}
+      {tab === "overview" && <Reasons reasons={reasons} withRegions={overall !== undefined} />}
+      {tab === "overview" && overall && (
+        <>
+          {overall.Singleton && <Singleton name={name} job={overall} singleton={overall.Singleton} reload={reload} />}
+          <RegionsOfJob name={name} job={overall} />
+          {overall.Failover && <Failovers history={overall.FailoverHistory ?? []} />}
+        </>
       )}
-      {overall.value && !TABS.includes(tab) && <RegionsOfJob name={name} job={overall.value} />}
-      {value && <Part tab={tab} name={name} value={value} reload={loaded.reload} />}
+      {overall && (
+        <div class="filters">
+          <h2>In region</h2>
+          <RegionChoice names={[...new Set([...namesOf(overall.Regions), region])]} value={region} one />
+        </div>
+      )}
+      <Problem of={loaded} what="the job" />
+      <Copied region={region} />
+      {value && <Part key={region} tab={tab} name={name} value={value} overall={overall} reload={reload} />}
     </>
   );
 }
@@ -108,39 +127,40 @@ function nullIfNotFound(error: unknown): null {
 async function load(name: JobName, signal: AbortSignal): Promise<LoadedJob> {
   const { region, namespace, id } = name;
   const options = { ...name, signal };
-  const filter = `JobID == ${JSON.stringify(id)} and Status == "blocked"`;
-  const [job, [status], deployment, [blocked]] = await Promise.all([
+  const [job, [status], deployment] = await Promise.all([
     readBody("GET /v1/job/{id}", options),
     readBody("POST /v1/jobs/statuses", { ...options, body: { Jobs: [{ ID: id, Namespace: namespace }] } }),
     readBody("GET /v1/job/{id}/deployment", options),
-    readBody("GET /v1/evaluations", { region, signal, query: { namespace, filter, per_page: 1 } }),
   ]);
   if (status === undefined) throw new Error(`Job ${id} was not found in region ${region}.`);
-  return { job, status, deployment, blocked };
+  return { job, status, deployment };
 }
 
 interface PartProps {
   readonly tab: string;
   readonly name: JobName;
   readonly value: LoadedJob;
+  /** Undefined for a job of one region. */
+  readonly overall: JobRegions | undefined;
   readonly reload: () => void;
 }
 
-function Part({ tab, name, value, reload }: PartProps) {
+function Part({ tab, name, value, overall, reload }: PartProps) {
   switch (tab) {
     case "versions":
-      return <Versions name={name} current={value.job.Version} />;
+      return <Versions name={name} current={value.job.Version} overall={overall} />;
     case "definition":
       return <Definition name={name} version={value.job.Version} job={value.job} />;
     case "logs":
       return <JobLogs name={name} />;
     default:
-      return <Overview name={name} value={value} reload={reload} />;
+      return <Overview name={name} value={value} overall={overall} reload={reload} />;
   }
 }
 
-function Overview({ name, value, reload }: Omit<PartProps, "tab">) {
-  const { job, status, deployment, blocked } = value;
+function Overview({ name, value, overall, reload }: Omit<PartProps, "tab">) {
+  const { job, status, deployment } = value;
+  const isMultiregion = overall !== undefined;
   return (
     <>
       <section class="card" aria-label="Job details">
@@ -157,13 +177,16 @@ function Overview({ name, value, reload }: Omit<PartProps, "tab">) {
             "Parent job": job.ParentID && <a href={toJob({ ...name, id: job.ParentID })}>{job.ParentID}</a>,
           }}
         />
-        {blocked && <Waiting failures={blocked.FailedTGAllocs} />}
       </section>
       {status.ChildStatuses === null ? (
         <>
-          {deployment && <Rollout name={name} deployment={deployment} reload={reload} />}
-          <Groups name={name} job={job} status={status} reload={reload} />
-          <JobAllocations name={name} groups={(job.TaskGroups ?? []).map((group) => group.Name)} />
+          {deployment && <Rollout name={name} deployment={deployment} overall={overall} reload={reload} />}
+          <Groups name={name} job={job} status={status} isMultiregion={isMultiregion} reload={reload} />
+          <JobAllocations
+            name={name}
+            groups={(job.TaskGroups ?? []).map((group) => group.Name)}
+            isMultiregion={isMultiregion}
+          />
         </>
       ) : (
         <>
@@ -176,7 +199,15 @@ function Overview({ name, value, reload }: Omit<PartProps, "tab">) {
 }
 
 /** Of jobs that others are launched from: by their clock, or by somebody who says with what. */
-function Launch({ name, job: { ParameterizedJob }, reload }: { name: JobName; job: JobFields; reload: () => void }) {
+function Launch({
+  name,
+  job: { ParameterizedJob, Multiregion },
+  reload,
+}: {
+  name: JobName;
+  job: JobFields;
+  reload: () => void;
+}) {
   const given = useSignal<Readonly<Record<string, string>>>({});
   const payload = useSignal("");
   const { MetaRequired, MetaOptional, Payload = "forbidden" } = ParameterizedJob ?? {};
@@ -215,52 +246,9 @@ function Launch({ name, job: { ParameterizedJob }, reload }: { name: JobName; jo
       <p class="buttons">
         <Action tone="main" run={launch}>
           {ParameterizedJob ? "Dispatch" : "Launch now"}
+          {Multiregion && ` in ${name.region}`}
         </Action>
       </p>
     </section>
-  );
-}
-
-function Buttons({ name, value: { job, status }, reload }: Omit<PartProps, "tab">) {
-  const act = (what: () => Promise<unknown>) => async () => {
-    await what();
-    reload();
-  };
-  if (isDark(name.region)) return <span class="faint">read-only</span>;
-  const running = (status.Allocs ?? []).filter(({ ClientStatus }) => ClientStatus === "running");
-  const restart = async () => {
-    // One after the other, so that not all are away at once.
-    for (const { ID } of running) await restartAllocation(name, ID);
-  };
-  return (
-    <span class="buttons">
-      {job.Stop ? (
-        <>
-          <Action tone="main" run={act(() => startAgain(name, job))}>
-            Start
-          </Action>
-          <Action
-            tone="danger"
-            confirm={`Purge ${job.ID} and all its versions? This cannot be undone.`}
-            run={act(() => stop(name, true))}
-          >
-            Purge
-          </Action>
-        </>
-      ) : (
-        <>
-          <Action
-            run={act(restart)}
-            confirm={`Restart ${counted(running.length, "allocation")}, one at a time?`}
-            disabled={running.length === 0}
-          >
-            Restart all
-          </Action>
-          <Action tone="danger" confirm={`Stop ${job.ID}?`} run={act(() => stop(name, false))}>
-            Stop
-          </Action>
-        </>
-      )}
-    </span>
   );
 }

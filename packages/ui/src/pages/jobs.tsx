@@ -1,14 +1,19 @@
-import { ignoreApiError, type JobRegions, type JobStatus } from "@steppe/api-client";
+import type { JobRegions } from "@steppe/api-client";
+import { useRef } from "preact/hooks";
 import { address, choose, to, toJob } from "../address.ts";
-import { read, statusIn } from "../api/read.ts";
-import { EVERYWHERE, quietApi } from "../api/request.ts";
+import { type JobRow as Row, readJobRows } from "../api/job-rows.ts";
+import { statusIn } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { useReasons } from "../api/use-reasons.ts";
 import { counted } from "../counted.ts";
 import { filterOf } from "../filter.ts";
+import { listed } from "../listed.ts";
+import { homeOf, liveRegions, namesOf } from "../multiregion.ts";
 import { AllocationBar, countBy } from "../parts/allocation-bar.tsx";
 import { Choice } from "../parts/choice.tsx";
 import { Copied } from "../parts/copied.tsx";
-import { JobHealth } from "../parts/job-health.tsx";
+import { JobHealth, regionsInTrouble } from "../parts/job-health.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { PageButtons, usePages } from "../parts/pages.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -16,8 +21,8 @@ import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
 import { Search } from "../parts/search.tsx";
 import { Table } from "../parts/table.tsx";
 import { Ago } from "../parts/times.tsx";
+import { about } from "../regions.ts";
 
-const PER_PAGE = 25;
 const STATUSES = ["running", "pending", "dead"];
 const TYPES = ["service", "batch", "system", "sysbatch"];
 
@@ -57,38 +62,34 @@ interface JobListProps {
 export function JobList({ region, filter, withChildren = false }: JobListProps) {
   const key = `jobs ${region} ${filter}`;
   const pages = usePages(key);
-  const query = { namespace: "*", per_page: PER_PAGE, filter, next_token: pages.token, include_children: withChildren };
+  const query = { filter, next_token: pages.token, include_children: withChildren };
+  /** By page, the keys of its rows. */
+  const shown = useRef<(readonly string[])[]>([]);
   const jobs = useLoaded(
     `${key} ${pages.token}`,
     async (signal) => {
-      const [list, multiregion] = await Promise.all([
-        read("GET /v1/jobs/statuses", { region, query, signal }),
-        quietApi.call("GET /v1/jobs/regions", { namespace: "*", signal }).catch(ignoreApiError),
-      ]);
-      return { ...list, multiregion };
+      const earlier = shown.current.slice(0, pages.number - 1);
+      const page = await readJobRows(region, query, new Set(earlier.flat()), signal);
+      if (!signal.aborted) shown.current = [...earlier, page.rows.map((it) => it.key)];
+      return page;
     },
     // Health also depends on other regions and on check results.
     { region, topics: ["Job", "Allocation", "Deployment"], everyMs: 5000 },
   );
-  const { body = [], nextToken = "", missing, multiregion } = jobs.value ?? {};
+  const { rows = [], nextToken = "", missing } = jobs.value ?? {};
   return (
     <section class="card" aria-label="Jobs">
       {withChildren && <h2>Child jobs</h2>}
       <Problem of={jobs} what="the jobs" />
       <Missing regions={missing} />
       {!withChildren && <Copied region={region} />}
-      {jobs.value !== undefined && body.length === 0 && (
-        <p class="faint">{filter === "" ? "No jobs yet." : "No jobs found."}</p>
+      {jobs.value !== undefined && rows.length === 0 && (
+        <p class="faint">{pages.number > 1 ? "No more jobs." : filter === "" ? "No jobs yet." : "No jobs found."}</p>
       )}
-      {body.length > 0 && (
-        <Table heads={["Job", "Region", "Status", "Allocations", "Type", ">Version", "Submitted"]}>
-          {body.map((job) => (
-            <JobRow
-              key={`${job.Region} ${job.Namespace} ${job.ID}`}
-              region={job.Region ?? region}
-              job={job}
-              overall={multiregion?.find(({ Namespace, ID }) => Namespace === job.Namespace && ID === job.ID)}
-            />
+      {rows.length > 0 && (
+        <Table heads={["Job", "Regions", "Status", "Allocations", "Type", ">Version", "Submitted"]}>
+          {rows.map((row) => (
+            <JobRow key={row.key} row={row} preferred={region === EVERYWHERE ? about.value.Region : region} />
           ))}
         </Table>
       )}
@@ -97,39 +98,53 @@ export function JobList({ region, filter, withChildren = false }: JobListProps) 
   );
 }
 
-interface JobRowProps {
-  readonly region: string;
-  readonly job: JobStatus;
-  readonly overall: JobRegions | undefined;
-}
-
-function JobRow({ region, job, overall }: JobRowProps) {
-  const { ID, Name, Namespace, Type, Version, SubmitTime, Allocs, GroupCountSum, ChildStatuses } = job;
+/** `preferred`: the region whose page a multiregion job links to, if it can. */
+function JobRow({ row, preferred }: { readonly row: Row; readonly preferred: string }) {
+  const { region, status, overall } = row;
+  const { ID, Name, Namespace, Type, Version, SubmitTime, Allocs, GroupCountSum, ChildStatuses } = status;
+  const name = { region: (overall && homeOf(overall, preferred)) ?? region, namespace: Namespace, id: ID };
+  const reasons = useReasons(name, regionsInTrouble(row));
   return (
     <tr>
       <td>
-        <a href={toJob({ region, namespace: Namespace, id: ID })}>{Name}</a>
+        <a href={toJob(name)}>{Name}</a>
         {Namespace !== "default" && <span class="faint"> {Namespace}</span>}
       </td>
-      <td>{region}</td>
+      <td>{overall ? namesOf(overall.Regions).join(", ") : region}</td>
       <td>
-        <JobHealth region={region} status={job} overall={overall} />
+        <JobHealth region={region} status={status} overall={overall} reasons={reasons} />
+        {reasons.map(({ text, regions }) => (
+          <div key={text} class="reason" title={text}>
+            {overall && `${listed(regions)}: `}
+            {text}
+          </div>
+        ))}
       </td>
       <td>
-        {ChildStatuses === null ? (
+        {ChildStatuses !== null ? (
+          <span class="faint">
+            {counted(ChildStatuses.length, "child job")}
+            {overall && ` in ${region}`}
+          </span>
+        ) : overall ? (
+          <AllocationBar counts={new Map([["running", overall.Running]])} wanted={overall.Total} />
+        ) : (
           <AllocationBar
             counts={countBy(Allocs ?? [], ({ ClientStatus }) => statusIn(region, ClientStatus))}
             wanted={GroupCountSum}
           />
-        ) : (
-          <span class="faint">{counted(ChildStatuses.length, "child job")}</span>
         )}
       </td>
       <td>{Type}</td>
-      <td class="right">{Version}</td>
+      <td class="right">{(overall && versionsOf(overall)) || Version}</td>
       <td>
         <Ago ns={SubmitTime} />
       </td>
     </tr>
   );
+}
+
+/** Each region numbers its versions itself. */
+function versionsOf(job: JobRegions): string {
+  return [...new Set(liveRegions(job).map(({ Job }) => Job?.Version))].join(", ");
 }

@@ -22,6 +22,9 @@ export function Regions() {
   const statuses = useLoaded("statuses", (signal) => quietApi.call("GET /v1/operator/regions/status", { signal }), {
     everyMs: 2000,
   });
+  const jobs = useLoaded("moved jobs", (signal) => quietApi.call("GET /v1/jobs/regions", { namespace: "*", signal }), {
+    everyMs: 3000,
+  });
   useEffect(() => {
     const over = new AbortController();
     followFaults(over.signal);
@@ -45,6 +48,7 @@ export function Regions() {
             status={
               sorted.length > 1 && !statuses.error ? statuses.value?.find(({ Name }) => Name === name) : undefined
             }
+            jobs={jobs.error ? [] : (jobs.value ?? [])}
             reload={statuses.reload}
           />
         ))}

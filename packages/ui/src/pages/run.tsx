@@ -6,6 +6,7 @@ import { address, go, type JobName } from "../address.ts";
 import { submissionOf } from "../api/job.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { listed } from "../listed.ts";
 import { Action } from "../parts/action.tsx";
 import { Diff } from "../parts/diff.tsx";
 import { Editor } from "../parts/editor.tsx";
@@ -129,7 +130,7 @@ function JobFile({ region, source, variables }: JobFileProps) {
           </Action>
           {planned.value && (
             <Action tone="main" run={() => run(region, planned.value as Planned)}>
-              Run in {region}
+              Run in {listed(regionsOf(planned.value.job, region))}
             </Action>
           )}
         </p>
@@ -186,11 +187,17 @@ function isApiJson(source: string): boolean {
   }
 }
 
+/** A multiregion job goes to all the regions that it names, whichever one it is sent to. */
+function regionsOf({ Multiregion }: Job, sentTo: string): string[] {
+  return Multiregion?.Regions?.length ? Multiregion.Regions.map(({ Name }) => Name) : [sentTo];
+}
+
 /** Only on top of what was planned: somebody else may have changed the job since. */
 async function run(region: string, { job, source, variables, plan }: Planned): Promise<void> {
   const namespace = job.Namespace || "default";
   const Submission = { Source: source, Format: isApiJson(source) ? "json" : "hcl2", Variables: variables };
   const body = { Job: job, Submission, EnforceIndex: true, JobModifyIndex: plan.JobModifyIndex };
   await api.call("PUT /v1/jobs", { region, namespace, body });
-  go(["jobs", `${job.ID}@${namespace}`], { region });
+  const regions = regionsOf(job, region);
+  go(["jobs", `${job.ID}@${namespace}`], { region: regions.includes(region) ? region : regions[0] });
 }

@@ -2,6 +2,7 @@ import { address, to, toJob } from "../address.ts";
 import { isDark, read } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { Problem } from "../parts/problem.tsx";
@@ -61,10 +62,20 @@ function List() {
 function Places({ name, namespace }: { readonly name: string; readonly namespace: string }) {
   const loaded = useLoaded(
     `service ${namespace} ${name}`,
-    (signal) => read("GET /v1/service/{id}", { id: name, region: EVERYWHERE, namespace, signal }),
-    { topics: ["Service"] },
+    async (signal) => {
+      const options = { id: name, region: EVERYWHERE, namespace, signal };
+      const all = await read("GET /v1/service/{id}", options);
+      return { ...all, passing: await read("GET /v1/service/{id}", { ...options, query: { passing: true } }) };
+    },
+    // No event announces check results.
+    { topics: ["Service"], everyMs: 3000 },
   );
-  const { body = [], missing } = loaded.value ?? {};
+  const { body = [], missing, passing } = loaded.value ?? {};
+  const passingIds = new Set(passing?.body.map(({ ID }) => ID));
+  const healthOf = (region: string, id: string) => {
+    if (isDark(region) || passing?.missing.includes(region)) return <Badge status="unknown" />;
+    return passingIds.has(id) ? <Badge status="passing" /> : <Badge status="failing">not passing</Badge>;
+  };
   return (
     <>
       <h1>{name}</h1>
@@ -74,7 +85,7 @@ function Places({ name, namespace }: { readonly name: string; readonly namespace
         <Copied />
         {loaded.value && body.length === 0 && <p class="faint">This service has no instances.</p>}
         {body.length > 0 && (
-          <Table heads={["Address", "Region", "Job", "Allocation", "Tags"]}>
+          <Table heads={["Address", "Health", "Region", "Job", "Allocation", "Tags"]}>
             {body.map(({ ID, Region = "", Address, Port, JobID, AllocID, Tags }) => (
               <tr key={`${Region} ${ID}`}>
                 <td>
@@ -82,6 +93,7 @@ function Places({ name, namespace }: { readonly name: string; readonly namespace
                     {Address}:{Port}
                   </code>
                 </td>
+                <td>{healthOf(Region, ID)}</td>
                 <td>{regionText(Region)}</td>
                 <td>
                   <a href={toJob({ region: Region, namespace, id: JobID })}>{JobID}</a>

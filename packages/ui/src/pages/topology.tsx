@@ -128,13 +128,14 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
           title={`${name}: ${Math.round((sum(placed.map(of)) * 100) / (total || 1))}% allocated`}
         >
           <span class="faint">{name}</span>
-          <svg viewBox="0 0 100 14" preserveAspectRatio="none" role="img" aria-label={`${name} of ${node.Name}`}>
+          <svg viewBox="0 0 100 14" preserveAspectRatio="none" aria-label={`${name} of ${node.Name}`}>
             {placed.map((it, n) => {
               const x = (sum(placed.slice(0, n).map(of)) * 100) / (total || 1);
               const isChosen = job.value === undefined || job.value === it.job;
               return (
                 <a
                   key={it.id}
+                  aria-label={`${it.job} ${it.id.slice(0, 8)}`}
                   href={to(["allocations", it.id], { region })}
                   onMouseEnter={() => show(it.job)}
                   onFocus={() => show(it.job)}

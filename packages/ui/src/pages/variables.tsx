@@ -2,7 +2,8 @@ import { useSignal } from "@preact/signals";
 import { ApiError } from "@steppe/api-client";
 import { address, choose, go, to } from "../address.ts";
 import { read } from "../api/read.ts";
-import { api, EVERYWHERE } from "../api/request.ts";
+import { api, EVERYWHERE, quietApi } from "../api/request.ts";
+import { useElsewhere } from "../api/use-elsewhere.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Action } from "../parts/action.tsx";
 import { Copied } from "../parts/copied.tsx";
@@ -22,7 +23,7 @@ export function Variables() {
   const name = path.slice(1).join("/");
   if (name === "" && !query.has("new")) return <List region={region} />;
   const place = { region: region || about.value.Region, namespace: query.get("namespace") || "default", path: name };
-  return <One key={name} {...place} />;
+  return <One key={`${place.region} ${place.namespace} ${name}`} {...place} />;
 }
 
 function List({ region }: { readonly region: string }) {
@@ -90,6 +91,11 @@ function One({ region, namespace, path }: Place) {
     const variable = await api.call("GET /v1/var/{id}", { ...options, id: path });
     const { Items, ModifyIndex: index, Regions: regions = [region] } = variable;
     return { items: Object.entries(Items) as Items, index, regions };
+  });
+  useElsewhere(loaded, async (everywhere) => {
+    const variables = await quietApi.call("GET /v1/vars", { ...everywhere, namespace, query: { prefix: path } });
+    const found = variables.find(({ Path }) => Path === path);
+    return found && to(["variables", ...path.split("/")], { region: found.Region, namespace });
   });
   return (
     <>

@@ -1,9 +1,11 @@
 import type { AllocListStub } from "@steppe/api-client";
 import { to } from "../address.ts";
 import { read, statusIn } from "../api/read.ts";
+import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { counted } from "../counted.ts";
 import { Badge } from "./badge.tsx";
+import { Missing } from "./missing.tsx";
 import { PageButtons, usePages } from "./pages.tsx";
 import { Problem } from "./problem.tsx";
 import { Table } from "./table.tsx";
@@ -28,17 +30,32 @@ export function AllocationList({ region, namespace, filter, topic, withJob = fal
     region,
     topics: [topic],
   });
-  const { body = [], nextToken = "" } = list.value ?? {};
-  const heads = ["Allocation", withJob ? "Job" : "Task group", "Status", "Tasks", "Node", ">Version", "Modified", ""];
+  const { body = [], nextToken = "", missing } = list.value ?? {};
+  const withRegion = region === EVERYWHERE;
+  const heads = [
+    "Allocation",
+    ...(withRegion ? ["Region"] : []),
+    withJob ? "Job" : "Task group",
+    "Status",
+    "Tasks",
+    "Node",
+    ">Version",
+    "Modified",
+    "Logs",
+  ];
   return (
     <>
       <Problem of={list} what="the allocations" />
+      <Missing regions={missing} />
       {list.value && body.length === 0 && <p class="faint">No allocations found.</p>}
       {body.length > 0 && (
         <Table heads={heads}>
-          {body.map((allocation) => (
-            <Row key={allocation.ID} region={region} allocation={allocation} withJob={withJob} />
-          ))}
+          {/* The servers sort by index, which says nothing across regions. */}
+          {body
+            .toSorted((a, b) => b.CreateTime - a.CreateTime)
+            .map((it) => (
+              <Row key={it.ID} region={it.Region ?? region} allocation={it} withJob={withJob} withRegion={withRegion} />
+            ))}
         </Table>
       )}
       <PageButtons pages={pages} nextToken={nextToken} what="the allocations" />
@@ -50,9 +67,10 @@ interface RowProps {
   readonly region: string;
   readonly allocation: AllocListStub;
   readonly withJob: boolean;
+  readonly withRegion: boolean;
 }
 
-function Row({ region, allocation, withJob }: RowProps) {
+function Row({ region, allocation, withJob, withRegion }: RowProps) {
   const { ID, Name, JobID, TaskGroup, ClientStatus, DesiredStatus, TaskStates, NodeID, NodeName } = allocation;
   const tasks = Object.entries(TaskStates ?? {});
   const [first] = tasks;
@@ -66,6 +84,7 @@ function Row({ region, allocation, withJob }: RowProps) {
         </a>{" "}
         <span class="faint">{/\[(\d+)\]$/.exec(Name)?.[0]}</span>
       </td>
+      {withRegion && <td>{region}</td>}
       <td>{withJob ? JobID : TaskGroup}</td>
       <td>{isEnding ? <Badge status="pending">stopping</Badge> : <Badge status={status} />}</td>
       <td>

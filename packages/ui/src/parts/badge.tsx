@@ -3,9 +3,19 @@ import type { ComponentChildren } from "preact";
 export type Tone = "good" | "busy" | "warn" | "bad" | "off";
 
 const TONES: ReadonlyMap<string, Tone> = new Map([
-  ...["running", "ready", "healthy", "alive", "successful", "success", "eligible", "held", "granted"].map(
-    (it) => [it, "good"] as const,
-  ),
+  ...[
+    "running",
+    "ready",
+    "healthy",
+    "alive",
+    "successful",
+    "success",
+    "eligible",
+    "held",
+    "granted",
+    "reachable",
+    "passing",
+  ].map((it) => [it, "good"] as const),
   ...["pending", "deploying", "starting", "initializing", "draining", "covering", "stopping"].map(
     (it) => [it, "busy"] as const,
   ),
@@ -19,13 +29,21 @@ const TONES: ReadonlyMap<string, Tone> = new Map([
     "unknown",
     "queued",
     "differs",
-    "missing",
     "unreadable",
     "unconfirmed",
   ].map((it) => [it, "warn"] as const),
-  ...["failed", "killed", "crashed", "lost", "down", "failure", "dark", "disconnected", "unreachable", "refused"].map(
-    (it) => [it, "bad"] as const,
-  ),
+  ...[
+    "failed",
+    "failing",
+    "killed",
+    "crashed",
+    "lost",
+    "down",
+    "failure",
+    "disconnected",
+    "unreachable",
+    "refused",
+  ].map((it) => [it, "bad"] as const),
 ]);
 
 export function toneOf(status: string): Tone {

@@ -24,6 +24,17 @@ export function durationText(ms: number): string {
   return `${count}${unit}${rest > 0 ? ` ${rest}${next?.[0]}` : ""}`;
 }
 
+/** The time of day, and the date unless it is today. `ns`: unix nanoseconds. */
+export function At({ ns }: { readonly ns: number }) {
+  const date = new Date(ns / 1e6);
+  const isToday = date.toDateString() === new Date(nowMs.value).toDateString();
+  return (
+    <time dateTime={date.toISOString()} title={`${durationText(nowMs.value - date.getTime())} ago`}>
+      {isToday ? date.toLocaleTimeString() : date.toLocaleString()}
+    </time>
+  );
+}
+
 /** How long ago, with the time itself on the pointer. `ns`: unix nanoseconds, as the API has them. */
 export function Ago({ ns, ms = (ns ?? 0) / 1e6 }: { readonly ns?: number; readonly ms?: number }) {
   if (ms <= 0) return <span class="faint">never</span>;

@@ -1,5 +1,5 @@
 // CPU and memory as they are used, while one looks.
-import type { HostStats, Usage } from "@steppe/api-client";
+import type { Allocation, Node } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
@@ -10,48 +10,81 @@ import { Problem } from "../../parts/problem.tsx";
 const EVERY_MS = 2000;
 /** Four minutes. */
 const KEPT = 120;
+/** The time axis never spans less, so that its ticks differ from the first sample on. */
+const SHORTEST_S = 60;
+const MIB = 1024 * 1024;
 
 interface Sample {
   readonly second: number;
-  /** Of one core; of a node, of all of them. */
-  readonly cpu: number;
+  readonly mhz: number;
   readonly mib: number;
 }
 
-export function Plots({ of, id, region }: { of: "node" | "allocation"; id: string; region: string }) {
+type Subject = { readonly allocation: Allocation } | { readonly node: Node };
+
+export function Plots(props: Subject & { readonly region: string }) {
+  const { region } = props;
   const samples = useRef<readonly Sample[]>([]);
   const loaded = useLoaded(
-    `usage ${region} ${id}`,
+    `usage ${region} ${("node" in props ? props.node : props.allocation).ID}`,
     async (signal) => {
-      const usage =
-        of === "node"
-          ? await api.call("GET /v1/client/stats", { region, query: { node_id: id }, signal })
-          : await api.call("GET /v1/client/allocation/{id}/stats", { id, region, signal });
-      samples.current = [...samples.current, sampleOf(usage)].slice(-KEPT);
+      const used = await usageOf(props, region, signal);
+      samples.current = [...samples.current, { second: Date.now() / 1000, ...used }].slice(-KEPT);
       return samples.current;
     },
     { everyMs: EVERY_MS },
   );
   const { value = [] } = loaded;
   const seconds = value.map(({ second }) => second);
+  const { mhz, mib } = limitsOf(props);
   return (
     <section class="card" aria-labelledby="use">
       <h2 id="use">Resource usage</h2>
-      {value.length === 0 && <Problem of={loaded} what="resource usage" />}
-      <div class="beside">
-        <Plot name="CPU" unit="%" seconds={seconds} values={value.map(({ cpu }) => cpu)} colour="--busy" />
-        <Plot name="Memory" unit="MiB" seconds={seconds} values={value.map(({ mib }) => mib)} colour="--main" />
-      </div>
+      <Problem of={loaded} what="resource usage" />
+      {value.length > 0 && (
+        <div class="beside">
+          <Plot
+            name="CPU"
+            unit="MHz"
+            seconds={seconds}
+            values={value.map((it) => it.mhz)}
+            limit={mhz}
+            colour="--busy"
+          />
+          <Plot
+            name="Memory"
+            unit="MiB"
+            seconds={seconds}
+            values={value.map((it) => it.mib)}
+            limit={mib}
+            colour="--main"
+          />
+        </div>
+      )}
     </section>
   );
 }
 
-function sampleOf({ ResourceUsage, CPU = [], Memory }: Partial<Usage & HostStats>): Sample {
-  const { RSS = 0, Usage: used = 0 } = ResourceUsage?.MemoryStats ?? {};
+async function usageOf(subject: Subject, region: string, signal: AbortSignal): Promise<Omit<Sample, "second">> {
+  if ("node" in subject) {
+    const host = await api.call("GET /v1/client/stats", { region, query: { node_id: subject.node.ID }, signal });
+    return { mhz: host.CPUTicksConsumed, mib: host.Memory.Used / MIB };
+  }
+  const options = { id: subject.allocation.ID, region, signal };
+  const { CpuStats, MemoryStats } = (await api.call("GET /v1/client/allocation/{id}/stats", options)).ResourceUsage;
+  return { mhz: CpuStats?.TotalTicks ?? 0, mib: (MemoryStats?.RSS || MemoryStats?.Usage || 0) / MIB };
+}
+
+/** What a node has, or what an allocation's tasks were given. */
+function limitsOf(subject: Subject): Omit<Sample, "second"> {
+  if ("node" in subject) {
+    const { Cpu, Memory } = subject.node.NodeResources ?? {};
+    return { mhz: Cpu?.CpuShares ?? 0, mib: Memory?.MemoryMB ?? 0 };
+  }
+  const tasks = Object.values(subject.allocation.AllocatedResources?.Tasks ?? {});
   return {
-    second: Date.now() / 1000,
-    cpu: ResourceUsage?.CpuStats?.Percent ?? CPU.reduce((sum, it) => sum + it.TotalPercent, 0) / (CPU.length || 1),
-    mib: (RSS || used || Memory?.Used || 0) / 1024 / 1024,
+    mhz: tasks.reduce((sum, { Cpu }) => sum + (Cpu?.CpuShares ?? 0), 0),
+    mib: tasks.reduce((sum, { Memory }) => sum + (Memory?.MemoryMaxMB || Memory?.MemoryMB || 0), 0),
   };
 }
 
@@ -60,12 +93,14 @@ interface PlotProps {
   readonly unit: string;
   readonly seconds: readonly number[];
   readonly values: readonly number[];
+  /** Drawn as a dashed line. */
+  readonly limit: number;
   readonly colour: string;
 }
 
 const HEIGHT = 150;
 
-function Plot({ name, unit, seconds, values, colour }: PlotProps) {
+function Plot({ name, unit, seconds, values, limit, colour }: PlotProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
   useEffect(() => {
@@ -74,23 +109,43 @@ function Plot({ name, unit, seconds, values, colour }: PlotProps) {
     const styles = getComputedStyle(element);
     const axis = { stroke: styles.color, grid: { stroke: "#8884", width: 1 }, ticks: { show: false } };
     const stroke = resolved(element, colour);
+    // A series would end at the last sample.
+    const drawLimit = (it: uPlot) => {
+      const { ctx, bbox } = it;
+      const y = it.valToPos(limit, "y", true);
+      ctx.save();
+      ctx.strokeStyle = axis.stroke;
+      ctx.lineWidth = devicePixelRatio;
+      ctx.setLineDash([6 * devicePixelRatio]);
+      ctx.stroke(new Path2D(`M ${bbox.left} ${y} h ${bbox.width}`));
+      ctx.restore();
+    };
     const made = new uPlot(
       {
         width: element.clientWidth,
         height: HEIGHT,
         legend: { show: false },
         cursor: { y: false },
-        scales: { y: { range: (_plot, _min, max) => [0, Math.max(max * 1.15, 1)] } },
+        scales: {
+          x: { range: (_plot, min, max) => [min, Math.max(max, min + SHORTEST_S)] },
+          y: { range: (_plot, _min, max) => [0, Math.max(max, limit, 1) * 1.1] },
+        },
         axes: [
           { ...axis, space: 90, size: 30, values: (_plot, splits) => splits.map(clock) },
           { ...axis, size: 55 },
         ],
         series: [
           {},
-          { stroke, width: 2, fill: `color-mix(in srgb, ${stroke} 15%, transparent)`, points: { show: false } },
+          {
+            stroke,
+            width: 2,
+            fill: `color-mix(in srgb, ${stroke} 15%, transparent)`,
+            points: { show: (it) => it.data[0].length === 1 },
+          },
         ],
+        hooks: { draw: [drawLimit] },
       },
-      [[], []],
+      [[...seconds], [...values]],
       element,
     );
     plot.current = made;
@@ -100,13 +155,13 @@ function Plot({ name, unit, seconds, values, colour }: PlotProps) {
       observer.disconnect();
       made.destroy();
     };
-  }, []);
+  }, [limit]);
   useEffect(() => plot.current?.setData([[...seconds], [...values]]), [seconds, values]);
-  const last = values.at(-1);
+  const last = values.at(-1) ?? 0;
   return (
     <figure>
       <figcaption>
-        {name} <strong>{last === undefined ? "…" : `${last < 10 ? last.toFixed(1) : Math.round(last)} ${unit}`}</strong>
+        {name} <strong>{last < 10 ? last.toFixed(1) : Math.round(last)}</strong> of {limit} {unit}
       </figcaption>
       <div ref={place} class="plot" aria-hidden="true" />
     </figure>

@@ -10,6 +10,7 @@ interface GroupsProps {
   readonly name: JobName;
   readonly job: Job;
   readonly status: JobStatus;
+  readonly isMultiregion: boolean;
   readonly reload: () => void;
 }
 
@@ -21,12 +22,13 @@ function failoverCount({ TaskGroups }: Job, { GroupCountSum, Allocs }: JobStatus
 }
 
 /** What runs of each group, with a step more or less of it. */
-export function Groups({ name, job, status, reload }: GroupsProps) {
+export function Groups({ name, job, status, isMultiregion, reload }: GroupsProps) {
   const canScale = !job.Stop && !isDark(name.region) && (job.Type === "service" || job.Type === "batch");
+  const where = isMultiregion ? ` in ${name.region}` : "";
   return (
     <section class="card" aria-labelledby="groups">
       <h2 id="groups">Task groups</h2>
-      <Table heads={["Task group", "Tasks", "Allocations", ">Count"]}>
+      <Table heads={["Task group", "Tasks", "Allocations", `>Count${where}`]}>
         {(job.TaskGroups ?? []).map(({ Name, Tasks, Count }) => {
           const count = Count ?? 1;
           const set = (wanted: number) => async () => {
@@ -52,13 +54,13 @@ export function Groups({ name, job, status, reload }: GroupsProps) {
               </td>
               <td class="right">
                 {canScale && (
-                  <Action disabled={count === 0} label={`Scale ${Name} down by one`} run={set(count - 1)}>
+                  <Action disabled={count === 0} label={`Scale ${Name} down by one${where}`} run={set(count - 1)}>
                     −
                   </Action>
                 )}{" "}
                 <strong class="count">{count}</strong>{" "}
                 {canScale && (
-                  <Action label={`Scale ${Name} up by one`} run={set(count + 1)}>
+                  <Action label={`Scale ${Name} up by one${where}`} run={set(count + 1)}>
                     +
                   </Action>
                 )}

@@ -1,25 +1,26 @@
-import type { Deployment } from "@steppe/api-client";
+import type { Deployment, JobRegions } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
 import { isDark, statusIn } from "../../api/read.ts";
 import { api } from "../../api/request.ts";
+import { ACTIVE_DEPLOYMENT } from "../../job-health.ts";
 import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago } from "../../parts/times.tsx";
-
-const ACTIVE = ["initializing", "pending", "running", "paused", "blocked", "unblocking"];
+import { hereOrEverywhere } from "./reach.ts";
 
 interface RolloutProps {
   readonly name: JobName;
   readonly deployment: Deployment;
+  readonly overall: JobRegions | undefined;
   readonly reload: () => void;
 }
 
 /** The latest deployment, and what can be done to it while it goes on. */
-export function Rollout({ name, deployment, reload }: RolloutProps) {
+export function Rollout({ name, deployment, overall, reload }: RolloutProps) {
   const { ID, JobVersion, Status, StatusDescription, CreateTime, TaskGroups } = deployment;
   const groups = Object.entries(TaskGroups);
-  const isActive = ACTIVE.includes(Status) && !isDark(name.region);
+  const isActive = ACTIVE_DEPLOYMENT.includes(Status) && !isDark(name.region);
   const waits = groups.some(([, { DesiredCanaries, Promoted }]) => DesiredCanaries > 0 && !Promoted);
   const write =
     (action: "promote" | "pause" | "fail", more: object = {}) =>
@@ -27,6 +28,9 @@ export function Rollout({ name, deployment, reload }: RolloutProps) {
       await api.call(`PUT /v1/deployment/${action}/{id}`, { ...name, id: ID, body: { DeploymentID: ID, ...more } });
       reload();
     };
+  const promote = (Global: boolean) => write("promote", { All: true, Global })();
+  const where = overall ? ` in ${name.region}` : "";
+  const others = overall ? " The job's on_failure decides what the other regions do." : "";
   return (
     <section class="card" aria-labelledby="rollout">
       <div class="title">
@@ -35,15 +39,16 @@ export function Rollout({ name, deployment, reload }: RolloutProps) {
         {isActive && (
           <span class="buttons">
             {waits && (
-              <Action tone="main" run={write("promote", { All: true })}>
+              <Action tone="main" {...hereOrEverywhere("Promote the canaries", name, overall, promote)}>
                 Promote canaries
               </Action>
             )}
             <Action run={write("pause", { Pause: Status !== "paused" })}>
               {Status === "paused" ? "Resume" : "Pause"}
+              {where}
             </Action>
-            <Action tone="danger" confirm="Mark this deployment as failed?" run={write("fail")}>
-              Fail
+            <Action tone="danger" confirm={`Mark the deployment${where} as failed?${others}`} run={write("fail")}>
+              Fail{where}
             </Action>
           </span>
         )}

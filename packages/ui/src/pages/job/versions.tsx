@@ -1,3 +1,4 @@
+import type { JobRegions } from "@steppe/api-client";
 import type { JobName } from "../../address.ts";
 import { eventTopic } from "../../api/changes.ts";
 import { revert } from "../../api/job.ts";
@@ -8,9 +9,16 @@ import { Badge } from "../../parts/badge.tsx";
 import { Diff } from "../../parts/diff.tsx";
 import { Problem } from "../../parts/problem.tsx";
 import { Ago } from "../../parts/times.tsx";
+import { hereOrEverywhere } from "./reach.ts";
+
+interface VersionsProps {
+  readonly name: JobName;
+  readonly current: number;
+  readonly overall: JobRegions | undefined;
+}
 
 /** Newest first, each with what it changed. */
-export function Versions({ name, current }: { readonly name: JobName; readonly current: number }) {
+export function Versions({ name, current, overall }: VersionsProps) {
   const { region, namespace, id } = name;
   const loaded = useLoaded(
     `versions ${region} ${namespace} ${id}`,
@@ -24,6 +32,7 @@ export function Versions({ name, current }: { readonly name: JobName; readonly c
       <Problem of={loaded} what="the versions" />
       {Versions.map((job, n) => {
         const diff = Diffs?.[n];
+        const question = `Revert ${id} to version ${job.Version}${overall ? ` of ${region}` : ""}`;
         return (
           <section key={job.Version} class="card" aria-label={`Version ${job.Version}`}>
             <div class="title">
@@ -35,11 +44,10 @@ export function Versions({ name, current }: { readonly name: JobName; readonly c
               </span>
               {job.Version !== current && (
                 <Action
-                  confirm={`Revert ${id} to version ${job.Version}?`}
-                  run={async () => {
-                    await revert(name, job.Version);
-                    loaded.reload();
-                  }}
+                  confirm={`${question}?`}
+                  {...hereOrEverywhere(question, name, overall, (isGlobal) =>
+                    revert(name, job.Version, isGlobal).then(loaded.reload),
+                  )}
                 >
                   Revert to this version
                 </Action>

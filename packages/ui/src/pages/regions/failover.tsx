@@ -1,7 +1,6 @@
 import type { RegionStatus } from "@steppe/api-client";
 import { api } from "../../api/request.ts";
 import { Action } from "../../parts/action.tsx";
-import { Badge } from "../../parts/badge.tsx";
 import { durationText } from "../../parts/times.tsx";
 
 const NO_BREAK_SPACE = "\u00a0";
@@ -20,7 +19,7 @@ interface FailoverProps {
   readonly reload: () => void;
 }
 
-/** A region's failover status, and the operator's command that applies to it. */
+/** What a region's status means for failover, and the operator's command that applies to it. */
 export function Failover({ status, reload }: FailoverProps) {
   const { Name, Status, Problem, Votes } = status;
   const votes = Votes?.map(({ Region, For }) =>
@@ -29,11 +28,7 @@ export function Failover({ status, reload }: FailoverProps) {
   const command = commandFor(status);
   return (
     <>
-      {MEANINGS.has(Status) && (
-        <p>
-          <Badge status={Status} /> {MEANINGS.get(Status)}
-        </p>
-      )}
+      {MEANINGS.has(Status) && <p>{MEANINGS.get(Status)}</p>}
       {votes && <p class="faint">Unreachable from {votes}.</p>}
       {Problem && <p class="warn">Cannot take part in failover: {Problem}</p>}
       {command && (

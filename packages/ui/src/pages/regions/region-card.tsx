@@ -1,4 +1,4 @@
-import { ignoreApiError, ignoreStatus, type Member, type RegionStatus } from "@steppe/api-client";
+import { ignoreApiError, ignoreStatus, type JobRegions, type Member, type RegionStatus } from "@steppe/api-client";
 import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { api } from "../../api/request.ts";
@@ -9,7 +9,9 @@ import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
 import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
+import { MovedJobs } from "./moved-jobs.tsx";
 import { RegionControls } from "./region-controls.tsx";
+import { Servers } from "./servers.tsx";
 
 /** A frozen server keeps its connections open, and would be "reachable" for ever. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -19,11 +21,13 @@ interface RegionCardProps {
   readonly members: readonly Member[];
   /** Undefined for the only region, or if the token may not read it. */
   readonly status: RegionStatus | undefined;
+  /** The multiregion jobs of all regions. */
+  readonly jobs: readonly JobRegions[];
   readonly reload: () => void;
 }
 
 /** One region as it is now, or as it was when it was last heard of. */
-export function RegionCard({ name, members, status, reload }: RegionCardProps) {
+export function RegionCard({ name, members, status, jobs, reload }: RegionCardProps) {
   useLoaded(`region ${name}`, (signal) => learn(name, signal), { topics: ["Node"], region: name, everyMs: 2000 });
   const { seen, failure = unanswered.value.get(name) } = regions.value.get(name) ?? {};
   const isDark = failure !== undefined || status?.Reachable === false;
@@ -34,7 +38,7 @@ export function RegionCard({ name, members, status, reload }: RegionCardProps) {
           <a href={to(["jobs"], { region: name })}>{name}</a>
         </h2>
         {name === about.value.Region && <span class="faint">serves this UI</span>}
-        {isDark ? <Badge status="dark">unreachable</Badge> : seen && <Badge status="healthy">reachable</Badge>}
+        {isDark ? <Badge status="unreachable" /> : seen && <Badge status={status?.Status ?? "reachable"} />}
       </header>
       {isDark && (
         <p class="old" role="status">
@@ -48,7 +52,8 @@ export function RegionCard({ name, members, status, reload }: RegionCardProps) {
         </p>
       )}
       {seen && <Numbers seen={seen} name={name} isDark={isDark} />}
-      <Servers members={members} leader={isDark ? undefined : seen?.summary.Leader} />
+      <Servers region={name} members={members} leader={seen?.summary.Leader} isDark={isDark} />
+      <MovedJobs region={name} jobs={jobs} />
       {status && <Failover status={status} reload={reload} />}
       <RegionControls name={name} />
     </section>
@@ -94,9 +99,9 @@ function Numbers({ name, seen: { summary, log }, isDark }: NumbersProps) {
         <Count value={allocations.get("running") ?? 0} what="allocations" href={to(["jobs"], { region: name })} />
         <Count value={nodes.get("ready") ?? 0} what="ready nodes" href={to(["clients"], { region: name })} />
       </dl>
-      <p class="also">
+      <p class="also" hidden={isDark}>
         {waiting > 0 && <Badge status="pending">{waiting} queued or starting</Badge>}{" "}
-        {broken > 0 && <Badge status="failed">{broken} failed or lost</Badge>}{" "}
+        {broken > 0 && <Badge status="failed">{counted(broken, "allocation")} failed or lost</Badge>}{" "}
         {down > 0 && <Badge status="down">{counted(down, "node")} not ready</Badge>}
       </p>
       <p class="faint" hidden={isDark}>
@@ -121,26 +126,4 @@ function Count({ value, what, href }: { readonly value: number; readonly what: s
       </dd>
     </div>
   );
-}
-
-function Servers({ members, leader }: { readonly members: readonly Member[]; readonly leader: string | undefined }) {
-  return (
-    <ul class="servers">
-      {members
-        .toSorted((a, b) => (a.Name < b.Name ? -1 : 1))
-        .map(({ Name, Status }) => (
-          <li key={Name}>
-            <span class={`dot ${Status === "alive" ? "good" : "bad"}`} />
-            {Name}
-            {Status !== "alive" && <span class="faint">{Status}</span>}
-            {isSame(Name, leader) && <Badge status="leader" />}
-          </li>
-        ))}
-    </ul>
-  );
-}
-
-/** The lease names its holder with or without the region. */
-function isSame(member: string, leader = ""): boolean {
-  return leader !== "" && (member === leader || member.startsWith(`${leader}.`));
 }

@@ -2,9 +2,8 @@ import type { ProcessStatus } from "@steppe/cluster";
 import { OPERATIONS } from "@steppe/cluster/operations";
 import { cluster, killLeader, perform } from "../../api/faults.ts";
 import { Action } from "../../parts/action.tsx";
-import { Badge } from "../../parts/badge.tsx";
 
-/** On a cluster that `steppe cluster` runs: the parts of a region that do not run, and the most common faults. */
+/** On a cluster that `steppe cluster` runs: the most common faults of a region. */
 export function RegionControls({ name }: { readonly name: string }) {
   const parts = cluster.value?.regions.find((it) => it.name === name)?.parts;
   if (parts === undefined) return null;
@@ -12,16 +11,8 @@ export function RegionControls({ name }: { readonly name: string }) {
   const partition = cluster.value?.faults.find(
     ({ operation }) => (operation.kind === "partition" || operation.kind === "cut") && operation.target === name,
   );
-  const broken = parts.filter(({ state }) => state !== "running");
   return (
     <>
-      {broken.length > 0 && (
-        <ul class="in-effect" aria-label={`Parts of ${name} that are not running`}>
-          {broken.map((part) => (
-            <BrokenPart key={part.id} part={part} />
-          ))}
-        </ul>
-      )}
       <fieldset class="buttons" aria-label={`Inject a fault into ${name}`}>
         {partition === undefined ? (
           <Action run={() => perform({ kind, target: name })}>Partition</Action>
@@ -43,23 +34,6 @@ export function RegionControls({ name }: { readonly name: string }) {
         </p>
       )}
     </>
-  );
-}
-
-function BrokenPart({ part: { id, state } }: { readonly part: ProcessStatus }) {
-  const isStalled = OPERATIONS.resume.states?.some((it) => it === state);
-  const verb = isStalled ? "Resume" : "Restart";
-  return (
-    <li class="buttons">
-      {id} <Badge status={state} />
-      <Action
-        label={`${verb} ${id}`}
-        disabled={state === "starting"}
-        run={() => perform({ kind: isStalled ? "resume" : "restart", target: id })}
-      >
-        {verb}
-      </Action>
-    </li>
   );
 }
 

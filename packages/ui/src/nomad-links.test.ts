@@ -1,0 +1,24 @@
+import { expect, test } from "vitest";
+import { fromNomadLink } from "./nomad-links.ts";
+
+test.each([
+  ["servers", ["regions"], ""],
+  ["clients/a1", ["clients", "a1"], ""],
+  ["jobs", ["jobs"], ""],
+  ["jobs/run", ["jobs", "run"], ""],
+  ["jobs/logs", ["jobs", "logs"], ""],
+  ["jobs/web@prod/versions", ["jobs", "web@prod", "versions"], ""],
+  ["jobs/web/deployments", ["jobs", "web", "deployments"], ""],
+  ["jobs/web?namespace=prod", ["jobs", "web@prod"], "namespace=prod"],
+  ["jobs/web?namespace=*", ["jobs", "web"], "namespace=*"],
+  ["jobs/report/dispatch-1-ab@prod", ["jobs", "report/dispatch-1-ab@prod"], ""],
+  ["jobs/report/dispatch-1-ab", ["jobs", "report/dispatch-1-ab"], ""],
+  ["variables/var/a/b@prod", ["variables", "a", "b"], "namespace=prod"],
+  ["variables/path/a/b", ["variables"], "prefix=a%2Fb"],
+  ["variables/var/log?region=eu", ["variables", "var", "log"], "region=eu"],
+  ["variables/path/b?namespace=default", ["variables", "path", "b"], "namespace=default"],
+])("/ui/%s", (link, path, query) => {
+  const [given = "", search] = link.split("?");
+  const address = fromNomadLink({ path: given.split("/"), query: new URLSearchParams(search) });
+  expect([address.path, String(address.query)]).toEqual([path, query]);
+});
