@@ -1,6 +1,6 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Attribute, BodyReader, EMPTY_SCOPE, evaluate, parseHcl, type ReadBlock } from "@steppe/jobspec";
 import { quote, SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { IMPLIED, type Scope, VOCABULARIES } from "./capabilities.ts";
 
 /** What a policy grants on the things whose names match a pattern. */
@@ -120,7 +120,8 @@ function ruleOf(scope: Scope, pattern: string, reader: BodyReader): Rule {
   const policy = known.size > 0 || shorthands.size > 2 ? textOf(reader.attribute("policy")) : "";
   const named = known.size > 0 ? textsOf(reader.attribute("capabilities")) : [];
   const short = policy === "" && known.size > 0 ? [] : shorthands.get(policy);
-  if (short === undefined) throw invalid(`Invalid ${words} policy: ${quote(policy)}${didYouMean(policy, shorthands.keys())}`);
+  if (short === undefined)
+    throw invalid(`Invalid ${words} policy: ${quote(policy)}${didYouMean(policy, shorthands.keys())}`);
   const wrong = named.find((it) => !known.has(it));
   if (wrong !== undefined) throw invalid(`Invalid ${words} capability '${wrong}'${didYouMean(wrong, known)}`);
   const implied = named.flatMap((it) => IMPLIED[scope]?.get(it) ?? []);

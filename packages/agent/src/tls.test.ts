@@ -119,7 +119,9 @@ describe("certificate files", () => {
   });
 
   it("that are missing or do not belong together, are named", async () => {
-    await expect(openTls(config())).rejects.toThrow(`tls.ca_file ${file("ca.pem")} cannot be read: there is no such file`);
+    await expect(openTls(config())).rejects.toThrow(
+      `tls.ca_file ${file("ca.pem")} cannot be read: there is no such file`,
+    );
     await writeFiles("server.eu.steppe");
     writeFileSync(file("key.pem"), (await createAuthority("other", 1)).key);
     await expect(openTls(config())).rejects.toThrow(/cannot be used: .*key values mismatch/);

@@ -1,10 +1,11 @@
 // Certificates from files, and what must be in them for this agent to be let in by others.
-import { fileProblem } from "@steppe/runtime/unreadable";
+
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
 import { type Logger, SteppeError } from "@steppe/model";
 import { certificateNames, describeNames, hasRole, TlsIdentity, type TlsMaterial } from "@steppe/regions";
+import { fileProblem } from "@steppe/runtime/unreadable";
 import type { AgentConfig, TlsConfig } from "./config/index.ts";
 
 /** Undefined where the configuration has no TLS. Rejects with what is wrong with the files. */

@@ -22,4 +22,11 @@ export {
 } from "./http.ts";
 export type { Route, Routes, StreamRoute } from "./routes.ts";
 export { fetchTransport, nodeTransport, type Transport } from "./transports.ts";
-export { currentAllocations, type JobState, type PlacementReason, type Reason, type TaskReason, whyNotRunning } from "./why-not-running.ts";
+export {
+  currentAllocations,
+  type JobState,
+  type PlacementReason,
+  type Reason,
+  type TaskReason,
+  whyNotRunning,
+} from "./why-not-running.ts";

@@ -1,6 +1,6 @@
-import { cannotRead } from "@steppe/runtime/unreadable";
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
+import { cannotRead } from "@steppe/runtime/unreadable";
 
 /** What errors call a file that is named on the command line. */
 export function nameOfInput(file: string): string {

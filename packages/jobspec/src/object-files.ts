@@ -102,7 +102,8 @@ export function parseVariable(text: string, filename: string): VariableFile {
 }
 
 function itemsOf({ attributes, blocks }: Body): Record<string, string> {
-  for (const { type, at } of blocks) throw errorAt(at, `an item must be a string, not a block${didYouMean(type, ["items"])}`);
+  for (const { type, at } of blocks)
+    throw errorAt(at, `an item must be a string, not a block${didYouMean(type, ["items"])}`);
   const entries = [...attributes.values()].map(({ name, value, at }) => {
     const item = evaluate(value, EMPTY_SCOPE);
     if (typeof item === "object") throw errorAt(at, `item ${JSON.stringify(name)} must be a string`);

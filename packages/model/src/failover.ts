@@ -1,7 +1,7 @@
 // What a job's meta says about regional failover. It is meta so that the job file stays valid for Nomad's tools.
 
-import { didYouMean } from "./did-you-mean.ts";
 import { type Job, own } from "@steppe/proto";
+import { didYouMean } from "./did-you-mean.ts";
 import { quote } from "./go-text.ts";
 import { FAILOVER_AFTER, SINGLETON, singletonProblems, VOTERS } from "./singleton.ts";
 import { MILLISECOND, parseDuration, SECOND } from "./time.ts";

@@ -1,6 +1,6 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { isAbsolute } from "node:path";
 import { renderAddressTemplate } from "@steppe/client";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Endpoint } from "@steppe/server";
 import { describeBadAddress, parseEndpoint } from "./addresses.ts";
 import { type Settings, settingError } from "./settings.ts";

@@ -1,4 +1,3 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import {
   type Attribute,
   type Body,
@@ -11,6 +10,7 @@ import {
   type Value,
 } from "@steppe/jobspec";
 import { MILLISECOND, own, parseDuration, setOwn } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { type FileOptions, OPTIONS, type Option, type Scalar, type Table } from "./options.ts";
 import { mergeTree, type Origin, type Settings } from "./settings.ts";
 
@@ -45,7 +45,8 @@ class Decoder {
       const name = Object.hasOwn(table, written) ? written : written.toLowerCase();
       const path = prefix + name;
       const option = own(table, name);
-      if (option === undefined) this.#warn(at, `unknown option ${prefix}${written} is ignored${didYouMean(written, Object.keys(table))}`);
+      if (option === undefined)
+        this.#warn(at, `unknown option ${prefix}${written} is ignored${didYouMean(written, Object.keys(table))}`);
       else if (option === "unsupported")
         this.#warn(at, `option ${path} is not supported by this version and is ignored`);
       else if (option === "free") {

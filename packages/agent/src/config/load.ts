@@ -1,8 +1,8 @@
-import { fileProblem } from "@steppe/runtime/unreadable";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { parseHcl } from "@steppe/jobspec";
 import { decodeUtf8, SteppeError } from "@steppe/model";
+import { fileProblem } from "@steppe/runtime/unreadable";
 import { type CompiledConfig, compileConfig, type Machine } from "./compile.ts";
 import { decodeSettings } from "./decode.ts";
 import { readMachine } from "./machine.ts";

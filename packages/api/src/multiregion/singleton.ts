@@ -1,8 +1,8 @@
 // What the registration of a singleton checks in other regions, and the change of its voters.
 
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { isFounded, isUnreachable } from "@steppe/federation";
 import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { Ballot, type Job, type Member, RegionReportRequest, type SingletonReport, VoteRequest } from "@steppe/proto";
 import { logVersionOf } from "@steppe/server";
 import { isSingleton, type JobKey, jobKey, SINGLETON_LOG_VERSION, sameVoters } from "@steppe/state";
@@ -50,7 +50,8 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   const wasFounded = isFounded(policy, [here.singletons.report(key)]);
   if (wasFounded && stored !== undefined && isSingleton(view, stored)) return;
   const unknown = Voters.find((name) => !regions.known().includes(name));
-  if (unknown !== undefined && !wasFounded) throw rejection(`no region ${quote(unknown)} is known${didYouMean(unknown, regions.known())}`);
+  if (unknown !== undefined && !wasFounded)
+    throw rejection(`no region ${quote(unknown)} is known${didYouMean(unknown, regions.known())}`);
 
   const reports = await singletonReports(key, Voters, call, here);
   const former = new Set(

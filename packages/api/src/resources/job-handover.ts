@@ -1,8 +1,8 @@
 // An operator moves a singleton to another region.
 
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { successorOf } from "@steppe/federation";
 import { quote, regionsOf, SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { Barrier, UpdateLease, WriteOptions } from "@steppe/proto";
 import { isSingleton, jobKey } from "@steppe/state";
 import { may } from "../access/rules.ts";
@@ -48,7 +48,8 @@ export const jobHandover = {
 
       const regions = regionsOf(job);
       if (To === config.region) throw invalid(`region ${quote(To)} already holds its lease`);
-      if (To !== "" && !regions.includes(To)) throw invalid(`region ${quote(To)} is not in its multiregion block${didYouMean(To, regions)}`);
+      if (To !== "" && !regions.includes(To))
+        throw invalid(`region ${quote(To)} is not in its multiregion block${didYouMean(To, regions)}`);
       const candidates = To === "" ? regions.filter((name) => name !== config.region) : [To];
       const others = await singletonReports(
         key,

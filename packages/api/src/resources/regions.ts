@@ -1,8 +1,8 @@
 // What operators see of regions, and their commands about failover.
 
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { isUnreachable, isVote, regionReportOf, regionStatusOf, singletonKeys } from "@steppe/federation";
 import { type Call, quote, SteppeError, toJson } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import {
   type DrainRegionRequest,
   type IndexResponse,

@@ -1,9 +1,10 @@
 // The part of a variable's write that concerns other regions.
-import { didYouMean } from "@steppe/model/did-you-mean";
+
 import { isDeepStrictEqual } from "node:util";
 import { denied, variableName } from "@steppe/access";
 import { variableSender } from "@steppe/federation";
 import { own, quote, SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Variable, WriteVariable } from "@steppe/proto";
 import { REPLICATED_VARIABLES_LOG_VERSION } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
@@ -93,7 +94,10 @@ function checkNames(named: readonly string[], kept: readonly string[], { view, c
   // A removed region may stay on the list: the file that names it must keep working.
   const unknown = named.find((it) => it !== config.region && !kept.includes(it) && !regions.knows(it));
   if (unknown !== undefined)
-    throw new SteppeError("invalid", `unknown region ${quote(unknown)}; the regions are ${regions.known().join(", ")}${didYouMean(unknown, regions.known())}`);
+    throw new SteppeError(
+      "invalid",
+      `unknown region ${quote(unknown)}; the regions are ${regions.known().join(", ")}${didYouMean(unknown, regions.known())}`,
+    );
   if (named.includes(config.region)) return;
   throw new SteppeError(
     "invalid",

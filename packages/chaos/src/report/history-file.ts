@@ -1,5 +1,5 @@
 // A saved history: JSON lines with the operations of all workloads, their models, and the faults. See docs/workloads.md.
-import { cannotRead } from "@steppe/runtime/unreadable";
+
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import {
@@ -11,6 +11,7 @@ import {
   operationProblem,
   recordProblem,
 } from "@steppe/checkers";
+import { cannotRead } from "@steppe/runtime/unreadable";
 import { type FaultTimes, judgeWorkload, type WorkloadHistory } from "../expectations/workloads.ts";
 import { isOutOfMemory } from "../memory.ts";
 import type { ExpectationResult } from "../schema/result.ts";

@@ -1,6 +1,6 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { dirname, parse, resolve } from "node:path";
 import { type Body, BodyReader, EMPTY_SCOPE, errorAt, evaluate, formatPlace, parseHcl } from "@steppe/jobspec";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Fields, readFields } from "../schema/field-types.ts";
 import type { Check, JobSource, Probe, Scenario, Step, Workload } from "../schema/scenario.ts";
 import { FIELDS } from "./fields.ts";
@@ -74,7 +74,10 @@ function readOptions(body: Body, fields: Fields, blocks: readonly string[] = [])
   const known = [...Object.keys(fields), ...blocks];
   const unknown = reader.names().find(({ name }) => !known.includes(name));
   if (unknown !== undefined)
-    throw errorAt(unknown.at, `unknown key "${unknown.name}": expected one of ${known.join(", ")}${didYouMean(unknown.name, known)}`);
+    throw errorAt(
+      unknown.at,
+      `unknown key "${unknown.name}": expected one of ${known.join(", ")}${didYouMean(unknown.name, known)}`,
+    );
   const written = (name: string): unknown => {
     const attribute = reader.attribute(name);
     // The parser gives large whole numbers, such as a year in nanoseconds, as bigints, which JSON cannot hold.

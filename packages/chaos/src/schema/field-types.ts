@@ -1,6 +1,7 @@
 // The types of a scenario's options: how each is validated, and how it is read from and written to a file.
-import { didYouMean } from "@steppe/model/did-you-mean";
+
 import { formatDuration, formatOperation, type Operation, parseDuration, VALUE_TYPES } from "@steppe/cluster";
+import { didYouMean } from "@steppe/model/did-you-mean";
 
 export interface FieldType {
   /** Completes "NAME must be …". */

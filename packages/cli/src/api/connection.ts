@@ -1,10 +1,10 @@
 // How a command reaches an agent: by the flags and environment variables that Nomad's commands take.
 
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { readdirSync } from "node:fs";
 import type { RequestOptions } from "node:http";
 import { join } from "node:path";
 import { ApiClient, ApiError, type Connection } from "@steppe/api-client";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Command, command, type Declaration } from "../command.ts";
 import { type Flags, type FlagTable, UsageError } from "../command-line.ts";
 import { flag, section } from "../flag.ts";
@@ -81,10 +81,15 @@ interface AgentConnection extends Connection {
   readonly token: string;
 }
 
-const START_AN_AGENT = "Start one with `steppe agent -dev`, or set NOMAD_ADDR or -address to the address of one that runs.";
+const START_AN_AGENT =
+  "Start one with `steppe agent -dev`, or set NOMAD_ADDR or -address to the address of one that runs.";
 
 /** `advice` says what to do if no agent is at the address. */
-export function connect(flags: Partial<Flags<typeof AGENT_FLAGS>>, env: NodeJS.ProcessEnv = process.env, advice: string = START_AN_AGENT): Api {
+export function connect(
+  flags: Partial<Flags<typeof AGENT_FLAGS>>,
+  env: NodeJS.ProcessEnv = process.env,
+  advice: string = START_AN_AGENT,
+): Api {
   const address = flags.address || env.NOMAD_ADDR || "http://127.0.0.1:4646";
   const url = URL.parse(address.includes("://") ? address : `http://${address}`);
   if (url === null) throw new UsageError(`-address or NOMAD_ADDR must be a URL, got ${JSON.stringify(address)}`);

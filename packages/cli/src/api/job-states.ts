@@ -30,7 +30,11 @@ function isInTrouble({ Contact, Job, Wanted, Healthy, Blocked }: JobRegion): boo
 }
 
 /** What the Health column of a list of jobs is made from. `copied`: the regions that were read from a copy. */
-export async function healthSources(api: Api, jobs: readonly InRegion<JobListStub>[], copied: readonly string[]): Promise<HealthSources> {
+export async function healthSources(
+  api: Api,
+  jobs: readonly InRegion<JobListStub>[],
+  copied: readonly string[],
+): Promise<HealthSources> {
   const [multiregion, states] = await Promise.all([regionsOfJobs(api, jobs), statesOfTroubled(api, jobs, copied)]);
   return { multiregion, states, copied };
 }
@@ -54,7 +58,9 @@ async function statesOfTroubled(
 }
 
 function hasShortfall({ JobSummary }: JobListStub): boolean {
-  return Object.values(JobSummary?.Summary ?? {}).some(({ Queued, Starting, Failed }) => Queued + Starting + Failed > 0);
+  return Object.values(JobSummary?.Summary ?? {}).some(
+    ({ Queued, Starting, Failed }) => Queued + Starting + Failed > 0,
+  );
 }
 
 async function stateOf(api: Api, id: string): Promise<FullJobState | undefined> {

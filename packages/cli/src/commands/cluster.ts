@@ -1,5 +1,5 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { NoCluster, reap } from "@steppe/cluster";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Command, subcommandsOf } from "../command.ts";
 import { UsageError } from "../command-line.ts";
 import { COMMON_FLAGS } from "./cluster/arguments.ts";

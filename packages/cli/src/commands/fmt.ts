@@ -1,7 +1,7 @@
-import { fileProblem } from "@steppe/runtime/unreadable";
 import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { decodeUtf8, formatHcl } from "@steppe/job-files";
+import { fileProblem } from "@steppe/runtime/unreadable";
 import { command } from "../command.ts";
 import { flag } from "../flag.ts";
 import { rewriteFile } from "../job-file/rewrite-file.ts";

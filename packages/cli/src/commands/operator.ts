@@ -1,9 +1,9 @@
-import { cannotRead } from "@steppe/runtime/unreadable";
-import { FileError } from "@steppe/model";
 import { randomUUID } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
+import { FileError } from "@steppe/model";
+import { cannotRead } from "@steppe/runtime/unreadable";
 import { inspectLog, inspectSnapshot, requestRebuild } from "@steppe/server";
 import { apiCommand } from "../api/connection.ts";
 import { command } from "../command.ts";

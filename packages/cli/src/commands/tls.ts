@@ -1,6 +1,6 @@
-import { cannotRead } from "@steppe/runtime/unreadable";
 import { readFile, writeFile } from "node:fs/promises";
 import { createAuthority, openAuthority } from "@steppe/certificates";
+import { cannotRead } from "@steppe/runtime/unreadable";
 import { command } from "../command.ts";
 import { UsageError } from "../command-line.ts";
 import { flag } from "../flag.ts";

@@ -1,12 +1,13 @@
 // Functions of a job file that look at this machine's files. Nomad resolves a relative path from the working directory.
 // Job files written for Steppe rely on their own folder, so that comes first, and the working directory second.
-import { fileProblem } from "@steppe/runtime/unreadable";
+
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import type { HclFunction } from "@steppe/job-files";
 import { SteppeError } from "@steppe/model";
+import { fileProblem } from "@steppe/runtime/unreadable";
 import { matchingFiles, statOf } from "./matching-files.ts";
 
 export interface Folders {

@@ -38,7 +38,10 @@ async function read(path: string, flags: Flags<typeof JOB_FILE_FLAGS>): Promise<
   if (flags.json) return { Job: await jobOfJson(Source, path), Submission: { Source, Format: "json" } };
   const texts = new Map(flags.var.map((text) => assignmentOf("var", text)));
   const environment = new Map(Object.entries(process.env).flatMap(([name, value]) => fromEnvironment(name, value)));
-  const files = flags["var-file"].map((filename) => ({ filename, text: decodeUtf8(readNamedFile(filename), filename) }));
+  const files = flags["var-file"].map((filename) => ({
+    filename,
+    text: decodeUtf8(readNamedFile(filename), filename),
+  }));
   const working = process.cwd();
   const jobFile = path === "-" || isUrl(path) ? working : dirname(resolve(path));
   const warned = new Set<string>();

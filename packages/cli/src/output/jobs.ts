@@ -1,4 +1,14 @@
-import { type Connection, currentAllocations, type InRegion, type Job, type JobListStub, type JobRegions, type JobState, type Reason, whyNotRunning } from "@steppe/api-client";
+import {
+  type Connection,
+  currentAllocations,
+  type InRegion,
+  type Job,
+  type JobListStub,
+  type JobRegions,
+  type JobState,
+  type Reason,
+  whyNotRunning,
+} from "@steppe/api-client";
 import { overallHealth } from "./job-regions.ts";
 import { tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";

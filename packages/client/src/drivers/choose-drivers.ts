@@ -1,6 +1,7 @@
 // Which drivers an agent offers, by its `plugin` blocks and by the older `options` of its `client` block. Pure.
-import { didYouMean } from "@steppe/model/did-you-mean";
+
 import { own, quote, SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { DRIVER_NAMES, type DriverName } from "../config.ts";
 import { compileDockerOptions } from "./docker/plugin-options.ts";
 import { DriverError } from "./driver.ts";

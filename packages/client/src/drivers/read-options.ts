@@ -1,7 +1,8 @@
 // Reads a driver's options, of a task or of the agent's `plugin` block, by a table of what there may be. As weakly as
 // Nomad does: "80" is a number, and a block may come as itself, as a list of one, or be written as a map.
-import { didYouMean } from "@steppe/model/did-you-mean";
+
 import { own, quote, setOwn } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { DriverError } from "./driver.ts";
 
 type Kind =
@@ -41,7 +42,8 @@ export function readOptions<T extends OptionTable>(given: unknown, table: T, whe
   const result: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(given)) {
     const kind = own<Kind>(table, name);
-    if (kind === undefined) throw new DriverError(`${where} has no option ${quote(name)}${didYouMean(name, Object.keys(table))}`, false);
+    if (kind === undefined)
+      throw new DriverError(`${where} has no option ${quote(name)}${didYouMean(name, Object.keys(table))}`, false);
     if (value !== null && value !== undefined) setOwn(result, name, read(value, kind, `${where}.${name}`));
   }
   return result as Options<T>;

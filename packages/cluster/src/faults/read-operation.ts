@@ -8,7 +8,10 @@ export function readOperation(value: unknown): Operation {
   if (typeof value !== "object" || value === null) throw new Error("an operation must be an object with a kind field");
   const given = new Map<string, unknown>(Object.entries(value));
   const kind = OPERATION_KINDS.find((it) => it === given.get("kind"));
-  if (kind === undefined) throw new Error(`kind must be one of ${OPERATION_KINDS.join(", ")}${didYouMean(String(given.get("kind")), OPERATION_KINDS)}`);
+  if (kind === undefined)
+    throw new Error(
+      `kind must be one of ${OPERATION_KINDS.join(", ")}${didYouMean(String(given.get("kind")), OPERATION_KINDS)}`,
+    );
   const { parameters } = OPERATIONS[kind];
   const known = ["kind", ...parameters.map(({ field }) => field)];
   for (const [field, it] of given) {
@@ -33,7 +36,9 @@ export function parseOperation(line: string | readonly string[]): Operation {
   const [verb = "", ...words] = typeof line === "string" ? line.trim().split(/\s+/) : line;
   const kind = OPERATION_KINDS.find((it) => it === verb);
   if (kind === undefined)
-    throw new Error(`unknown operation ${JSON.stringify(verb)}: expected one of ${OPERATION_KINDS.join(", ")}${didYouMean(verb, OPERATION_KINDS)}`);
+    throw new Error(
+      `unknown operation ${JSON.stringify(verb)}: expected one of ${OPERATION_KINDS.join(", ")}${didYouMean(verb, OPERATION_KINDS)}`,
+    );
   const { parameters } = OPERATIONS[kind];
   const texts = assignWords(kind, parameters, words);
   const fields = parameters.map((it) => [it.field, parseValue(kind, it, texts.get(it))]);

@@ -15,7 +15,9 @@ export function processesNamed<P extends Named>(all: readonly P[], name: string)
     inRegion.length === 0
       ? ["region", region, all.map((it) => it.region)]
       : ["part", name, inRegion.map(({ id }) => id)];
-  throw new Error(`unknown ${noun} ${typed}: expected one of ${[...new Set(known)].join(", ")}${didYouMean(typed, known)}`);
+  throw new Error(
+    `unknown ${noun} ${typed}: expected one of ${[...new Set(known)].join(", ")}${didYouMean(typed, known)}`,
+  );
 }
 
 /** Selects by name and role, which never change. Throws if that leaves no process. */

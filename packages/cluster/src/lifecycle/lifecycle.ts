@@ -1,6 +1,7 @@
 // How a cluster starts, is taken over, suspends and closes. The two backends differ only in the abstract members.
-import { didYouMean } from "@steppe/model/did-you-mean";
+
 import { randomUUID } from "node:crypto";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { ApiProxy } from "../api-proxy/api-proxy.ts";
 import { portInUse } from "../host/ports.ts";
 import type { Links } from "../links/rules.ts";

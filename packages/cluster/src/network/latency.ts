@@ -22,7 +22,9 @@ export function parseLatency(text: string, regions?: readonly string[]): Latency
     const pair = one === undefined || other === undefined ? [] : [one, other];
     const unknown = pair.find((name) => regions?.includes(name) === false);
     if (unknown !== undefined)
-      throw new Error(`latency names the unknown region ${unknown}: expected one of ${regions?.join(", ")}${didYouMean(unknown, regions ?? [])}`);
+      throw new Error(
+        `latency names the unknown region ${unknown}: expected one of ${regions?.join(", ")}${didYouMean(unknown, regions ?? [])}`,
+      );
     if (one !== undefined && one === other)
       throw new Error(`latency applies between two regions, got ${JSON.stringify(item)}`);
     if (byPair.has(keyOf(pair))) throw new Error(`latency is given twice for ${pair.join(":") || "all pairs"}`);

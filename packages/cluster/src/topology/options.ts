@@ -1,6 +1,7 @@
 // The options that both kinds of cluster take.
-import { didYouMean } from "@steppe/model/did-you-mean";
+
 import { networkInterfaces } from "node:os";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { parseLatency } from "../network/latency.ts";
 import type { Role } from "../process.ts";
 
@@ -173,6 +174,7 @@ function unknownKeys(options: object, known: readonly string[], owner: string): 
   return Object.entries(options)
     .filter(([key, value]) => value !== undefined && !known.includes(key))
     .map(
-      ([key]) => `Unknown option ${JSON.stringify(key)} of ${owner} is ignored${didYouMean(key, known) || "."} Valid options: ${known.join(", ")}.`,
+      ([key]) =>
+        `Unknown option ${JSON.stringify(key)} of ${owner} is ignored${didYouMean(key, known) || "."} Valid options: ${known.join(", ")}.`,
     );
 }

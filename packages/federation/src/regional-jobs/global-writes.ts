@@ -1,5 +1,5 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Call, isRegionalJob, namesRegions, regionalJob, regionsOf, SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import {
   type Deployment,
   type DeregisterJob,

@@ -1,5 +1,5 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { knownRegions, SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { EMPTY, json } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 
@@ -34,7 +34,8 @@ export const regionRoutes: readonly AgentRoute[] = [
       const removeRegion = needs.controls.server()?.removeRegion;
       if (removeRegion === undefined) throw new SteppeError("unserved", "only a running server can remove a region");
       const known = knownRegions(needs.members());
-      if (!known.includes(name)) throw new SteppeError("not-found", `region "${name}" not found${didYouMean(name, known)}`);
+      if (!known.includes(name))
+        throw new SteppeError("not-found", `region "${name}" not found${didYouMean(name, known)}`);
       if (needs.regions().includes(name)) {
         throw new SteppeError("invalid", `region "${name}" has a live server; stop its servers before removing it`);
       }

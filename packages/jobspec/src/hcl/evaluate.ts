@@ -1,5 +1,5 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { own, SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { calculate, negated } from "./arithmetic.ts";
 import type { BinaryOperator, Expression, ForExpression, Step, TemplatePart } from "./ast.ts";
 import { type Budget, costOf, spend } from "./budget.ts";
@@ -130,7 +130,8 @@ function call(expression: Expression & { kind: "call" }, scope: Scope): Value {
   const { name } = expression;
   if (name === "try" || name === "can") return attempt(name, expression, scope);
   const implementation = scope.functions.get(name);
-  if (implementation === undefined) return refuse(expression.at, `unknown function "${name}"${hint(name, scope.functions, scope)}`);
+  if (implementation === undefined)
+    return refuse(expression.at, `unknown function "${name}"${hint(name, scope.functions, scope)}`);
   const args = expression.args.map((arg) => evaluate(arg, scope));
   for (const arg of args) spend(scope.budget, TAKES_A_PART.has(name) ? costOfText(arg) : costOf(arg), expression.at);
   const result = at(

@@ -1,5 +1,5 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { own, setOwn } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Body } from "../hcl/ast.ts";
 import type { Scope } from "../hcl/evaluate.ts";
 import { withBlocksOf } from "../hcl/reader.ts";
@@ -32,7 +32,10 @@ export function decodeBody(written: Body, schema: BlockSchema, scope: Scope, lab
     } else if (own(schema.blocks, attribute.name) !== undefined) {
       throw errorAt(attribute.at, `"${attribute.name}" is a block; write ${attribute.name} { … }`);
     } else {
-      throw errorAt(attribute.at, `an option named "${attribute.name}" is not expected here${hint(attribute.name, schema)}`);
+      throw errorAt(
+        attribute.at,
+        `an option named "${attribute.name}" is not expected here${hint(attribute.name, schema)}`,
+      );
     }
   }
   for (const block of expandBlocks(body, scope)) {

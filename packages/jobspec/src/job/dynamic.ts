@@ -35,7 +35,8 @@ function expand(block: Body["blocks"][number], scope: Scope): ScopedBlock[] {
   const iterator = reader.attribute("iterator")?.value;
   const labels = reader.attribute("labels");
   const [content, another] = reader.blocks("content");
-  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not expected in a dynamic block${reader.hint(name)}`);
+  for (const { name, at } of reader.unknown())
+    throw errorAt(at, `"${name}" is not expected in a dynamic block${reader.hint(name)}`);
   if (each === undefined) throw errorAt(block.at, 'a dynamic block needs "for_each"');
   if (content === undefined || another !== undefined) {
     throw errorAt(block.at, 'a dynamic block needs exactly one "content" block');

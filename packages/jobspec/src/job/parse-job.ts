@@ -1,5 +1,5 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { EMPTY_SCOPE, type Scope } from "../hcl/evaluate.ts";
 import { rationedYamlDecode } from "../hcl/functions/yaml.ts";
 import { type HclFunction, PURE_FUNCTIONS } from "../hcl/functions.ts";
@@ -32,7 +32,8 @@ export function parseJob({ text, filename, variables = {}, functions }: JobSourc
     throw errorAt(at, `an option named "${name}" is not expected here${didYouMean(name, TOP_LEVEL.keys())}`);
   }
   for (const { type, at } of file.blocks) {
-    if (!TOP_LEVEL.has(type)) throw errorAt(at, `blocks of type "${type}" are not expected here${didYouMean(type, TOP_LEVEL.keys())}`);
+    if (!TOP_LEVEL.has(type))
+      throw errorAt(at, `blocks of type "${type}" are not expected here${didYouMean(type, TOP_LEVEL.keys())}`);
   }
   const budget = { left: EVALUATED_MAX };
   const pure: Scope = {

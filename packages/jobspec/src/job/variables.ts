@@ -1,5 +1,5 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { SteppeError } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Attribute, Body, Expression } from "../hcl/ast.ts";
 import { evaluate, type Scope } from "../hcl/evaluate.ts";
 import { parseHcl, parseHclExpression } from "../hcl/parse.ts";
@@ -83,7 +83,8 @@ function valueOfVariable(
   const nullable = reader.attribute("nullable")?.value;
   for (const option of ["description", "sensitive"]) reader.attribute(option);
   const validations = reader.blocks("validation");
-  for (const { name, at } of reader.unknown()) throw errorAt(at, `"${name}" is not expected in a variable block${reader.hint(name)}`);
+  for (const { name, at } of reader.unknown())
+    throw errorAt(at, `"${name}" is not expected in a variable block${reader.hint(name)}`);
   const source = given ?? fallback;
   if (source === undefined && text === undefined) {
     const how = "A used variable must be set or have a default value";

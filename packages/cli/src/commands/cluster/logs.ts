@@ -1,8 +1,8 @@
-import { didYouMean } from "@steppe/model/did-you-mean";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { NoCluster, processLogs } from "@steppe/cluster";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import { flag } from "../../flag.ts";
 import { clusterCommand } from "./arguments.ts";
 

@@ -12,8 +12,8 @@ import {
   request,
   VALUE_TYPES,
 } from "@steppe/cluster";
-import { UsageError } from "../../command-line.ts";
 import type { Command } from "../../command.ts";
+import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { helpRow } from "../../help.ts";
 import { COMMON_FLAGS, verbArguments } from "./arguments.ts";
@@ -34,14 +34,18 @@ export const OPERATIONS_HELP: string = [
   ]),
 ].join("\n");
 
-export const VERBS: Readonly<Record<string, Command>> = Object.fromEntries(OPERATION_KINDS.map((kind) => [kind, verbOf(kind)]));
+export const VERBS: Readonly<Record<string, Command>> = Object.fromEntries(
+  OPERATION_KINDS.map((kind) => [kind, verbOf(kind)]),
+);
 
 /** The flags are declared for help and completion; `parseOperation` reads them. */
 function verbOf(kind: OperationKind): Command {
   const { parameters, summary } = OPERATIONS[kind];
   const positional = placeholdersOf(kind);
   const own = parameters.flatMap(({ flag: name, type, help }) =>
-    name === undefined ? [] : [[name, type === "switch" ? flag.switch(help) : flag.text(VALUE_TYPES[type].placeholder, help)]],
+    name === undefined
+      ? []
+      : [[name, type === "switch" ? flag.switch(help) : flag.text(VALUE_TYPES[type].placeholder, help)]],
   );
   return {
     usage: ["cluster", kind, "[options]", ...positional].join(" "),
@@ -85,5 +89,7 @@ function helpOf(kind: OperationKind): string[] {
 }
 
 function placeholdersOf(kind: OperationKind): string[] {
-  return OPERATIONS[kind].parameters.flatMap(({ flag, type }) => (flag === undefined ? VALUE_TYPES[type].placeholder : []));
+  return OPERATIONS[kind].parameters.flatMap(({ flag, type }) =>
+    flag === undefined ? VALUE_TYPES[type].placeholder : [],
+  );
 }

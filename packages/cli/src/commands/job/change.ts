@@ -1,4 +1,3 @@
-import { readInputBytes } from "../../read-input.ts";
 import { type AllocListStub, ignoreApiError, type Job } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob } from "../../api/find.ts";
@@ -12,6 +11,7 @@ import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
 import { facts, print, shortId } from "../../output/print.ts";
 import { formatTime } from "../../output/time.ts";
+import { readInputBytes } from "../../read-input.ts";
 import { MONITOR_FLAGS } from "../../shared-flags.ts";
 
 export const stop = queueableCommand({

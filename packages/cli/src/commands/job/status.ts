@@ -8,9 +8,11 @@ import type {
   JobSummary,
   PlacementReason,
 } from "@steppe/api-client";
+import { whyNotRunning } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob, NotFoundError } from "../../api/find.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
+import { healthSources, reasonsByRegion } from "../../api/job-states.ts";
 import { type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { allocationTable } from "../../output/allocations.ts";
@@ -19,10 +21,8 @@ import { FORMAT_FLAGS, newestFirst, printFormatted } from "../../output/formatte
 import { overallHealth, regionsTable, regionsWithHealth } from "../../output/job-regions.ts";
 import { jobStatus, jobTable } from "../../output/jobs.ts";
 import { failuresByGroup } from "../../output/placement.ts";
-import { printReasons } from "../../output/reasons.ts";
-import { healthSources, reasonsByRegion } from "../../api/job-states.ts";
-import { whyNotRunning } from "@steppe/api-client";
 import { facts, print, printSection, shortId, tableOf } from "../../output/print.ts";
+import { printReasons } from "../../output/reasons.ts";
 import { singletonDetails } from "../../output/singleton.ts";
 import { formatTime } from "../../output/time.ts";
 import { printDeployments } from "../deployment.ts";
